@@ -22,6 +22,7 @@ import {
 import { createUpgradeServer, listenOn, startHttpListener } from './http-listener';
 import { LineWriter } from './line-writer';
 import { installNativeCrc32 } from './native-crc32';
+import { ElapsedClock } from './elapsed-clock';
 import { RealClock } from './real-clock';
 import { systemRandom } from './real-random';
 import { droppedLine, StderrLogger, type LogFormat, type LogLevel } from './stderr-logger';
@@ -46,6 +47,28 @@ t.test('a timer never runs early, and not after its cancel', async (t) => {
   cancelLong();
   process.off('warning', onWarning);
   t.ok(Math.abs(clock.wallMs() - Date.now()) < 60_000);
+});
+
+t.test('the clock of TTLs counts sleep, and no change of the wall clock', async (t) => {
+  const now = { awakeMs: 0, wallMs: 1e9, uptimeMs: 500 };
+  const clock = new ElapsedClock({
+    awakeMs: () => now.awakeMs,
+    wallMs: () => now.wallMs,
+    uptimeMs: () => Math.ceil(now.uptimeMs / 1_000) * 1_000,
+  });
+  const pass = (awakeMs: number, asleepMs: number, setMs = 0) => {
+    const beforeMs = clock.monotonicMs();
+    now.awakeMs += awakeMs;
+    now.uptimeMs += awakeMs + asleepMs;
+    now.wallMs += awakeMs + asleepMs + setMs;
+    return clock.monotonicMs() - beforeMs;
+  };
+  t.same([pass(1_600, 0), pass(950, 0, DAY_MS), pass(10, 0, -DAY_MS)], [1_600, 950, 10]);
+  t.equal(pass(0, 60_000), 60_000);
+  t.same([pass(0, 60_000, DAY_MS), pass(0, 60_000, -DAY_MS)], [60_000, 59_000]);
+  const due = new Promise<void>((resolve) => clock.after(DAY_MS, resolve));
+  pass(0, DAY_MS);
+  await t.resolves(due, 'a timer that fell due during the sleep runs');
 });
 
 t.test('system randomness differs between runs, and replays from its seed', (t) => {

@@ -5,11 +5,11 @@ import type { Cancel, Clock } from '../ports/clock';
 /** Taken at load, so that work which only yields goes on in a user's test with fake timers. */
 const { setImmediate, clearImmediate } = timers;
 
-/** Node's timers keep their delay in 31 bits and run at once beyond it. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
-
 /** A `Clock` on Node's timers. */
 export class RealClock implements Clock {
+  /** Node's timers keep their delay in 31 bits and run at once beyond it. */
+  protected readonly timerMsMax: number = 2 ** 31 - 1;
+
   monotonicMs(): number {
     return performance.now();
   }
@@ -25,14 +25,14 @@ export class RealClock implements Clock {
       const immediate = setImmediate(run);
       return () => clearImmediate(immediate);
     }
-    const dueMs = performance.now() + ms;
+    const dueMs = this.monotonicMs() + ms;
     let timer: NodeJS.Timeout;
     const arm = (): void => {
-      const restMs = Math.max(0, dueMs - performance.now());
-      timer = setTimeout(fire, Math.min(TIMER_MS_MAX, Math.ceil(restMs)));
+      const restMs = Math.max(0, dueMs - this.monotonicMs());
+      timer = setTimeout(fire, Math.min(this.timerMsMax, Math.ceil(restMs)));
     };
     const fire = (): void => {
-      if (performance.now() < dueMs) arm();
+      if (this.monotonicMs() < dueMs) arm();
       else run();
     };
     arm();

@@ -3,9 +3,11 @@
  *
  * The store counts a TTL from when it receives a renewal, and never expires a lease early (S40).
  * The client counts from when it sent that renewal, and gives up sooner. So a running client
- * learns of the loss before the store deletes the lease's keys, even if it is partitioned.
+ * learns of the loss before the store deletes the lease's keys, even if it is partitioned. A client
+ * that was blocked or asleep learns of it at its next check, since each check reads the clock.
  */
 import { abortable } from '../../base/async/abortable';
+import { checkBeforeReads } from '../../base/async/checked-signal';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
@@ -17,6 +19,8 @@ import { retryUnknown, retryUntilAborted } from './retry';
 const RENEW_AFTER = 1 / 3;
 /** The last tenth of the TTL covers clock drift and late timers. */
 const LOST_AFTER = 0.9;
+/** With the 2 s that `openStore` allows for revocations, this fits Docker's 10 s after SIGTERM. */
+const CALLBACKS_MS = 5_000;
 
 /** A lease that is renewed until it is revoked or lost. */
 export interface Lease {
@@ -43,6 +47,8 @@ export class Leases {
   readonly #clock: Clock;
   /** Renewed, or with a revocation in flight. */
   readonly #open = new Set<RenewedLease>();
+  /** The callbacks that run under a lock. */
+  readonly #running = new Set<Promise<unknown>>();
   #closedBy: StoreError | undefined;
 
   constructor(kv: LeaseStore, clock: Clock) {
@@ -69,6 +75,34 @@ export class Leases {
     });
     this.#open.add(lease);
     return lease;
+  }
+
+  /** Runs `work`, and rejects if the lease was lost before it returned. `drain` waits for it. */
+  async hold<T>(lease: RenewedLease, work: () => T): Promise<Awaited<T>> {
+    lease.signal.throwIfAborted();
+    let finish = (): void => undefined;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
+    this.#running.add(finished);
+    try {
+      const result = await work();
+      lease.throwIfLost();
+      return result;
+    } finally {
+      this.#running.delete(finished);
+      finish();
+    }
+  }
+
+  /** Aborts all signals, renews on while it waits for the callbacks of `hold`, and then closes. */
+  async drain(reason: StoreError): Promise<void> {
+    this.#closedBy = reason;
+    for (const lease of this.#open) lease.notify(reason);
+    if (this.#running.size > 0) {
+      const finished = new AbortController();
+      void Promise.all(this.#running).then(() => finished.abort());
+      await delay(this.#clock, CALLBACKS_MS, finished.signal);
+    }
+    this.close(reason);
   }
 
   /** Stops all renewals, and starts no new one. */
@@ -109,6 +143,11 @@ export class RenewedLease implements Lease {
   readonly ttlSeconds: number;
   readonly #host: LeaseHost;
   readonly #controller = sharedAbortController();
+  readonly #keeping = sharedAbortController();
+  /** What the last successful renewal proves, by the time at which it was sent. */
+  #lostAtMs = Infinity;
+  /** Its holder ended it before it was lost. */
+  #isReleased = false;
   #cancelDeadline: Cancel | undefined;
   #revoking: Promise<void> | undefined;
 
@@ -116,6 +155,7 @@ export class RenewedLease implements Lease {
     this.leaseId = leaseId;
     this.ttlSeconds = ttlSeconds;
     this.#host = host;
+    checkBeforeReads(this.signal, () => this.#checkDeadline());
     this.#renew(sentMs).catch((error: unknown) => this.lose(error));
   }
 
@@ -123,20 +163,42 @@ export class RenewedLease implements Lease {
     return this.#controller.signal;
   }
 
-  /** Stops the renewals and aborts the signal. The first reason counts. */
+  /** Aborts when the renewals stop. While the client closes, that is later than `signal`. */
+  get kept(): AbortSignal {
+    return this.#keeping.signal;
+  }
+
+  /** Aborts the signal alone. The first reason counts. */
+  notify(reason: unknown): void {
+    this.#checkDeadline();
+    this.#controller.abort(reason);
+  }
+
+  /** Stops the renewals and aborts the signal. */
   abort(reason: unknown): void {
+    this.#checkDeadline();
     this.#cancelDeadline?.();
+    this.#keeping.abort(reason);
     this.#controller.abort(reason);
   }
 
   /** Like `abort`, and the client no longer revokes the lease when it is disposed of. */
   lose(reason: unknown): void {
-    if (this.signal.aborted) return;
+    if (this.kept.aborted) return;
+    this.#lostAtMs = Infinity;
     this.#host.onDone();
     this.abort(reason);
   }
 
+  /** Throws if the lease has ended, unless its holder has revoked it in time. */
+  throwIfLost(): void {
+    this.#checkDeadline();
+    if (!this.#isReleased) this.kept.throwIfAborted();
+  }
+
   revoke(): Promise<void> {
+    this.#checkDeadline();
+    this.#isReleased ||= !this.kept.aborted;
     this.abort(storeError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
     this.#revoking ??= this.#revoke();
     return this.#revoking;
@@ -158,16 +220,25 @@ export class RenewedLease implements Lease {
     const msUntil = (share: number): number =>
       Math.max(0, sentMs + ttlMs * share - clock.monotonicMs());
     for (;;) {
-      this.signal.throwIfAborted();
+      this.kept.throwIfAborted();
+      this.#lostAtMs = sentMs + ttlMs * LOST_AFTER;
       this.#cancelDeadline?.();
-      this.#cancelDeadline = clock.after(msUntil(LOST_AFTER), () => this.#timeOut());
-      await delay(clock, msUntil(RENEW_AFTER), this.signal);
-      const renewal = await retryUntilAborted(clock, this.signal, () => {
+      this.#cancelDeadline = clock.after(msUntil(LOST_AFTER), () => {
+        // A renewal's response may have arrived while the event loop was blocked.
+        this.#cancelDeadline = clock.after(0, () => this.#timeOut());
+      });
+      await delay(clock, msUntil(RENEW_AFTER), this.kept);
+      this.#checkDeadline();
+      const renewal = await retryUntilAborted(clock, this.kept, () => {
         sentMs = clock.monotonicMs();
         return kv.keepAliveLease(this.leaseId);
       });
       if (renewal.ttlSeconds === 0) throw notFound(this.leaseId);
     }
+  }
+
+  #checkDeadline(): void {
+    if (!this.kept.aborted && this.#host.clock.monotonicMs() >= this.#lostAtMs) this.#timeOut();
   }
 
   #timeOut(): void {

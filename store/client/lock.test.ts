@@ -1,11 +1,16 @@
 /** Leases, locks and elections of the store client, against three replicas on virtual time. */
 import t from 'tap';
+import { whenAborted } from '../../base/async/abortable';
+import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { isLongRun } from '../../base/test-support/run-size';
 import { isStoreError, storeError } from '../errors';
+import type { LeaseRenewal } from '../kv';
 import { SimReplicas } from '../test-support/sim-replicas';
-import type { Ownership } from './lock';
+import type { Lock, Ownership } from './lock';
 import { StoreClient } from './store-client';
+import type { WebLock } from './web-locks';
 
 async function startReplicas(seed: string) {
   const cluster = new SimReplicas(seed, 3);
@@ -203,6 +208,95 @@ t.test('an observer sees each leader and value once, across leader kills', async
   store.close();
   await run(observing);
   t.strictSame(seen, [undefined, 'one', 'uno', 'two', undefined]);
+});
+
+/** A client whose leases are on a clock that the test stalls, so that no timer of theirs runs. */
+async function startStalling(seed: string) {
+  const { connect, run, simulator } = await startReplicas(seed);
+  const clock = new ManualClock();
+  const { kv } = connect();
+  return { store: new StoreClient(kv, clock), kv, clock, run, simulator };
+}
+
+const LOST = { code: 'STORE_TIMEOUT', message: /is lost/ };
+
+t.test('every check of a signal sees a deadline that no timer has reported', async (t) => {
+  const { store, clock, run } = await startStalling('checks');
+  const lease = await run(store.lease(15));
+  const [lock, released] = [await run(store.lock('a')), await run(store.lock('b'))];
+  const tried = (await run(store.tryLock('c')))!;
+  const leadership = await run(store.election('d').campaign(''));
+  const combined = AbortSignal.any([lease.signal]);
+  clock.stall(13_499);
+  t.notOk(lease.signal.aborted);
+  clock.stall(1);
+  t.same([lease.signal.aborted, combined.aborted], [true, true]);
+  t.match(lock.signal.reason, LOST);
+  t.throws(() => tried.signal.throwIfAborted(), LOST);
+  await t.rejects(run(leadership.proclaim('late')), LOST);
+  await run(released.release());
+  t.match(released.signal.reason, LOST, 'a release does not hide the loss');
+});
+
+t.test('a call rejects if its callback blocked for longer than the lock lasts', async (t) => {
+  const { store, clock, run } = await startStalling('blocked');
+  const block = () => clock.stall(15_000);
+  await t.rejects(run(store.withLock('a', block)), LOST);
+  await t.rejects(run(store.locks.request('a', block)), LOST);
+  const releaseAndBlock = (lock: Lock) => lock.release().then(block);
+  await t.resolves(run(store.withLock('a', releaseAndBlock)), 'an early release is no loss');
+});
+
+t.test('a renewal that is read late counts from when it was sent', async (t) => {
+  const { store, kv, clock, run, simulator } = await startStalling('late');
+  const lease = await run(store.lease(15));
+  let respond = (): void => undefined;
+  kv.keepAliveLease = () =>
+    new Promise((resolve) => (respond = () => resolve({ ttlSeconds: 15 } as LeaseRenewal)));
+  clock.advance(5_000);
+  await simulator.runFor(1);
+  clock.stall(13_000);
+  clock.runNext();
+  respond();
+  await simulator.runFor(1);
+  clock.advance(499);
+  t.notOk(lease.signal.aborted, 'the timer waits for the response that has arrived');
+  clock.stall(1);
+  t.match(lease.signal.reason, LOST);
+});
+
+t.test('a client that is disposed of keeps a lock while its callback finishes', async (t) => {
+  const { simulator, connect, run } = await startReplicas('drain');
+  for (const method of ['withLock', 'request']) {
+    const [{ store, process }, other] = [connect(), connect().store];
+    const call = (client: StoreClient, work: (lock: WebLock | Lock) => unknown) =>
+      method === 'request'
+        ? client.locks.request('job', { ttlSeconds: 2 }, work)
+        : client.withLock('job', work, { ttlSeconds: 2 });
+    const steps: unknown[] = [];
+    const first = call(store, async ({ signal, fence }) => {
+      await whenAborted(signal);
+      await delay(process.clock, 4_500);
+      steps.push((await store.txn({ compare: [fence] })).succeeded);
+    }).catch((error: unknown) => error);
+    await simulator.runFor(500);
+    const second = call(other, () => steps.push('second'));
+    await run(Promise.all([store[Symbol.asyncDispose](), second]));
+    t.strictSame(steps, [true, 'second'], `${method}: it is renewed beyond its TTL`);
+    t.equal(hasCode(await first, 'STORE_STOPPED'), method === 'request');
+  }
+});
+
+t.test('disposal waits 5 s for a callback, whose call then reports the loss', async (t) => {
+  const { simulator, connect, run } = await startReplicas('bound');
+  const { store } = connect();
+  const startMs = simulator.nowMs;
+  const disposing = store.withLock('job', () => store[Symbol.asyncDispose]());
+  await t.rejects(run(disposing), { code: 'STORE_STOPPED' });
+  t.equal(Math.floor((simulator.nowMs - startMs) / 1_000), 5);
+  const other = connect().store;
+  const closing = other.withLock('job', () => other.close());
+  await t.rejects(run(closing), { code: 'STORE_STOPPED' });
 });
 
 const SEEDS = isLongRun ? 30 : 1;

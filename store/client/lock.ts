@@ -157,7 +157,7 @@ export async function onLockLease<T>(
 
 /** Aborts the claim's signal when its entry is deleted. */
 export function watchClaim({ kv, clock }: LockHost, { entry, lease }: Claim): void {
-  retryUntilAborted(clock, lease.signal, () => awaitRemoval(kv, entry, lease.signal)).then(
+  retryUntilAborted(clock, lease.kept, () => awaitRemoval(kv, entry, lease.kept)).then(
     () => lease.lose(deleted(entry)),
     (error: unknown) => lease.lose(error),
   );

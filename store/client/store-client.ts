@@ -7,7 +7,7 @@ import { checkArgument, FUNCTION, isOptions } from '../../base/arguments/check-f
 import { essential, FLAG, readExactFields, readFields } from '../../base/arguments/read-fields';
 import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
-import { storeError } from '../errors';
+import { storeError, type StoreError } from '../errors';
 import type {
   CountResult,
   GetResult,
@@ -91,6 +91,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   readonly #host: LockHost;
   readonly #values: ValuesHost;
   readonly #closing = new AbortController();
+  #draining: Promise<void> | undefined;
 
   static {
     allowAsCallbacks(this.prototype, ['get', 'list', 'iterate', 'count', 'delete', 'watch']);
@@ -240,15 +241,16 @@ export class StoreClient extends MemberCalls implements KvClient {
     return claim === undefined ? undefined : lockOf(claim);
   }
 
-  /** Runs `work` under a lock, and releases the lock when `work` settles. */
+  /** Holds a lock until `work` settles. It rejects if the lock was lost before `work` returned. */
   async withLock<T>(
     name: BytesInput,
     work: (lock: Lock) => T | Promise<T>,
     options: LockOptions = {},
   ): Promise<T> {
     checkArgument('withLock', 'work', work, FUNCTION);
-    await using lock = lockOf(await acquire(this.#host, toLockRequest('withLock', name, options)));
-    return await work(lock);
+    const claim = await acquire(this.#host, toLockRequest('withLock', name, options));
+    await using lock = lockOf(claim);
+    return await this.#host.leases.hold(claim.lease, () => work(lock));
   }
 
   /** The leader election of this name. */
@@ -314,23 +316,25 @@ export class StoreClient extends MemberCalls implements KvClient {
 
   /** Ends all requests, watches and renewals at once. Leases and locks expire by their TTL. */
   close(): void {
-    this.#stopRenewing();
+    this.#closing.abort();
+    this.#host.leases.close(closedError());
     this.#kv.close();
   }
 
-  /** Revokes the client's leases, which releases its locks, and then closes it. */
+  /** Waits up to 5 s for the callbacks of its locks, revokes its leases, and closes the client. */
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#stopRenewing();
     try {
+      await this.drain();
       await this.#host.leases.revokeAll();
     } finally {
       this.#kv.close();
     }
   }
 
-  #stopRenewing(): void {
+  /** Aborts the signals of all leases and locks, and keeps them while their callbacks finish. */
+  protected drain(): Promise<void> {
     this.#closing.abort();
-    this.#host.leases.close(storeError('STORE_STOPPED', 'The store client is closed'));
+    return (this.#draining ??= this.#host.leases.drain(closedError()));
   }
 
   #kvFor(options: RequestOptions | undefined): KvClient {
@@ -345,6 +349,10 @@ export class StoreClient extends MemberCalls implements KvClient {
   #run(operation: Operation, options: RequestOptions): Promise<TxnResult> {
     return this.#kvFor(options).txn({ compare: [], success: [operation], failure: [] });
   }
+}
+
+function closedError(): StoreError {
+  return storeError('STORE_STOPPED', 'The store client is closed');
 }
 
 async function keepAlive(clocks: LeaseClocks, leaseId: string): Promise<LeaseRenewal> {

@@ -57,7 +57,7 @@ export interface WebLock extends Pick<Ownership, 'signal' | 'fence' | 'fencingRe
 export interface WebLocks {
   /**
    * Holds the lock until `callback` settles, and settles like it once the lock is released. If the
-   * lock was lost before the callback returned, it rejects with the reason of the lock's signal.
+   * lock's signal aborted before the callback returned, it rejects with the signal's reason.
    */
   request<T>(name: string, callback: (lock: WebLock) => T): Promise<Awaited<T>>;
   request<T>(
@@ -138,7 +138,8 @@ class WebLockRequests {
     const { signal, fence, fencingRevision } = ownership;
     const { name, mode } = request;
     try {
-      const result = await callback({ name, mode, signal, fence, fencingRevision });
+      const lock = { name, mode, signal, fence, fencingRevision };
+      const result = await this.#host.leases.hold(claim.lease, () => callback(lock));
       signal.throwIfAborted();
       return result;
     } finally {

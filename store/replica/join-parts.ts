@@ -115,6 +115,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     incarnation: wal.identity.incarnation,
     electionTimeoutMs,
     ...storeSettingsOf(config),
+    leaseClock: options.leaseClock,
     leaseJournal: options.leaseJournal,
     formatGate: formatGate({ config, state, transport }),
     logEnd: logEndOf(wal),

@@ -121,6 +121,8 @@ export interface ReplicaOptions {
   readonly hasDirectClients?: () => boolean;
   /** Only for a member without peers. */
   readonly leaseJournal?: LeaseJournal | undefined;
+  /** The clock of lease TTLs, if it differs from `clock`. */
+  readonly leaseClock?: Clock | undefined;
   readonly logger?: Logger;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;

@@ -2,6 +2,7 @@
 import { BOOLEAN, isRecord, STRING } from '../../../base/arguments/check-fields';
 import { orFalsy, readExactFields, type LenientRule } from '../../../base/arguments/read-fields';
 import { parseAddress, RealClock, systemRandom } from '../../../base/node';
+import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { StoreClient } from '../../../store/client';
 import { createKvClient } from '../../../store/wire';
 import { openStoreAccess } from '../../client/store-access';
@@ -70,7 +71,7 @@ export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
     followsMembers: true,
     ...(requestTimeoutMs !== undefined && { requestTimeoutMs }),
   });
-  return new StoreClient(kv, clock);
+  return new StoreClient(kv, new ElapsedClock());
 }
 
 function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {

@@ -4,6 +4,7 @@
  * with a bundle, because loading its hundreds of files would take longer than a unit test.
  */
 import { checkFields } from '../../../base/arguments/check-fields';
+import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { acceptPort, dialPort } from '../../../base/node/port-link';
 import { RealClock } from '../../../base/node/real-clock';
 import { nullLogger } from '../../../base/ports/logger';
@@ -27,6 +28,7 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const local = await openLocalStore({
     engine: new MemoryEngine(),
     clock,
+    leaseClock: new ElapsedClock(),
     random: random.fork('store'),
     historyKeptMs: historyKeptMsOf(options),
     // As with a directory.

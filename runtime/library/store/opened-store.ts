@@ -1,4 +1,5 @@
 /** The client of a store that runs in this process, which it owns. */
+import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { KeelsonError } from '../../../base/error';
 import { describeWithCauses } from '../../../base/thrown';
@@ -36,8 +37,8 @@ export class OpenedStore extends StoreClient {
   #closing: Promise<void> | undefined;
 
   constructor(running: RunningStore) {
-    const { kv, cluster, clock } = running;
-    super(kv, clock, cluster, running.trackLock);
+    const { kv, cluster } = running;
+    super(kv, new ElapsedClock(), cluster, running.trackLock);
     this.#running = running;
     const ending = new Promise<StoreError | undefined>((resolve) => (this.#end = resolve));
     this.ended = ending.then(async (failure) => {
@@ -63,7 +64,10 @@ export class OpenedStore extends StoreClient {
     }
   }
 
-  /** Releases this client's leases and locks, hands leadership over, and stops the store. */
+  /**
+   * Aborts the signals of this client's leases and locks, and waits up to 5 s for the callbacks of
+   * its locks. Then it releases them all, hands leadership over, and stops the store.
+   */
   // eslint-disable-next-line @typescript-eslint/no-misused-promises -- it works unawaited too
   override close(): Promise<void> {
     return (this.#closing ??= this.#close());
@@ -74,6 +78,7 @@ export class OpenedStore extends StoreClient {
   }
 
   async #close(): Promise<void> {
+    await this.drain();
     const revoked = new AbortController();
     const limit = delay(this.#running.clock, REVOKE_MS, revoked.signal);
     await Promise.race([super[Symbol.asyncDispose](), limit]);

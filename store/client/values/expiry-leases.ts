@@ -14,8 +14,6 @@ const KEYS_MAX = 1_000;
 
 interface SharedLease {
   readonly leaseId: Promise<string>;
-  /** On the monotonic clock. The store counts from a later moment, so the lease outlasts this. */
-  readonly endMs: number;
   keys: number;
 }
 
@@ -23,7 +21,7 @@ interface SharedLease {
 export class ExpiryLeases {
   readonly #kv: Pick<TxnKv, 'grantLease'>;
   readonly #clock: Clock;
-  /** By the end of their slot on the wall clock, which unlike the other runs during a suspend. */
+  /** By the end of their slot. The store counts from a later moment, so each lease outlasts it. */
   readonly #slots = new Map<number, SharedLease>();
 
   constructor(kv: Pick<TxnKv, 'grantLease'>, clock: Clock) {
@@ -33,13 +31,13 @@ export class ExpiryLeases {
 
   /** The id of a lease for one more key, which lasts at least `ttlSeconds` from now. */
   take(ttlSeconds: number): Promise<string> {
-    const [wallMs, nowMs] = [this.#clock.wallMs(), this.#clock.monotonicMs()];
+    const nowMs = this.#clock.monotonicMs();
     const ttlMs = ttlSeconds * 1000;
     const slotMs = 1000 * 2 ** Math.floor(Math.log2(Math.max(1, ttlSeconds * SLOT_SHARE)));
-    const slot = Math.ceil((wallMs + ttlMs) / slotMs) * slotMs;
+    const slot = Math.ceil((nowMs + ttlMs) / slotMs) * slotMs;
     let lease = this.#slots.get(slot);
-    if (lease === undefined || lease.keys >= KEYS_MAX || lease.endMs < nowMs + ttlMs) {
-      lease = this.#grant(slot, Math.ceil((slot - wallMs) / 1000), nowMs);
+    if (lease === undefined || lease.keys >= KEYS_MAX) {
+      lease = this.#grant(slot, Math.ceil((slot - nowMs) / 1000), nowMs);
     }
     lease.keys += 1;
     return lease.leaseId;
@@ -51,10 +49,10 @@ export class ExpiryLeases {
   }
 
   #grant(slot: number, seconds: number, nowMs: number): SharedLease {
-    for (const [each, { endMs }] of this.#slots) if (endMs <= nowMs) this.#slots.delete(each);
+    for (const each of this.#slots.keys()) if (each <= nowMs) this.#slots.delete(each);
     const leaseId = retryUnknown(() => this.#kv.grantLease(seconds)).then((it) => it.leaseId);
     leaseId.catch(() => this.#slots.delete(slot));
-    const lease = { leaseId, endMs: nowMs + seconds * 1000, keys: 0 };
+    const lease = { leaseId, keys: 0 };
     this.#slots.set(slot, lease);
     return lease;
   }

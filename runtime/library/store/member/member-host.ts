@@ -11,6 +11,7 @@ import {
   systemCode,
   systemRandom,
 } from '../../../../base/node';
+import { ElapsedClock } from '../../../../base/node/elapsed-clock';
 import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
@@ -106,8 +107,9 @@ export class MemberHost {
     const [{ random }, { random: logRandom }] = [systemRandom(), systemRandom()];
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
     const parts = { config, clock, random, logRandom, disk, directory: root, logger };
-    const storage = { createEngines, waitsForSpace: false, leaseJournal: shared?.deadlines };
-    const replica = await openOnFullDisk({ ...parts, ...access, ...storage });
+    const storage = { createEngines, waitsForSpace: false };
+    const leases = { leaseClock: new ElapsedClock(), leaseJournal: shared?.deadlines };
+    const replica = await openOnFullDisk({ ...parts, ...access, ...storage, ...leases });
     network.rejectsClients = true;
     defer(() => replica.close());
     defer(disk.waitForDescriptors({ clock, logger }));

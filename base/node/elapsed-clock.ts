@@ -1,0 +1,60 @@
+/**
+ * The clock of TTLs, which counts the time that the machine sleeps. On Linux, `performance.now` and
+ * timers stand still meanwhile. The uptime runs on, but is slow to read and may be coarse. So it
+ * is read only when the wall clock has moved by a second, which it does during a sleep.
+ */
+import os from 'node:os';
+import { RealClock } from './real-clock';
+
+/** Bun and macOS report the uptime in whole seconds. */
+export const UPTIME_STEP_MS = 1_000;
+
+/** The clocks of the machine, in milliseconds. */
+export interface SystemClocks {
+  awakeMs(): number;
+  wallMs(): number;
+  /** Since the boot, sleep included. It has the same origin in all processes. */
+  uptimeMs(): number;
+}
+
+/** Those of this machine. */
+export const SYSTEM_CLOCKS: SystemClocks = {
+  awakeMs: () => performance.now(),
+  wallMs: () => Date.now(),
+  uptimeMs: () => os.uptime() * 1_000,
+};
+
+/** A `Clock` that includes sleep. A timer that falls due during one is up to a second late. */
+export class ElapsedClock extends RealClock {
+  protected override readonly timerMsMax: number = 1_000;
+  readonly #system: SystemClocks;
+  #last: { readonly awakeMs: number; readonly wallMs: number; readonly uptimeMs: number };
+  #sleptMs = 0;
+
+  constructor(system = SYSTEM_CLOCKS) {
+    super();
+    this.#system = system;
+    this.#last = {
+      awakeMs: system.awakeMs(),
+      wallMs: system.wallMs(),
+      uptimeMs: system.uptimeMs(),
+    };
+  }
+
+  override monotonicMs(): number {
+    const [system, last] = [this.#system, this.#last];
+    const [awakeMs, wallMs] = [system.awakeMs(), system.wallMs()];
+    if (Math.abs(wallMs - last.wallMs) < UPTIME_STEP_MS) return awakeMs + this.#sleptMs;
+    const uptimeMs = system.uptimeMs();
+    this.#last = { awakeMs, wallMs, uptimeMs };
+    // Read again, or a pause of the process between the readings would count twice.
+    const nowMs = system.awakeMs();
+    const byUptimeMs = uptimeMs - last.uptimeMs - (nowMs - last.awakeMs);
+    const byWallMs = wallMs - last.wallMs - (nowMs - last.awakeMs);
+    if (byUptimeMs > UPTIME_STEP_MS) {
+      // The wall clock is finer, but may have been set.
+      this.#sleptMs += Math.max(byUptimeMs - UPTIME_STEP_MS, Math.min(byUptimeMs, byWallMs));
+    }
+    return nowMs + this.#sleptMs;
+  }
+}
