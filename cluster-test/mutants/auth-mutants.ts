@@ -136,6 +136,18 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     killers: [test('runtime/replica/joining')],
   },
   {
+    name: 'a log ID is a credential',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'raft/transport/hello.ts',
+        old: `verdict === 'undialled'`,
+        new: `verdict === 'undialled' && peer.logId === undefined`,
+      },
+    ],
+    killers: [test('runtime/replica/joining')],
+  },
+  {
     name: 'any caller gets a ticket',
     rule: 'S51',
     patches: [

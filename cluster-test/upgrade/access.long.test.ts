@@ -194,3 +194,35 @@ for (const release of ['0.4.0', '0.5.0'] as const) {
     },
   );
 }
+
+for (const release of ['0.5.0', '0.6.0'] as const) {
+  t.test(
+    `a member that has missed a new secret forms a quorum in every mix with ${release}`,
+    { skip: whyUnavailable(release) },
+    async (t) => {
+      const [released, command] = [releasedCommand(release), builtPath('bin/keelson.ts')];
+      const { members, run } = await plan(t, 3);
+      const [first, second, third] = members as [EtcdMember, EtcdMember, EtcdMember];
+      const asRoot = async (member: EtcdMember, path: string, body: object) =>
+        post(member, path, body, (await post(member, 'auth/authenticate', ROOT)).token);
+      let [ahead, other, behind] = members.map((member) => run(released, member));
+      await ahead!.ready(() => post(first, 'kv/put', KEY));
+      await enable(first);
+      for (const [ofAhead, ofBehind] of [
+        [released, command],
+        [command, released],
+      ] as const) {
+        await behind!.ready(() => asRoot(third, 'kv/put', KEY));
+        await other!.ready(() => asRoot(second, 'kv/put', KEY));
+        await behind!.kill('SIGTERM');
+        await ahead!.ready(() => asRoot(first, 'kv/put', KEY));
+        await asRoot(first, 'auth/disable', {});
+        await post(first, 'auth/enable', {});
+        for (const program of [ahead!, other!]) await program.kill('SIGTERM');
+        [ahead, behind] = [run(ofAhead, first), run(ofBehind, third)];
+        await t.resolves(behind.ready(() => asRoot(third, 'kv/put', KEY)));
+        other = run(released, second);
+      }
+    },
+  );
+}

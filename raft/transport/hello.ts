@@ -85,12 +85,19 @@ interface KeyExchange {
   learn(id: MemberId, publicKeys: readonly string[], incarnation: number): void;
 }
 
-/** Decides on first contacts, where a log id cannot identify the peer yet. */
+/** Decides whether a hello comes from a member. Its log id is no secret, and proves nothing. */
 interface PeerAdmission {
   /** For this member's hello to a peer. */
   proof(peerId: string): string;
-  /** `undialled`: the peer counts once this member has reached it at its address. */
-  judge(hello: Hello, isDialled: boolean): 'admitted' | 'undialled' | 'unproven';
+  /**
+   * `undialled`: the peer counts once this member has reached it at its address. One that
+   * `isKnown` has had its first contact, and is never `unproven`.
+   */
+  judge(hello: Hello, isDialled: boolean, isKnown?: boolean): 'admitted' | 'undialled' | 'unproven';
+  /** Ends the refusal of an `undialled` peer, which then recognizes this member's own hello. */
+  readonly fingerprint: string;
+  /** A peer has sent this refusal from its address. */
+  onUndialled(peerId: string, refusal: string): void;
   /** Called for each accepted hello. */
   onAccepted(hello: Hello): void;
   /** The peer at `address` has rejected this member's proof. True if it will get another. */
@@ -104,7 +111,7 @@ export interface OwnSide extends ClientUrlExchange {
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
-  /** Without it, any first contact is admitted. */
+  /** Without it, a hello needs no proof. */
   readonly admission?: PeerAdmission | undefined;
   readonly isMutuallyAuthenticated: boolean;
   /** This member's advertised address; may be empty. */
@@ -171,12 +178,9 @@ export function checkHello(
   if (hello.clusterId !== own.identity.clusterId) {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
   }
-  const verdict = peer?.logId === undefined ? own.admission?.judge(hello, isDialled) : undefined;
+  const verdict = own.admission?.judge(hello, isDialled, peer?.logId !== undefined);
   if (verdict === 'unproven') {
     return refuse(CLOSE_CODES.certificate, 'a new member needs a credential', hello.memberId);
-  }
-  if (verdict === 'undialled') {
-    return refuse(CLOSE_CODES.unknownMember, 'not reached at its address yet', hello.memberId);
   }
   if (peer?.id !== hello.memberId) {
     return refuse(CLOSE_CODES.unknownMember, 'member ID mismatch', hello.memberId);
@@ -194,12 +198,17 @@ export function checkHello(
     return refuse(CLOSE_CODES.storeSchema, 'store version mismatch', received);
   }
   if (peer.logId !== undefined && peer.logId !== hello.logId) {
-    // The expected id is not named: with it, the sender would pass for the member.
+    // The expected id is not named: with it, the sender would pass for the member at 0.6.0.
     return refuse(CLOSE_CODES.otherLog, 'log ID mismatch (data wiped?)', hello.logId);
   }
   if (hello.incarnation < peer.incarnation) {
     const condition = `stale incarnation: the member has already started ${String(peer.incarnation)} times`;
     return refuse(CLOSE_CODES.oldIncarnation, condition, String(hello.incarnation));
+  }
+  // Last, so that a wiped member or an old copy learns what is wrong with it (R66).
+  if (verdict === 'undialled') {
+    const message = `Peer handshake rejected: not reached at its address yet, by key ${own.admission?.fingerprint}`;
+    return { code: CLOSE_CODES.unknownMember, message };
   }
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;

@@ -356,9 +356,11 @@ export class Peer {
     if (this.#isClosed) return;
     const isRefusal =
       reason.code > CLOSE_CODES.frameInvalid && reason.code <= CLOSE_CODES.storeSchema;
-    const isUnproven = reason.code === CLOSE_CODES.certificate && link.isClosedHere !== true;
-    const isHandled = isUnproven && this.#context.own.admission?.onUnproven(this.address) === true;
-    if (isRefusal && !isHandled) this.logRefusal(reason.message);
+    const admission = link.isClosedHere === true ? undefined : this.#context.own.admission;
+    const { code, message } = reason;
+    if (code === CLOSE_CODES.unknownMember) admission?.onUndialled(this.known.id, message);
+    const isHandled = code === CLOSE_CODES.certificate && admission?.onUnproven(this.address);
+    if (isRefusal && isHandled !== true) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
     if (!wasReceiving) this.#triesAnnounced = !this.#triesAnnounced;
     // A peer that updates its table of members is alive.

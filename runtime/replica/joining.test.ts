@@ -140,7 +140,7 @@ function greet(address: string, protocol: Protocol, hello: Hello) {
   });
 }
 
-t.test('a hello needs the log ID of a member, which only root is shown', async (t) => {
+t.test('a hello needs a proof, which a log ID is not', async (t) => {
   const planned = await planMembers(4);
   const start = starter(t, 'hello');
   const founders = planned.slice(0, 3);
@@ -185,7 +185,33 @@ t.test('a hello needs the log ID of a member, which only root is shown', async (
   t.equal(await secretAt(await start(founders, 2)), '42', 'the late founder, at its address');
   await second.close();
   const real = { ...hello, memberId: started!.memberId, logId: started!.logId! };
-  t.equal(await greet(address, 'raft', real), 'accepted', 'the control');
+  const proof = `  ${realCredentials().sign(`pass ${NEW_ID}`, own!.logId!)}`;
+  for (const protocol of ['raft', 'snapshot'] as const) {
+    for (const extra of [{}, { proof: ' ' }, { incarnation: 99 }]) {
+      const refusal = await greet(address, protocol, { ...real, ...extra });
+      t.match(refusal, { code: CLOSE_CODES.unknownMember }, "a peer's log ID");
+    }
+    const refusal = await greet(address, protocol, { ...hello, memberId: NEW_ID, proof });
+    t.match(refusal, { code: CLOSE_CODES.certificate }, "the member's own log ID");
+  }
+  const ticket = first.replica.keys!.ticket(real.memberId, first.replica.kv.auth());
+  t.equal(await greet(address, 'raft', { ...real, proof: `${ticket} ` }), 'accepted', 'control');
+});
+
+t.test('a member that has missed a new secret returns, although all keys are new', async (t) => {
+  const planned = await planMembers(3);
+  const start = starter(t, 'missed');
+  const [a, b, c] = await Promise.all([start(planned, 0), start(planned, 1), start(planned, 2)]);
+  await enable(t, a);
+  await secretAt(c);
+  await c.close();
+  await secretAt(a);
+  await a.replica.kv.changeAuth({ kind: 'disable' });
+  await a.replica.kv.changeAuth({ kind: 'enable', tokenSecret: realCredentials().makeSecret() });
+  await a.close();
+  await b.close();
+  const [, returned] = await Promise.all([start(planned, 0), start(planned, 2)]);
+  t.equal(await secretAt(returned), '42');
 });
 
 t.test('a new member that has no state yet answers only the members that it dials', async (t) => {

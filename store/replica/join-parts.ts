@@ -259,11 +259,10 @@ function storeSettingsOf(
 
 function makeAdmission(
   options: ReplicaOptions,
-  { state, wal, keys, evidence }: Opened,
+  { state, keys, evidence }: Opened,
   fail: Parts['fail'],
 ): MemberAdmission | undefined {
-  const { logId } = wal.identity;
-  return keys && new MemberAdmission({ options, state, keys, evidence, logId, fail });
+  return keys && new MemberAdmission({ options, state, keys, evidence, fail });
 }
 
 function makeTransport(parts: {

@@ -95,7 +95,7 @@ export interface ReplicaOptions {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * For the log ID, by which peers recognize a member (S51). A real member needs a stream that is
+   * For the log ID, which peers of 0.6.0 take for a credential (S51). A real member needs a stream
    * unrelated to `random`, whose seed is logged and whose values clients see, as in lease IDs.
    */
   readonly logRandom?: Random;

@@ -1,4 +1,4 @@
-/** Whose first contact is admitted. `runtime/replica/joining.test.ts` has real members. */
+/** Whose hello is admitted. `runtime/replica/joining.test.ts` has real members. */
 import t from 'tap';
 import { RealClock, realCredentials, RealDisk } from '../../../base/node';
 import type { Network } from '../../../base/ports/network';
@@ -35,7 +35,6 @@ function member(
     state: { current: state },
     keys,
     evidence,
-    logId: `log-${memberId}`,
     fail: (error) => t.error(error),
   });
   const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof('b') } as Hello;
@@ -124,16 +123,31 @@ t.test('an old leader that this member does not list needs a peer that vouches',
   t.equal(admission.judge({ ...ofOldRelease('b'), logId: 'guess' }, false), 'undialled');
   witness.admission.onAccepted(member('b', 'secret').hello);
   t.notMatch(witness.keys.announce().join(), 'log-b', 'not after its upgrade');
+  admission.onAccepted(member('b', 'secret').hello);
+  t.equal(admission.judge(ofOldRelease('b'), false, true), 'undialled', 'nor an earlier word');
   t.end();
 });
 
-t.test("a new peer that knows this member's log ID needs no secret", (t) => {
-  const leader = member('new', '');
-  const hello = { ...leader.hello, proof: leader.admission.proof('a') };
+t.test("neither this member's log ID nor a peer's admits a stranger", (t) => {
+  const stranger = member('new', '');
+  const hello = { ...stranger.hello, proof: stranger.admission.proof('a') };
   const { admission } = member('a', 'secret');
-  t.equal(admission.judge(hello, false), 'admitted');
-  t.equal(admission.judge({ ...hello, memberId: 'other' }, false), 'unproven');
-  t.equal(member('b', 'secret').admission.judge(hello, false), 'unproven');
+  t.equal(admission.judge(hello, false), 'unproven');
+  admission.onAccepted(member('b', 'secret').hello);
+  for (const forged of [member('b', '').hello, ofOldRelease('b')]) {
+    t.equal(admission.judge(forged, false, true), 'undialled');
+  }
+  t.end();
+});
+
+t.test('a peer with another secret is recognized by the refusal from its address', (t) => {
+  const [{ admission }, peer] = [member('a', 'secret'), member('b', 'former')];
+  t.equal(admission.judge(peer.hello, false, true), 'undialled');
+  admission.onUndialled('b', `rejected by key ${peer.admission.fingerprint}`);
+  t.equal(admission.judge(peer.hello, false, true), 'admitted');
+  t.equal(admission.judge(member('b', 'former').hello, false, true), 'undialled', 'another key');
+  const shown = { ...peer.hello, proof: ` ${peer.admission.fingerprint}` };
+  t.equal(admission.judge(shown, false, true), 'undialled', 'the fingerprint is no proof');
   t.end();
 });
 

@@ -2,15 +2,17 @@
  * Keeps programs without a credential out of Raft, where authentication is enabled and peers have
  * no certificates (S51).
  *
- * A member that has started before is recognized by its log ID, which every release sends and no
- * client is shown. At its first contact a member needs a proof instead:
+ * Every hello needs a proof. A log ID is none, because any client can read it before `auth enable`.
  *
  *   proof       ticket · space · signature · space · pass · space · index
  *   ticket      derived from the secret of the auth table. A new member asks for it, as root.
  *   signature   by the sender's key, which another peer may have passed on. It admits a new leader
  *               to a member that has missed a change of the secret.
- *   pass        derived from the recipient's log ID. It admits one that no known peer is left for.
+ *   pass        derived from the recipient's log ID. Only 0.6.0 reads it.
  *   index       where the sender knows that authentication was enabled (`auth-evidence.ts`), or 0
+ *
+ * Two members that share no secret trust what responds at each other's address. Each refuses the
+ * other's hello with a fingerprint of its own signature, by which its next hello is recognized.
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { PeerTransportOptions } from '../../../raft';
@@ -36,17 +38,18 @@ interface AdmissionParts {
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
   readonly keys: MemberKeys;
   readonly evidence: Pick<AuthEvidence, 'index' | 'note'>;
-  /** This member's own. */
-  readonly logId: string;
   readonly fail: (error: unknown) => void;
 }
 
-/** Both sides of a first contact: it checks the proofs of others, and gets this member's. */
+/** Both sides of a handshake: it checks the proofs of others, and gets this member's. */
 export class MemberAdmission implements PeerAdmission {
+  readonly fingerprint: string;
   readonly #parts: AdmissionParts;
   readonly #signature: string;
   /** The last accepted hello of each peer. The transport forgets it if the table changes. */
   readonly #accepted = new Map<string, { readonly logId: string; readonly isOld: boolean }>();
+  /** The last refusal from each peer's address. */
+  readonly #refusals = new Map<string, string>();
   #granted: string | undefined;
   #isAsking = false;
   #wasEnabled: boolean;
@@ -54,7 +57,9 @@ export class MemberAdmission implements PeerAdmission {
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
     this.#wasEnabled = parts.state.current.auth().isEnabled;
-    this.#signature = parts.keys.sign(helloText(parts.options.config.memberId));
+    const { memberId } = parts.options.config;
+    this.#signature = parts.keys.sign(helloText(memberId));
+    this.fingerprint = parts.keys.pass(memberId, this.#signature);
   }
 
   /** Call it after each applied batch. */
@@ -77,7 +82,7 @@ export class MemberAdmission implements PeerAdmission {
     return [ticket, this.#signature, pass, Math.max(own, this.#parts.evidence.index)].join(' ');
   }
 
-  judge(hello: Hello, isDialled: boolean): ReturnType<PeerAdmission['judge']> {
+  judge(hello: Hello, isDialled: boolean, isKnown = false): ReturnType<PeerAdmission['judge']> {
     const { options, state, keys } = this.#parts;
     const { memberId, logId, proof = '' } = hello;
     const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
@@ -85,19 +90,21 @@ export class MemberAdmission implements PeerAdmission {
     if (isMutuallyAuthenticated || isCertified) return 'admitted';
     const { isEnabled } = state.current.auth();
     if (!isEnabled && !this.#expectsAuthentication()) return 'admitted';
-    if (this.#accepted.get(memberId)?.logId === logId || this.#hasOldPeer()) return 'admitted';
-    if (keys.isVouchedFor(memberId, logId)) return 'admitted';
-    const [ticket = '', signature = '', pass = ''] = proof.split(' ');
+    if (this.#hasOldPeer() || this.#isOld(memberId, logId)) return 'admitted';
+    const [ticket = '', signature = ''] = proof.split(' ');
     if (keys.isTicket(ticket, memberId, state.current.auth())) return 'admitted';
     if (keys.isSigned(helloText(memberId), signature)) return 'admitted';
-    // A member without peers cannot lag, and its log ID is no credential anywhere else.
-    const mayLag = this.#peerIds().some((id) => id !== options.config.memberId);
-    if (mayLag && keys.isPass(pass, memberId, this.#parts.logId)) return 'admitted';
     // Only a founder votes before its first contact. It was listed before there were users.
     // A member that is behind cannot check tickets yet, and relies on the addresses that it has.
-    const trusted = isEnabled ? state.current.applied().confState.voters : this.#peerIds();
-    if (!trusted.includes(memberId)) return 'unproven';
-    return isDialled ? 'admitted' : 'undialled';
+    const mustVote = isEnabled && state.current.members().members.has(memberId);
+    const trusted = mustVote ? state.current.applied().confState.voters : this.#peerIds();
+    if (!isKnown && !trusted.includes(memberId)) return 'unproven';
+    const isRecognized = this.#refusals.get(memberId)?.endsWith(keys.pass(memberId, signature));
+    return isDialled || isRecognized === true ? 'admitted' : 'undialled';
+  }
+
+  onUndialled(peerId: string, refusal: string): void {
+    if (this.#peerIds().includes(peerId)) this.#refusals.set(peerId, refusal);
   }
 
   onAccepted({ memberId, logId, proof }: Hello): void {
@@ -157,6 +164,13 @@ export class MemberAdmission implements PeerAdmission {
   /** Releases up to 0.5.0 have no proof, and admit any program themselves. */
   #hasOldPeer(): boolean {
     return this.#peerIds().some((id) => this.#accepted.get(id)?.isOld === true);
+  }
+
+  /** Whether this is the log ID of an old member that this one may not list yet. */
+  #isOld(memberId: string, logId: string): boolean {
+    const last = this.#accepted.get(memberId);
+    if (last === undefined) return this.#parts.keys.isVouchedFor(memberId, logId);
+    return last.isOld && last.logId === logId;
   }
 
   /** A member with TLS dials such a peer without it. */

@@ -118,7 +118,7 @@ export class MemberKeys {
     return this.#memberIds().some((id) => this.#newest(id)?.slice(0, KEY_ID_LENGTH) === keyId);
   }
 
-  /** What admits a member at its first contact; undefined while authentication is off. */
+  /** What admits a member to Raft; undefined while authentication is off. */
   ticket(memberId: string, { isEnabled, tokenSecret }: AuthTable): string | undefined {
     return isEnabled ? this.#credentials.sign(`ticket ${memberId}`, tokenSecret) : undefined;
   }
@@ -127,13 +127,9 @@ export class MemberKeys {
     return isEnabled && this.#credentials.isSigned(`ticket ${memberId}`, tokenSecret, ticket);
   }
 
-  /** Shows a member that the sender knows its log ID, without revealing that. */
-  pass(senderId: string, logId: string): string {
-    return this.#credentials.sign(`pass ${senderId}`, logId);
-  }
-
-  isPass(pass: string, senderId: string, logId: string): boolean {
-    return this.#credentials.isSigned(`pass ${senderId}`, logId, pass);
+  /** Shows that the sender knows `secret`, without revealing it. */
+  pass(senderId: string, secret: string): string {
+    return this.#credentials.sign(`pass ${senderId}`, secret);
   }
 
   #memberIds(): readonly string[] {

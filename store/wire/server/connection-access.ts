@@ -105,7 +105,7 @@ export class ConnectionAccess {
   }
 
   /**
-   * Hides the log IDs from all but root, since peers recognize a member by its own. Until a new
+   * Hides the log IDs from all but root, since peers of 0.6.0 take one for a credential. Until a new
    * member has replayed the log up to its first contact, it may take any caller for root.
    */
   shownMembers(list: MemberList): MemberList {
