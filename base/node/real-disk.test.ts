@@ -286,6 +286,16 @@ t.test('directories whose inodes differ only beyond 53 bits have separate locks'
   t.end();
 });
 
+t.test('a file system without a size is not full, unlike one without a free block', (t) => {
+  const mounts = `mkdir any full && mount -t tmpfs -o size=0 none any &&
+    mount -t tmpfs -o size=1 none full && echo > full/file`;
+  const script = `const disk = new (require(process.argv[1] + '/real-disk').RealDisk)('.');
+    Promise.all([disk.freeBytes('any'), disk.freeBytes('full')]).then((all) => console.log(all.join()))`;
+  const output = afterMounts(t, mounts, script);
+  if (output !== undefined) t.equal(output, 'Infinity,0\n');
+  t.end();
+});
+
 t.test('a lock file left by a dead process does not block locking', async (t) => {
   const { disk, root } = newDisk(t);
   writeFileSync(join(root, 'lock'), 'process 1, started once\n');

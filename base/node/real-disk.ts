@@ -15,6 +15,7 @@ import type { Cancel } from '../ports/clock';
 import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
 import { withDescriptors, type DescriptorWait } from './descriptor-wait';
 import { lockDirectory } from './directory-lock';
+import { freeBytesAt } from './free-bytes';
 import { DiskWorker } from './disk-worker';
 import { systemCode } from './errors';
 
@@ -118,10 +119,7 @@ export class RealDisk implements Disk {
 
   /** Precedes every write of the state. Reading the counters costs less than using the pool. */
   freeBytes(path: string): Promise<number> {
-    return new Promise((resolve) => {
-      const { bavail, bsize } = fs.statfsSync(this.#resolve(path));
-      resolve(bavail * bsize);
-    });
+    return new Promise((resolve) => resolve(freeBytesAt(this.#resolve(path))));
   }
 
   async lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }> {

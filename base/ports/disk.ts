@@ -52,7 +52,7 @@ export interface Disk {
   remove(path: string): Promise<void>;
   /** Makes creations, renames and removals in a directory durable (R62). */
   syncDirectory(path: string): Promise<void>;
-  /** Bytes that may still be written on the file system of a path, as reported by the OS. */
+  /** Bytes that may still be written on the file system of a path. Infinity if it has no size. */
   freeBytes(path: string): Promise<number>;
   /** Takes the exclusive lock of a directory, or reports its holder (`undefined` if unknown). */
   lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }>;

@@ -1,6 +1,7 @@
 /** Converts a backup in a temporary directory, to learn what the real conversion will need. */
-import { existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { freeBytesAt } from '../../../base/node/free-bytes';
 import type { Clock } from '../../../base/ports/clock';
 import type { OnProgress } from '../../../store/backup/progress';
 import { QUOTA_BYTES } from '../../../store/replica';
@@ -61,7 +62,8 @@ function* checkSpace(
 ): Generator<Finding> {
   const { dataDir } = etcdPaths(bootstrap);
   const free = freeBytes(dataDir);
-  const text = `The conversion needs ${size(neededBytes)} in ${dataDir}, which has ${size(free)} free`;
+  const room = free === Infinity ? 'reports no size' : `has ${size(free)} free`;
+  const text = `The conversion needs ${size(neededBytes)} in ${dataDir}, which ${room}`;
   yield { level: free < neededBytes ? 'fail' : 'ok', text };
   if (stateBytes < quotaBytes) return;
   yield {
@@ -72,9 +74,7 @@ function* checkSpace(
 
 /** On the file system that has `path`, or would have it. */
 function freeBytes(path: string): number {
-  if (!existsSync(path)) return freeBytes(dirname(path));
-  const { bavail, bsize } = statfsSync(path);
-  return bavail * bsize;
+  return existsSync(path) ? freeBytesAt(path) : freeBytes(dirname(path));
 }
 
 /** LevelDB deletes files meanwhile. */
