@@ -2,7 +2,7 @@
  * A snapshot of the store in a file. All numbers are big-endian.
  *
  *   0     8 bytes   "keelsnap"
- *   8     u32       version of the format: 1, or 2 with padding
+ *   8     u32       version of the format: 1, or 2 with padding, which releases up to 0.6.0 sent
  *   12    u32       length n of the state's header
  *   16    u64       creation time: milliseconds since 1970
  *   24    n bytes   the state's header (snapshot-format.ts), with its own checksum
@@ -93,27 +93,17 @@ async function removeAbandonedPartials(path: string, nowMs: number): Promise<voi
   }
 }
 
-/** Encodes a snapshot file. With `sizeStep`, pads all but the trailer to a multiple of it. */
-export async function* snapshotBytes(
+async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
-  sizeStep?: number,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256');
-  let bytes = 0;
-  const counted = (piece: Uint8Array): Uint8Array => {
+  const hashed = (piece: Uint8Array): Uint8Array => {
     hash.update(piece);
-    bytes += piece.length;
     return piece;
   };
-  yield counted(encodeHead(head, sizeStep === undefined ? VERSION : PADDED_VERSION));
-  for await (const piece of pieces) yield counted(piece);
-  if (sizeStep !== undefined) {
-    const length = sizeStep - ((bytes + PADDING_LENGTH_BYTES) % sizeStep) + PADDING_LENGTH_BYTES;
-    const padding = Buffer.alloc(length);
-    padding.writeUInt16BE(length, length - PADDING_LENGTH_BYTES);
-    yield counted(padding);
-  }
+  yield hashed(encodeHead(head, VERSION));
+  for await (const piece of pieces) yield hashed(piece);
   yield hash.digest();
 }
 

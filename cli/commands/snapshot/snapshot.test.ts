@@ -1,10 +1,12 @@
 /** `keelson snapshot` on files: what is damaged is named, and what is restored opens (S7). */
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import { crc32 } from '../../../base/encoding/crc32';
 import { nullLogger } from '../../../base/ports/logger';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
@@ -25,7 +27,6 @@ import {
   checkSnapshotFile,
   openSnapshotFile,
   readState,
-  snapshotBytes,
   writeSnapshotFile,
 } from '../../../store/backup/snapshot-file';
 import { runSnapshotRestore } from './restore';
@@ -97,12 +98,15 @@ t.test('one flipped bit anywhere in a snapshot is found, and its place is named'
   }
 });
 
-t.test('a snapshot with padding, as clients of etcd want it, is as good', async (t) => {
+t.test('a snapshot with padding, as 0.6.0 sent it to etcdctl, is as good', async (t) => {
   const { path } = await snapshotFile(t);
-  const file = await openSnapshotFile(path);
-  const pieces: Uint8Array[] = [];
-  for await (const piece of snapshotBytes(file, readState(file), 512)) pieces.push(piece);
-  const bytes = Buffer.concat(pieces);
+  const plain = readFileSync(path).subarray(0, -32);
+  const padded = Buffer.concat([plain], plain.length + 514 - ((plain.length + 2) % 512));
+  padded.writeUInt16BE(padded.length - plain.length, padded.length - 2);
+  padded.writeUInt32BE(2, 8);
+  const headBytes = 24 + padded.readUInt32BE(12);
+  padded.writeUInt32BE(crc32(padded.subarray(0, headBytes)), headBytes);
+  const bytes = Buffer.concat([padded, createHash('sha256').update(padded).digest()]);
   t.equal(bytes.length % 512, 32, 'but for its checksum');
   writeFileSync(path, bytes);
   const whole = await check(path);

@@ -2,16 +2,16 @@
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { loggedProgress, type OnProgress } from '../../../store/backup/progress';
-import { snapshotBytes } from '../../../store/backup/snapshot-file';
 import { storeError } from '../../../store/errors';
+import { GrpcError } from '../../../store/etcd/grpc';
 import type { SnapshotDownload, SnapshotPiece } from '../../../store/etcd/served-member';
 import { READING_LIMITS } from '../../../store/replica/snapshots/snapshot-readings';
 import type { SnapshotReading } from '../../../store/wire';
 import { EntrySorter, NoScratchSpace, type ScratchDisk } from './entry-sorter';
 import { encodeEtcdFile } from './etcd-file';
 
-/** What etcd's own clients expect of the size of a snapshot without its checksum. */
-const SIZE_STEP = 512;
+const NO_SPACE_REMEDY =
+  "Free space on the member's disk, or use keelson snapshot save, which needs none there.";
 
 /** What downloads need of their member. */
 export interface DownloadParts {
@@ -29,7 +29,7 @@ export class Downloads {
     this.#parts = parts;
   }
 
-  /** etcd's format, or on a nearly full disk keelson's, which is better than no backup. */
+  /** Always in etcd's format: etcdctl would report any other file as a successful backup. */
   async *file(download: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
     const { logger } = this.#parts;
     if (download.mayBeStale) logger.warn('Saving a snapshot without a leader: it may be stale');
@@ -37,8 +37,9 @@ export class Downloads {
       yield* this.#etcdFile(download);
     } catch (error) {
       if (!(error instanceof NoScratchSpace)) throw error;
-      logger.warn(`${error.message} Sending keelson's format: see keelson snapshot convert`);
-      yield* this.#keelsonFile(download);
+      const message = `${error.message} ${NO_SPACE_REMEDY}`;
+      logger.warn(message);
+      throw new GrpcError('failedPrecondition', message);
     }
   }
 
@@ -77,22 +78,6 @@ export class Downloads {
     }
   }
 
-  /** Its size is unknown, so only the last piece has the right `remainingBytes`. */
-  async *#keelsonFile({ open, signal }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
-    const reading = await open();
-    try {
-      const head = { madeMs: this.#parts.clock.wallMs(), header: reading.header };
-      let blob: Uint8Array | undefined;
-      for await (const next of snapshotBytes(head, piecesOf(reading, signal), SIZE_STEP)) {
-        if (blob !== undefined) yield { blob, remainingBytes: next.length };
-        blob = next;
-      }
-      if (blob !== undefined) yield { blob, remainingBytes: 0 };
-    } finally {
-      reading.close();
-    }
-  }
-
   async #release(sorter: EntrySorter): Promise<void> {
     this.#sorters.delete(sorter);
     // The file's content is no longer needed, so a failure loses nothing.
@@ -103,12 +88,12 @@ export class Downloads {
 async function* piecesOf(
   reading: SnapshotReading,
   signal: AbortSignal,
-  onProgress?: OnProgress,
+  onProgress: OnProgress,
 ): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for (let piece = await reading.next(); piece !== undefined; piece = await reading.next()) {
     signal.throwIfAborted();
-    onProgress?.('reading a snapshot', (bytes += piece.length));
+    onProgress('reading a snapshot', (bytes += piece.length));
     yield piece;
   }
 }

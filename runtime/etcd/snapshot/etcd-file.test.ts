@@ -1,5 +1,5 @@
 /** The writer of etcd's file, judged by keelson's reader. cluster-test/differential/etcd has etcd's verdict. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
@@ -27,7 +27,7 @@ import {
   remove,
   seeded,
 } from '../../../store/state/test-support';
-import { convertSnapshot, inspectSnapshot } from '../../admin/snapshot';
+import { inspectSnapshot } from '../../admin/snapshot';
 import { prepareTarget } from '../../admin/snapshot-target';
 import { Bbolt } from './bbolt';
 import { BRANCH } from './bbolt-format';
@@ -238,18 +238,16 @@ t.test('a store that is sorted on disk', async (t) => {
     t.same([seen.openFiles, clock.pending], [0, 0]);
   });
 
-  await t.test("is sent in keelson's format if the disk fills up", async (t) => {
+  await t.test('fails with a remedy if the disk fills up', async (t) => {
     const { save, seen } = memberOf(t, bench.store);
     seen.onSpill = () => void (seen.freeBytes = 100_000_000);
-    const { path } = await save();
-    t.match(seen, { openFiles: 0, warning: /needs free space.*snapshot convert/ });
-    t.equal(readFileSync(path).length % 512, 32);
-    t.has(await inspectSnapshot(path), { revision: 481 });
-    await t.rejects(convertSnapshot(path, path, {}), /is the source/);
+    const message = /needs free space.*keelson snapshot save/;
+    await t.rejects(save(), { code: 'failedPrecondition', message });
+    t.match(seen, { openFiles: 0, warning: message });
     seen.freeBytes = Infinity;
     seen.onSpill = () => {
       throw new Error('EROFS');
     };
-    t.equal((await save()).bytes.toString('latin1', 0, 8), 'keelsnap', 'or is read-only');
+    await t.rejects(save(), /EROFS.*keelson snapshot save/, 'or is read-only');
   });
 });
