@@ -4,13 +4,15 @@
  */
 import type { MemberId, PeerTransport } from '../../raft';
 import { LATEST_SCHEMA_VERSION } from '../mvcc';
+import type { MemberKeys } from '../wire';
 import type { ReplicaConfig } from './replica-options';
 import type { ServedState } from './replica-state';
 
 /**
  * Why the cluster must stay below `format`, or undefined if every member accepts it. A decision
- * that moves no format may ask only the `connected` members. The last announcement counts for a
- * member that is `moving`, since it may be unreachable until it has its new address.
+ * that moves no format asks only whether the `connected` members' releases are new enough, which a
+ * hold does not change. The last announcement counts for a member that is `moving`, since it may be
+ * unreachable until it has its new address.
  */
 export type FormatGate = (
   format: number,
@@ -23,6 +25,8 @@ export interface FormatGateParts {
   readonly config: Pick<ReplicaConfig, 'memberId' | 'holdFormat'>;
   readonly state: ServedState;
   readonly transport: Pick<PeerTransport, 'peers' | 'storeSchemaMaxOf'>;
+  /** A peer with a key runs 0.5.0 or newer, whatever format it holds. */
+  readonly keys?: Pick<MemberKeys, 'signingPeers'> | undefined;
 }
 
 /** The newest format that a member accepts. */
@@ -37,7 +41,7 @@ export function announcedFormat(
  * Learners count too: they apply the same log. An announcement counts only while its member is
  * connected, because the member may since have restarted with a hold or an older release.
  */
-export function formatGate({ config, state, transport }: FormatGateParts): FormatGate {
+export function formatGate({ config, state, transport, keys }: FormatGateParts): FormatGate {
   return (format, asked = 'all', moving) => {
     const { members } = state.current.members();
     if (members.size === 0) return 'this member has not joined yet';
@@ -46,6 +50,7 @@ export function formatGate({ config, state, transport }: FormatGateParts): Forma
     if (moved && transport.storeSchemaMaxOf(moved) !== undefined) connected.push(moved);
     for (const [id, { name }] of members) {
       const isOwn = id === config.memberId;
+      if (asked === 'connected' && (isOwn || keys?.signingPeers.includes(id) === true)) continue;
       if (!isOwn && !connected.includes(id as MemberId)) {
         if (asked === 'connected') continue;
         return `${name} is not connected`;

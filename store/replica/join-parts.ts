@@ -117,7 +117,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     ...storeSettingsOf(config),
     leaseClock: options.leaseClock,
     leaseJournal: options.leaseJournal,
-    formatGate: formatGate({ config, state, transport }),
+    formatGate: formatGate({ config, state, transport, keys: opened.keys }),
     logEnd: logEndOf(wal),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),

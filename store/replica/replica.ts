@@ -20,6 +20,7 @@ import {
 import { peersOf } from '../../raft/service';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
+import { SESSION_SCHEMA_VERSION } from '../mvcc';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
 import { ANY_ORIGIN, MemberKeys, type LeaderHealth, type ServedStore } from '../wire';
@@ -86,6 +87,7 @@ export class Replica {
         return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
       const shortage = new DiskShortage(options, wal);
+      warnOfFirstFormat(options, state);
       return new Replica(parts, options, { listener, mayServe, shortage });
     } catch (error) {
       if (opened.parts !== undefined) stopServing(opened.parts);
@@ -241,6 +243,14 @@ function stopServing({ memberPeers, health, applier, assembled, link, server }: 
   assembled.stop();
   link.stop();
   server.close();
+}
+
+function warnOfFirstFormat({ config, logger }: ReplicaOptions, state: ReplicaState): void {
+  if (config.holdFormat !== true || state.current.schema() >= SESSION_SCHEMA_VERSION) return;
+  logger?.warn(
+    "holding storage format 1, in which keelson's clients have no exactly-once writes. Remove " +
+      '"holdFormat" or --hold-format, unless you must keep the way back to an older release',
+  );
 }
 
 async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wal> {

@@ -37,10 +37,10 @@ export function checkTxnLimits(
   attempt: WriteAttempt,
 ): StoreError | undefined {
   // Releases up to 0.3.0 reject more than the default at apply, so their state would diverge.
-  const isHeld =
+  const hasOldMember =
     limits.operationsPerTxnMax > STORE_LIMITS.operationsPerTxnMax &&
     formatGate(DELETION_SCHEMA_VERSION, 'connected') !== undefined;
-  const { operationsPerTxnMax } = isHeld ? STORE_LIMITS : limits;
+  const { operationsPerTxnMax } = hasOldMember ? STORE_LIMITS : limits;
   const error = checkTxn(txn, operationsPerTxnMax);
   if (error === undefined) return checkMemberBytes(txnBytes(txn), limits.requestBytesMax, attempt);
   return attempt.isRepeat === true ? (checkTxn(txn) ?? sessionExpired(error.message)) : error;
