@@ -233,3 +233,21 @@ t.test('both libraries warn once on stderr if "members" comes without "bootstrap
   await (await openStore({ directory: join(root, 'alone') })).close();
   t.equal(warnings().length, 0, 'a joiner founds nothing, and a store alone has no peers');
 });
+
+t.test('both libraries warn if the options of a first start stay', async (t) => {
+  const { start, open } = await setUp(t);
+  const warnings: string[] = [];
+  const logger = { ...nullLogger, warn: (message: string) => void warnings.push(message) };
+  for (const [id, begin, first] of [
+    ['a', start, { bootstrap: true }],
+    ['b', open, { bootstrap: true }],
+    ['c', start, { bootstrap: false, join: true }],
+  ] as const) {
+    const counts = [];
+    for (const options of [first, first, { bootstrap: false }]) {
+      await (await begin(id, 'abc', { ...options, logger }))[Symbol.asyncDispose]();
+      counts.push(warnings.splice(0).filter((each) => each.includes('acknowledged')).length);
+    }
+    t.strictSame(counts, [0, 1, 0], id);
+  }
+});

@@ -1,4 +1,6 @@
 /** The options of `startRaftNode`, and their validation. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { types } from 'node:util';
 import {
   BOOLEAN,
@@ -43,7 +45,7 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   /**
    * Whether an empty directory may found a cluster; default true. Pass false after the first
    * start, so that a lost directory is an error and not a second, empty cluster. Leaving it out
-   * logs a warning. `join` ignores this option.
+   * logs a warning, as does true at a later start. `join` ignores this option.
    */
   readonly bootstrap?: boolean | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
@@ -114,17 +116,24 @@ export function checkOptions(options: StartRaftNodeOptions): void {
   checkMembers(CALLER, options);
 }
 
-/** The default of `bootstrap` is unsafe, and stays only because programs depend on it. */
-export function warnOfDefaultBootstrap(
-  { bootstrap, join }: Pick<StartRaftNodeOptions, 'bootstrap' | 'join'>,
+/** The default of `bootstrap` is unsafe, as is keeping the options of a first start. */
+export function warnOfEmptyStart(
+  { bootstrap, join, directory }: Pick<StartRaftNodeOptions, 'bootstrap' | 'join' | 'directory'>,
   logger: RaftLogger,
 ): void {
-  if (bootstrap !== undefined || join === true) return;
-  logger.warn(
-    '"members" is given without "bootstrap", so a member that loses its directory may found a ' +
-      'second, empty cluster. Pass "bootstrap: true" at the first start, and "bootstrap: false" ' +
-      'at every later one.',
-  );
+  const risk =
+    'so a member that loses its directory starts empty, which can lose acknowledged writes';
+  if (bootstrap === undefined && join !== true) {
+    logger.warn(
+      `"members" is given without "bootstrap", ${risk}. Pass "bootstrap: true" at the first ` +
+        'start, and "bootstrap: false" at every later one.',
+    );
+  } else if ((bootstrap === true || join === true) && existsSync(resolve(directory, 'wal'))) {
+    logger.warn(
+      `"${join === true ? 'join' : 'bootstrap'}: true" is still given after the first start, ${risk}. ` +
+        'Once the member belongs to its cluster, pass "bootstrap: false" and no "join".',
+    );
+  }
 }
 
 /** Checks `members` against the other options, which have passed their own rules. */

@@ -28,7 +28,7 @@ import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
 import {
   checkOptions,
-  warnOfDefaultBootstrap,
+  warnOfEmptyStart,
   type IndexedRaftNodeOptions,
   type StartRaftNodeOptions,
 } from './options';
@@ -56,7 +56,7 @@ export async function startRaftNode<Command, Result, State>(
   const disk = new RealDisk(directory);
   const release = await takeDirectory(disk, directory);
   try {
-    warnOfDefaultBootstrap(options, settings.logger);
+    warnOfEmptyStart(options, settings.logger);
     const member = await openMember({ ...settings, directory, disk, network }, network);
     const stopWaiting = disk.waitForDescriptors(settings);
     return checkedMember(member, options, { release, stopWaiting }) as RaftMember<Command, Result>;

@@ -41,7 +41,7 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   /**
    * Whether an empty directory may found a cluster; default true. Pass false after the first
    * start, so that a lost directory is an error and not a second, empty cluster. With `members`
-   * and without `join`, leaving it out logs a warning.
+   * and without `join`, leaving it out logs a warning, as does true at a later start.
    */
   readonly bootstrap?: boolean | undefined;
   /** Cancels the opening. It has no effect afterwards. */

@@ -8,7 +8,7 @@ import { dialPort } from '../../../../base/node/port-link';
 import type { Network } from '../../../../base/ports/network';
 import { createKvClient, withLogin } from '../../../../store/wire';
 import { adaptLogger } from '../../raft/adapt-logger';
-import { warnOfDefaultBootstrap } from '../../raft/options';
+import { warnOfEmptyStart } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { addMember, askClusterId, join } from './join';
@@ -29,7 +29,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const { config } = plan;
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
   const logger = adaptLogger(sink, names, { member: config.name });
-  if (options.members !== undefined) warnOfDefaultBootstrap(options, logger);
+  if (options.members !== undefined) warnOfEmptyStart(options, logger);
   const thread = await startMemberThread(plan, logger);
   const network = await programNetwork(thread, config.address, peers);
   const endpoints = config.peers.map(({ address }) => address);
