@@ -10,6 +10,9 @@ export type CheckedReplica = Pick<Replica, 'figures' | 'status'> & {
 
 type Check = (replica: CheckedReplica) => Promise<string | undefined>;
 
+/** As long as etcd lets a write wait, before it adds its election timeouts. */
+const UNCOMMITTED_MS_MAX = 5_000;
+
 /** The reads of the local state never wait, so a member that responds can serve them. */
 const serializableRead: Check = () => Promise.resolve(undefined);
 
@@ -39,15 +42,30 @@ export const ETCD_CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([
 /** What etcd's `/readyz` asks beyond a replica's own checks. */
 export const ETCD_READINESS = ['data_corruption', 'non_learner', 'linearizable_read'];
 
-/** The response to `/health`, with etcd's reasons. */
+/**
+ * The response to `/health`, with etcd's reasons. Liveness probes ask with `serializable=true`,
+ * which leaves out what a restart cannot mend: the quorum and the disks.
+ */
 export async function etcdHealth(
   replica: CheckedReplica,
   query: URLSearchParams,
 ): Promise<HttpAnswer> {
-  const read = query.get('serializable') === 'true' ? serializableRead : linearizableRead;
-  const reason = (await alarmProblem(replica, query.getAll('exclude'))) ?? (await read(replica));
+  const excluded = query.getAll('exclude');
+  let reason = await alarmProblem(replica, excluded);
+  if (query.get('serializable') !== 'true') {
+    reason ??= writeProblem(replica, excluded) ?? (await linearizableRead(replica));
+  }
   const body = JSON.stringify({ health: String(reason === undefined), reason: reason ?? '' });
   return { status: reason === undefined ? 200 : 503, contentType: 'application/json', body };
+}
+
+/** Reads still work on full disks. Those of other members show only in what stays uncommitted. */
+function writeProblem(replica: CheckedReplica, excluded: readonly string[]): string | undefined {
+  const { disk, hasLeader, uncommittedMs } = replica.figures();
+  if (disk === 'stuck') return 'DISK STUCK';
+  if (excluded.includes('NOSPACE')) return undefined;
+  if (disk === 'noSpace') return 'DISK NOSPACE';
+  return hasLeader && uncommittedMs >= UNCOMMITTED_MS_MAX ? 'RAFT NO COMMIT' : undefined;
 }
 
 async function alarmProblem(

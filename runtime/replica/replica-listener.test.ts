@@ -22,6 +22,7 @@ const HEALTHY: ReplicaFigures = {
   isLearner: false,
   leaderChanges: 2,
   commitIndex: 41,
+  uncommittedMs: 0,
   appliedIndex: 40,
   proposalsPending: 3,
   proposalsFailed: 1,
@@ -93,6 +94,19 @@ t.test('probes that are written for etcd work', async (t) => {
   now.alarms = [{ kind: 'corrupt', memberId: '0000000000000001' }];
   t.match(await ask('/readyz/data_corruption'), /^503 .*ALARM CORRUPT/);
   t.strictSame(now.results, [true, false, false, false, true], 'only /health is counted');
+});
+
+t.test('/health fails while no write can succeed, but liveness probes pass', async (t) => {
+  for (const [reason, change] of [
+    ['DISK NOSPACE', { disk: 'noSpace' }],
+    ['DISK STUCK', { disk: 'stuck' }],
+    ['RAFT NO COMMIT', { uncommittedMs: 5_000 }],
+  ] as const) {
+    const ask = await withListener(t, { figures: { ...HEALTHY, ...change }, alarms: [] });
+    t.equal(await ask('/health'), `503 {"health":"false","reason":"${reason}"}`);
+    t.match(await ask('/health?exclude=NOSPACE'), reason === 'DISK STUCK' ? /^503/ : /^200/);
+    for (const path of ['/health?serializable=true', '/livez']) t.match(await ask(path), /^200/);
+  }
 });
 
 t.test('/readyz of keelson etcd responds with 503 wherever etcd does', async (t) => {

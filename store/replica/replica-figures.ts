@@ -2,6 +2,7 @@
  * A replica's figures for metrics and health checks. They are read on demand, so the hot paths do
  * no reporting.
  */
+import type { Clock } from '../../base/ports/clock';
 import type { DiskState, MemberId, RaftNode } from '../../raft';
 import type { Proposer } from '../../raft/service';
 import type { Revision } from '../kv';
@@ -19,6 +20,8 @@ export interface ReplicaFigures {
   /** How often this member has learned of another leader since it started. */
   readonly leaderChanges: number;
   readonly commitIndex: number;
+  /** How long the samples have shown the same first uncommitted entry. */
+  readonly uncommittedMs: number;
   readonly appliedIndex: number;
   readonly proposalsPending: number;
   /** Proposals that were abandoned, whether definitely not applied or of unknown outcome. */
@@ -44,6 +47,7 @@ export interface ReplicaFigures {
 /** The parts that the figures are read from. */
 export interface FiguresParts {
   readonly memberId: string;
+  readonly options: { readonly clock: Clock };
   readonly node: RaftNode;
   readonly proposer: Proposer;
   readonly state: ReplicaState;
@@ -63,8 +67,13 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
     lastLeader = leaderId;
     leaderChanges += 1;
   });
+  let waiting: { readonly commitIndex: number; readonly sinceMs: number } | undefined;
   return () => {
-    const { term, leaderId, role, commitIndex, appliedIndex, confState, disk } = node.status();
+    const status = node.status();
+    const { term, leaderId, role, commitIndex, appliedIndex, confState, disk } = status;
+    const nowMs = parts.options.clock.monotonicMs();
+    if (status.lastIndex <= commitIndex) waiting = undefined;
+    else if (waiting?.commitIndex !== commitIndex) waiting = { commitIndex, sinceMs: nowMs };
     const { voters } = confState;
     return {
       term,
@@ -73,6 +82,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       isLearner: !voters.includes(memberId as MemberId),
       leaderChanges,
       commitIndex,
+      uncommittedMs: nowMs - (waiting?.sinceMs ?? nowMs),
       appliedIndex,
       ...assembled.load(),
       answers: server.answers,
