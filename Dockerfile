@@ -26,6 +26,7 @@ RUN cd /usr/local/bin \
  && printf '#!/bin/sh\nexec /usr/local/bin/keelson etcd "$@"\n' > etcd \
  && chmod 755 etcd keelson \
  && etcd --version
+# runtime/etcd/member/other-data.ts recognizes the image by this directory.
 WORKDIR /var/lib/etcd
 EXPOSE 2379 2380
 ENTRYPOINT []

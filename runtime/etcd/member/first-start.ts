@@ -18,7 +18,7 @@ import type { ServiceContext } from '../../service';
 import { etcdIdentityOf, etcdPaths, type BootstrapFlags } from './identity';
 import { foundingIdentity, joinedIdentity } from './join';
 import { adoptRestoredCluster, finishReplacement, forceNewCluster } from './new-cluster';
-import { rejectNewerData, rejectOtherData } from './other-data';
+import { checkRelativeDirectory, rejectNewerData, rejectOtherData } from './other-data';
 
 /** The settings that count only at a member's first start, besides its directory. */
 export interface Bootstrap extends BootstrapFlags {
@@ -55,6 +55,7 @@ export async function establishIdentity(
   // First, so that a trial start beside a running etcd also checks the certificates.
   const network = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
   rejectOtherData(bootstrap, bootstrap.walDir);
+  checkRelativeDirectory(bootstrap, context.logger);
   if (bootstrap.discovery.length > 0) {
     throw new CommandError(
       `A member cannot honour ${bootstrap.discovery.join(', ')}. List the members in --initial-cluster.`,

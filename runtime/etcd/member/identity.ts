@@ -73,8 +73,11 @@ export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
 }
 
 /** Where a member's files are. etcd keeps its own in `member`, so the two never mix. */
-export function etcdPaths(flags: BootstrapFlags): Pick<EtcdIdentity, 'dataDir' | 'directory'> {
-  const dataDir = resolve(flags.dataDir ?? `${flags.name ?? DEFAULT_NAME}.etcd`);
+export function etcdPaths(
+  flags: BootstrapFlags,
+  workingDirectory = '',
+): Pick<EtcdIdentity, 'dataDir' | 'directory'> {
+  const dataDir = resolve(workingDirectory, flags.dataDir ?? `${flags.name ?? DEFAULT_NAME}.etcd`);
   return { dataDir, directory: join(dataDir, 'keelson') };
 }
 

@@ -3,11 +3,12 @@
  * store in its place would look as if their writes were undone.
  */
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, readdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
 import { systemCode } from '../../../base/node';
+import type { Logger } from '../../../base/ports/logger';
 import { rejectUnfinishedRestore } from '../../data-dir/build-directory';
 import type { MemberFile } from '../../data-dir/member-file';
 import { DEFAULT_NAME, etcdPaths, type BootstrapFlags } from './identity';
@@ -15,6 +16,9 @@ import { hasEtcdData, RETIRED } from './retire-etcd';
 
 /** Covers bbolt's two meta pages at the largest page size. Every commit rewrites one of them. */
 const DIGESTED_BYTES = 128 * 1024;
+
+/** The working directories of etcd's image and of keelson's, which its Dockerfile sets. */
+const IMAGES = { etcd: '/', keelson: '/var/lib/etcd' };
 
 /** Changes whenever etcd runs in `dataDir`. Undefined without a readable database of etcd. */
 export async function etcdDigestOf(dataDir: string): Promise<string | undefined> {
@@ -73,6 +77,34 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
         '--data-dir. To restore a snapshot for keelson etcd, give the restore --name.',
     );
   }
+}
+
+/**
+ * Before a start without data. In etcd's image a relative directory is below `/`, so the settings
+ * mean the data or volume there. Outside keelson's image it may be unrelated, and gets a warning.
+ */
+export function checkRelativeDirectory(
+  flags: BootstrapFlags,
+  logger: Logger,
+  images = IMAGES,
+): void {
+  const { dataDir } = etcdPaths(flags);
+  const meant = etcdPaths(flags, images.etcd).dataDir;
+  if (meant === dataDir) return;
+  const isInImage = dataDir === etcdPaths(flags, images.keelson).dataDir;
+  // `member` is etcd's folder, or the file that keelson leaves in its place.
+  const hasData = ['member', 'keelson/member.json'].some((name) => existsSync(join(meant, name)));
+  const isOnVolume = (path: string): boolean => deviceOf(path) !== deviceOf(images.etcd);
+  if (!hasData && !(isInImage && isOnVolume(meant) && !isOnVolume(dataDir))) return;
+  const message =
+    `The relative data directory is ${dataDir}, which has no data, but ${meant} ` +
+    `${hasData ? 'has some' : 'is on a volume'}. Set --data-dir to an absolute path.`;
+  if (isInImage) throw new CommandError(message);
+  logger.warn(message);
+}
+
+function deviceOf(path: string): number {
+  return existsSync(path) ? statSync(path).dev : deviceOf(dirname(path));
 }
 
 function hasEtcdWal(walDir: string): boolean {
