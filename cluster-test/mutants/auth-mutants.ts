@@ -148,6 +148,18 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     killers: [test('runtime/replica/joining')],
   },
   {
+    name: 'a member with a root password is open until it has a quorum',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/replica/membership/auth-evidence.ts',
+        old: `options.config.awaitsAuthentication === true`,
+        new: `false`,
+      },
+    ],
+    killers: [test('runtime/etcd/member/root-password')],
+  },
+  {
     name: 'any caller gets a ticket',
     rule: 'S51',
     patches: [

@@ -61,7 +61,7 @@ export interface StartReplicaOptions
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
 export interface ReplicaTuning extends Pick<
   ReplicaConfig,
-  'raft' | 'limits' | 'announcedName' | 'formerClusters'
+  'raft' | 'limits' | 'announcedName' | 'formerClusters' | 'awaitsAuthentication'
 > {
   readonly login?: LoginOptions;
 }

@@ -88,6 +88,7 @@ async function serve(
     keys: new MemberKeys(credentials, { ...SERVED, incarnation: 1 }, () => peerIds),
     isBehindAuthentication: () => false,
     hasOldMember: (): boolean => false,
+    awaitsAuthentication: () => false,
     isRebuilder: () => Promise.resolve(false),
   };
   const health = { hasLeader: () => true, onChange: () => nothing };

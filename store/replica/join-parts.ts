@@ -174,6 +174,7 @@ function makeServer(
   };
   const { clusterId, memberId } = config;
   const isBehindAuthentication = (): boolean => evidence.isAheadOf(state.current);
+  const awaitsAuthentication = (): boolean => evidence.isAwaiting(state.current);
   return new KvServer({
     store: assembled.store,
     clusterId,
@@ -181,7 +182,9 @@ function makeServer(
     health,
     elections,
     credentials,
-    members: keys && knownMembers(options, transport, { keys, isBehindAuthentication }),
+    members:
+      keys &&
+      knownMembers(options, transport, { keys, isBehindAuthentication, awaitsAuthentication }),
     logger,
   });
 }

@@ -53,6 +53,8 @@ export interface ReplicaConfig {
   readonly hasCertifiedPeers?: boolean;
   /** A user with the root role, to join without a certificate if authentication is enabled. */
   readonly joinLogin?: { readonly user: string; readonly password: string } | undefined;
+  /** With separate ports: it admits only members until it has seen authentication enabled. */
+  readonly awaitsAuthentication?: boolean;
   /** Default `RAFT_DEFAULTS`. */
   readonly raft?: RaftSettings;
   /** How much history the compactor keeps; 0 turns it off. Default 5 min. */

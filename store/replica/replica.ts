@@ -83,6 +83,7 @@ export class Replica {
       await state.installed();
       const listener = await options.network.listen(config.address, (link, protocol) => {
         const origin = options.originOf?.(link) ?? ANY_ORIGIN;
+        if (!origin.mayBePeer && evidence.isAwaiting(state.current)) return undefined;
         if (protocol === 'kv') return mayServe() ? parts.server.accept(link, origin) : undefined;
         return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
@@ -122,9 +123,9 @@ export class Replica {
     void parts.removed.then(() => this.#leave());
   }
 
-  /** Whether it includes all that clients may have seen. A rebuilt state lags at first (R85). */
+  /** False while a rebuilt state lags what clients saw (R85), or authentication is awaited. */
   get mayServe(): boolean {
-    return this.#mayServe();
+    return this.#mayServe() && !this.#parts.evidence.isAwaiting(this.#parts.state.current);
   }
 
   /** What signs this member's tokens. Absent without `credentials`. */

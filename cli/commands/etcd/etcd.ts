@@ -17,6 +17,7 @@ const HEADING = `Usage: keelson etcd [flags]
 
 Runs a store member with the settings of etcd 3.4 to 3.6. Each flag can be a variable instead, such
 as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables are ignored.
+ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE enables authentication, as in Bitnami's image.
 
 check reports what would fail or differ if the etcd member with these settings moved to keelson.
 BACKUP is a file from etcdctl snapshot save. It changes nothing, and etcd keeps running.`;

@@ -60,6 +60,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
     },
     ports,
     joinUser: flags.text('join-user') ?? '',
+    rootPassword: given.rootPassword,
     holdFormat: flags.bool('hold-format') === true,
     tuning: { raft: raftOf(flags), limits, login: auth.login },
     ...retentionOf(flags),

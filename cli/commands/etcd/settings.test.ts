@@ -45,6 +45,26 @@ t.test("the defaults are etcd's", (t) => {
   t.end();
 });
 
+t.test("Bitnami's root password comes from a variable or a file", (t) => {
+  const read = (variables: Record<string, string>, line = '') => {
+    const { options, unused } = translate(line, variables);
+    t.strictSame(unused, []);
+    return options.rootPassword;
+  };
+  const given = { ETCD_ROOT_PASSWORD: 'a b' };
+  const fromFile = (text: string) => read({ ...given, ETCD_ROOT_PASSWORD_FILE: fileWith(text) });
+  t.equal(read({ ETCD_ROOT_PASSWORD: '', ETCD_ROOT_PASSWORD_FILE: '' }), undefined);
+  t.equal(read(given), 'a b');
+  t.equal(read(given, `--config-file ${fileWith('name: a')}`), 'a b');
+  for (const text of ['pä ', 'pä \n', '\uFEFFpä \r\n\r\n']) t.equal(fromFile(text), 'pä ');
+  for (const text of ['', '\n', 'a\nb', 'a\0']) t.throws(() => fromFile(text), /one line/);
+  t.throws(
+    () => read({ ETCD_ROOT_PASSWORD_FILE: directory }),
+    /Cannot read ETCD_ROOT_PASSWORD_FILE/,
+  );
+  t.end();
+});
+
 t.test('--hold-format counts beside a configuration file', (t) => {
   const holds = (text: string, line: string, variables = {}) => {
     const { options, unused } = translate(`--config-file ${fileWith(text)} ${line}`, variables);

@@ -2,6 +2,8 @@
  * Reads etcd's settings with etcd's precedence. A configuration file replaces all flags and
  * variables. Without one, a setting may be a flag or a variable, but not both.
  */
+import { readFileSync } from 'node:fs';
+import { CommandError, describeFailure } from '../../../base/failure';
 import { GoFlags, UsageError } from '../../flags/go/go-flags';
 import { ETCD_SETTINGS, MEMBER_FLAGS } from './settings';
 
@@ -12,6 +14,7 @@ export interface GivenSettings {
   /** Flags, variables and keys that etcd would ignore too. */
   readonly unread: readonly string[];
   readonly fileWarnings?: readonly string[];
+  readonly rootPassword?: string | undefined;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -22,14 +25,18 @@ const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && nam
 /** It counts beside a file too: a format that has moved cannot move back. */
 const HOLD = 'hold-format';
 
+/** The scripts of Bitnami's image read it, so it is no flag, and counts beside a file too. */
+const ROOT_PASSWORD = 'ETCD_ROOT_PASSWORD';
+
 /** Throws a `UsageError` or, for a bad file, a `CommandError`. */
 export function readSettings(args: readonly string[], environment: Environment): GivenSettings {
   const flags = new GoFlags(MEMBER_FLAGS, args);
   const onlyPrints = flags.bool('help') === true || flags.bool('version') === true;
   if (onlyPrints) return { flags, isFromFile: false, unread: [] };
-  const variables = Object.keys(environment).filter(
-    (key) => key.startsWith('ETCD_') && (environment[key] ?? '') !== '',
-  );
+  const rootPassword = rootPasswordOf(environment);
+  const variables = Object.keys(environment)
+    .filter((key) => key.startsWith('ETCD_') && (environment[key] ?? '') !== '')
+    .filter((key) => key !== ROOT_PASSWORD && key !== `${ROOT_PASSWORD}_FILE`);
   const file = flags.text('config-file') ?? environment['ETCD_CONFIG_FILE'] ?? '';
   if (file !== '') {
     // The YAML parser is large.
@@ -40,7 +47,8 @@ export function readSettings(args: readonly string[], environment: Environment):
     const unread = replaced.filter((each) => !read.includes(each));
     const hold = flags.text(HOLD) ?? environment[variableOf(HOLD)] ?? '';
     if (hold !== '' && fromFile.bool(HOLD) !== true) fromFile.add(HOLD, hold, flagOf(HOLD));
-    return { flags: fromFile, isFromFile: true, unread: [...unread, ...unknownKeys], fileWarnings };
+    unread.push(...unknownKeys);
+    return { flags: fromFile, isFromFile: true, unread, fileWarnings, rootPassword };
   }
   const unread: string[] = [];
   for (const key of variables) {
@@ -49,7 +57,21 @@ export function readSettings(args: readonly string[], environment: Environment):
     else if (flags.has(name)) throw new UsageError(`${key} conflicts with --${name}: unset one`);
     else flags.add(name, environment[key] ?? '', key);
   }
-  return { flags, isFromFile: false, unread };
+  return { flags, isFromFile: false, unread, rootPassword };
+}
+
+/** As in Bitnami's image, the file comes first. A bad one must not leave the store open. */
+function rootPasswordOf(environment: Environment): string | undefined {
+  const { [ROOT_PASSWORD]: given, [`${ROOT_PASSWORD}_FILE`]: path = '' } = environment;
+  if (path === '') return given === '' ? undefined : given;
+  let password: string;
+  try {
+    password = readFileSync(path, 'utf8').replace(/^\uFEFF|[\r\n]+$/g, '');
+  } catch (error) {
+    throw new CommandError(`Cannot read ${ROOT_PASSWORD}_FILE: ${describeFailure(error)}`);
+  }
+  if (/^[^\0\r\n]+$/.test(password)) return password;
+  throw new CommandError(`${ROOT_PASSWORD}_FILE must have one line of UTF-8: ${path}.`);
 }
 
 function flagOf(name: string): string {

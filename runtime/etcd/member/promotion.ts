@@ -9,16 +9,18 @@ const RETRY_MS = 200;
 /** A promotion is normally rejected a few times, while the member catches up. */
 const LOG_INTERVAL_MS = 10_000;
 
-/** Resolves when the member is current and has its role, or when `signal` aborts. */
+/** Resolves when the member is current, set up and has its role, or when `signal` aborts. */
 export async function enterService(
   replica: Replica,
   { clock, logger }: ServiceContext,
   signal: AbortSignal,
+  setUp?: () => Promise<void>,
 ): Promise<void> {
   let loggedMs = clock.monotonicMs();
   while (!signal.aborted) {
     try {
       await replica.kv.currentRevision();
+      await setUp?.();
       const { memberId, members } = await replica.membership.memberList();
       const role = members.find((each) => each.memberId === memberId)?.role;
       if (role !== 'learner' || !isMeantToVote(memberId)) return;

@@ -1,5 +1,6 @@
 /** Starts a replica from etcd's settings. */
 import { CommandError } from '../../../base/failure';
+import { realCredentials } from '../../../base/node';
 import { updateMemberFile } from '../../data-dir/member-file';
 import type { RetentionOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
@@ -12,6 +13,7 @@ import { etcdPaths } from './identity';
 import { writePeerAccess } from './peer-access';
 import { enterService } from './promotion';
 import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
+import { enableAuthentication, withRootPassword } from './root-password';
 import { notifySystemd } from './systemd';
 
 export interface EtcdMemberOptions extends RetentionOptions {
@@ -20,11 +22,13 @@ export interface EtcdMemberOptions extends RetentionOptions {
   readonly tuning: ReplicaTuning;
   /** `NAME:PASSWORD`, or empty. */
   readonly joinUser?: string;
+  /** The member serves no client until authentication is enabled, which it does itself. */
+  readonly rootPassword?: string | undefined;
 }
 
 /** Resolves once it is listening. As in etcd, systemd is notified only when it has a quorum. */
 export async function startEtcdMember(
-  { bootstrap, ...options }: EtcdMemberOptions,
+  { bootstrap, rootPassword, ...options }: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
   await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
@@ -43,9 +47,12 @@ export async function startEtcdMember(
     members.flatMap(({ address, urls }) => (urls ? [[address, urls]] : [])),
   );
   const peer = { ...options.ports.peer, firstUrls };
-  const settings = { ...options, ports: { ...options.ports, peer }, tuning };
+  const settings = withRootPassword(
+    { ...options, ports: { ...options.ports, peer }, tuning, join },
+    rootPassword,
+  );
   const { replica, ...service } = await startReplica(
-    { ...settings, clusterId, name, members, join, dataDir, memberDir, profile: 'default' },
+    { ...settings, clusterId, name, members, dataDir, memberDir, profile: 'default' },
     context,
   );
   if (identity.hasNotice !== true && hasNotice(dataDir)) {
@@ -66,8 +73,13 @@ export async function startEtcdMember(
   };
   await recordAccess();
   const stop = new AbortController();
+  const credentials = realCredentials(tuning.login?.bcryptCost);
+  const setUp =
+    rootPassword === undefined
+      ? undefined
+      : () => enableAuthentication(replica, rootPassword, credentials);
   // A rejection is a bug, and ends the process.
-  void enterService(replica, context, stop.signal).then(async () => {
+  void enterService(replica, context, stop.signal, setUp).then(async () => {
     if (stop.signal.aborted) return;
     // It may have missed a change while it was down.
     await recordAccess();

@@ -5,23 +5,25 @@
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { StateStore } from '../../state';
-import type { ReplicaOptions } from '../replica-options';
+import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
 
 const FILE = 'auth-seen.json';
 
 type Options = Pick<ReplicaOptions, 'disk' | 'logger'> & {
-  readonly config: { readonly clusterId: string };
+  readonly config: Pick<ReplicaConfig, 'clusterId' | 'awaitsAuthentication'>;
 };
 
 /** What a member knows of authentication beyond its state. */
 export class AuthEvidence {
   readonly #options: Options;
   #index: number;
+  #isAwaiting: boolean;
   #saved = Promise.resolve();
 
   private constructor(options: Options, index: number) {
     this.#options = options;
     this.#index = index;
+    this.#isAwaiting = options.config.awaitsAuthentication === true;
   }
 
   /** Ignores the file of a cluster that a recovery has replaced. */
@@ -37,7 +39,14 @@ export class AuthEvidence {
 
   /** Whether `state` lacks an `auth enable`, and so takes any caller for root. */
   isAheadOf(state: Pick<StateStore, 'auth' | 'applied'>): boolean {
-    return !state.auth().isEnabled && state.applied().index < this.#index;
+    return (
+      this.isAwaiting(state) || (!state.auth().isEnabled && state.applied().index < this.#index)
+    );
+  }
+
+  /** Whether the settings demand authentication, and no state has shown it since the start. */
+  isAwaiting(state: Pick<StateStore, 'auth'>): boolean {
+    return (this.#isAwaiting &&= !state.auth().isEnabled);
   }
 
   /** Records that authentication was enabled at `index`. */

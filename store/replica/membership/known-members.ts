@@ -10,7 +10,7 @@ const STATUS_TIMEOUT_MS = 3_000;
 export function knownMembers(
   { network, clock }: Pick<ReplicaOptions, 'network' | 'clock'>,
   transport: PeerTransport,
-  own: Pick<KnownMembers, 'keys' | 'isBehindAuthentication'>,
+  own: Pick<KnownMembers, 'keys' | 'isBehindAuthentication' | 'awaitsAuthentication'>,
 ): KnownMembers {
   return {
     ...own,

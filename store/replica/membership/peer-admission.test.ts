@@ -16,7 +16,11 @@ const peerOf = (memberId: string) => ({ memberId, name: memberId, address: `${me
 function member(
   memberId: string,
   secret: string,
-  evidence: Pick<AuthEvidence, 'index' | 'note'> = { index: 0, note: () => undefined },
+  evidence: Pick<AuthEvidence, 'index' | 'note' | 'isAwaiting'> = {
+    index: 0,
+    note: () => undefined,
+    isAwaiting: () => false,
+  },
   certified?: { readonly peerUrlsOf: (address: string) => readonly string[] },
 ) {
   const keys = new MemberKeys(realCredentials(), { memberId, incarnation: 1 }, () => ['a', 'b']);
@@ -38,7 +42,7 @@ function member(
     fail: (error) => t.error(error),
   });
   const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof('b') } as Hello;
-  return { admission, keys, hello, now };
+  return { admission, keys, hello, now, config };
 }
 
 const ofOldRelease = (memberId: string) => ({ memberId, logId: `log-${memberId}` }) as Hello;
@@ -137,6 +141,14 @@ t.test("neither this member's log ID nor a peer's admits a stranger", (t) => {
   for (const forged of [member('b', '').hello, ofOldRelease('b')]) {
     t.equal(admission.judge(forged, false, true), 'undialled');
   }
+  t.end();
+});
+
+t.test('a peer that only the settings list is trusted at its address', (t) => {
+  const [{ admission, config }, { hello }] = [member('a', 'former'), member('new', 'secret')];
+  t.equal(admission.judge(hello, true), 'unproven');
+  Object.assign(config, { peers: [peerOf('new')] });
+  t.same([admission.judge(hello, false), admission.judge(hello, true)], ['undialled', 'admitted']);
   t.end();
 });
 

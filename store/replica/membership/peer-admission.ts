@@ -37,7 +37,7 @@ interface AdmissionParts {
   readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock' | 'peerUrlsOf'>;
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
   readonly keys: MemberKeys;
-  readonly evidence: Pick<AuthEvidence, 'index' | 'note'>;
+  readonly evidence: Pick<AuthEvidence, 'index' | 'note' | 'isAwaiting'>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -68,6 +68,8 @@ export class MemberAdmission implements PeerAdmission {
     const { isEnabled } = state.current.auth();
     if (isEnabled && !this.#wasEnabled) evidence.note(state.current.applied().index);
     this.#wasEnabled = isEnabled;
+    // Ends the wait now, because authentication may be disabled again before anyone asks.
+    evidence.isAwaiting(state.current);
   }
 
   proof(peerId: string): string {
@@ -150,6 +152,7 @@ export class MemberAdmission implements PeerAdmission {
   #expectsAuthentication(): boolean {
     const { options, state, evidence } = this.#parts;
     if (state.current.applied().index < evidence.index) return true;
+    if (evidence.isAwaiting(state.current)) return true;
     const { isJoining = false, joinLogin } = options.config;
     if (!isJoining || joinLogin === undefined || this.#isRecorded()) return false;
     return this.#granted !== undefined || this.#accepted.size === 0;

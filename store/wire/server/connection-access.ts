@@ -105,7 +105,7 @@ export class ConnectionAccess {
   }
 
   /**
-   * Hides the log IDs from all but root, since peers of 0.6.0 take one for a credential. Until a new
+   * Hides the log IDs from all but root, since 0.6.0 takes one for a credential. Until a new
    * member has replayed the log up to its first contact, it may take any caller for root.
    */
   shownMembers(list: MemberList): MemberList {
@@ -119,6 +119,12 @@ export class ConnectionAccess {
 
   /** Makes a member retry that cannot be recognized yet. A denial would reach its client. */
   postponement(body: ClientBody): StoreError | undefined {
+    if (
+      this.#authentication?.members?.awaitsAuthentication() === true &&
+      !this.#peer.admits(body)
+    ) {
+      return storeError('RAFT_NO_LEADER', 'Request rejected: authentication is not enabled yet');
+    }
     if (!this.#peer.isUndecided(body) || !this.#store.auth().isEnabled) return undefined;
     return storeError('RAFT_NO_LEADER', 'Request rejected: the caller is no connected member');
   }

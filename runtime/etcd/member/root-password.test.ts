@@ -1,0 +1,118 @@
+/** Members with `ETCD_ROOT_PASSWORD` and plaintext peers, which must never be open. */
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { RealClock, systemRandom, WsNetwork } from '../../../base/node';
+import { nullLogger } from '../../../base/ports/logger';
+import { RAFT_PROFILES } from '../../../raft';
+import { encodeHello } from '../../../raft/transport/codec';
+import { CLOSE_CODES } from '../../../raft/transport/hello';
+import { SCHEMA_VERSION } from '../../../store/mvcc';
+import { requireMemberFile } from '../../data-dir/member-file';
+import { planMembers } from '../../replica/test-support/real-members';
+import { connectStore } from '../../store-entry';
+import { startEtcdMember } from './start-member';
+
+const root = t.testdir();
+const KEY = { key: 'aw==' };
+
+async function plan(t: Test, count: number) {
+  const addresses = (await planMembers(count)).map(({ address }) => address);
+  return async (index: number, rootPassword?: string, size = count, isExisting = false) => {
+    let onServing = (): void => undefined;
+    const serving = new Promise<void>((resolve) => (onServing = resolve));
+    const info = (message: string) => (message === 'serving clients' ? onServing() : undefined);
+    const address = addresses[index]!;
+    const listed = addresses.slice(0, size).map((each, i) => `m${i}=http://${each}`);
+    const dataDir = join(root, address.replace(/\D/g, ''));
+    const urls = { initialCluster: listed.join(), initialAdvertisePeerUrls: `http://${address}` };
+    const member = await startEtcdMember(
+      {
+        bootstrap: { name: `m${index}`, dataDir, ...urls, isExisting, discovery: [] },
+        ports: {
+          peer: { listenUrls: [`http://${address}`] },
+          client: { listenUrls: ['http://127.0.0.1:0'] },
+        },
+        tuning: { raft: RAFT_PROFILES.default, login: { bcryptCost: 4 } },
+        rootPassword,
+      },
+      { clock: new RealClock(), random: systemRandom().random, logger: { ...nullLogger, info } },
+    );
+    t.teardown(() => member.close());
+    const url = member.clientUrls![0]!;
+    const post = async (path: string, body: object, token?: string) => {
+      const headers = { connection: 'close', ...(token !== undefined && { authorization: token }) };
+      const init = { method: 'POST', headers, body: JSON.stringify(body) };
+      const response = await fetch(`${url}/v3/${path}`, init);
+      return `${response.status} ${await response.text()}`;
+    };
+    const asRoot = async (password: string, path: string, body: object) => {
+      const login = await post('auth/authenticate', { name: 'root', password });
+      const token = /"token":"(.*?)"/.exec(login)?.[1];
+      return token === undefined ? login : post(path, body, token);
+    };
+    return { close: () => member.close(), addresses, address, url, dataDir, serving, post, asRoot };
+  };
+}
+
+t.test('founders admit no stranger before or after their quorum', async (t) => {
+  const start = await plan(t, 4);
+  const first = await start(0, 'pw', 3);
+  t.match(await first.post('kv/range', { ...KEY, serializable: true }), /^503/);
+  const options = { insecurePlaintext: true, requestTimeoutMs: 300 };
+  await using client = connectStore({ ...options, endpoints: [new URL(first.url).host] });
+  await t.rejects(client.get('k', { serializable: true }));
+  await using atPeerPort = connectStore({ ...options, endpoints: [first.address] });
+  await t.rejects(atPeerPort.memberRemove('00000000000000ee'), /not enabled yet/);
+  const { clusterId, memberId } = requireMemberFile(join(first.dataDir, 'keelson'));
+  const hello = encodeHello({
+    versionMin: 1,
+    versionMax: 1,
+    clusterId,
+    memberId: '00000000000000ee',
+    expectedPeerId: memberId,
+    logId: '00000000000000aa',
+    incarnation: 1,
+    storeSchema: SCHEMA_VERSION,
+    address: first.addresses[3]!,
+  });
+  const refusal = await new Promise((resolve) => {
+    const link = new WsNetwork({ security: { kind: 'plaintext' } }).dial(first.address, 'raft', {
+      onOpen: () => link.send(hello),
+      onFrame: resolve,
+      onClose: resolve,
+    });
+  });
+  t.match(refusal, { code: CLOSE_CODES.certificate });
+
+  const all = [first, ...(await Promise.all([start(1, 'pw', 3), start(2, 'pw', 3)]))];
+  for (const member of all) {
+    await member.serving;
+    t.match(await member.post('kv/put', KEY), /user name is empty/);
+    t.match(await member.asRoot('pw', 'kv/put', KEY), /^200/);
+  }
+});
+
+t.test('it closes an open store, lets a member join, and keeps a changed password', async (t) => {
+  const start = await plan(t, 2);
+  const open = await start(0, undefined, 1);
+  await open.serving;
+  await open.post('kv/put', KEY);
+  await open.post('auth/user/add', { name: 'root', password: 'other' });
+  await open.close();
+
+  const closed = await start(0, 'pw', 1);
+  await closed.serving;
+  t.match(await closed.asRoot('other', 'kv/range', KEY), /authentication failed/);
+  t.match(await closed.asRoot('pw', 'kv/range', KEY), /"count":"1"/);
+  await closed.asRoot('pw', 'auth/user/changepw', { name: 'root', password: 'new' });
+  await closed.close();
+
+  const again = await start(0, 'pw', 1);
+  await again.serving;
+  const added = { peerURLs: [`http://${again.addresses[1]!}`] };
+  t.match(await again.asRoot('new', 'cluster/member/add', added), /^200/);
+  const joiner = await start(1, 'new', 2, true);
+  await joiner.serving;
+  t.match(await joiner.asRoot('new', 'auth/disable', {}), /^200/);
+  t.match(await again.post('kv/range', KEY), /"count":"1"/, 'root may still disable it');
+});

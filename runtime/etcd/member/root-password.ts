@@ -1,0 +1,43 @@
+/** Enables authentication for `ETCD_ROOT_PASSWORD`. */
+import type { Credentials } from '../../../base/ports/credentials';
+import { ROOT } from '../../../store/auth';
+import type { Replica } from '../../../store/replica';
+import type { StartReplicaOptions } from '../../replica/start-replica';
+
+/** Makes a member wait for authentication, and join as root unless it has another user. */
+export function withRootPassword<T extends Partial<StartReplicaOptions>>(
+  options: T,
+  password: string | undefined,
+): T {
+  if (password === undefined) return options;
+  const joinsAsRoot = options.join === true && (options.joinUser ?? '') === '';
+  return {
+    ...options,
+    tuning: { ...options.tuning, awaitsAuthentication: true },
+    ...(joinsAsRoot && { joinUser: `${ROOT}:${password}` }),
+  };
+}
+
+/**
+ * Does nothing if authentication is enabled, so a changed password stays. Members may run it at the
+ * same time: one that loses a step gets a store error, and its retry skips what is done.
+ */
+export async function enableAuthentication(
+  { kv }: Replica,
+  password: string,
+  credentials: Credentials,
+): Promise<void> {
+  await kv.currentRevision();
+  const { isEnabled, users, roles } = kv.auth();
+  if (isEnabled) return;
+  const root = users.get(ROOT);
+  if (root === undefined || !(await credentials.isPassword(password, root.passwordHash))) {
+    const kind = root === undefined ? 'userAdd' : 'userChangePassword';
+    const passwordHash = await credentials.hashPassword(password);
+    if (kv.auth().isEnabled) return;
+    await kv.changeAuth({ kind, user: ROOT, passwordHash });
+  }
+  if (!roles.has(ROOT)) await kv.changeAuth({ kind: 'roleAdd', role: ROOT });
+  await kv.changeAuth({ kind: 'userGrantRole', user: ROOT, role: ROOT });
+  await kv.changeAuth({ kind: 'enable', tokenSecret: credentials.makeSecret() });
+}
