@@ -103,14 +103,18 @@ export async function linkOrCopy(from: string, to: string): Promise<void> {
   await syncDirectory(dirname(to));
 }
 
-/** Copies a file or directory without any sync, for work that starts over after a crash. */
-export async function copyToScratch(from: string, to: string): Promise<void> {
+/**
+ * Copies a file or directory without any sync, for work that starts over after a crash. A file
+ * whose path matches `linked` gets a symbolic link instead.
+ */
+export async function copyToScratch(from: string, to: string, linked?: RegExp): Promise<void> {
   if (fs.statSync(from).isDirectory()) {
     for (const name of fs.readdirSync(from))
-      await copyToScratch(resolve(from, name), resolve(to, name));
+      await copyToScratch(resolve(from, name), resolve(to, name), linked);
     return;
   }
   await mkdir(dirname(to), DIRECTORY_OPTIONS);
+  if (linked?.test(from) === true) return fs.promises.symlink(from, to);
   const source = fs.createReadStream(from, { highWaterMark: 1024 * 1024 });
   await pipeline(source, fs.createWriteStream(to, { mode: FILE_MODE }));
 }

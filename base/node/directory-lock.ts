@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import type { DirectoryLock } from '../ports/disk';
 import { isNoSpace } from '../no-space';
 import { systemCode } from './errors';
-import { mayBeLocked, tryLockFile } from './file-lock';
+import { isLocked, mayBeLocked, tryLockFile } from './file-lock';
 
 /** Where the guard lives: `abstract` needs Linux. */
 export type LockGuard = 'abstract' | 'file';
@@ -43,6 +43,13 @@ export async function lockDirectory(
   }
   if (socket === undefined || file === undefined) return { heldBy: await readHolder(directory) };
   return { release: () => file.release().finally(() => socket.release()) };
+}
+
+/** Changes no file, so it does not keep out a process that starts in another network namespace. */
+export async function lockForReading(directory: string): ReturnType<typeof lockDirectory> {
+  const isFree = !isLocked(join(directory, HOLDER_FILE));
+  const socket = isFree ? await lockName(await nameOf(directory)) : undefined;
+  return socket ?? { heldBy: await readHolder(directory) };
 }
 
 /**

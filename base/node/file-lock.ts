@@ -59,6 +59,11 @@ export function mayBeLocked(path: string): boolean {
   }
 }
 
+/** Like {@link mayBeLocked}, but false where every lock is granted. */
+export function isLocked(path: string): boolean {
+  return loadAddon() !== undefined && mayBeLocked(path);
+}
+
 function loadAddon(): Addon | undefined {
   try {
     return requireNative('fs-native-extensions') as Addon;

@@ -1,5 +1,11 @@
 /** Opens a member's directory for the offline operations of `store/backup`. */
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { CommandError, describeFailure } from '../../base/failure';
+import { copyToScratch } from '../../base/files/durable';
 import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import { lockForReading } from '../../base/node/directory-lock';
 import { nullLogger } from '../../base/ports/logger';
 import { inspectLog } from '../../raft';
 import type { OfflineMember } from '../../store/backup/offline-member';
@@ -20,6 +26,46 @@ export async function withStoppedMember<T>(
   } finally {
     await lock.release();
   }
+}
+
+/**
+ * Like {@link withStoppedMember}, but changes nothing in `root`. LevelDB writes whenever it opens,
+ * so it gets a temporary directory with links to the tables, which it never changes.
+ */
+export async function readStoppedMember<T>(
+  root: string,
+  verb: string,
+  use: (member: OfflineMember) => Promise<T>,
+  logger = nullLogger,
+): Promise<T> {
+  const identity = requireMemberFile(root);
+  const lock = await lockMemberDirectory({ lock: () => lockForReading(root) }, root, verb);
+  const disk = new RealDisk(root);
+  let scratch: string | undefined;
+  try {
+    scratch = makeScratch();
+    const state = resolve(root, 'state');
+    if (existsSync(state)) await copyToScratch(state, join(scratch, 'state'), /\.ldb$/);
+    const read = (copy: OfflineMember): Promise<T> => use({ ...copy, location: root, disk });
+    return await withMemberStorage(scratch, identity, read, logger);
+  } finally {
+    if (scratch !== undefined) rmSync(scratch, { recursive: true, force: true });
+    await disk.close();
+    await lock.release();
+  }
+}
+
+/** In a container with a read-only root, only `/dev/shm` may be writable. */
+function makeScratch(): string {
+  let problem: string | undefined;
+  for (const parent of [tmpdir(), '/dev/shm']) {
+    try {
+      return mkdtempSync(join(parent, 'keelson-state-'));
+    } catch (error) {
+      problem ??= describeFailure(error);
+    }
+  }
+  throw new CommandError(`Set TMPDIR to a writable directory. ${problem}`);
 }
 
 /** Opens the storage in `root` while `use` runs, without locking it. */

@@ -85,7 +85,7 @@ export function requireMemberFile(directory: string): MemberFile {
 
 /** Locks the directory of a member that must be stopped. `verb` names the operation in errors. */
 export async function lockMemberDirectory(
-  disk: RealDisk,
+  disk: Pick<RealDisk, 'lock'>,
   directory: string,
   verb: string,
   remedy = 'Stop the replica first.',

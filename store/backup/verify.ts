@@ -1,4 +1,4 @@
-/** Checks a stopped member's WAL and state for corruption. Recovers only as a start would (S3). */
+/** Checks a stopped member's WAL and state for corruption, as a start would recover them (S3). */
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { inspectLog, type LogReport } from '../../raft';

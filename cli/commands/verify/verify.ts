@@ -1,7 +1,7 @@
 /** `keelson verify`: checks stopped members for corruption and prints a line for each. */
 import { basename, dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
-import { withStoppedMember } from '../../../runtime/admin/offline-member';
+import { readStoppedMember } from '../../../runtime/admin/offline-member';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
 import { readMemberFile } from '../../../runtime/data-dir/member-file';
 import { etcdPaths } from '../../../runtime/etcd/member/identity';
@@ -16,7 +16,7 @@ export async function runVerify(directory: string): Promise<void> {
   for (const root of memberDirectories(directory)) {
     const name = basename(root);
     try {
-      print(`${name}: ${await withStoppedMember(root, 'verify', verdictOf, warningLogger(root))}`);
+      print(`${name}: ${await readStoppedMember(root, 'verify', verdictOf, warningLogger(root))}`);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       print(`${name}: ${error.message}`);
