@@ -16,6 +16,7 @@ import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
 import { withDescriptors, type DescriptorWait } from './descriptor-wait';
 import { lockDirectory } from './directory-lock';
 import { freeBytesAt } from './free-bytes';
+import { keepOwner } from './keep-owner';
 import { DiskWorker } from './disk-worker';
 import { systemCode } from './errors';
 
@@ -123,7 +124,15 @@ export class RealDisk implements Disk {
   }
 
   async lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }> {
-    return lockDirectory(this.#resolve(path));
+    const lock = await lockDirectory(this.#resolve(path));
+    if ('heldBy' in lock) return lock;
+    const giveBack = keepOwner(this.#resolve(path));
+    return {
+      release: () =>
+        Promise.resolve()
+          .then(giveBack)
+          .finally(() => lock.release()),
+    };
   }
 
   /** Stops the log writer thread. Open files keep working for other operations. */

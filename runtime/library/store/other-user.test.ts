@@ -1,6 +1,14 @@
 /** An administrator's commands and programs must leave a service's store usable. */
 import { execFile } from 'node:child_process';
-import { appendFileSync, lstatSync, readdirSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  chownSync,
+  linkSync,
+  lstatSync,
+  readdirSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
@@ -15,16 +23,17 @@ const pathsIn = (directory: string): string[] => [
 ];
 
 t.test('keelson verify changes nothing, also after a crash', async (t) => {
-  const { data, temporary } = {
-    data: join(t.testdir({ tmp: {} }), 'data'),
-    temporary: join(t.testdirName, 'tmp'),
-  };
+  const root = t.testdir({ tmp: {} });
+  const [data, temporary] = [join(root, 'data'), join(root, 'tmp')];
   const env = { ...process.env, TMPDIR: temporary };
   const verify = () =>
     run(process.execPath, [builtPath('bin/keelson.ts'), 'verify', data], { env });
   const store = await openStore({ directory: data });
   await store.put('key', 'value');
-  if (process.platform === 'linux') await t.rejects(verify(), { stdout: /locked by.*process \d+/ });
+  t.match(await verify().catch((error: unknown) => error), {
+    code: 1,
+    stdout: /locked by.*process \d+/,
+  });
   await store.close();
   // A crash can leave the lock file, a torn log and an unlisted table.
   writeFileSync(join(data, 'lock'), 'process 1\n');
@@ -39,4 +48,24 @@ t.test('keelson verify changes nothing, also after a crash', async (t) => {
   t.match((await verify()).stdout, /ok, revision 2, 1 keys/);
   t.strictSame(stamps(), before);
   t.notMatch(readdirSync(temporary).join(), 'keelson-state');
+});
+
+const skip = process.geteuid?.() !== 0 && 'needs root';
+
+t.test("root gives its files to the store's owner, but none behind a link", { skip }, async (t) => {
+  const root = t.testdir({ system: { soft: '', hard: '' } });
+  const [data, system] = [join(root, 'data'), join(root, 'system')];
+  await (await openStore({ directory: data })).close();
+  for (const path of pathsIn(data)) chownSync(path, 1234, 1234);
+  const ofRoot = (directory: string) => pathsIn(directory).filter((at) => lstatSync(at).uid === 0);
+  await (await openStore({ directory: data })).close();
+  t.strictSame(ofRoot(data), []);
+  const script = `require(process.argv[1]).openStore({ directory: process.argv[2] })
+    .then((store) => store.put('a', 'b')).then(() => process.exit(0))`;
+  await run(process.execPath, ['-e', script, builtPath('runtime/store-entry.ts'), data]);
+  t.strictSame(ofRoot(data), [], 'also at an exit without close');
+  symlinkSync(system, join(data, 'soft'));
+  linkSync(join(system, 'hard'), join(data, 'hard'));
+  await (await openStore({ directory: data })).close();
+  t.equal(ofRoot(system).length, 3);
 });

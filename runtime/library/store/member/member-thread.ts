@@ -1,6 +1,7 @@
 /** The program's handle on the worker thread that runs its member. */
 import type { MessagePort } from 'node:worker_threads';
 import { KeelsonError } from '../../../../base/error';
+import { keepOwner } from '../../../../base/node/keep-owner';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields, Logger } from '../../../../base/ports/logger';
@@ -33,7 +34,9 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
     },
     replicaThreadLimits(),
   );
-  const exit = (): Promise<void> => thread.exit();
+  // The thread's own handler does not run when the program exits.
+  const giveBack = keepOwner(plan.directory);
+  const exit = (): Promise<void> => thread.exit().finally(giveBack);
   const refusal = await errorOf(thread.call('open', plan));
   if (refusal !== undefined) {
     await exit();
