@@ -7,6 +7,7 @@ import { CLIENT_MUTANTS } from './client-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { JUDGE_MUTANTS } from './judge-mutants';
+import { LEASE_MUTANTS } from './lease-mutants';
 import { LOG_MUTANTS } from './log-mutants';
 import type { Mutant } from './mutant';
 import { PACING_MUTANTS } from './pacing-mutants';
@@ -30,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOG_MUTANTS,
   ...THREAD_MUTANTS,
   ...STORE_MUTANTS,
+  ...LEASE_MUTANTS,
   ...SWEEP_MUTANTS,
   ...OVERLAY_MUTANTS,
   ...HOT_RANGE_MUTANTS,

@@ -9,8 +9,8 @@ const COUNTS = test('store/state/read/key-counter');
 const HUB = test('store/watch/watch-hub');
 const KV = test('store/replica/kv');
 const CLUSTER = test('store/replica/cluster');
-const PROPOSALS = test('store/replica/proposals/proposals');
 const ENGINE_SET = test('store/engine/engine-set');
+const KEEPER = test('store/replica/leases/lease-keeper');
 const LESSOR = test('store/lease/lessor');
 
 /** Source of a value that differs between members, as a local clock or cache would. */
@@ -122,8 +122,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/lease/lessor.ts',
-        old: `const atMs = nowMs + lease.remainingSeconds * 1000 + this.#electionTimeoutMs;`,
-        new: `const atMs = nowMs + Math.min(lease.remainingSeconds, this.#electionTimeoutMs / 1e6);`,
+        old: `const atMs = nowMs + remainingSeconds * 1000 + electionTimeoutMs;`,
+        new: `const atMs = nowMs + Math.min(remainingSeconds, electionTimeoutMs / 1e6);`,
       },
     ],
     killers: [LESSOR, CLUSTER, sim()],
@@ -146,11 +146,11 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/replica/leases/lease-keeper.ts',
-        old: `    await confirm();\n    for (;;) {`,
-        new: `    void confirm().catch(() => undefined);\n    for (;;) {`,
+        old: `await this.#options.confirmLeader();`,
+        new: `void this.#options.confirmLeader().catch(() => undefined);`,
       },
     ],
-    killers: [PROPOSALS, KV, CLUSTER, sim()],
+    killers: [KEEPER, KV, CLUSTER, sim()],
   },
   {
     name: '25d the lessor starts before the first own entry is applied',
@@ -158,23 +158,23 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/replica/leases/lease-keeper.ts',
-        old: `if (!isLeader || this.#term !== undefined || this.#appliedTerm !== term) return;`,
-        new: `if (!isLeader || this.#term !== undefined) return;`,
+        old: `if (this.#appliedTerm === term) this.#leading.advanced();`,
+        new: `if (this.#appliedTerm <= term) this.#leading.advanced();`,
       },
     ],
-    killers: [KV, CLUSTER, PROPOSALS, sim()],
+    killers: [KEEPER, KV, CLUSTER, sim()],
   },
   {
     name: '25e a renewal is promised while the end is proposed',
     rule: 'S43',
     patches: [
       {
-        file: 'store/lease/lessor.ts',
-        old: `if (isEnding(lease)) return { kind: 'ending' };`,
-        new: `if (isEnding(lease) && lease.ttlSeconds === 0) return { kind: 'ending' };`,
+        file: 'store/replica/leases/lease-term.ts',
+        old: `if (changes.some(({ kind }) => kind === 'end')) {`,
+        new: `if (lease.ttlSeconds === 0) {`,
       },
     ],
-    killers: [LESSOR, CLUSTER, sim()],
+    killers: [test('store/replica/leases/lease-timing'), CLUSTER, sim()],
   },
   {
     name: '26 a transaction is evaluated differently on one member',

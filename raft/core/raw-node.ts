@@ -28,7 +28,7 @@ import { createState, send, type RaftState } from './state';
 import { statusOf, type RaftStatus } from './status';
 import { missTicks, step, tick } from './step';
 import { beginTransfer, type TransferStart } from './transfer';
-import type { ConfState, Index, MemberId, SnapshotMeta, Term } from './types';
+import type { ConfState, Entry, Index, MemberId, SnapshotMeta, Term } from './types';
 
 /** The configuration and injected dependencies of a {@link RawNode}. */
 export interface RawNodeOptions {
@@ -140,6 +140,13 @@ export class RawNode {
   /** @internal What `readIndex` would confirm, if this member leads as the only voter (R86). */
   get soleReadIndex(): Index | undefined {
     return soleReadIndexOf(this.#state);
+  }
+
+  /** @internal The entries after `index`, stored or not; undefined if the log lacks some. */
+  entriesAfter(index: number): readonly Entry[] | undefined {
+    const { log } = this.#state;
+    if (index + 1 < log.firstIndex || index > log.lastIndex) return undefined;
+    return log.entries((index + 1) as Index, (log.lastIndex + 1) as Index, Infinity);
   }
 
   /**

@@ -229,7 +229,6 @@ function proposerOf(node: RaftNode, explain: (message: string) => string): Propo
 
 const CODES: Readonly<Record<Exclude<FailureKind, 'stopped'>, RaftErrorCode>> = {
   noLeader: 'RAFT_NO_LEADER',
-  termEnded: 'RAFT_NOT_LEADER',
   overloaded: 'RAFT_PROPOSAL_DROPPED',
   stalled: 'RAFT_PROPOSAL_DROPPED',
   readTimeout: 'RAFT_READ_TIMEOUT',

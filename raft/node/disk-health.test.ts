@@ -144,7 +144,7 @@ t.test('a leader whose sync is stuck hands over; it follows when it is back (R68
   await simulator.runUntil('another leads', () =>
     others.some(({ node }) => node.leadership().isLeader),
   );
-  t.equal(leader.node.diskState(), 'stuck', 'and it knows: no lease is renewed');
+  t.equal(leader.node.diskState(), 'stuck', 'and it knows');
   const beganMs = simulator.nowMs;
   t.ok(beganMs < 9_000, 'before the disk was back');
   t.ok(await cluster.put(others[0]!, 'meanwhile'), 'the others serve');

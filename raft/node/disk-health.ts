@@ -3,9 +3,8 @@
  *
  *   no space (R67) ... appends with data are dropped, and proposals rejected; a leader transfers
  *                      leadership; votes and a leader's empty entries use reserved space
- *   stuck (R68) ...... a sync takes longer than an election timeout: a leader must not renew leases
- *                      meanwhile. If it also exceeds a second, and another voter has synced more
- *                      than this one, it transfers leadership
+ *   stuck (R68) ...... a sync takes longer than an election timeout. If it also exceeds a second,
+ *                      and another voter has synced more, a leader transfers leadership
  *
  * A slow disk is not a dead disk. The single-machine profile has an election timeout of 200 ms, and
  * a sync on a busy disk can take that long. Those members share the disk, so the next leader would

@@ -22,8 +22,8 @@ export class LeadershipWatch {
     return () => this.#listeners.delete(tell);
   }
 
-  /** Updates from a Ready, and notifies listeners if anything changed. */
-  update(term: Term | undefined, soft: SoftState | undefined): void {
+  /** Updates from a Ready, and notifies listeners of a change. True if a term as leader ended. */
+  update(term: Term | undefined, soft: SoftState | undefined): boolean {
     const before = this.current;
     const leaderId = soft === undefined ? before.leaderId : soft.leaderId;
     const isLeader = soft === undefined ? before.isLeader : soft.role === 'leader';
@@ -32,8 +32,9 @@ export class LeadershipWatch {
       next.term === before.term &&
       next.leaderId === before.leaderId &&
       next.isLeader === before.isLeader;
-    if (isSame) return;
+    if (isSame) return false;
     this.current = next;
     for (const tell of [...this.#listeners]) tell(next);
+    return before.isLeader && (!next.isLeader || next.term !== before.term);
   }
 }

@@ -25,12 +25,14 @@ import type {
   RawNode,
   Ready,
 } from '../core';
+import type { LeaderLog } from '../service';
 import { AppendPipeline } from './append-pipeline';
 import { ApplyPipeline } from './apply-pipeline';
 import { leaderRefusal, PendingConfChanges } from './conf-changes';
 import { createCore } from './create-core';
 import { DiskHealth, syncFailure, type DiskState } from './disk-health';
 import { Inbox } from './inbox';
+import { leaderLogOf } from './leader-log';
 import { LeadershipWatch, type Leadership } from './leadership';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
 import { forwardingError, PendingProposals, stopped } from './proposals';
@@ -186,6 +188,11 @@ export class RaftNode {
     return this.#state === 'running' ? this.#core.soleReadIndex : undefined;
   }
 
+  /** @internal This member's log, while it leads. */
+  leaderLog(): LeaderLog {
+    return leaderLogOf(this.#core, this.#disk, (append) => this.#feed(append));
+  }
+
   /**
    * Hands leadership to `targetId`, by default to the most up-to-date active voter (R12). Proposals
    * are dropped until another member leads or an election timeout passes.
@@ -244,7 +251,7 @@ export class RaftNode {
     return this.#reads.leaseUse;
   }
 
-  /** The WAL disk's health. A leader whose disk is stuck must not renew leases (R68). */
+  /** The WAL disk's health (R68). */
   diskState(): DiskState {
     return this.#disk.state;
   }
@@ -324,10 +331,7 @@ export class RaftNode {
 
   /** When a term as leader ends, fails its membership changes and snapshot transfers. */
   #updateLeadership(ready: Ready): void {
-    const before = this.#leadership.current;
-    this.#leadership.update(ready.hardState?.term, ready.softState);
-    const { isLeader, term } = this.#leadership.current;
-    if (!before.isLeader || (isLeader && term === before.term)) return;
+    if (!this.#leadership.update(ready.hardState?.term, ready.softState)) return;
     this.#confChanges.onLeaderChange();
     this.#snapshots.onLeaderChange();
   }

@@ -10,4 +10,4 @@ export { MemberPeers, peersOf, type LogIdRecord } from './member-peers';
 export { judgeChange, type ChangeVerdict, type MemberChange } from './member-rules';
 export * from './member-table';
 export { ProposalTracker, type ProposalTrackerOptions } from './proposal-tracker';
-export type { Leadership, LeaseUse, Proposer } from './proposer';
+export type { LeaderLog, Leadership, LeaseUse, Proposer } from './proposer';

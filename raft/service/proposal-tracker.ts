@@ -38,8 +38,6 @@ export interface ProposalTrackerOptions {
 
 /** Options for one tracked proposal. */
 export interface TrackOptions {
-  /** Propose it only in this term. */
-  readonly onlyInTerm?: number | undefined;
   /** Its client can safely send it again, and would rather do so than wait for the deadline. */
   readonly isRepeatable?: boolean;
   /** Of a client's command. The member's own have none, and never wait for admission. */
@@ -52,7 +50,6 @@ interface Pending<Result> {
   data: Uint8Array;
   fence: number;
   readonly deadlineMs: number;
-  readonly onlyInTerm: number | undefined;
   readonly isRepeatable: boolean;
   /** When the current attempt counts as lost. */
   lostAtMs: number;
@@ -122,7 +119,7 @@ export class ProposalTracker<Result> {
   /** Replicates the data that `encode` returns, and resolves with the result of applying it. */
   track(
     encode: (fence: number, counter: number) => Uint8Array,
-    { onlyInTerm, isRepeatable = false, demand }: TrackOptions = {},
+    { isRepeatable = false, demand }: TrackOptions = {},
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#stopped !== undefined) {
@@ -138,7 +135,6 @@ export class ProposalTracker<Result> {
         data: encode(fence, counter),
         fence,
         deadlineMs: nowMs + deadlineMs,
-        onlyInTerm,
         isRepeatable,
         lostAtMs: Infinity,
         resolve,
@@ -240,11 +236,6 @@ export class ProposalTracker<Result> {
     this.#waiting.delete(pending);
     pending.lostAtMs = Infinity;
     const leadership = proposer.leadership();
-    if (pending.onlyInTerm !== undefined && pending.onlyInTerm !== leadership.term) {
-      const message = `Proposal rejected: term ${pending.onlyInTerm} has ended`;
-      this.#giveUp(pending, this.#options.createError('termEnded', message));
-      return;
-    }
     if (leadership.leaderId === undefined) {
       this.#wait(pending, this.#options.createError('noLeader', NO_LEADER));
       return;

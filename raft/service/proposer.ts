@@ -1,4 +1,5 @@
 /** A service's interface to consensus: `RaftNode`, or a stand-in without a log. */
+import type { Entry } from '../core';
 
 /** The current term and leader, as far as this member knows. */
 export interface Leadership {
@@ -34,4 +35,17 @@ export interface Proposer {
   leadership(): Leadership;
   /** Subscribes to changes of term, role or leader; returns an unsubscribe function. */
   onLeadershipChange(tell: (leadership: Leadership) => void): () => void;
+}
+
+/**
+ * A leader's own log, for commands whose effect depends on the entries before them. An ordinary
+ * proposal waits for a turn, and forwarded ones may overtake it. A caller that reads this log and
+ * appends without suspending knows every entry that precedes its own.
+ */
+export interface LeaderLog {
+  /** The entries after `index`, committed or not; undefined unless this member leads in `term`. */
+  entriesAfter(term: number, index: number): readonly Entry[] | undefined;
+  /** Appends at once in `term`, and gives the entry's index; undefined if it was not appended. */
+  append(term: number, data: Uint8Array): number | undefined;
+  commitIndex(): number;
 }

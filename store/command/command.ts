@@ -10,7 +10,7 @@ import type { StoreError } from '../errors';
 import type { WriteOutcome } from '../mvcc';
 import type { Session, WriteId } from '../write-id';
 
-/** Identifies a proposal by member, incarnation and counter. Never reused. */
+/** Identifies a proposal by member, incarnation and counter. Never reused, except counter 0. */
 export interface RequestId {
   readonly memberId: string;
   /** Increases with each start of the member. */

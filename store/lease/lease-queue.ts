@@ -43,11 +43,6 @@ export class LeaseQueue {
     if (this.#heap.length > 2 * this.#deadlines.size + SPARE_PLACES) this.#tidy();
   }
 
-  /** The deadline of a lease; undefined if it has none. */
-  deadline(leaseId: string): number | undefined {
-    return this.#deadlines.get(leaseId)?.atMs;
-  }
-
   /** The first deadline; undefined if there is none. */
   firstMs(): number | undefined {
     for (;;) {
@@ -61,18 +56,15 @@ export class LeaseQueue {
     }
   }
 
-  /** Removes and returns the first lease whose deadline is at or before `nowMs`. */
-  takeDue(nowMs: number): string | undefined {
-    const firstMs = this.firstMs();
-    if (firstMs === undefined || firstMs > nowMs) return undefined;
-    const leaseId = this.#heap.pop()?.leaseId;
-    if (leaseId !== undefined) this.#deadlines.delete(leaseId);
-    return leaseId;
-  }
-
-  clear(): void {
-    this.#deadlines.clear();
-    this.#heap.clear();
+  /** Removes and returns the first `limit` leases whose deadlines are at or before `nowMs`. */
+  takeDue(nowMs: number, limit: number): string[] {
+    const due: string[] = [];
+    while (due.length < limit && (this.firstMs() ?? Infinity) <= nowMs) {
+      const { leaseId } = this.#heap.pop() as Place;
+      this.#deadlines.delete(leaseId);
+      due.push(leaseId);
+    }
+    return due;
   }
 
   /** Drops stale entries. Those of revoked leases with long TTLs could otherwise stay for years. */

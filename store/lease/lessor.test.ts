@@ -13,122 +13,61 @@ const lease = (leaseId: string, ttlSeconds: number, remainingSeconds = ttlSecond
 });
 
 function leader(now = 0, ...leases: readonly ReturnType<typeof lease>[]): Lessor {
-  const lessor = new Lessor({ electionTimeoutMs: 1000, checkpointMs: 60_000 });
-  lessor.promote(now, leases);
-  return lessor;
+  return new Lessor({ electionTimeoutMs: 1000, checkpointMs: 60_000 }, now, leases);
 }
 
-t.test('S40 a lease expires at its TTL, and not before', (t) => {
+t.test('S40 a lease is due at its TTL, and not before', (t) => {
   const lessor = leader();
-  lessor.granted(500, lease(A, 10));
+  lessor.restart(500, A, 10);
   t.equal(lessor.nextExpiryMs(), 10_500);
-  t.same(lessor.takeExpired(10_499, 10), []);
-  t.same(lessor.takeExpired(10_500, 10), [A]);
-  t.same(lessor.takeExpired(99_999, 10), [], 'it is offered once');
+  t.same(lessor.takeDue(10_499, 10), []);
+  t.same(lessor.takeDue(10_500, 10), [A]);
+  t.same(lessor.takeDue(99_999, 10), [], 'it is offered once');
   t.equal(lessor.nextExpiryMs(), undefined);
   t.end();
 });
 
 t.test('S41 a new leader gives the full or checkpointed time plus an election timeout', (t) => {
   const lessor = leader(100, lease(A, 10), lease(B, 1000, 3));
-  t.same(lessor.takeExpired(4_099, 10), []);
-  t.same(lessor.takeExpired(4_100, 10), [B]);
-  t.same(lessor.takeExpired(11_099, 10), []);
-  t.same(lessor.takeExpired(11_100, 10), [A]);
+  t.same(lessor.takeDue(4_099, 10), []);
+  t.same(lessor.takeDue(4_100, 10), [B]);
+  t.same(lessor.takeDue(11_099, 10), []);
+  t.same(lessor.takeDue(11_100, 10), [A]);
   t.end();
 });
 
-t.test(
-  'S42, S44 a renewal restores the full TTL; an unknown lease is a result, not an error',
-  (t) => {
-    const lessor = leader();
-    lessor.granted(0, lease(A, 10));
-    t.same(lessor.renew(9_000, A), { kind: 'renewed', ttlSeconds: 10 });
-    t.same(lessor.timeLeft(12_100, A), { ttlSeconds: 10, remainingSeconds: 6 }, 'at least');
-    t.same(lessor.takeExpired(18_999, 10), []);
-    t.same(lessor.takeExpired(19_000, 10), [A]);
-    t.same(lessor.renew(0, B), { kind: 'unknown' });
-    t.equal(lessor.timeLeft(0, B), undefined);
-    t.end();
-  },
-);
-
-t.test('S43 a renewal waits for the outcome of a proposed expiry or revoke', (t) => {
+t.test('a renewal restores the full TTL', (t) => {
   const lessor = leader();
-  lessor.granted(0, lease(A, 1));
-  lessor.granted(0, lease(B, 100));
-  lessor.takeExpired(1000, 10);
-  const notRevoked = lessor.revoking(B);
-  t.same(lessor.renew(1001, A), { kind: 'ending' });
-  t.same(lessor.renew(1001, B), { kind: 'ending' });
-  lessor.ended(A);
-  t.same(lessor.renew(1002, A), { kind: 'unknown' });
-  notRevoked();
-  t.same(lessor.renew(1003, B), { kind: 'renewed', ttlSeconds: 100 });
+  lessor.restart(0, A, 10);
+  lessor.restart(9_000, A, 10);
+  t.same(lessor.timeLeft(12_100, A), { ttlSeconds: 10, remainingSeconds: 6 }, 'at least');
+  t.same(lessor.takeDue(18_999, 10), []);
+  t.same(lessor.takeDue(19_000, 10), [A]);
+  t.equal(lessor.timeLeft(0, B), undefined);
   t.end();
 });
 
-t.test('S43 a failed revoke does not clear another proposed revoke or expiry', (t) => {
-  const lessor = leader();
-  lessor.granted(0, lease(A, 1));
-  t.same(lessor.takeExpired(1000, 10), [A]);
-  lessor.revoking(A)();
-  t.same(lessor.renew(1001, A), { kind: 'ending' }, 'its time is over');
-  const [first, second] = [lessor.revoking(A), lessor.revoking(A)];
-  lessor.giveBack([A]);
-  first();
-  t.same(lessor.renew(1002, A), { kind: 'ending' }, 'one revoke is left');
-  second();
-  t.same(lessor.renew(1003, A), { kind: 'renewed', ttlSeconds: 1 });
-  const ofBefore = lessor.revoking(A);
-  lessor.promote(2000, [lease(A, 1)]);
-  lessor.revoking(A);
-  ofBefore();
-  t.same(lessor.renew(2001, A), { kind: 'ending' }, 'nor does one of an earlier leadership');
-  t.end();
-});
-
-t.test('a lease is offered for expiry again after the proposal failed', (t) => {
-  const lessor = leader();
-  lessor.granted(0, lease(A, 1));
-  t.same(lessor.takeExpired(1000, 10), [A]);
-  lessor.giveBack([A]);
-  lessor.giveBack([A]);
-  t.equal(lessor.nextExpiryMs(), 1000);
-  t.same(lessor.takeExpired(1000, 10), [A]);
-  t.end();
-});
-
-t.test('an expiry proposal holds at most the requested number of leases', (t) => {
-  const lessor = leader();
-  for (let i = 0; i < 5; i++) lessor.granted(i, lease(`00000000000000f${String(i)}`, 1));
-  t.equal(lessor.takeExpired(5000, 3).length, 3);
-  t.equal(lessor.takeExpired(5000, 3).length, 2);
-  t.end();
-});
-
-t.test('S46 lease timers run only on the leader', (t) => {
-  const lessor = leader(0, lease(A, 1));
-  lessor.demote();
-  t.equal(lessor.isPromoted, false);
-  lessor.granted(0, lease(B, 1));
-  t.same(lessor.takeExpired(99_999, 10), []);
-  t.throws(() => lessor.renew(0, A), /only a leader renews/);
-  lessor.promote(5000, [lease(B, 1)]);
-  t.same(lessor.renew(5000, A), { kind: 'unknown' });
-  t.same(lessor.takeExpired(7000, 10), [B]);
+t.test('a postponed lease is due again, unless it was renewed or has ended', (t) => {
+  const lessor = leader(0, lease(A, 1), lease(B, 1), lease('c', 1));
+  t.equal(lessor.takeDue(2000, 2).length, 2, 'as many as asked for');
+  t.equal(lessor.takeDue(2000, 2).length, 1);
+  lessor.restart(2000, B, 1);
+  lessor.ended('c');
+  for (const leaseId of [A, B, 'c']) lessor.postpone(leaseId, 2100);
+  t.equal(lessor.deadlineMs(A), 2000);
+  t.same(lessor.takeDue(2099, 10), []);
+  t.same(lessor.takeDue(2999, 10), [A]);
+  t.same(lessor.takeDue(3000, 10), [B]);
   t.end();
 });
 
 t.test('S41 long leases are checkpointed periodically, and short ones are not', (t) => {
   const lessor = leader();
-  lessor.granted(0, lease(A, 600));
-  lessor.granted(0, lease(B, 60));
+  lessor.restart(0, A, 600);
+  lessor.restart(0, B, 60);
   t.equal(lessor.nextCheckpointMs(), 60_000);
   t.same(lessor.takeCheckpoints(59_999, 10), []);
-  const taken = lessor.takeCheckpoints(60_500, 10);
-  t.same(taken, [{ leaseId: A, remainingSeconds: 540 }], 'rounded up');
-  lessor.recorded(taken, true);
+  t.same(lessor.takeCheckpoints(60_500, 10), [{ leaseId: A, remainingSeconds: 540 }], 'rounded up');
   t.equal(lessor.nextCheckpointMs(), 120_500);
   const next = leader(0, lease(A, 600, 540));
   t.same(next.timeLeft(0, A), { ttlSeconds: 600, remainingSeconds: 541 }, 'and an election');
@@ -138,47 +77,19 @@ t.test('S41 long leases are checkpointed periodically, and short ones are not', 
   t.end();
 });
 
-t.test('S41 a lease that is being revoked gets no checkpoint', (t) => {
-  const lessor = leader();
-  lessor.granted(0, lease(A, 600));
-  const failed = lessor.revoking(A);
-  t.same(lessor.takeCheckpoints(60_000, 10), []);
-  failed();
-  t.same(lessor.takeCheckpoints(120_000, 10), [{ leaseId: A, remainingSeconds: 480 }]);
-  t.end();
-});
-
 t.test('S41 the checkpoint of an overdue lease is 0, never negative', (t) => {
   const lessor = leader();
-  lessor.granted(0, lease(A, 600));
+  lessor.restart(0, A, 600);
   t.same(lessor.takeCheckpoints(603_000, 10), [{ leaseId: A, remainingSeconds: 0 }]);
   t.end();
 });
 
-t.test('S41 a renewal never promises more time than the log records', (t) => {
+t.test('leases are listed by expiry, and an overdue one has 0 seconds left', (t) => {
   const lessor = leader();
-  lessor.granted(0, lease(A, 600));
-  const taken = lessor.takeCheckpoints(100_000, 10);
-  t.same(lessor.renew(100_001, A), { kind: 'recording' }, 'the checkpoint is on its way');
-  lessor.recorded(taken, false);
-  const full = { leaseId: A, remainingSeconds: 600 };
-  t.same(lessor.renew(100_002, A), { kind: 'shortened', full }, 'in doubt it may be there');
-  lessor.recording(A);
-  t.same(lessor.takeCheckpoints(200_000, 10), [], 'no other one meanwhile');
-  t.same(lessor.renew(200_001, A), { kind: 'recording' });
-  lessor.recorded([full], true);
-  t.same(lessor.renew(200_002, A), { kind: 'renewed', ttlSeconds: 600 });
-  const next = leader(0, lease(A, 600, 10));
-  t.same(next.renew(1, A), { kind: 'shortened', full }, 'nor does a new leader');
-  t.end();
-});
-
-t.test('leases are listed by expiry, and an expiring one has 0 seconds left', (t) => {
-  const lessor = leader();
-  lessor.granted(0, lease(A, 100));
-  lessor.granted(0, lease(B, 10));
+  lessor.restart(0, A, 100);
+  lessor.restart(0, B, 10);
   t.same(lessor.byExpiry(), [B, A]);
-  lessor.takeExpired(10_000, 10);
+  lessor.takeDue(10_000, 10);
   t.same(lessor.timeLeft(20_000, B), { ttlSeconds: 10, remainingSeconds: 0 }, 'as good as over');
   t.same(lessor.byExpiry(), [B, A]);
   t.end();
@@ -190,8 +101,8 @@ t.test('a deadline keeps one heap entry however often it is postponed', (t) => {
   queue.set(B, 10_500);
   t.equal(queue.places, 2);
   t.equal(queue.firstMs(), 10_500);
-  t.equal(queue.takeDue(10_500), B);
-  t.equal(queue.takeDue(10_998), undefined);
+  t.same(queue.takeDue(10_500, 1), [B]);
+  t.same(queue.takeDue(10_998, 1), []);
   queue.set(A, 5_000);
   t.equal(queue.firstMs(), 5_000, 'it may also come nearer');
   queue.delete(A);
@@ -210,8 +121,8 @@ t.test('leases revoked long before their deadline do not leak heap entries', (t)
     queue.delete(`lease ${String(i)}`);
   }
   t.ok(queue.places < 200, String(queue.places));
-  t.equal(queue.takeDue(8_000), A);
+  t.same(queue.takeDue(8_000, 1), [A]);
   t.equal(queue.firstMs(), 7_000);
-  t.equal(queue.takeDue(8_000), B);
+  t.same(queue.takeDue(8_000, 1), [B]);
   t.end();
 });

@@ -71,7 +71,10 @@ export class Applier implements AnyStateMachine {
   }
 
   apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
-    const outcome = (this.#replica ?? this.#state.current).apply(entries.map(decode), confState);
+    const outcome = (this.#replica ?? this.#state.current).apply(
+      entries.map(decodeEntry),
+      confState,
+    );
     return outcome instanceof Promise ? outcome.then(() => undefined) : undefined;
   }
 
@@ -137,8 +140,8 @@ export class Applier implements AnyStateMachine {
   }
 }
 
-/** A new leader's first entry has no command. */
-function decode({ index, term, kind, data }: Entry): StateEntry {
+/** Decodes an entry of the log. A new leader's first one has no command. */
+export function decodeEntry({ index, term, kind, data }: Entry): StateEntry {
   try {
     if (kind === 'confChange')
       return { index, term, command: decodeMembers(data), isConfChange: true };

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
-import { LinearizableRead, type Proposer } from '../../raft/service';
+import { LinearizableRead, type LeaderLog, type Proposer } from '../../raft/service';
 import type { CommandBody, CommandResult } from '../command';
 import type { StoreError } from '../errors';
 import { WatchFeed } from '../feed';
@@ -18,6 +18,7 @@ import { stateJobs } from './maintenance/state-jobs';
 import type { LeaseJournal } from './leases/lease-journal';
 import { LeaseKeeper } from './leases/lease-keeper';
 import { createError } from './proposals/create-error';
+import { encodeFencedCommand } from './proposals/fenced-command';
 import { PendingProposals } from './proposals/pending-proposals';
 import { requestLimitsOf } from './proposals/request-limits';
 import { RestartCatchUp, type LogPosition } from './recovery/restart-catch-up';
@@ -29,12 +30,14 @@ import { SnapshotReadings } from './snapshots/snapshot-readings';
 const REQUEST_TIMEOUT_MS = 5_000;
 const WATCH_PROGRESS_MS = 10 * 60 * 1_000;
 const LEASE_CHECKPOINT_MS = 5 * 60 * 1_000;
+const LEASE_GRACE_MS = 100;
 
 /** The state, proposer, settings and hooks from which a store is assembled. */
 export interface AssemblyOptions {
   readonly state: ServedState;
   readonly applier: Applier;
   readonly proposer: Proposer;
+  readonly log: LeaderLog;
   readonly clock: Clock;
   /** Times the leases; `clock` by default. */
   readonly leaseClock?: Clock | undefined;
@@ -54,6 +57,8 @@ export interface AssemblyOptions {
   readonly watchProgressMs?: number;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */
   readonly leaseCheckpointMs?: number;
+  /** The wait between a lease's deadline and its expiry, for renewals in the sockets (S43). */
+  readonly leaseGraceMs?: number;
   readonly leaseJournal?: LeaseJournal | undefined;
   /** Awaited before each slice of compaction, by a store that shares its thread with a server. */
   readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
@@ -69,8 +74,6 @@ export interface AssemblyOptions {
   readonly membership: (submit: (body: CommandBody) => Promise<CommandResult>) => Membership;
   /** Called after each batch, which may have changed the members. */
   readonly onApplied?: () => void;
-  /** Whether this member must not renew leases since its disk is stuck (R68); never by default. */
-  readonly isDiskStuck?: () => boolean;
   /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
   /** Called when a read finds corruption (S7). By default only the read fails. */
@@ -113,21 +116,16 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const { state, proposer, clock, memberId, incarnation, electionTimeoutMs } = options;
   const { fail } = options;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
-  const requests = { proposer, clock, deadlineMs };
-  const proposals = new PendingProposals({ ...requests, memberId, incarnation });
-  const reads = new LinearizableRead({
-    ...requests,
-    appliedIndex: () => state.current.applied().index,
-    roundTimeoutMs: electionTimeoutMs,
-    createError,
-  });
+  const proposals = new PendingProposals({ proposer, clock, deadlineMs, memberId, incarnation });
+  const reads = makeReads(options, () => state.current.applied().index);
+  const leaderRounds = makeReads(options, () => Infinity);
   const restart = new RestartCatchUp(
     clock,
     state.current.applied(),
     options.logEnd ?? state.current.applied(),
   );
   const feed = makeFeed(options);
-  const leases = makeLeases(options, { reads, proposals, deadlineMs });
+  const leases = makeLeases(options, { reads, leaderRounds, deadlineMs });
   const membership = options.membership((body) => proposals.submit(body));
   const readings = new SnapshotReadings({
     clock,
@@ -173,11 +171,24 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       leases.stop();
       proposals.stop();
       reads.stop();
+      leaderRounds.stop();
       restart.end();
       feed.stop();
       readings.stop();
     },
   };
+}
+
+function makeReads(options: AssemblyOptions, appliedIndex: () => number): LinearizableRead {
+  const { proposer, clock, electionTimeoutMs } = options;
+  return new LinearizableRead({
+    proposer,
+    clock,
+    appliedIndex,
+    deadlineMs: requestDeadlineMs(electionTimeoutMs),
+    roundTimeoutMs: electionTimeoutMs,
+    createError,
+  });
 }
 
 function makeFeed({ state, clock, random, watchProgressMs, fail }: AssemblyOptions): WatchFeed {
@@ -204,25 +215,30 @@ function makeLeases(
   options: AssemblyOptions,
   parts: {
     readonly reads: LinearizableRead;
-    readonly proposals: PendingProposals;
+    /** Confirms the leader, and waits for no apply. */
+    readonly leaderRounds: LinearizableRead;
     readonly deadlineMs: number;
   },
 ): LeaseKeeper {
-  const { state, clock, logger, proposer, electionTimeoutMs, fail } = options;
-  const { reads, proposals, deadlineMs } = parts;
+  const { state, clock, logger, proposer, log, electionTimeoutMs, fail } = options;
+  const { reads, leaderRounds, deadlineMs } = parts;
+  // No caller waits for these commands, so they identify no request.
+  const requestId = { memberId: options.memberId, incarnation: options.incarnation, counter: 0 };
   return new LeaseKeeper({
     clock: options.leaseClock ?? clock,
+    requestClock: clock,
     logger,
     proposer,
+    log,
+    state,
     electionTimeoutMs,
     checkpointMs: options.leaseCheckpointMs ?? LEASE_CHECKPOINT_MS,
+    graceMs: options.leaseGraceMs ?? LEASE_GRACE_MS,
     deadlineMs,
-    leases: () => state.current.leases(),
     journal: options.leaseJournal,
-    revision: () => state.current.revision(),
-    confirm: () => reads.confirm(),
-    submit: (body, onlyInTerm) => proposals.submit(body, { onlyInTerm }),
-    isDiskStuck: () => options.isDiskStuck?.() ?? false,
+    confirmLeader: () => leaderRounds.confirm(),
+    confirmRead: () => reads.confirm(),
+    encode: (term, body) => encodeFencedCommand(term, requestId, body),
     fail,
   });
 }

@@ -108,6 +108,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     state,
     applier,
     proposer,
+    log: node.leaderLog(),
     clock,
     random: random.fork('store'),
     logger,
@@ -128,7 +129,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       memberPeers.update();
       jobs.comparison.applied();
     },
-    isDiskStuck: () => node.diskState() === 'stuck',
     fail: markingCorruption(state, fail),
     onDamage: (error) => jobs.damaged(error),
   });

@@ -84,7 +84,7 @@ export interface ReplicatedStoreOptions {
   readonly leaseTtlSecondsMin: number;
   /** Called when a read finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
-  /** Forwards the calls that only the leader can serve. */
+  /** Runs a call on the leader, here or elsewhere, and retries it if the leader changes. */
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
@@ -233,15 +233,15 @@ export class ReplicatedStore implements ServedStore {
   }
 
   keepAliveLease(...asked: Parameters<ServedLeases['keepAliveLease']>): Promise<LeaseRenewal> {
-    return this.#askLeader((clocks) => clocks.keepAliveLease(...asked));
+    return this.#options.askLeader((clocks) => clocks.keepAliveLease(...asked));
   }
 
   leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
     if (options?.firstOutside !== undefined) {
-      return this.#askLeader(firstKeyCall(this, leaseId, options));
+      return this.#options.askLeader(firstKeyCall(this, leaseId, options));
     }
     return withLocalKeys(this, { ...options, leaseId }, () =>
-      this.#askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),
+      this.#options.askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),
     );
   }
 
@@ -251,7 +251,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   leaseList(): Promise<LeaseList> {
-    return this.#askLeader((clocks) => clocks.leaseList());
+    return this.#options.askLeader((clocks) => clocks.leaseList());
   }
 
   async compact(
@@ -328,11 +328,6 @@ export class ReplicatedStore implements ServedStore {
 
   openWatch(...watch: Parameters<ServedStore['openWatch']>): WatchHandle {
     return this.#options.feed.openWatch(...watch);
-  }
-
-  #askLeader<T>(ask: LeaseCall<T>): Promise<T> {
-    const { leases, askLeader } = this.#options;
-    return leases.isRunning ? ask(this.atLeader) : askLeader(ask);
   }
 
   async openSnapshot({ serializable, withSessions }: SnapshotRequest): Promise<SnapshotReading> {

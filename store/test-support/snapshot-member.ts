@@ -69,6 +69,7 @@ export class SnapshotMember<Engines extends EngineSet = EngineSet> {
       state,
       applier: this.applier,
       proposer: this.proposer,
+      log: { entriesAfter: () => [], append: () => undefined, commitIndex: () => 0 },
       clock: this.simulator.process('member').clock,
       random: this.simulator.random,
       logger: nullLogger,

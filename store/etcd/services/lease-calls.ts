@@ -1,5 +1,6 @@
 /** The service `Lease`. */
 import { NO_ID } from '../../../base/encoding/hex-id';
+import type { Cancel } from '../../../base/ports/clock';
 import { STORE_LIMITS } from '../../limits';
 import type { Access } from '../access';
 import { onDuplex, onUnary, type Call, type Implementation, type Receiver } from '../grpc';
@@ -13,6 +14,8 @@ type KeepAliveResponse = Of<typeof Lease.keepAlive.response>;
 
 /** Concurrent renewals per stream. */
 const RENEWALS_MAX = 256;
+/** How long a response waits for earlier ones, whose leases may be waiting for their revokes. */
+const ORDER_MS = 250;
 
 /** Implements the `Lease` service on a member's store. */
 export function leaseCalls(member: ServedMember, access: Access): readonly Implementation[] {
@@ -47,8 +50,9 @@ export function leaseCalls(member: ServedMember, access: Access): readonly Imple
 }
 
 /**
- * Serves a keep-alive stream, responding in request order. A client renews all its leases on one
- * stream, so renewals run concurrently and share the round that confirms leadership.
+ * Serves a keep-alive stream, responding in request order unless that takes long. A client renews
+ * all its leases on one stream, so renewals run concurrently and share the round that confirms
+ * leadership.
  */
 class KeepAlives implements Receiver<KeepAliveRequest> {
   readonly #member: ServedMember;
@@ -89,11 +93,14 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
 
   async #answer(leaseId: string, before: Promise<void>): Promise<void> {
     const renewal = this.#store.keepAliveLease(leaseId);
-    // The failure surfaces below, after the earlier responses are sent.
-    renewal.catch(() => undefined);
-    await before;
+    // A failure surfaces below, after the earlier responses are sent.
+    await renewal.catch(() => before);
     const { revision, ttlSeconds } = await renewal;
-    this.#inFlight -= 1;
+    let cancel: Cancel | undefined;
+    const isLate = new Promise<void>((end) => (cancel = this.#member.clock.after(ORDER_MS, end)));
+    await Promise.race([before, isLate]).finally(cancel);
     this.#call.send({ header: headerOf(this.#member, revision), leaseId, ttl: ttlSeconds });
+    await before;
+    this.#inFlight -= 1;
   }
 }

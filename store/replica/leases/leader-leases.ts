@@ -42,6 +42,7 @@ export class LeaderLeases implements ServedLeases {
 
   leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
     const { keeper, revision, store } = this.#options;
+    if (options?.firstOutside) return this.#firstOutside(leaseId, options.firstOutside);
     return withLocalKeys(store, { ...options, leaseId }, async () => {
       const left = (await keeper.timeLeft(leaseId)) ?? { ttlSeconds: 0, remainingSeconds: -1 };
       return { revision: revision(), leaseId, ...left, keys: [] };
@@ -52,23 +53,28 @@ export class LeaderLeases implements ServedLeases {
     const leaseIds = await this.#options.keeper.list();
     return { revision: this.#options.revision(), leaseIds };
   }
+
+  /** Part of a renewal, so it waits for no apply. The response has no times. */
+  #firstOutside(leaseId: string, { ranges }: Pick<KeySet, 'ranges'>): Promise<LeaseTimeToLive> {
+    const { keeper, revision, store } = this.#options;
+    const except = new KeySet(ranges);
+    return keeper.checkKeys(leaseId, async (unapplied) => {
+      const key = unapplied.find((each) => except.rangeOf(each) === undefined);
+      const keys = key ? [key] : await store.attachedKeys(leaseId, { except, bytesMax: 0 });
+      return { revision: revision(), leaseId, ttlSeconds: 0, remainingSeconds: 0, keys };
+    });
+  }
 }
 
 /** Reads the keys before the time, or a lease that ends between would seem alive and empty. */
 export async function withLocalKeys(
   store: LocalState,
-  {
-    leaseId,
-    withKeys = false,
-    page,
-    firstOutside,
-  }: LeaseKeysOptions & { readonly leaseId: string },
+  { leaseId, withKeys = false, page }: LeaseKeysOptions & { readonly leaseId: string },
   timeToLive: () => Promise<LeaseTimeToLive>,
 ): Promise<LeaseTimeToLive> {
   if (!withKeys) return timeToLive();
   const revision = await store.currentRevision();
-  const wanted = firstOutside ? { except: new KeySet(firstOutside.ranges), bytesMax: 0 } : page;
-  const keys = await store.attachedKeys(leaseId, wanted);
+  const keys = await store.attachedKeys(leaseId, page);
   const lease = await timeToLive();
   return lease.remainingSeconds < 0 ? lease : { ...lease, revision, keys };
 }

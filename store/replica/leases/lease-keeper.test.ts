@@ -1,40 +1,47 @@
-/** A lease's end and the next lease under its id, with a stub in place of Raft. */
-import { setImmediate } from 'node:timers/promises';
+/** The keeper's leadership and journal, with stubs in place of Raft and the state. */
 import t from 'tap';
 import { nullLogger } from '../../../base/ports/logger';
-import { ManualClock } from '../../../base/test-support/manual-clock';
-import type { Proposer } from '../../../raft/service';
-import type { Command, CommandBody, CommandResult } from '../../command';
-import { storeError, type StoreError } from '../../errors';
+import { Simulator } from '../../../base/test-support/simulator';
+import type { Command, CommandBody } from '../../command';
 import type { Revision } from '../../kv';
 import type { Lease } from '../../lease';
+import { ScriptedProposer } from '../../test-support/scripted-proposer';
+import type { ServedState } from '../replica-state';
 import { LeaseKeeper } from './lease-keeper';
 
 const leaseId = '7';
 const revision = 1 as Revision;
-const timeout = storeError('STORE_TIMEOUT', 'the outcome is unknown');
+const LEASE = { leaseId, ttlSeconds: 5, remainingSeconds: 5 };
 
-/** Its term begins with `keeper.termApplied(1)`. */
-function newLeader(...leases: readonly Lease[]) {
-  const clock = new ManualClock();
+/** Its timers start with `keeper.termApplied(1)`. Its log applies nothing. */
+function newLeader(...initial: readonly Lease[]) {
+  const simulator = new Simulator('keeper');
+  const { clock } = simulator.process('member');
+  const proposer = new ScriptedProposer();
+  const leases = new Map(initial.map((lease) => [lease.leaseId, lease]));
+  const appended: CommandBody[] = [];
+  const round = { confirm: () => Promise.resolve() };
   let recorded = new Map<string, number>();
-  const proposals: { body: CommandBody; settle(error?: StoreError): void }[] = [];
-  const submit = (body: CommandBody) =>
-    new Promise<CommandResult>((resolve, reject) => {
-      const result = { kind: 'leaseExpire', revision, expired: [] } as const;
-      proposals.push({ body, settle: (error) => (error ? reject(error) : resolve(result)) });
-    });
+  const current = {
+    applied: () => ({ index: 0 }),
+    revision: () => revision,
+    leases: () => leases.values(),
+    lease: (id: string) => leases.get(id),
+    attachedKeys: () => Promise.resolve([]),
+    sweeper: { count: 0 },
+  };
   const keeper = new LeaseKeeper({
     clock,
+    requestClock: clock,
     logger: nullLogger,
-    proposer: {
-      leadership: () => ({ isLeader: true, term: 1 }),
-      onLeadershipChange: () => () => undefined,
-    } as unknown as Proposer,
+    proposer,
+    log: { entriesAfter: () => [], append: () => 1, commitIndex: () => 0 },
+    encode: (_, body) => new Uint8Array(appended.push(body)),
+    state: { current } as unknown as ServedState,
     electionTimeoutMs: 1_000,
     checkpointMs: 300_000,
-    deadlineMs: 1_000,
-    leases: () => leases,
+    graceMs: 100,
+    deadlineMs: 3_000,
     journal: {
       recover: () => new Map(),
       begin: (_, leftMs) => void (recorded = new Map(leftMs)),
@@ -42,64 +49,78 @@ function newLeader(...leases: readonly Lease[]) {
       forget: (id) => void recorded.delete(id),
       onExpiry: () => undefined,
     },
-    revision: () => revision,
-    confirm: () => Promise.resolve(),
-    submit,
-    isDiskStuck: () => false,
+    confirmLeader: () => round.confirm(),
+    confirmRead: () => round.confirm(),
     fail: (error) => t.fail(String(error)),
   });
+  proposer.change({ term: 1, isLeader: true, leaderId: 'me' });
   const applyGrant = (ttlSeconds: number) => {
+    leases.set(leaseId, { leaseId, ttlSeconds, remainingSeconds: ttlSeconds });
     const grant = { kind: 'leaseGrant', leaseId, ttlSeconds } as const;
     keeper.applied(grant as Command, { ...grant, revision });
   };
   const applyRevoke = () => {
+    leases.delete(leaseId);
     const command = { kind: 'leaseRevoke', leaseId } as Command;
     keeper.applied(command, { kind: 'leaseRevoke', revision, deleted: 0 });
   };
-  /** Lets a second pass, and settles the proposals of that time. Returns the ids of each. */
-  const expire = async (error?: StoreError) => {
-    clock.advance(1_000);
-    const made = proposals.splice(0);
-    for (const proposal of made) proposal.settle(error);
-    await setImmediate();
-    return made.map(({ body }) => (body.kind === 'leaseExpire' ? body.leaseIds : body.kind));
-  };
   const recordedMs = () => recorded.get(leaseId);
-  return { keeper, applyGrant, applyRevoke, expire, recordedMs };
+  return { simulator, proposer, round, appended, keeper, applyGrant, applyRevoke, recordedMs };
 }
 
-function startLeader() {
-  const leader = newLeader();
+function startLeader(...leases: readonly Lease[]) {
+  const leader = newLeader(...leases);
   leader.keeper.termApplied(1);
   return leader;
 }
 
-t.test('an expiry with an unknown outcome does not end the next lease (S40)', async (t) => {
-  const { keeper, applyGrant, expire } = startLeader();
-  applyGrant(1);
-  t.strictSame(await expire(timeout), [[leaseId]]);
-  t.strictSame(await expire(timeout), [[]], 'while the log may hold the expiry and then a grant');
-  const command = { kind: 'leaseExpire', leaseIds: [leaseId], term: 1 } as const;
-  keeper.applied(command as unknown as Command, { ...command, revision, expired: [leaseId] });
-  applyGrant(60);
-  t.strictSame(await expire(), [[]]);
-  t.strictSame(await expire(), [], 'nothing is proposed once the outcome is known');
-  t.equal((await keeper.renew(leaseId)).ttlSeconds, 60);
+t.test(
+  'timers run only on a leader that has applied an entry of its term (S41, S46)',
+  async (t) => {
+    const [early, running, deposed] = [newLeader(LEASE), startLeader(LEASE), startLeader(LEASE)];
+    deposed.proposer.change({ term: 2, isLeader: false, leaderId: 'other' });
+    for (const { simulator } of [early, running, deposed]) await simulator.runFor(10_000);
+    t.strictSame(running.appended, [{ kind: 'leaseExpire', leaseIds: [leaseId], term: 1 }]);
+    t.equal(running.recordedMs(), undefined, 'the next lease under its id inherits no deadline');
+    t.strictSame([...early.appended, ...deposed.appended], []);
+    await t.rejects(early.keeper.timeLeft(leaseId), { code: 'RAFT_NOT_LEADER' });
+    await t.rejects(deposed.keeper.renew(leaseId), { code: 'RAFT_NOT_LEADER' });
+  },
+);
+
+t.test('a renewal needs a round of the term in which it arrived (S42)', async (t) => {
+  const { keeper, proposer, round } = startLeader(LEASE);
+  t.strictSame(await keeper.renew(leaseId), { revision, ttlSeconds: 5 });
+  t.strictSame(await keeper.renew('8'), { revision, ttlSeconds: 0 }, 'S44');
+  round.confirm = () => Promise.reject(new Error('no quorum'));
+  await t.rejects(keeper.renew(leaseId), /no quorum/);
+  round.confirm = () => Promise.resolve();
+  const renewal = keeper.renew(leaseId);
+  proposer.change({ term: 3, isLeader: true, leaderId: 'me' });
+  await t.rejects(renewal, { code: 'RAFT_NOT_LEADER' });
 });
 
-t.test('an expiry that turns out to be lost is proposed again', async (t) => {
-  const { applyGrant, expire } = startLeader();
-  applyGrant(1);
-  await expire(timeout);
-  await expire(timeout);
-  await expire(storeError('STORE_OVERLOADED', 'not proposed'));
-  t.strictSame(await expire(), [[]]);
-  t.strictSame(await expire(), [[leaseId]]);
+t.test('renewals that never succeed hold off an expiry only for a request timeout', async (t) => {
+  const { simulator, keeper, round, appended } = startLeader(LEASE);
+  round.confirm = () => new Promise(() => undefined);
+  void keeper.renew(leaseId);
+  await simulator.runFor(8_900);
+  t.equal(appended.length, 0);
+  await simulator.runFor(500);
+  t.equal(appended.length, 1);
+});
+
+t.test('a renewal waits until the journal can record it', async (t) => {
+  const { simulator, keeper, recordedMs } = newLeader(LEASE);
+  const renewal = keeper.renew(leaseId);
+  await simulator.runFor(1_000);
+  keeper.termApplied(1);
+  await simulator.runUntilSettled(renewal);
+  t.equal(recordedMs(), 5_000);
 });
 
 t.test('a term records no deadline for a lease that is being revoked', (t) => {
-  const lease = { leaseId, ttlSeconds: 5, remainingSeconds: 5 };
-  const [revoked, kept] = [newLeader(lease), newLeader(lease)];
+  const [revoked, kept] = [newLeader(LEASE), newLeader(LEASE)];
   revoked.keeper.revoking(leaseId);
   for (const { keeper } of [revoked, kept]) keeper.termApplied(1);
   t.strictSame([revoked.recordedMs(), kept.recordedMs()], [undefined, 6_000]);

@@ -4,17 +4,18 @@
  * proposes is applied as one batch.
  */
 import type { Entry, Index, AnyStateMachine, Term } from '../../../raft';
-import type { Leadership, Proposer } from '../../../raft/service';
+import type { LeaderLog, Leadership, Proposer } from '../../../raft/service';
 
 const TERM = 1 as Term;
 
 /** A proposer that applies commands directly, without replication. */
-export class LocalProposer implements Proposer {
+export class LocalProposer implements Proposer, LeaderLog {
   readonly #leadership: Leadership;
   readonly #fail: (error: unknown) => void;
   #machine: AnyStateMachine | undefined;
   #lastIndex = 0;
-  #queue: Uint8Array[] = [];
+  /** The entries that are being applied, and those that wait. */
+  readonly #unapplied: Entry[] = [];
   #isApplying = false;
 
   /** `fail` is called if an apply fails, which is fatal for the owner (R95). */
@@ -30,12 +31,26 @@ export class LocalProposer implements Proposer {
   }
 
   propose(command: Uint8Array): Promise<void> {
-    this.#queue.push(command);
+    this.append(TERM, command);
+    return Promise.resolve();
+  }
+
+  append(_term: number, data: Uint8Array): number {
+    const index = ++this.#lastIndex as Index;
+    this.#unapplied.push({ index, term: TERM, kind: 'normal', data });
     if (!this.#isApplying) {
       this.#isApplying = true;
       this.#applyAll().catch((error: unknown) => this.#fail(error));
     }
-    return Promise.resolve();
+    return index;
+  }
+
+  entriesAfter(_term: number, index: number): readonly Entry[] {
+    return this.#unapplied.filter((entry) => entry.index > index);
+  }
+
+  commitIndex(): number {
+    return this.#lastIndex;
   }
 
   readIndex(): Promise<number> {
@@ -53,15 +68,11 @@ export class LocalProposer implements Proposer {
   async #applyAll(): Promise<void> {
     // A microtask later: all that this turn proposes goes into one batch.
     await Promise.resolve();
-    while (this.#queue.length > 0) {
-      const commands = this.#queue;
-      this.#queue = [];
-      const entries = commands.map((data): Entry => {
-        this.#lastIndex += 1;
-        return { index: this.#lastIndex as Index, term: TERM, kind: 'normal', data };
-      });
+    while (this.#unapplied.length > 0) {
+      const entries = [...this.#unapplied];
       const machine = this.#machine;
       await machine?.apply(entries, machine.applied().confState);
+      this.#unapplied.splice(0, entries.length);
     }
     this.#isApplying = false;
   }

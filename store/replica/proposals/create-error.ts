@@ -4,7 +4,6 @@ import { storeError, type StoreErrorCode } from '../../errors';
 
 const CODES: Readonly<Record<FailureKind, StoreErrorCode>> = {
   noLeader: 'RAFT_NO_LEADER',
-  termEnded: 'RAFT_NOT_LEADER',
   stopped: 'STORE_STOPPED',
   overloaded: 'STORE_OVERLOADED',
   stalled: 'RAFT_PROPOSAL_DROPPED',

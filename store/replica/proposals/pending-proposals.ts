@@ -11,12 +11,6 @@ export interface PendingProposalsOptions extends Omit<ProposalTrackerOptions, 'c
   readonly incarnation: number;
 }
 
-/** The origin of a command, and its term restriction. */
-export interface SubmitOptions extends CommandOrigin {
-  /** Propose only in this term, for commands that the leader decides on (S40). */
-  readonly onlyInTerm?: number;
-}
-
 /** This member's proposals in flight. */
 export class PendingProposals extends ProposalTracker<CommandResult> {
   readonly #options: PendingProposalsOptions;
@@ -30,12 +24,11 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
    * Replicates a command. Resolves with its result, or rejects if apply rejected it. A client's
    * command has a `demand`, and waits for admission (R110).
    */
-  submit(body: CommandBody, options: SubmitOptions = {}, demand?: Demand): Promise<CommandResult> {
+  submit(body: CommandBody, origin: CommandOrigin = {}, demand?: Demand): Promise<CommandResult> {
     const { memberId, incarnation } = this.#options;
     const encode = (fence: number, counter: number): Uint8Array =>
-      encodeFencedCommand(fence, { memberId, incarnation, counter }, body, options);
-    const { onlyInTerm, writeId } = options;
-    return this.track(encode, { onlyInTerm, demand, isRepeatable: writeId !== undefined });
+      encodeFencedCommand(fence, { memberId, incarnation, counter }, body, origin);
+    return this.track(encode, { demand, isRepeatable: origin.writeId !== undefined });
   }
 
   /** An entry with request `counter` of this member was applied. */

@@ -1,6 +1,6 @@
 /**
  * Unit tests of a replica's parts against a scripted proposer: proposal retries and unknown
- * outcomes (S26), ReadIndex rounds (R80, R83), lease timers (S41, S43), and the compactor.
+ * outcomes (S26), ReadIndex rounds (R80, R83), and the compactor.
  */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -23,7 +23,6 @@ import { ScriptedProposer } from '../../test-support/scripted-proposer';
 import { Applier } from '../applier';
 import { AutoCompactor } from '../maintenance/auto-compactor';
 import { ProposerHealth } from '../leader-health';
-import { LeaseKeeper } from '../leases/lease-keeper';
 import { encodeFencedCommand } from './fenced-command';
 import { createError } from './create-error';
 import { PendingProposals } from './pending-proposals';
@@ -149,11 +148,7 @@ t.test('a timed-out proposal has an unknown outcome, unless it reached no log', 
   t.equal(proposer.proposed.length, 2, 'a refused one is tried again while there is time');
   pending.applied(proposer.proposed[1]?.command.requestId.counter ?? 0, DONE);
   t.equal(await late, DONE);
-  const [handedOver, bound] = [
-    codeOf(pending.submit(PUT)),
-    codeOf(pending.submit(PUT, { onlyInTerm: 4 })),
-  ];
-  t.equal(await bound, 'RAFT_NOT_LEADER none', 'what belongs to a term ends with it (S40)');
+  const handedOver = codeOf(pending.submit(PUT));
   pending.stop();
   t.equal(await handedOver, 'STORE_TIMEOUT unknown');
   t.equal(await codeOf(pending.submit(PUT)), 'STORE_STOPPED none');
@@ -224,69 +219,6 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
   reads.stop();
   t.equal(await stopped, 'STORE_STOPPED none');
 });
-
-t.test(
-  'lease clocks run on a leader that applied an entry of its term (S40 to S43, R68)',
-  async (t) => {
-    const simulator = new Simulator('leases');
-    const { clock } = simulator.process('member');
-    const proposer = new ScriptedProposer();
-    const submitted: { body: CommandBody; term: number; reject: (error: Error) => void }[] = [];
-    const lease = { leaseId: '00000000000000a1', ttlSeconds: 2, remainingSeconds: 2 };
-    let isDiskStuck = false;
-    let confirmed = Promise.resolve();
-    const keeper = new LeaseKeeper({
-      clock,
-      logger: nullLogger,
-      proposer,
-      electionTimeoutMs: 200,
-      checkpointMs: 300_000,
-      deadlineMs: 5_000,
-      leases: () => [lease],
-      revision: () => 7 as Revision,
-      confirm: () => confirmed,
-      submit: (body, term) =>
-        new Promise((_resolve, reject) => submitted.push({ body, term, reject })),
-      isDiskStuck: () => isDiskStuck,
-      fail: (error) => t.fail(String(error)),
-    });
-    proposer.change({ term: 4, isLeader: true, leaderId: 'me' });
-    t.equal(keeper.isRunning, false, 'elected, and nothing applied yet (S41)');
-    t.equal(await codeOf(keeper.renew(lease.leaseId)), 'RAFT_NOT_LEADER none');
-    keeper.termApplied(4);
-    t.equal(keeper.isRunning, true);
-    t.same(await keeper.renew(lease.leaseId), { revision: 7, ttlSeconds: 2 });
-    t.same(await keeper.renew('00000000000000a2'), { revision: 7, ttlSeconds: 0 }, 'S44');
-    keeper.revoking(lease.leaseId)();
-    t.match(await keeper.renew(lease.leaseId), { ttlSeconds: 2 }, 'its revoke was refused');
-    confirmed = Promise.reject(new Error('nobody answers'));
-    await t.rejects(
-      keeper.renew(lease.leaseId),
-      /nobody answers/,
-      'no renewal without a round (S42)',
-    );
-    confirmed = Promise.resolve();
-    isDiskStuck = true;
-    t.equal(await codeOf(keeper.renew(lease.leaseId)), 'RAFT_NOT_LEADER none', 'R68');
-    isDiskStuck = false;
-    await simulator.runFor(2_500);
-    t.same(
-      submitted.map(({ body, term }) => [body.kind, term]),
-      [['leaseExpire', 4]],
-    );
-    const renewal = codeOf(keeper.renew(lease.leaseId));
-    submitted[0]?.reject(storeError('STORE_TIMEOUT', 'who knows'));
-    await simulator.runFor(2_000);
-    t.equal(submitted.length, 2, 'proposed again');
-    proposer.change({ term: 5, isLeader: false, leaderId: 'other' });
-    t.equal(keeper.isRunning, false);
-    await simulator.runFor(100);
-    t.equal(await renewal, 'RAFT_NOT_LEADER none', 'not renewed while its end is in doubt (S43)');
-    await simulator.runFor(5_000);
-    t.equal(submitted.length, 2, 'no clock runs on a follower (S46)');
-    keeper.stop();
-  },
-);
 
 t.test('the compactor honors its retention, and only the leader proposes', async (t) => {
   const simulator = new Simulator('compactor');

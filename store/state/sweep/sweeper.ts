@@ -112,6 +112,11 @@ export class Sweeper {
     return this.#options.position().sweeps.staleCrcs !== undefined && !this.#options.isClosed();
   }
 
+  /** The number of unfinished sweeps. */
+  get count(): number {
+    return this.#options.position().sweeps.sweeps.length;
+  }
+
   /** The first revision whose records are not final; Infinity if all are. */
   get nextRevision(): number {
     return this.#options.position().sweeps.staleCrcs?.main ?? Infinity;

@@ -87,8 +87,8 @@ export interface RenewalOptions {
 /** Whether a lease's keys are wanted, and which. */
 export interface LeaseKeysOptions {
   /**
-   * Asks the leader, without catching up, for the first key outside these ranges. A leader of 0.4.0
-   * sends all keys.
+   * Asks the leader, without catching up, only for a key outside these ranges that is or may get
+   * attached. A leader of 0.4.0 sends all keys.
    */
   readonly firstOutside?: Pick<KeySet, 'ranges'> | undefined;
   readonly withKeys?: boolean;

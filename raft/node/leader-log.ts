@@ -1,0 +1,29 @@
+/** Gives the service on a node its leader's log. */
+import type { RawNode } from '../core';
+import type { LeaderLog } from '../service';
+import type { DiskHealth } from './disk-health';
+
+/** `whileRunning` runs its function in a running node only, and schedules a turn. */
+export function leaderLogOf(
+  core: RawNode,
+  disk: Pick<DiskHealth, 'refusal'>,
+  whileRunning: (run: () => void) => void,
+): LeaderLog {
+  const leadsIn = (term: number): boolean => {
+    const status = core.status();
+    return status.role === 'leader' && status.term === term;
+  };
+  return {
+    entriesAfter: (term, index) => (leadsIn(term) ? core.entriesAfter(index) : undefined),
+    append: (term, data) => {
+      if (!leadsIn(term) || disk.refusal(true) !== undefined) return undefined;
+      let index: number | undefined;
+      whileRunning(() => {
+        const result = core.propose([{ kind: 'normal', data }]);
+        if (result.kind === 'appended') index = result.lastIndex;
+      });
+      return index;
+    },
+    commitIndex: () => core.status().commitIndex,
+  };
+}
