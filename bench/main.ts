@@ -7,6 +7,7 @@ import { runtimeOf } from './harness/comparison';
 import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
+import { benchExpiry } from './maintenance/expiry';
 import { benchBackup } from './maintenance/backup';
 import { benchMaintenance } from './maintenance/maintenance';
 import { benchNodesFailover } from './nodes/failover';
@@ -26,6 +27,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
        npm run bench -- backup [--gib N] [--node PATH]...
+       npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
                               [--interval N] [--events N] [--failover] [--faults N]
@@ -50,6 +52,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           with a defragmentation; needs 2.5 times the data of all members on disk
   backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH);
           etcdutl restores if it is there
+  expiry  puts and renewals while leases of 1,000 scattered keys each fall due together,
+          beside etcd (from PATH)
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   nodes   the same two under the Lease renewals, Pod watches and status changes of many
@@ -67,7 +71,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --only PART   these parts (default: all)
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
-  --beside BUILD  also count a release from 0.4.0 on, or the folder of a built checkout
+  --beside BUILD  also measure a release from 0.4.0 on, or the folder of a built checkout
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes)
@@ -80,7 +84,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --faults N    with --failover: only the first N of its four faults
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
-  --members N   on each side (default 3, and 1 for maintenance)
+  --members N   on each side (default 3, and 1 for maintenance and expiry)
+  --leases N    how many leases expire (default 80)
   --gib N       the size of the large store's values (default 8, and 0.3 for backup)
   --minutes N   how long it is overwritten (default 10)
   --puts N      how many keys are overwritten in a second (default 250)`;
@@ -92,6 +97,7 @@ const BENCHMARKS = [
   'work',
   'maintenance',
   'backup',
+  'expiry',
   'kubernetes',
   'nodes',
   'failover',
@@ -115,6 +121,7 @@ const NUMBERS = [
   'interval',
   'events',
   'faults',
+  'leases',
 ] as const;
 const DEFAULT_SECONDS: Readonly<Record<string, string>> = { overload: '15', nodes: '20' };
 
@@ -135,6 +142,7 @@ const FLAGS = {
   events: { type: 'string' },
   failover: { type: 'boolean', default: false },
   faults: { type: 'string', default: '4' },
+  leases: { type: 'string', default: '80' },
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
   functions: { type: 'boolean', default: false },
@@ -149,13 +157,9 @@ async function main(): Promise<number> {
     return values.help ? 0 : 2;
   }
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
-  values.members ??= name === 'maintenance' ? '1' : '3';
+  values.members ??= ['maintenance', 'expiry'].includes(name) ? '1' : '3';
   values.gib ??= name === 'backup' ? '0.3' : '8';
-  for (const flag of NUMBERS) {
-    if (values[flag] === undefined || Number(values[flag]) > 0) continue;
-    console.error(`Invalid --${flag} ${values[flag]}: a number above 0 is needed`);
-    return 2;
-  }
+  if (!hasValidNumbers(values)) return 2;
   const runtimes = (values.node ?? [process.execPath]).map(runtimeOf);
   if (name === 'testing') return benchTestKit(runtimes);
   if (name === 'kind') return benchKind();
@@ -163,6 +167,7 @@ async function main(): Promise<number> {
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
+  if (name === 'expiry') return benchExpiry(number('leases'), number('members'), values.beside);
   if (name === 'store') {
     const parts = partsOf(STORE_PARTS, only);
     if (parts === undefined) return 2;
@@ -210,6 +215,14 @@ async function main(): Promise<number> {
     await benchInspection(seconds);
   }
   return 0;
+}
+
+/** Prints the first number that is not above 0. */
+function hasValidNumbers(values: Partial<Record<(typeof NUMBERS)[number], string>>): boolean {
+  const flag = NUMBERS.find((each) => values[each] !== undefined && !(Number(values[each]) > 0));
+  if (flag === undefined) return true;
+  console.error(`Invalid --${flag} ${String(values[flag])}: a number above 0 is needed`);
+  return false;
 }
 
 /** The parts that `--only` names, all without it; undefined if one is unknown, which is said. */

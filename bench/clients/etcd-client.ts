@@ -9,6 +9,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import {
   KV,
   Lease,
@@ -45,8 +46,8 @@ export class EtcdClient {
   }
 
   /** All puts in one transaction. */
-  async putAll(pairs: readonly Pair[]): Promise<void> {
-    const success = pairs.map(([key, value]) => ({ requestPut: { key, value } }));
+  async putAll(pairs: readonly Pair[], leaseId = NO_ID): Promise<void> {
+    const success = pairs.map(([key, value]) => ({ requestPut: { key, value, leaseId } }));
     await this.#call(KV.txn, { success });
   }
 
@@ -70,11 +71,25 @@ export class EtcdClient {
 
   /** Grants a lease, and returns a function that renews it. */
   async grantLease(ttl: number): Promise<() => Promise<void>> {
-    const { leaseId } = Lease.grant.response.decode(await this.#call(Lease.grant, { ttl }));
+    const leaseId = await this.grant(ttl);
     return async () => {
-      const response = await this.#call(Lease.keepAlive, { leaseId });
-      if (Lease.keepAlive.response.decode(response).ttl <= 0) throw new Error('Lease expired');
+      if (!(await this.renew(leaseId))) throw new Error('Lease expired');
     };
+  }
+
+  /** Grants a lease, and returns its id. */
+  async grant(ttl: number): Promise<string> {
+    return Lease.grant.response.decode(await this.#call(Lease.grant, { ttl })).leaseId;
+  }
+
+  /** False if the lease has ended. */
+  async renew(leaseId: string): Promise<boolean> {
+    return Lease.keepAlive.response.decode(await this.#call(Lease.keepAlive, { leaseId })).ttl > 0;
+  }
+
+  async leaseIds(): Promise<readonly string[]> {
+    const { leases } = Lease.leases.response.decode(await this.#call(Lease.leases, {}));
+    return leases.map(({ leaseId }) => leaseId);
   }
 
   async defragment(): Promise<void> {

@@ -1,8 +1,7 @@
 /** `npm run bench -- work`: what a request costs each process, in counts instead of time. */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
-import { ALL_RELEASES, releasedCommand } from '../../cluster-test/upgrade/release';
+import { commandOf } from '../harness/builds';
 import { functionsOf, isOwn, listCalls, sumCalls } from './function-calls';
 import { measureWork, type ProcessWork, type RoleWork } from './measure';
 import { WORK_PARTS } from './subjects';
@@ -56,11 +55,6 @@ export async function benchWork(
     }
   }
   return 0;
-}
-
-function commandOf(name: string): string {
-  const release = ALL_RELEASES.find((each) => each === name);
-  return release === undefined ? resolve(name, 'dist/bin/keelson.js') : releasedCommand(release);
 }
 
 /** The lowest counts among the loads with this title, since background work only adds. */
