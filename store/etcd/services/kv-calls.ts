@@ -111,7 +111,9 @@ async function* streamRange(
   request: Of<typeof RangeRequest>,
 ): AsyncGenerator<RangePart> {
   const operation = toRangeOperation(request);
-  if (operation.selection !== undefined) {
+  // A stream is in ascending key order, so a request may ask for that.
+  const { order, ...others } = operation.selection ?? {};
+  if (order === 'descending' || Object.keys(others).length > 0) {
     throw new GrpcError('unimplemented', 'sorted or filtered ranges cannot be streamed');
   }
   if (operation.countOnly) {
