@@ -16,6 +16,7 @@ import type { ClientConnection } from './client-connection';
 import { ClientRequests } from './client-requests';
 import { ReplicaSelector } from './replica-selector';
 import { WatchTable } from './client-watch-table';
+import { RunningTime } from './running-time';
 import { StallTimer } from './stall-timer';
 import { WriteSessions } from './write-sessions';
 
@@ -67,6 +68,7 @@ export class ClientChannel {
       oldestId: () => this.#oldestId(),
       onCheck: (stalledChecks) => this.selector.onStallCheck(stalledChecks),
     });
+    const time = new RunningTime(clock);
     const common = {
       current: (): ClientConnection | undefined => this.selector.current,
       nextId: (): number => this.#nextId(),
@@ -76,13 +78,14 @@ export class ClientChannel {
       ...common,
       deadlineMs: () => {
         this.requests.sweepLater();
-        return clock.monotonicMs() + timeoutMs;
+        return time.monotonicMs() + timeoutMs;
       },
       onStarted: () => this.requests.sendWaiting(),
     });
     this.requests = new ClientRequests({
       ...common,
       clock,
+      time,
       random: random.fork('retry'),
       timeoutMs,
       sessions: new WriteSessions({

@@ -12,6 +12,7 @@ import type { ClientConnection } from './client-connection';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ClientBody, ServerBody } from '../messages';
 import { isReplicaUnusable, PendingRequest, type RequestKind } from './pending-request';
+import type { RunningTime } from './running-time';
 import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
@@ -24,6 +25,8 @@ const IN_ORDER = { flow: 'client' };
 /** What the table needs of its client. */
 export interface RequestsHost {
   readonly clock: Clock;
+  /** For deadlines. Its timer is the sweep's. */
+  readonly time: RunningTime;
   readonly random: Random;
   readonly timeoutMs: number;
   readonly sessions: WriteSessions;
@@ -63,7 +66,7 @@ export class ClientRequests {
   constructor(host: RequestsHost) {
     this.#host = host;
     this.#admission = new Admission({
-      clock: host.clock,
+      clock: host.time,
       timeoutMs: host.timeoutMs,
       queuedBytesMax: Infinity,
       propose: (pending) => {
@@ -100,8 +103,8 @@ export class ClientRequests {
         reject(this.#failure ?? closedError(body));
         return;
       }
-      const { clock, timeoutMs, watches } = this.#host;
-      const nowMs = clock.monotonicMs();
+      const { time, timeoutMs, watches } = this.#host;
+      const nowMs = time.monotonicMs();
       const pending = new PendingRequest({
         body,
         kind,
@@ -217,9 +220,9 @@ export class ClientRequests {
   /** Sweeps for expired deadlines periodically, while anything has one. */
   sweepLater(): void {
     if (this.#cancelSweep !== undefined || this.#isClosed) return;
-    this.#cancelSweep = this.#host.clock.after(SWEEP_INTERVAL_MS, () => {
+    this.#cancelSweep = this.#host.time.after(SWEEP_INTERVAL_MS, () => {
       this.#cancelSweep = undefined;
-      const nowMs = this.#host.clock.monotonicMs();
+      const nowMs = this.#host.time.monotonicMs();
       const isNeeded = this.#host.expire(nowMs);
       this.#expire(nowMs);
       this.#admission.tick(nowMs);
@@ -247,7 +250,7 @@ export class ClientRequests {
     pending.connection = connection;
     pending.isSent = false;
     this.#sent.set(id, pending);
-    const refusal = write(connection, id, pending, this.#host.clock);
+    const refusal = write(connection, id, pending, this.#host.time);
     if (refusal === undefined) return;
     this.#sent.delete(id);
     pending.giveUp(refusal);
@@ -274,10 +277,10 @@ export class ClientRequests {
 
   /** Whether another attempt can end before the deadline. */
   #hasTime(pending: PendingRequest, error: StoreError): boolean {
-    const { clock, timeoutMs } = this.#host;
+    const { time, timeoutMs } = this.#host;
     const isFull = error.code === 'RAFT_NO_SPACE' && !pending.isInDoubt;
     const marginMs = isFull ? Math.min(NO_SPACE_MARGIN_MS, timeoutMs / 2) : RETRY_DELAY_MS;
-    return clock.monotonicMs() + marginMs < pending.start.deadlineMs;
+    return time.monotonicMs() + marginMs < pending.start.deadlineMs;
   }
 
   /** Opening a session is a write, so a full disk is also why those that wait for one fail. */

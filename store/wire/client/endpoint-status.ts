@@ -5,6 +5,7 @@ import type { MemberStatus } from '../../kv';
 import type { MemberList } from '../../membership';
 import { ClientConnection } from './client-connection';
 import type { ClientBody, ServerBody } from '../messages';
+import { timeOut } from './running-time';
 
 /** One endpoint's status, or why it is unreachable. */
 export type EndpointStatus = { readonly address: string } & (
@@ -89,7 +90,7 @@ function ask(
         resolve({ body: answer, reason });
       },
     });
-    const cancel = clock.after(timeoutMs, () =>
+    const cancel = timeOut(clock, timeoutMs, () =>
       connection.close(`no response within ${timeoutMs} ms`),
     );
   });

@@ -6,9 +6,11 @@ import type { LinkHandler, Network } from '../../../base/ports/network';
 import { MessageBuffer } from '../../../base/protobuf';
 import { SeededRandom } from '../../../base/ports/random';
 import { Simulator } from '../../../base/test-support/simulator';
+import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import { storeError } from '../../errors';
 import type { GetResult, Revision } from '../../kv';
 import { double, World } from '../../test-support/wire-world';
+import { createKvClient } from './kv-client';
 import { ReplicaSelector, SELECTOR_TIMES } from './replica-selector';
 import { writeServerMessage } from '../codec/server-codec';
 
@@ -155,4 +157,27 @@ t.test('an established connection outlives its dial timeout', async (t) => {
   t.notOk(dials[2]?.isClosed);
   t.equal(dials.length, 3, 'nor is another one dialled');
   selector.close();
+});
+
+t.test('the time in which a client is blocked does not time its requests out', async (t) => {
+  const world = new World('blocked');
+  const { simulator } = world;
+  const { kv } = await world.store();
+  await world.serve('a', double(kv, { count: () => new Promise<never>(() => undefined) }));
+  const process = new FaultyProcess(simulator, 'blocked');
+  const options = { clock: process.clock, random: simulator.random, endpoints: ['a:1'] };
+  const client = createKvClient({ ...options, network: world.network.of(process) });
+  const block = async <T>(calls: Promise<T>) => {
+    process.pause();
+    await simulator.runFor(12_000);
+    process.resume();
+    return world.run(calls);
+  };
+  t.match(await block(client.endpointStatus()), [{ reachable: true }]);
+  const write = client.optimisticPut(utf8('k'), utf8('1'), NONE);
+  t.ok((await block(write)).succeeded, 'a write that needs a connection and a session first');
+  const watch = client.watch(ALL, {});
+  const calls = Promise.all([client.get(utf8('k')), watch.requestProgress()]);
+  t.match(await block(calls), [{ revision: 2 }, 2]);
+  await t.rejects(block(client.count(ALL)), { code: 'STORE_TIMEOUT' }, 'silence still counts');
 });

@@ -8,6 +8,7 @@ import type { Network } from '../../../base/ports/network';
 import { storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import { ClientConnection } from './client-connection';
+import { timeOut } from './running-time';
 import type { ClientBody, ServerBody } from '../messages';
 import type { SnapshotReading } from '../server/served-snapshot';
 import { fromWireFailure } from '../wire-failure';
@@ -114,7 +115,9 @@ class Questions {
 
   #closeAfter(ms: number): void {
     this.#cancel();
-    this.#cancel = this.#options.clock.after(ms, () => this.close(`no response within ${ms} ms`));
+    this.#cancel = timeOut(this.#options.clock, ms, () =>
+      this.close(`no response within ${ms} ms`),
+    );
   }
 
   #answer(id: number, body: ServerBody): void {

@@ -13,6 +13,7 @@ import type { Random } from '../../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
 import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
+import { timeOut } from './running-time';
 import type { ServerMessage } from '../messages';
 
 /** A selector's timeouts and intervals, in milliseconds. */
@@ -241,7 +242,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     const { connectTimeoutMs, connectMaxMs } = SELECTOR_TIMES;
     const rounds = Math.floor(this.#failures / endpoints.length);
     const timeoutMs = Math.min(connectMaxMs, connectTimeoutMs * 2 ** rounds);
-    this.#cancelDial = clock.after(timeoutMs, () => connection.close('no response'));
+    this.#cancelDial = timeOut(clock, timeoutMs, () => connection.close('no response'));
   }
 
   #endDial(): void {
@@ -320,8 +321,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
         this.#owner.onPing();
       }
       this.#search.review();
-      this.#cancelPing = this.#options.clock.after(SELECTOR_TIMES.pingIntervalMs, look);
+      this.#cancelPing = timeOut(this.#options.clock, SELECTOR_TIMES.pingIntervalMs, look);
     };
-    this.#cancelPing = this.#options.clock.after(SELECTOR_TIMES.pingIntervalMs, look);
+    this.#cancelPing = timeOut(this.#options.clock, SELECTOR_TIMES.pingIntervalMs, look);
   }
 }

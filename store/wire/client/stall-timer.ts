@@ -4,6 +4,7 @@
  * blocked does not blame the replica.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
+import { timeOut } from './running-time';
 
 /** What the timer needs of its client. */
 export interface StallTimerHost {
@@ -33,7 +34,7 @@ export class StallTimer {
     if (this.#cancel !== undefined || this.#isClosed) return;
     const { clock } = this.#host;
     const lastId = this.#host.lastId();
-    this.#cancel = clock.after(this.#host.intervalMs(), () => this.#check(lastId));
+    this.#cancel = timeOut(clock, this.#host.intervalMs(), () => this.#check(lastId));
   }
 
   /** The requests have moved to another replica, which gets the full time. */
