@@ -46,6 +46,7 @@ export function jwtKey(alg: string, files: KeyFiles): JwtKey {
         const options = { algorithms: [alg], currentDate: new Date(nowMs) };
         return (await jwtVerify(token, verifying, options)).payload;
       } catch (error) {
+        if (error instanceof errors.JWTExpired) return error.payload;
         if (error instanceof errors.JOSEError) return undefined;
         throw error;
       }

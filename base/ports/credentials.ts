@@ -27,6 +27,9 @@ export interface Signer {
 export interface JwtKey {
   /** Undefined if only the public key is known. */
   readonly sign: ((claims: Record<string, unknown>) => Promise<string>) | undefined;
-  /** The claims; undefined if the token is malformed, signed otherwise, or not valid at `nowMs`. */
+  /**
+   * The claims; undefined if the token is malformed, signed otherwise, or not yet valid at `nowMs`.
+   * The caller checks `exp`.
+   */
   verify(token: string, nowMs: number): Promise<Record<string, unknown> | undefined>;
 }

@@ -20,13 +20,15 @@ type Events = AsyncIterator<Of<typeof Watch.watch.response>>;
 class ShiftedClock implements Clock {
   readonly #real = new RealClock();
   shiftMs = 0;
+  /** How far the wall clock alone was set. */
+  setMs = 0;
 
   monotonicMs(): number {
     return this.#real.monotonicMs() + this.shiftMs;
   }
 
   wallMs(): number {
-    return this.#real.wallMs() + this.shiftMs;
+    return this.#real.wallMs() + this.shiftMs + this.setMs;
   }
 
   after(ms: number, run: () => void): ReturnType<Clock['after']> {
@@ -123,6 +125,30 @@ t.test('a JWT expires although it is in use, and needs both claims', async (t) =
     await t.rejects(caller.ask(KV.put, { key }, { token }), /invalid auth token/);
   }
 });
+
+for (const kind of ['simple token', 'JWT']) {
+  t.test(`a ${kind} that has expired stays so when the clock is set back`, async (t) => {
+    const clock = new ShiftedClock();
+    const signer = jwtKey('HS256', { privateKey: Buffer.from('secret'), publicKey: undefined });
+    const jwt = kind === 'JWT' && { jwt: { key: signer, ttlMs: 300_000 } };
+    const { caller } = await withEtcd(t, { clock, ...jwt });
+    await addUsers(caller);
+    const used = await logIn(caller, 'eve', 'apple');
+    const unused = await logIn(caller, 'root', 'secret');
+    await caller.ask(KV.put, { key }, used);
+    clock.shiftMs += 600_000;
+    clock.setMs -= 500_000;
+    for (const login of [used, unused]) {
+      await t.rejects(caller.ask(KV.put, { key }, login), /invalid auth token/);
+    }
+    const fresh = await logIn(caller, 'eve', 'apple');
+    clock.setMs += 86_400_000;
+    await t.rejects(caller.ask(KV.put, { key }, fresh), /invalid auth token/);
+    clock.setMs -= 86_400_000 - 5_000;
+    await t.rejects(caller.ask(KV.put, { key }, fresh), /invalid auth token/);
+    await t.resolves(caller.ask(KV.put, { key }, await logIn(caller, 'eve', 'apple')));
+  });
+}
 
 t.test('a bcrypt hash can replace a password, and an invalid hash is rejected', async (t) => {
   const { caller } = await withEtcd(t);

@@ -7,6 +7,7 @@ import type { AuthTable } from '../auth';
 import type { Identified } from '../wire';
 import { GrpcError } from './grpc';
 import type { JwtOptions } from './served-member';
+import { TokenDeadlines } from './token-deadlines';
 import type { TokenProvider } from './tokens';
 
 /** Beyond this, the oldest token is forgotten, and verified again at its next use. */
@@ -23,9 +24,11 @@ export class JwtTokens implements TokenProvider {
   readonly #clock: Clock;
   readonly #options: JwtOptions;
   readonly #verified = new Map<string, Claims>();
+  readonly #deadlines: TokenDeadlines;
 
   constructor(clock: Clock, options: JwtOptions) {
     this.#clock = clock;
+    this.#deadlines = new TokenDeadlines(clock);
     this.#options = options;
   }
 
@@ -35,12 +38,14 @@ export class JwtTokens implements TokenProvider {
       throw new GrpcError('unknown', 'auth: token signing attempted with verify-only key');
     }
     const exp = Math.floor((this.#clock.wallMs() + ttlMs) / 1_000);
-    return key.sign({ exp, revision, username });
+    return key.sign({ exp, revision, username }).then((it) => this.#deadlines.issued(it, ttlMs));
   }
 
   identify({ revision: authRevision }: AuthTable, token: string): Identified {
     const claims = this.#verified.get(token);
-    if (claims === undefined || claims.expiresMs <= this.#clock.wallMs()) return 'invalidAuthToken';
+    if (claims === undefined) return 'invalidAuthToken';
+    const leftMs = claims.expiresMs - this.#clock.wallMs();
+    if (this.#deadlines.hasEnded(token, leftMs)) return 'invalidAuthToken';
     return { user: claims.user, authRevision, isOutdated: claims.revision < authRevision };
   }
 

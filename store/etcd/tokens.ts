@@ -16,6 +16,7 @@ import type { Credentials } from '../../base/ports/credentials';
 import type { AuthTable } from '../auth';
 import { MemberKeys, type Identified } from '../wire';
 import type { ServedMember } from './served-member';
+import { TokenDeadlines } from './token-deadlines';
 
 const LIFETIME_MS = 300_000;
 
@@ -46,18 +47,22 @@ export class Tokens implements TokenProvider {
   readonly #keys: MemberKeys;
   readonly #lifetimeMs: number;
   readonly #used = new Map<string, UsedToken>();
+  /** For the first use of a token. */
+  readonly #deadlines: TokenDeadlines;
 
   constructor({ clock, credentials, keys, memberId, tokenTtlMs = LIFETIME_MS }: Issuer) {
     this.#keys = keys ?? new MemberKeys(credentials, { memberId, incarnation: 0 });
     this.#lifetimeMs = tokenTtlMs;
     this.#clock = clock;
+    this.#deadlines = new TokenDeadlines(clock);
     this.#credentials = credentials;
   }
 
   make(auth: AuthTable, user: string): string {
     const text = `${Buffer.from(user).toString('base64url')}.${this.#clock.wallMs().toString(36)}`;
     const signed = `${text}~${this.#keys.sign(text)}`;
-    return `${signed}.${this.#credentials.sign(signed, secretOf(auth, user))}`;
+    const token = `${signed}.${this.#credentials.sign(signed, secretOf(auth, user))}`;
+    return this.#deadlines.issued(token, this.#lifetimeMs);
   }
 
   identify(auth: AuthTable, token: string): Identified {
@@ -84,11 +89,12 @@ export class Tokens implements TokenProvider {
     if (more.length > 0 || (auth.users.get(user)?.passwordHash ?? '') === '') return undefined;
     const ageMs = this.#clock.wallMs() - Number.parseInt(madeAt, 36);
     // Members' clocks differ, so the creation time may be in the future.
-    if (!(Math.abs(ageMs) < this.#lifetimeMs)) return undefined;
+    if (!(-ageMs < this.#lifetimeMs)) return undefined;
     const secret = secretOf(auth, user);
     if (!this.#credentials.isSigned(`${name}.${middle}`, secret, mac)) return undefined;
     const isExempt = signature === '' && this.#keys.hasKeylessPeer;
     if (!isExempt && !this.#keys.isSigned(`${name}.${madeAt}`, signature)) return undefined;
+    if (this.#deadlines.hasEnded(token, this.#lifetimeMs - Math.max(0, ageMs))) return undefined;
     for (const [each, used] of this.#used) if (this.#isOver(used, nowMs)) this.#used.delete(each);
     this.#used.set(token, { user, secret, isExempt, usedMs: nowMs });
     return user;
