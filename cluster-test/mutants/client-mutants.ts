@@ -28,6 +28,80 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     killers: [test('store/wire/wire'), cluster('kill-leader,kill-follower')],
   },
   {
+    name: 'only a timer tells a holder that its lock is lost',
+    rule: 'S47',
+    patches: [
+      {
+        file: 'store/client/lease.ts',
+        old: `checkBeforeReads(this.signal, () => this.#checkDeadline());`,
+        new: `checkBeforeReads(this.signal, () => undefined);`,
+      },
+    ],
+    killers: [test('store/client/lock')],
+  },
+  {
+    name: 'a callback that has lost its lock succeeds',
+    rule: 'S47',
+    patches: [{ file: 'store/client/lease.ts', old: `      lease.throwIfLost();\n`, new: `` }],
+    killers: [test('store/client/lock')],
+  },
+  {
+    name: 'a renewal counts from when its response is read',
+    rule: 'S47',
+    patches: [
+      {
+        file: 'store/client/lease.ts',
+        old: `this.#lostAtMs = sentMs + ttlMs`,
+        new: `this.#lostAtMs = clock.monotonicMs() + ttlMs`,
+      },
+    ],
+    killers: [test('store/client/lock')],
+  },
+  {
+    name: 'closing hands on a lock whose callback runs',
+    rule: 'S47',
+    patches: [
+      {
+        file: 'store/client/lease.ts',
+        old: `this.#running.size > 0`,
+        new: `this.#running.size < 0`,
+      },
+    ],
+    killers: [test('store/client/lock')],
+  },
+  {
+    name: 'closing stops the renewals of a lock whose callback runs',
+    rule: 'S47',
+    patches: [
+      { file: 'store/client/lease.ts', old: `lease.notify(reason);`, new: `lease.abort(reason);` },
+    ],
+    killers: [test('store/client/lock')],
+  },
+  {
+    name: 'a new host revokes the locks of living processes',
+    rule: 'S47',
+    patches: [
+      {
+        file: 'runtime/library/store/shared/lock-owners.ts',
+        old: `.some((owner) => mayBeLocked(join(folder, owner)))`,
+        new: `.some((owner) => owner === '')`,
+      },
+    ],
+    killers: [test('runtime/library/store/shared/shared')],
+  },
+  {
+    name: 'a renewal is never synced to the file of deadlines',
+    rule: 'S41',
+    patches: [
+      {
+        file: 'runtime/library/store/shared/deadline-file.ts',
+        old: `deadline.wallMs > leastMs + UNSYNCED_MS`,
+        new: `deadline.wallMs < leastMs`,
+      },
+    ],
+    killers: [test('runtime/library/store/shared/deadline-file')],
+  },
+  {
     name: 'a cache that may be old serves consistent reads',
     rule: 'K7',
     patches: [

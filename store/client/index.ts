@@ -1,7 +1,7 @@
 /** The client that `keelson/store` gives to programs, as a layer over `KvClient`. */
 export type { BytesInput, RangeInput, Target } from './keys';
 export type { Election, Leadership } from './election';
-export type { Lease, LockTracker } from './lease';
+export { LIFELONG_TTL_SECONDS, type Lease, type LockTracker } from './lease';
 export type { Lock, LockOptions } from './lock';
 export type {
   DeleteOptions,

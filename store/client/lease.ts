@@ -36,8 +36,19 @@ export interface Lease {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Is told the lease of each lock, and returns what to call once the client is done with it. */
-export type LockTracker = (leaseId: string) => () => void;
+/**
+ * The TTL of a lock that lasts while its process lives: 31 years. It also marks such a lease in the
+ * store, so it must never change.
+ */
+export const LIFELONG_TTL_SECONDS = 999_999_937;
+
+/** Has a store revoke the leases of this process's locks when the process dies. */
+export interface LockTracker {
+  /** Whether the store will notice that death. It is called before a lifelong lease is granted. */
+  register(): boolean;
+  /** Returns what to call once the client is done with the lease; undefined after a failure. */
+  track(leaseId: string): ((needsRevoke: boolean) => void) | undefined;
+}
 
 type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
 
@@ -56,25 +67,18 @@ export class Leases {
     this.#clock = clock;
   }
 
-  /** Grants a lease and starts to renew it. An abandoned grant has no keys, and expires. */
+  /** Grants a lease and starts to renew it. */
   async grant(
     ttlSeconds: number,
     signal?: AbortSignal,
-    track?: LockTracker,
+    tracker?: LockTracker,
   ): Promise<RenewedLease> {
     signal?.throwIfAborted();
-    const { grant, sentMs } = await abortable(this.#grant(ttlSeconds), signal);
-    if (this.#closedBy !== undefined) throw this.#closedBy;
-    const untrack = track?.(grant.leaseId);
-    const lease: RenewedLease = new RenewedLease(grant, sentMs, {
-      kv: this.#kv,
-      clock: this.#clock,
-      onDone: () => {
-        if (this.#open.delete(lease)) untrack?.();
-      },
+    const granting = this.#start(ttlSeconds, tracker);
+    return abortable(granting, signal).catch((error: unknown) => {
+      granting.then((abandoned) => abandoned.revoke()).catch(() => undefined);
+      throw error;
     });
-    this.#open.add(lease);
-    return lease;
   }
 
   /** Runs `work`, and rejects if the lease was lost before it returned. `drain` waits for it. */
@@ -95,7 +99,7 @@ export class Leases {
 
   /** Aborts all signals, renews on while it waits for the callbacks of `hold`, and then closes. */
   async drain(reason: StoreError): Promise<void> {
-    this.#closedBy = reason;
+    this.#closedBy ??= reason;
     for (const lease of this.#open) lease.notify(reason);
     if (this.#running.size > 0) {
       const finished = new AbortController();
@@ -107,13 +111,29 @@ export class Leases {
 
   /** Stops all renewals, and starts no new one. */
   close(reason: StoreError): void {
-    this.#closedBy = reason;
+    this.#closedBy ??= reason;
     for (const lease of this.#open) lease.abort(reason);
   }
 
   /** Revokes all leases, as far as the store is available. */
   async revokeAll(): Promise<void> {
     await Promise.all([...this.#open].map((lease) => lease[Symbol.asyncDispose]()));
+  }
+
+  async #start(ttlSeconds: number, tracker: LockTracker | undefined): Promise<RenewedLease> {
+    const { grant, sentMs } = await this.#grant(ttlSeconds);
+    if (this.#closedBy !== undefined) throw this.#closedBy;
+    const untrack = tracker?.track(grant.leaseId);
+    const lease: RenewedLease = new RenewedLease(grant, sentMs, {
+      kv: this.#kv,
+      clock: this.#clock,
+      isTracked: untrack !== undefined,
+      onDone: (hasEnded) => {
+        if (this.#open.delete(lease)) untrack?.(!hasEnded && ttlSeconds === LIFELONG_TTL_SECONDS);
+      },
+    });
+    this.#open.add(lease);
+    return lease;
   }
 
   async #grant(ttlSeconds: number): Promise<{ grant: LeaseGrant; sentMs: number }> {
@@ -133,8 +153,9 @@ export class Leases {
 interface LeaseHost {
   readonly kv: LeaseStore;
   readonly clock: Clock;
-  /** The lease needs no more requests. */
-  readonly onDone: () => void;
+  readonly isTracked: boolean;
+  /** The lease makes no more requests. Unless `hasEnded`, the store may still have it. */
+  readonly onDone: (hasEnded: boolean) => void;
 }
 
 /** Implements {@link Lease}. */
@@ -163,6 +184,11 @@ export class RenewedLease implements Lease {
     return this.#controller.signal;
   }
 
+  /** Whether a `LockTracker` has recorded it. */
+  get isTracked(): boolean {
+    return this.#host.isTracked;
+  }
+
   /** Aborts when the renewals stop. While the client closes, that is later than `signal`. */
   get kept(): AbortSignal {
     return this.#keeping.signal;
@@ -186,7 +212,7 @@ export class RenewedLease implements Lease {
   lose(reason: unknown): void {
     if (this.kept.aborted) return;
     this.#lostAtMs = Infinity;
-    this.#host.onDone();
+    this.#host.onDone(false);
     this.abort(reason);
   }
 
@@ -247,14 +273,16 @@ export class RenewedLease implements Lease {
   }
 
   async #revoke(): Promise<void> {
+    let hasEnded = true;
     try {
       await retryUnknown(() => this.#host.kv.revokeLease(this.leaseId));
     } catch (error) {
       if (hasCode(error, 'STORE_LEASE_NOT_FOUND')) return;
+      hasEnded = false;
       this.#revoking = undefined;
       throw error;
     } finally {
-      this.#host.onDone();
+      this.#host.onDone(hasEnded);
     }
   }
 }

@@ -21,7 +21,7 @@ import {
 import type { AbortableKvClient } from '../wire';
 import { asBuffer } from './buffers';
 import { toBytes } from './keys';
-import type { Leases, LockTracker, RenewedLease } from './lease';
+import { LIFELONG_TTL_SECONDS, type Leases, type LockTracker, type RenewedLease } from './lease';
 import { INTEGER } from './options';
 import { retryUntilAborted } from './retry';
 
@@ -32,7 +32,10 @@ const CLEANUP_MS = 1_000;
 
 /** Options of a lock or a campaign. */
 export interface LockOptions {
-  /** How long the lock outlives a holder that crashed; 15 by default. */
+  /**
+   * How long the lock outlives a holder that has crashed or is blocked; 15 by default. In a shared
+   * directory, the lock by default lasts while its process lives.
+   */
   readonly ttlSeconds?: number;
   /** Cancels the wait. It has no effect once the lock is held. */
   readonly signal?: AbortSignal;
@@ -65,7 +68,7 @@ export interface LockHost {
   readonly kv: AbortableKvClient;
   readonly clock: Clock;
   readonly leases: Leases;
-  readonly trackLock?: LockTracker | undefined;
+  readonly lockTracker?: LockTracker | undefined;
 }
 
 /** An entry and the lease that keeps it. */
@@ -135,11 +138,11 @@ export function deleted({ key }: QueueEntry): StoreError {
 
 /** Runs `wait` on a new lease, which the signal aborts meanwhile. A failure revokes the lease. */
 export async function onLockLease<T>(
-  { clock, leases, trackLock }: LockHost,
-  { ttlSeconds = TTL_SECONDS, signal }: LockOptions,
+  host: LockHost,
+  { ttlSeconds, signal }: LockOptions,
   wait: (lease: RenewedLease) => Promise<T>,
 ): Promise<T> {
-  const lease = await leases.grant(ttlSeconds, signal, trackLock);
+  const lease = await grantFor(host, ttlSeconds, signal);
   const stopListening = onAbort(signal, (reason) => lease.abort(reason));
   try {
     const result = await wait(lease);
@@ -147,7 +150,10 @@ export async function onLockLease<T>(
     return result;
   } catch (error) {
     const cleanup = new AbortController();
-    await Promise.race([lease[Symbol.asyncDispose](), delay(clock, CLEANUP_MS, cleanup.signal)]);
+    await Promise.race([
+      lease[Symbol.asyncDispose](),
+      delay(host.clock, CLEANUP_MS, cleanup.signal),
+    ]);
     cleanup.abort();
     throw error;
   } finally {
@@ -169,6 +175,20 @@ export async function awaitGrant({ kv }: LockHost, name: Uint8Array, claim: Clai
   await awaitTurn(kv, name, entry, lease.signal);
   if (await isQueued(kv, entry)) return claim;
   throw deleted(entry);
+}
+
+/** A lease that does not expire is safe only if the store ends it when this process dies. */
+async function grantFor(
+  { leases, lockTracker }: LockHost,
+  ttlSeconds: number | undefined,
+  signal: AbortSignal | undefined,
+): Promise<RenewedLease> {
+  if (ttlSeconds === undefined && lockTracker?.register() === true) {
+    const lease = await leases.grant(LIFELONG_TTL_SECONDS, signal, lockTracker);
+    if (lease.isTracked) return lease;
+    await lease[Symbol.asyncDispose]();
+  }
+  return leases.grant(ttlSeconds ?? TTL_SECONDS, signal, lockTracker);
 }
 
 /** Joins the queue and runs `decide`, through failovers. On a failure it leaves the queue. */

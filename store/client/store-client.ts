@@ -98,11 +98,11 @@ export class StoreClient extends MemberCalls implements KvClient {
     allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive']);
   }
 
-  constructor(kv: AbortableKvClient, clock: Clock, cluster = kv, trackLock?: LockTracker) {
+  constructor(kv: AbortableKvClient, clock: Clock, cluster = kv, lockTracker?: LockTracker) {
     super(kv, cluster);
     allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
-    this.#host = { kv, clock, leases: new Leases(kv, clock), trackLock };
+    this.#host = { kv, clock, leases: new Leases(kv, clock), lockTracker };
     this.locks = webLocksOf(this.#host);
     const transactions = new Transactions(kv, clock);
     this.#values = { kv, clock, closing: this.#closing.signal, transactions };
@@ -335,6 +335,11 @@ export class StoreClient extends MemberCalls implements KvClient {
   protected drain(): Promise<void> {
     this.#closing.abort();
     return (this.#draining ??= this.#host.leases.drain(closedError()));
+  }
+
+  /** Ends all leases and locks with the failure of their store. */
+  protected abortLeases(failure: StoreError): void {
+    this.#host.leases.close(failure);
   }
 
   #kvFor(options: RequestOptions | undefined): KvClient {

@@ -18,7 +18,7 @@ export interface RunningStore {
   readonly kv: AbortableKvClient;
   /** Connects to any member. */
   readonly cluster: AbortableKvClient;
-  readonly trackLock?: LockTracker;
+  readonly lockTracker?: LockTracker;
   /** Resolves with the cause if the store stops by itself. */
   readonly failed: Promise<unknown>;
   /** Releases all that the store holds, also after a failure. It is called once. */
@@ -38,10 +38,11 @@ export class OpenedStore extends StoreClient {
 
   constructor(running: RunningStore) {
     const { kv, cluster } = running;
-    super(kv, new ElapsedClock(), cluster, running.trackLock);
+    super(kv, new ElapsedClock(), cluster, running.lockTracker);
     this.#running = running;
     const ending = new Promise<StoreError | undefined>((resolve) => (this.#end = resolve));
     this.ended = ending.then(async (failure) => {
+      if (failure !== undefined) this.abortLeases(failure);
       kv.close(failure);
       cluster.close(failure);
       await running.stop();

@@ -35,7 +35,8 @@ import {
   requireNotRejected,
   type PeerVerdict,
 } from '../../raft/peer-verdict';
-import { takeSharedFolder } from '../shared/shared-directory';
+import { watchOwners } from '../shared/lock-owners';
+import { takeFolderOf, takeSharedFolder, type HostFolder } from '../shared/shared-directory';
 import { MemberNetwork } from './member-network';
 import type { MemberPlan } from './plan';
 
@@ -91,7 +92,7 @@ export class MemberHost {
     const { directory: root, config, sharedFolder } = plan;
     const [clock, logger] = [this.#clock, this.#logger];
     const disk = await takeDirectory(plan, defer);
-    const shared = sharedFolder === undefined ? undefined : await takeSharedFolder(sharedFolder);
+    const folder = await takeFolder(plan);
     const connections = new ConnectionLimit({ clock, logger });
     const network = (this.#network = new MemberNetwork(plan, connections));
     const createEngines = (): LevelEngineSet =>
@@ -108,7 +109,7 @@ export class MemberHost {
     const access = { network, originOf: network.originOf, credentials: realCredentials() };
     const parts = { config, clock, random, logRandom, disk, directory: root, logger };
     const storage = { createEngines, waitsForSpace: false };
-    const leases = { leaseClock: new ElapsedClock(), leaseJournal: shared?.deadlines };
+    const leases = { leaseClock: new ElapsedClock(), leaseJournal: folder?.deadlines };
     const replica = await openOnFullDisk({ ...parts, ...access, ...storage, ...leases });
     network.rejectsClients = true;
     defer(() => replica.close());
@@ -127,14 +128,31 @@ export class MemberHost {
     const refusal = await Promise.race([ended, checked]);
     if (refusal instanceof Error) throw refusal;
     network.rejectsClients = false;
-    if (shared !== undefined) {
-      // A process that opens the store only to read a key must not find one that is overdue.
+    if (folder !== undefined) {
+      // A process that has just opened the store must find no overdue key, nor a stale lock.
+      const isShared = sharedFolder !== undefined;
+      const released = this.#releaseLocks(folder.path, replica, isShared, defer);
+      const cleared = Promise.all([folder.deadlines.caughtUp, released]);
       const waited = new AbortController();
       const limit = delay(clock, EXPIRY_WAIT_MS, waited.signal);
-      await Promise.race([ended, shared.deadlines.caughtUp, limit]).finally(() => waited.abort());
-      defer(await network.share(shared.socketPath));
+      await Promise.race([ended, cleared, limit]).finally(() => waited.abort());
+      if (isShared) defer(await network.share(folder.socketPath));
     }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  /** Resolves once the locks of dead processes are released. With `isShared`, that goes on. */
+  #releaseLocks(folder: string, { kv }: Replica, isShared: boolean, defer: Defer): Promise<void> {
+    const stopped = new AbortController();
+    defer(() => stopped.abort());
+    return new Promise((resolve) => {
+      const onReleased = (): void => {
+        if (!isShared) stopped.abort();
+        resolve();
+      };
+      const watch = { folder, kv, clock: this.#clock, logger: this.#logger, onReleased };
+      void watchOwners(watch, stopped.signal);
+    });
   }
 
   #checkWithPeers(
@@ -193,6 +211,12 @@ export class MemberHost {
       throw new CommandError(`${directory} belongs to a cluster (${stored}): pass "members".`);
     }
   }
+}
+
+/** The members of a cluster have none, since the next leader may run on another machine. */
+async function takeFolder(plan: MemberPlan): Promise<HostFolder | undefined> {
+  if (plan.sharedFolder !== undefined) return takeSharedFolder(plan.sharedFolder);
+  return plan.network === undefined ? takeFolderOf(plan.directory) : undefined;
 }
 
 async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> {

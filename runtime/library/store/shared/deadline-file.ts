@@ -1,31 +1,43 @@
 /**
- * The deadlines of a shared store's leases, in a file that each host leaves to the next. The first
- * line is `TERM BOOT_ID`. Each other is `LEASE MONOTONIC_MS WALL_MS`, or `LEASE` alone to forget
- * it.
+ * The deadlines of a sole member's leases, in a file that each start leaves to the next:
  *
- * The file is never synced, so it counts only until the machine restarts. It also counts only in
- * the next term, since a leader without `shared` renews leases without recording that. A lease
- * that it does not know restarts its TTL, which is always safe.
+ *   TERM BOOT_ID
+ *   uptime:ORIGIN             0.6.0 writes no such line, and takes it for a lease to forget
+ *   LEASE UPTIME_MS WALL_MS   a deadline
+ *   LEASE                     forgets one
+ *
+ * The file counts only in the next term, since another leader may have renewed leases without
+ * recording that. A lease that it does not know restarts its TTL, which is always safe.
+ *
+ * Until a reboot the uptime decides, so setting the clock has no effect. After one, only the wall
+ * clock is left, and a power cut may have lost the last lines. So the file is synced before a
+ * deadline gets more than `UNSYNCED_MS` ahead of what it would then show, and the reader adds that.
  */
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+import { syncDirectorySync } from '../../../../base/files/durable';
 import { systemCode } from '../../../../base/node';
+import { SYSTEM_CLOCKS, UPTIME_STEP_MS } from '../../../../base/node/elapsed-clock';
 import type { LeaseJournal } from '../../../../store/replica';
 
 /** The file is rewritten once it has this many lines more than twice its leases. */
 const SPARE_LINES = 10_000;
 const LINE = /^(\S+)(?: (\d+) (\d+))?$/;
 
-/** On both clocks, because one may jump, and the other may differ between containers. */
+/** Steady renewals cost one sync in this time. Part of the format: readers rely on it. */
+const UNSYNCED_MS = 300_000;
+
 interface Moment {
-  readonly monotonicMs: number;
+  readonly uptimeMs: number;
   readonly wallMs: number;
 }
 
-/** The machine that all hosts run on. */
+/** The machine as this process sees it. */
 export interface Machine {
-  /** Empty if the system has none. */
   readonly bootId: string;
+  /** Differs between containers whose uptimes may differ. It has no white space. */
+  readonly uptimeOrigin: string;
   now(): Moment;
 }
 
@@ -33,11 +45,16 @@ export interface Machine {
 export class DeadlineFile implements LeaseJournal {
   /** Resolves once the leases that were overdue at the start have had their turn to expire. */
   readonly caughtUp: Promise<void>;
-  onExpiry: () => void = () => undefined;
   readonly #path: string;
   readonly #machine: Machine;
-  readonly #deadlines = new Map<string, Moment>();
+  #deadlines = new Map<string, Moment>();
+  /** For each lease that has changed since the last sync, the least that a power cut may leave. */
+  readonly #unsyncedWallMs = new Map<string, number>();
+  #overdue = new Set<string>();
+  #onCaughtUp: () => void = () => undefined;
   #header: string;
+  /** The second line; empty in a file of 0.6.0. */
+  #origin: string;
   /** Undefined if the next change must rewrite the file. */
   #lines: number | undefined;
 
@@ -45,63 +62,120 @@ export class DeadlineFile implements LeaseJournal {
     this.#path = path;
     this.#machine = machine;
     // What follows the last newline was not acknowledged.
-    const [header = '', ...lines] = readIfPossible(path).split('\n').slice(0, -1);
+    const text = orEmpty(() => fs.readFileSync(path, 'utf8'));
+    const [header = '', ...lines] = text.split('\n').slice(0, -1);
     this.#header = header;
+    this.#origin = lines.find((line) => line.startsWith('uptime:')) ?? '';
     for (const line of lines) {
-      const [, leaseId, monotonic, wall] = LINE.exec(line) ?? [];
+      const [, leaseId, uptime, wall] = LINE.exec(line) ?? [];
       if (leaseId === undefined) this.#deadlines.clear();
       else if (wall === undefined) this.#deadlines.delete(leaseId);
-      else this.#deadlines.set(leaseId, { monotonicMs: Number(monotonic), wallMs: Number(wall) });
+      else this.#deadlines.set(leaseId, { uptimeMs: Number(uptime), wallMs: Number(wall) });
     }
-    this.caughtUp = new Promise((resolve) => (this.onExpiry = resolve));
+    this.caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve));
   }
 
   recover(term: number): ReadonlyMap<string, number> {
-    const leftMs = new Map<string, number>();
-    if (this.#machine.bootId === '' || this.#header !== this.#headerOf(term - 1)) return leftMs;
+    const isSameBoot = this.#header === this.#headerOf(term - 1);
+    // 0.6.0 never synced its file.
+    const isAfterReboot = this.#header.startsWith(`${term - 1} `) && this.#origin !== '';
+    if (!isSameBoot && !isAfterReboot) return new Map();
     const now = this.#machine.now();
-    for (const [leaseId, { monotonicMs, wallMs }] of this.#deadlines) {
-      leftMs.set(leaseId, Math.max(0, monotonicMs - now.monotonicMs, wallMs - now.wallMs));
-    }
-    return leftMs;
+    const leftOf = ({ uptimeMs, wallMs }: Moment): number => {
+      const [byUptimeMs, byWallMs] = [uptimeMs - now.uptimeMs, wallMs - now.wallMs];
+      if (!isSameBoot) return byWallMs + UNSYNCED_MS;
+      // The wall clock is finer than the uptime, but counts only while the two agree.
+      const isWallSet =
+        this.#hasOwnUptime(term) && Math.abs(byWallMs - byUptimeMs) > UPTIME_STEP_MS;
+      return isWallSet ? byUptimeMs + UPTIME_STEP_MS : Math.max(byUptimeMs, byWallMs);
+    };
+    return new Map([...this.#deadlines].map(([id, end]) => [id, Math.max(0, leftOf(end))]));
   }
 
   begin(term: number, leftMs: ReadonlyMap<string, number>): void {
+    const before = this.#hasOwnUptime(term) ? this.#deadlines : undefined;
     this.#header = this.#headerOf(term);
-    this.#deadlines.clear();
+    this.#origin = `uptime:${this.#machine.uptimeOrigin}`;
+    this.#deadlines = new Map();
+    this.#unsyncedWallMs.clear();
     const now = this.#machine.now();
-    for (const [leaseId, ms] of leftMs) this.#deadlines.set(leaseId, later(now, ms));
+    for (const [leaseId, ms] of leftMs) {
+      const { uptimeMs, wallMs } = later(now, ms);
+      // Derived anew from a coarse uptime, a deadline would recede with every start.
+      this.#deadlines.set(leaseId, {
+        uptimeMs: before?.get(leaseId)?.uptimeMs ?? uptimeMs,
+        wallMs,
+      });
+    }
     this.#write(() => this.#rewrite());
-    if (![...leftMs.values()].includes(0)) this.onExpiry();
+    this.#overdue = new Set([...leftMs.keys()].filter((leaseId) => leftMs.get(leaseId) === 0));
+    this.onExpiry();
   }
 
   extend(leaseId: string, leftMs: number): void {
     const deadline = later(this.#machine.now(), leftMs);
+    const leastMs = this.#noteChange(leaseId, deadline.wallMs);
     this.#deadlines.set(leaseId, deadline);
+    this.#overdue.delete(leaseId);
     this.#append(lineOf([leaseId, deadline]));
+    if (deadline.wallMs > leastMs + UNSYNCED_MS || this.#unsyncedWallMs.size > SPARE_LINES) {
+      this.#write(() => this.#sync());
+    }
   }
 
   forget(leaseId: string): void {
+    this.#overdue.delete(leaseId);
+    // A power cut may bring the deadline back, for another lease with this id.
+    this.#noteChange(leaseId, Infinity);
     if (this.#deadlines.delete(leaseId)) this.#append(`${leaseId}\n`);
+  }
+
+  onExpiry(): void {
+    if (this.#overdue.size === 0) this.#onCaughtUp();
   }
 
   #headerOf(term: number): string {
     return `${term} ${this.#machine.bootId}`;
   }
 
+  /** Whether the deadlines are those of the term before `term`, on this process's uptime. */
+  #hasOwnUptime(term: number): boolean {
+    const isSameOrigin = this.#origin === `uptime:${this.#machine.uptimeOrigin}`;
+    return isSameOrigin && this.#header === this.#headerOf(term - 1);
+  }
+
+  #noteChange(leaseId: string, wallMs: number): number {
+    const beforeMs = this.#unsyncedWallMs.get(leaseId) ?? this.#deadlines.get(leaseId)?.wallMs;
+    const leastMs = Math.min(wallMs, beforeMs ?? Infinity);
+    this.#unsyncedWallMs.set(leaseId, leastMs);
+    return leastMs;
+  }
+
   #append(line: string): void {
     this.#write(() => {
       if (this.#lines === undefined || ++this.#lines > 2 * this.#deadlines.size + SPARE_LINES) {
         this.#rewrite();
-      } else appendFileSync(this.#path, line, { mode: 0o600 });
+      } else fs.appendFileSync(this.#path, line, { mode: 0o600 });
     });
   }
 
   #rewrite(): void {
-    const text = `${this.#header}\n${[...this.#deadlines].map(lineOf).join('')}`;
-    writeFileSync(`${this.#path}.new`, text, { mode: 0o600 });
-    renameSync(`${this.#path}.new`, this.#path);
+    const text = `${this.#header}\n${this.#origin}\n${[...this.#deadlines].map(lineOf).join('')}`;
+    fs.writeFileSync(`${this.#path}.new`, text, { mode: 0o600 });
+    fs.renameSync(`${this.#path}.new`, this.#path);
     this.#lines = this.#deadlines.size;
+  }
+
+  /** The folder too, because the file may have been replaced or removed. */
+  #sync(): void {
+    const fd = fs.openSync(this.#path, 'a', 0o600);
+    try {
+      fs.fsyncSync(fd);
+    } finally {
+      fs.closeSync(fd);
+      syncDirectorySync(dirname(this.#path));
+    }
+    this.#unsyncedWallMs.clear();
   }
 
   /** A file that lacks a renewal must go. Even a full disk allows that. */
@@ -111,38 +185,49 @@ export class DeadlineFile implements LeaseJournal {
     } catch (error) {
       if (systemCode(error) === undefined) throw error;
       this.#lines = undefined;
-      rmSync(this.#path, { force: true });
+      fs.rmSync(this.#path, { force: true });
     }
   }
 }
 
-function lineOf([leaseId, { monotonicMs, wallMs }]: readonly [string, Moment]): string {
-  return `${leaseId} ${monotonicMs} ${wallMs}\n`;
+function lineOf([leaseId, { uptimeMs, wallMs }]: readonly [string, Moment]): string {
+  return `${leaseId} ${uptimeMs} ${wallMs}\n`;
 }
 
 /** One more millisecond, because the wall clock is rounded down. */
-function later({ monotonicMs, wallMs }: Moment, ms: number): Moment {
-  return { monotonicMs: Math.ceil(monotonicMs + ms), wallMs: Math.ceil(wallMs + ms) + 1 };
+function later({ uptimeMs, wallMs }: Moment, ms: number): Moment {
+  return { uptimeMs: Math.ceil(uptimeMs + ms), wallMs: Math.ceil(wallMs + ms) + 1 };
 }
 
 function realMachine(): Machine {
+  const now = (): Moment => ({
+    uptimeMs: SYSTEM_CLOCKS.uptimeMs(),
+    wallMs: SYSTEM_CLOCKS.wallMs(),
+  });
+  const { uptimeMs, wallMs } = now();
+  // A time namespace shifts the uptime, and LXCFS counts it from the start of the container.
+  const offsets = orEmpty(() => fs.readFileSync('/proc/self/timens_offsets', 'utf8'));
+  const container = orEmpty(() => fs.readlinkSync('/proc/self/ns/pid'));
   return {
-    bootId: readBootId().trim(),
-    // Unlike `performance.now`, it has the same origin in all processes.
-    now: () => ({ monotonicMs: Number(process.hrtime.bigint()) / 1e6, wallMs: Date.now() }),
+    // Without an id, the time of the boot serves as one. At worst a start passes for a reboot.
+    bootId: readBootId().trim() || String(Math.round((wallMs - uptimeMs) / 10_000)),
+    uptimeOrigin: `${container}${offsets}`.replace(/\s+/g, ','),
+    now,
   };
 }
 
 function readBootId(): string {
-  if (process.platform !== 'darwin') return readIfPossible('/proc/sys/kernel/random/boot_id');
+  if (process.platform !== 'darwin') {
+    return orEmpty(() => fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'));
+  }
   const args = ['-n', 'kern.bootsessionuuid'];
   const { status, stdout } = spawnSync('/usr/sbin/sysctl', args, { encoding: 'utf8' });
   return status === 0 ? stdout : '';
 }
 
-function readIfPossible(path: string): string {
+function orEmpty(read: () => string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return read();
   } catch (error) {
     if (systemCode(error) === undefined) throw error;
     return '';

@@ -1,47 +1,78 @@
 /**
- * Releases the locks of processes that have died, so that the others need not wait for their TTL.
+ * Ties locks to the lives of their processes: the host revokes the leases of those that have died.
  *
  * Each client holds a kernel lock on an empty file `OWNER`, and keeps an empty file `OWNER.LEASE`
- * for the lease of each of its locks. A frozen process keeps its kernel lock. A file that is lost
- * or cannot be written only leaves a lease to its TTL, so errors of the file system are tolerated.
+ * for the lease of each of its locks. A frozen process keeps its kernel lock. A lock whose file
+ * cannot be written gets a TTL. The files are not synced, so a host that starts while no owner
+ * lives, as after a power cut, revokes all lifelong leases.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isAborted } from '../../../../base/async/is-aborted';
 import { hasCode } from '../../../../base/error';
 import { systemCode } from '../../../../base/node';
 import { mayBeLocked, tryLockFile } from '../../../../base/node/file-lock';
-import type { TxnKv } from '../../../../store';
-import type { LockTracker } from '../../../../store/client';
+import { delay, type Clock } from '../../../../base/ports/clock';
+import type { Logger } from '../../../../base/ports/logger';
+import { describeWithCauses } from '../../../../base/thrown';
+import { LIFELONG_TTL_SECONDS, type LockTracker } from '../../../../store/client';
+import type { ServedStore } from '../../../../store/wire';
 
 const OWNER = /^[0-9a-f]{16}$/;
+/** Interval at which the host checks for locks of dead processes. */
+const RELEASE_INTERVAL_MS = 250;
+
+type OwnerStore = Pick<ServedStore, 'revokeLease' | 'leaseList' | 'leaseTimeToLive'>;
 
 /** The files of one client. */
-export class LockOwner {
+export class LockOwner implements LockTracker {
   readonly #folder: string;
+  /** The files of lifelong leases that the client has lost or failed to revoke, by lease. */
+  readonly #abandoned = new Map<string, string>();
   #file: { readonly path: string; readonly fd: number } | undefined;
+  #hasFileLocks: boolean | undefined;
 
   constructor(folder: string) {
     this.#folder = folder;
   }
 
-  readonly track: LockTracker = (leaseId) => {
-    const path = tolerate(() => {
-      const path = `${this.#register()}.${leaseId}`;
-      writeFileSync(path, '', { mode: 0o600 });
-      return path;
+  register(): boolean {
+    this.#hasFileLocks ??= tolerate(() => {
+      // Without the addon, a second lock on the same file is granted too.
+      const fd = tryLockFile(this.#ownPath());
+      if (fd !== undefined) closeSync(fd);
+      return fd === undefined;
     });
-    return () => {
-      if (path !== undefined) tolerate(() => rmSync(path, { force: true }));
-    };
-  };
+    return this.#hasFileLocks === true;
+  }
+
+  track(leaseId: string): ReturnType<LockTracker['track']> {
+    return tolerate(() => {
+      const path = `${this.#ownPath()}.${leaseId}`;
+      writeFileSync(path, '', { mode: 0o600 });
+      return (needsRevoke: boolean) => {
+        if (needsRevoke) this.#abandoned.set(leaseId, path);
+        else tolerate(() => rmSync(path, { force: true }));
+      };
+    });
+  }
+
+  /** Revokes the leases that would otherwise last as long as this process. Call it periodically. */
+  async revokeAbandoned(kv: Pick<OwnerStore, 'revokeLease'>): Promise<void> {
+    for (const [leaseId, path] of this.#abandoned) {
+      await revoke(kv, leaseId);
+      this.#abandoned.delete(leaseId);
+      rmSync(path, { force: true });
+    }
+  }
 
   /** The host removes the files, along with any lease that this client failed to revoke. */
   close(): void {
     if (this.#file !== undefined) closeSync(this.#file.fd);
   }
 
-  #register(): string {
+  #ownPath(): string {
     // The host may lock a new file first, and take it for a dead process's.
     while (this.#file === undefined) {
       const path = join(this.#folder, randomBytes(8).toString('hex'));
@@ -52,12 +83,54 @@ export class LockOwner {
   }
 }
 
-/** Revokes the leases of dead owners, and removes their files. After a failure, call it again. */
-export async function releaseDeadOwners(
-  folder: string,
-  kv: Pick<TxnKv, 'revokeLease'>,
-): Promise<void> {
-  for (const owner of readdirSync(folder).filter((name) => OWNER.test(name))) {
+/** What the member that has the directory needs to release locks. */
+export interface OwnerWatch {
+  readonly folder: string;
+  readonly kv: OwnerStore;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called after each round that succeeds. */
+  readonly onReleased: () => void;
+}
+
+/** Releases the locks of dead owners until `signal` aborts. It never rejects. */
+export async function watchOwners(watch: OwnerWatch, signal: AbortSignal): Promise<void> {
+  const { folder, kv, clock, logger, onReleased } = watch;
+  let isFirst = true;
+  let lastError = '';
+  while (!signal.aborted) {
+    try {
+      if (isFirst) await releaseOrphans(folder, kv);
+      isFirst = false;
+      await releaseDeadOwners(folder, kv);
+      onReleased();
+    } catch (cause) {
+      const error = describeWithCauses(cause);
+      // The program reports a directory that is gone.
+      if (!isAborted(signal) && error !== lastError && systemCode(cause) !== 'ENOENT') {
+        logger.warn('failed to release the locks of a dead process', { error });
+      }
+      lastError = error;
+    }
+    await delay(clock, RELEASE_INTERVAL_MS, signal);
+  }
+}
+
+/** An owner registers before its grant, so the leases must be listed before the owners. */
+async function releaseOrphans(folder: string, kv: OwnerStore): Promise<void> {
+  const { leaseIds } = await kv.leaseList();
+  if (ownersIn(folder).some((owner) => mayBeLocked(join(folder, owner)))) return;
+  // The list ends with the latest expiries.
+  for (const leaseId of leaseIds.toReversed()) {
+    const { ttlSeconds } = await kv.leaseTimeToLive(leaseId);
+    if (ttlSeconds === LIFELONG_TTL_SECONDS) await revoke(kv, leaseId);
+    else if (ttlSeconds > 0 && ttlSeconds < LIFELONG_TTL_SECONDS / 2) return;
+  }
+}
+
+/** Revokes the leases of dead owners, and removes their files. */
+async function releaseDeadOwners(folder: string, kv: OwnerStore): Promise<void> {
+  for (const owner of ownersIn(folder)) {
     const path = join(folder, owner);
     // Without the addon `tryLockFile` always succeeds, and `mayBeLocked` is always true.
     const fd = mayBeLocked(path) ? undefined : tryLockFile(path);
@@ -65,9 +138,7 @@ export async function releaseDeadOwners(
     try {
       // Listed again, because the owner may have added a lease just before it died.
       for (const name of readdirSync(folder).filter((each) => each.startsWith(`${owner}.`))) {
-        await kv.revokeLease(name.slice(owner.length + 1)).catch((error: unknown) => {
-          if (!hasCode(error, 'STORE_LEASE_NOT_FOUND')) throw error;
-        });
+        await revoke(kv, name.slice(owner.length + 1));
         rmSync(join(folder, name), { force: true });
       }
       rmSync(path, { force: true });
@@ -75,6 +146,16 @@ export async function releaseDeadOwners(
       closeSync(fd);
     }
   }
+}
+
+function ownersIn(folder: string): string[] {
+  return readdirSync(folder).filter((name) => OWNER.test(name));
+}
+
+async function revoke(kv: Pick<OwnerStore, 'revokeLease'>, leaseId: string): Promise<void> {
+  await kv.revokeLease(leaseId).catch((error: unknown) => {
+    if (!hasCode(error, 'STORE_LEASE_NOT_FOUND')) throw error;
+  });
 }
 
 function tolerate<T>(run: () => T): T | undefined {

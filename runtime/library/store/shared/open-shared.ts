@@ -3,7 +3,6 @@ import { hasCode } from '../../../../base/error';
 import { RealClock, systemRandom } from '../../../../base/node';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import { delay } from '../../../../base/ports/clock';
-import { describeWithCauses } from '../../../../base/thrown';
 import { storeError } from '../../../../store';
 import { createKvClient } from '../../../../store/wire';
 import { adaptLogger } from '../../raft/adapt-logger';
@@ -12,11 +11,11 @@ import { checkOptions, planMember, type MemberPlan } from '../member/plan';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { HostNetwork } from './host-network';
-import { LockOwner, releaseDeadOwners } from './lock-owners';
+import { LockOwner } from './lock-owners';
 import { openSharedDirectory } from './shared-directory';
 
-/** Interval at which the host checks for locks of dead processes. */
-const RELEASE_INTERVAL_MS = 250;
+/** Interval between checks of the directory, and between attempts to revoke a lease. */
+const CHECK_INTERVAL_MS = 250;
 
 /** Resolves once a host has responded, in this process or another. */
 export async function openShared(options: DurableOptions): Promise<OpenedStore> {
@@ -41,44 +40,34 @@ export async function openShared(options: DurableOptions): Promise<OpenedStore> 
   const kv = createKvClient({ network, clock, random, endpoints: [path], requestTimeoutMs });
   const owner = new LockOwner(folder);
   const closed = new AbortController();
-  let lastError = '';
-  const release = async (): Promise<void> => {
-    // The member opens its files by their paths, so it must not outlive its directory.
-    if (!network.isHost || network.failIfGone()) return;
-    await releaseDeadOwners(folder, kv).catch((cause: unknown) => {
-      const error = describeWithCauses(cause);
-      if (closed.signal.aborted || error === lastError) return;
-      lastError = error;
-      logger.warn('failed to release the locks of a dead process', { error });
-    });
-  };
   const stop = async (): Promise<void> => {
     closed.abort();
     owner.close();
     await network.close().finally(() => directory.close());
   };
   const { failed } = network;
-  const store = new OpenedStore({ clock, kv, cluster: kv, failed, stop, trackLock: owner.track });
+  const store = new OpenedStore({ clock, kv, cluster: kv, failed, stop, lockTracker: owner });
   try {
     await network.tryToHost();
     await kv.withSignal(signal).currentRevision();
     // A takeover must not found another store.
     bootstrap = false;
-    // Before the program's first `tryLock`.
-    await release();
   } catch (error) {
     await store.close();
     const isSilent = hasCode(error, 'STORE_UNREACHABLE') || hasCode(error, 'STORE_TIMEOUT');
     throw isSilent && !network.isHost ? noHostError(path, network.obstacle, error) : error;
   }
-  const keepReleasing = async (): Promise<void> => {
+  const keepChecking = async (): Promise<void> => {
     while (!closed.signal.aborted) {
-      await release();
-      await delay(clock, RELEASE_INTERVAL_MS, closed.signal);
+      // The member opens its files by their paths, so it must not outlive its directory.
+      if (network.isHost) network.failIfGone();
+      // The next round tries again.
+      await owner.revokeAbandoned(kv).catch(() => undefined);
+      await delay(clock, CHECK_INTERVAL_MS, closed.signal);
     }
   };
   // It cannot reject, and ends with the store.
-  void keepReleasing();
+  void keepChecking();
   return store;
 }
 

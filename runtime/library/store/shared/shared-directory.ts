@@ -1,6 +1,7 @@
 /**
  * The directory of a shared store, as one process sees it. Its folder `shared` has the host's
  * socket and the files of `lock-owners.ts` and `deadline-file.ts`, none of which need to survive.
+ * A sole member without `shared` uses the folder too, but opens no socket.
  */
 import { closeSync, existsSync, fstatSync, openSync, statfsSync, statSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
@@ -85,17 +86,25 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
   };
 }
 
+/** The folder, as the member that has the directory's lock sees it. */
+export interface HostFolder {
+  readonly path: string;
+  readonly socketPath: string;
+  readonly deadlines: DeadlineFile;
+}
+
 /** Prepares the folder for a new host, which has the directory's lock. */
-export async function takeSharedFolder(
-  folder: string,
-): Promise<{ readonly socketPath: string; readonly deadlines: DeadlineFile }> {
+export async function takeSharedFolder(path: string): Promise<HostFolder> {
   // A socket is created with the mode of the umask, so its folder must keep others out.
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  await chmod(folder, 0o700);
-  return {
-    socketPath: join(folder, SOCKET),
-    deadlines: new DeadlineFile(join(folder, 'deadlines')),
-  };
+  await mkdir(path, { recursive: true, mode: 0o700 });
+  await chmod(path, 0o700);
+  const deadlines = new DeadlineFile(join(path, 'deadlines'));
+  return { path, socketPath: join(path, SOCKET), deadlines };
+}
+
+/** The same for a store without `shared`, which can do without the folder, as on a full disk. */
+export function takeFolderOf(directory: string): Promise<HostFolder | undefined> {
+  return takeSharedFolder(join(directory, FOLDER)).catch(() => undefined);
 }
 
 /** Throws for a network file system, which may ignore the lock and so allow two hosts. */

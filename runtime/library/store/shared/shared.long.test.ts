@@ -1,6 +1,6 @@
 /** Processes that share a directory, and are killed or frozen. */
 import { execFile } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -73,6 +73,92 @@ t.test(
     t.ok(await store.tryLock('frozen'), 'the next process finds the lock free at once');
   },
 );
+
+t.test('a blocked host releases the locks of a dead process', async (t) => {
+  const directory = t.testdir();
+  const host = await start(t, directory);
+  const guest = await start(t, directory);
+  await guest.ask('store.lock("lock").then(() => 0)');
+  await host.ask('void setImmediate(Atomics.wait, new Int32Array(new SharedArrayBuffer(4)), 0, 0)');
+  await using store = await openStore({ directory, shared: true, requestTimeoutMs: 60_000 });
+  await guest.kill();
+  t.ok(await store.lock('lock'));
+});
+
+t.test('after a power cut, a lock without a TTL is free although its files are lost', async (t) => {
+  const root = t.testdir();
+  for (const shared of [true, false]) {
+    const directory = join(root, String(shared));
+    const holder = await start(t, directory);
+    await holder.ask('Promise.all([store.lock("lock"), store.grantLease(2e9)]).then(() => 0)');
+    await holder.kill();
+    rmSync(join(directory, 'shared'), { recursive: true });
+    await using store = await openStore({ directory, shared, requestTimeoutMs: 60_000 });
+    await (await store.lock('lock')).release();
+    t.equal((await store.leaseList()).leaseIds.length, 1, 'other long leases stay');
+  }
+});
+
+t.test('a release that times out takes effect once the host responds', async (t) => {
+  const directory = t.testdir();
+  const host = await start(t, directory);
+  const guest = await start(t, directory, 1_000);
+  await guest.ask('store.lock("lock").then((lock) => void (globalThis.lock = lock))');
+  host.signal('SIGSTOP');
+  const readUntilStopped = async () => {
+    for (;;) await guest.ask('store.get("key").then(() => 0)');
+  };
+  await t.rejects(readUntilStopped());
+  t.equal(await guest.ask('lock.signal.aborted'), false);
+  await t.rejects(guest.ask('lock.release()'), { code: /STORE_(TIMEOUT|UNREACHABLE)/ });
+  await host.kill();
+  await using store = await openStore({ directory, shared: true, requestTimeoutMs: 60_000 });
+  t.ok(await store.lock('lock'));
+});
+
+/** In all threads, the wall clock and the uptime are a day ahead once a file exists. */
+const SLEEP = `
+  const [fs, os] = [require('node:fs'), require('node:os')];
+  const [now, uptime] = [Date.now, os.uptime];
+  const sleptMs = () => (fs.existsSync(__dirname + '/asleep') ? 86400000 : 0);
+  Date.now = () => now() + sleptMs();
+  os.uptime = () => uptime() + sleptMs() / 1000;
+  const threads = require('node:worker_threads');
+  threads.Worker = class extends threads.Worker {
+    constructor(script, options) {
+      super(script, { ...options, execArgv: ['--require', __filename] });
+    }
+  };`;
+
+const SLEEPER = `
+  require('./sleep.cjs');
+  const [entry, options] = process.argv.slice(2);
+  require(entry).openStore(JSON.parse(options)).then(async (store) => {
+    const { revision } = await store.values('/').set('token', 1, { ttlSeconds: 3600 });
+    const chosen = await store.lock('chosen', { ttlSeconds: 3600 });
+    const unchosen = await store.lock('unchosen');
+    require('node:fs').writeFileSync(__dirname + '/asleep', '');
+    const lost = [chosen.signal.aborted, unchosen.signal.aborted];
+    for await (const _ of store.watch('/token', { startRevision: revision + 1 }).events()) break;
+    const { succeeded } = await store.txn({ compare: [unchosen.fence] });
+    console.log(JSON.stringify([...lost, succeeded]));
+    await store.close();
+  });`;
+
+for (const form of ['memory', 'sole', 'shared']) {
+  t.test(`a day of sleep ends the TTLs of an open store: ${form}`, async (t) => {
+    const root = t.testdir({ 'sleep.cjs': SLEEP, 'main.cjs': SLEEPER });
+    const shared = form === 'shared';
+    const options = form === 'memory' ? {} : { directory: join(root, 'data'), shared };
+    const args = [
+      join(root, 'main.cjs'),
+      builtPath('runtime/store-entry.ts'),
+      JSON.stringify(options),
+    ];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 120_000 });
+    t.strictSame(JSON.parse(stdout), [true, !shared, shared], 'only a shared lock has no TTL');
+  });
+}
 
 t.test('a frozen host keeps the directory, and all continue when it resumes', async (t) => {
   const directory = t.testdir();

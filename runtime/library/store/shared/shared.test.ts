@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { nullLogger } from '../../../../base/ports/logger';
+import { LIFELONG_TTL_SECONDS } from '../../../../store/client';
 import { openStore, type OpenedStore } from '../../../store-entry';
 import type { DurableOptions } from '../open-options';
 import { checkFileSystem } from './shared-directory';
@@ -73,43 +74,78 @@ t.test(
   },
 );
 
-t.test('leases expire on time, although no host lives for their TTL', async (t) => {
-  const directory = t.testdir();
-  const file = join(directory, 'shared/deadlines');
-  /** Time passes without a host, and then one runs `work`. */
-  const after = async <T>(seconds: number, work: (store: OpenedStore) => Promise<T>) => {
-    const earlier = (ms: string) => ` ${Math.max(0, Number(ms) - seconds * 1_000)}`;
-    const text = fs.readFileSync(file, 'utf8');
-    fs.writeFileSync(file, text.replace(/ \d+(?=\s)/g, earlier));
-    await using store = await open(directory);
-    return await work(store);
-  };
-  const first = await open(directory);
-  const grant = async (key: string) => {
-    const { leaseId } = await first.grantLease(10_000);
-    await first.put(key, '', { leaseId });
-    return leaseId;
-  };
-  const [, renewed, revoked] = await Promise.all([grant('left'), grant('renewed'), grant('x')]);
-  await first.revokeLease(revoked);
-  await first.close();
-  t.match(fs.readFileSync(file, 'utf8'), `\n${revoked}\n`, 'a revoked id is free for reuse');
+for (const shared of [true, false]) {
+  t.test(
+    `leases expire on time, although no run lasts for their TTL: shared ${shared}`,
+    async (t) => {
+      const directory = t.testdir();
+      const file = join(directory, 'shared/deadlines');
+      /** Time passes while the store is closed, and then it runs `work`. */
+      const after = async <T>(seconds: number, work: (store: OpenedStore) => Promise<T>) => {
+        const text = fs.readFileSync(file, 'utf8');
+        const earlier = (ms: string) => ` ${Math.max(0, Number(ms) - seconds * 1_000)}`;
+        fs.writeFileSync(file, text.replace(/ \d+(?=\s)/g, earlier));
+        await using store = await open(directory, { shared });
+        return await work(store);
+      };
+      const first = await open(directory, { shared });
+      const grant = async (key: string) => {
+        const { leaseId } = await first.grantLease(10_000);
+        await first.put(key, '', { leaseId });
+        return leaseId;
+      };
+      const [, renewed, revoked] = await Promise.all([grant('left'), grant('renewed'), grant('x')]);
+      await first.revokeLease(revoked);
+      await first.close();
+      t.match(fs.readFileSync(file, 'utf8'), `\n${revoked}\n`, 'a revoked id is free for reuse');
 
-  await after(6_000, async (store) => {
-    t.equal(await valueOf(store, 'left'), '');
-    await store.keepAliveLease(renewed);
-  });
-  await after(6_000, async (store) => {
-    t.equal(await valueOf(store, 'left'), undefined, 'the first read finds no overdue key');
-    const { remainingSeconds } = await store.leaseTimeToLive(renewed);
-    t.ok(remainingSeconds > 3_000 && remainingSeconds <= 4_000, 'a renewal counts');
-  });
-  {
-    await using plain = await openStore({ directory, requestTimeoutMs: 60_000 });
-    await plain.keepAliveLease(renewed);
+      await after(6_000, async (store) => {
+        t.equal(await valueOf(store, 'left'), '');
+        await store.keepAliveLease(renewed);
+      });
+      await after(6_000, async (store) => {
+        t.equal(await valueOf(store, 'left'), undefined, 'the first read finds no overdue key');
+        const { remainingSeconds } = await store.leaseTimeToLive(renewed);
+        t.ok(remainingSeconds > 3_000 && remainingSeconds <= 4_001, 'a renewal counts');
+      });
+      {
+        await using other = await open(directory, { shared: !shared });
+        await other.keepAliveLease(renewed);
+      }
+      const kept = await after(6_000, (store) => valueOf(store, 'renewed'));
+      t.equal(kept, '', 'so does a renewal in the other form');
+      fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace(/ .*/, ' former-boot'));
+      t.equal(await after(86_400, (store) => valueOf(store, 'renewed')), undefined, 'a reboot');
+    },
+  );
+}
+
+t.test('a lock has no TTL unless it is chosen, or its file cannot be written', async (t) => {
+  const directory = t.testdir();
+  await using store = await open(directory);
+  const ttlOf = async (held: Promise<{ leaseId: string }>) =>
+    (await store.leaseTimeToLive((await held).leaseId)).ttlSeconds;
+  t.equal(await ttlOf(store.lock('a')), LIFELONG_TTL_SECONDS);
+  t.equal(await ttlOf(store.election('b').campaign('')), LIFELONG_TTL_SECONDS);
+  t.equal(await ttlOf(store.lock('c', { ttlSeconds: 60 })), 60);
+  fs.renameSync(join(directory, 'shared'), join(directory, 'moved'));
+  t.equal(await ttlOf(store.lock('d')), 15);
+  t.equal((await store.leaseList()).leaseIds.length, 4);
+});
+
+t.test('no lease of a lock that was lost or given up stays for ever', async (t) => {
+  await using store = await open(t.testdir());
+  const impatient = new AbortController();
+  const waiting = store.lock('lock', { signal: impatient.signal });
+  impatient.abort(new Error('enough'));
+  await t.rejects(waiting, /enough/);
+  const { key, leaseId, fencingRevision: startRevision } = await store.lock('lock');
+  await store.put('leased', '', { leaseId });
+  await store.delete(key);
+  for await (const { kind } of store.watch('leased', { startRevision }).events()) {
+    if (kind === 'delete') break;
   }
-  const kept = await after(6_000, (store) => valueOf(store, 'renewed'));
-  t.equal(kept, '', 'so does a renewal by a process without the option');
+  t.strictSame((await store.leaseList()).leaseIds, []);
 });
 
 t.test('a directory that is open without the option is reported with its holder', async (t) => {
