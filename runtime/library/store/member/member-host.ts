@@ -131,11 +131,14 @@ export class MemberHost {
     if (folder !== undefined) {
       // A process that has just opened the store must find no overdue key, nor a stale lock.
       const isShared = sharedFolder !== undefined;
-      const released = this.#releaseLocks(folder.path, replica, isShared, defer);
-      const cleared = Promise.all([folder.deadlines.caughtUp, released]);
       const waited = new AbortController();
-      const limit = delay(clock, EXPIRY_WAIT_MS, waited.signal);
-      await Promise.race([ended, cleared, limit]).finally(() => waited.abort());
+      const limit = Promise.race([ended, delay(clock, EXPIRY_WAIT_MS, waited.signal)]);
+      // In this order, because a revoke of an overdue lease would leave no expiry to wait for.
+      await Promise.race([limit, folder.deadlines.caughtUp])
+        .then(() =>
+          Promise.race([limit, this.#releaseLocks(folder.path, replica, isShared, defer)]),
+        )
+        .finally(() => waited.abort());
       if (isShared) defer(await network.share(folder.socketPath));
     }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };

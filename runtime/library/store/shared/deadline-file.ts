@@ -108,7 +108,7 @@ export class DeadlineFile implements LeaseJournal {
       });
     }
     this.#write(() => this.#rewrite());
-    this.#overdue = new Set([...leftMs.keys()].filter((leaseId) => leftMs.get(leaseId) === 0));
+    this.#overdue = new Set([...leftMs].filter(([, ms]) => ms <= 0).map(([leaseId]) => leaseId));
     this.onExpiry();
   }
 
