@@ -225,7 +225,8 @@ t.test('three members share a store, and one that lost its disk is replaced', as
   const errors: string[] = [];
   const logger = { ...nullLogger, warn: (message: string) => errors.push(message) };
   await b.close();
-  await using stale = await openStore({ ...memberOptions(root, 'b', members), logger });
+  const restart = { ...memberOptions(root, 'b', members), bootstrap: false };
+  await using stale = await openStore({ ...restart, logger });
   t.match(errors, [/"members" differs from the stored membership/]);
 
   const lock = await stale.lock('another lock');

@@ -16,7 +16,7 @@ export function timeOut(clock: Clock, ms: number, run: () => void): Cancel {
   return () => cancel();
 }
 
-/** The clock of deadlines. It has one timer at a time, and stands still while that is held up. */
+/** The clock of deadlines. It has one timer at a time, and is paused while that is held up. */
 export class RunningTime implements Clock {
   readonly #clock: Clock;
   #limitMs = Infinity;

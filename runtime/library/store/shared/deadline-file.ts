@@ -101,7 +101,7 @@ export class DeadlineFile implements LeaseJournal {
     const now = this.#machine.now();
     for (const [leaseId, ms] of leftMs) {
       const { uptimeMs, wallMs } = later(now, ms);
-      // Derived anew from a coarse uptime, a deadline would recede with every start.
+      // Derived again from a coarse uptime, a deadline would recede with every start.
       this.#deadlines.set(leaseId, {
         uptimeMs: before?.get(leaseId)?.uptimeMs ?? uptimeMs,
         wallMs,
