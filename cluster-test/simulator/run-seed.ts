@@ -12,13 +12,17 @@ import type { Violation } from '../fault-injection/check/complaints';
 import type { Invariant } from '../fault-injection/check/invariants';
 import type { KeyState } from '../fault-injection/check/revision-order';
 import { withoutAmbient } from './ambient-guard';
+import { isLockKey } from '../fault-injection/load/lock-workers';
 import type { Fault } from './faults/fault';
 import { FaultPlan, type Healing } from './faults/fault-plan';
+import { LEASE_PROCESSES, LeaseRun } from './lease-run';
 import { ObservedCluster } from './observers/observed-cluster';
 import type { ObservedMember } from './observers/observed-member';
 import type { Schedule } from './faults/schedule';
+import { drawLeaseSwarm } from './faults/lease-swarm';
 import { MemberChurn } from './faults/member-churn';
 import { drawSwarm, type Swarm } from './faults/swarm';
+import { storedBy } from './observers/seen-values';
 import { installTaps } from './observers/taps';
 import { WatchObserver } from './observers/watch-observers';
 import { Calls, WorkloadClient } from './workload';
@@ -72,6 +76,8 @@ export interface RunOptions {
 const LINK_NOTICE_MS = 5_000;
 /** Without faults, a membership change in progress completes within this time. */
 const CHURN_END_MS = 20_000;
+/** A lock holder may still wait, block and close its client, and then the last leases expire. */
+const LEASE_RUN_END_MS = 120_000;
 const LOOK_EVERY_EVENTS = 25;
 const LEASE_TTL_MS_MAX = 5_000;
 /** After this long without a leader, no traffic from the last one is still in flight. */
@@ -105,6 +111,7 @@ class SeedRun {
   readonly #calls = new Calls();
   readonly #clients: WorkloadClient[] = [];
   readonly #watchers: WatchObserver[] = [];
+  readonly #leaseRun: LeaseRun | undefined;
   readonly #plan: FaultPlan;
   readonly #churn: MemberChurn;
   readonly #schedule: Schedule | undefined;
@@ -116,7 +123,7 @@ class SeedRun {
   constructor(seed: string, { schedule, untilEvent, onTrace }: RunOptions) {
     this.seed = seed;
     this.#untilEvent = untilEvent ?? Infinity;
-    this.swarm = schedule?.swarm ?? drawSwarm(seed);
+    this.swarm = schedule?.swarm ?? drawLeaseSwarm(seed) ?? drawSwarm(seed);
     this.cluster = new ObservedCluster(seed, this.swarm);
     this.cluster.trace.onLine = onTrace;
     onTrace?.(this.cluster.trace.head());
@@ -128,6 +135,10 @@ class SeedRun {
     for (let i = 1; i <= this.swarm.watchers; i++) {
       names.push(`w${i}`);
       this.#watchers.push(new WatchObserver(this.cluster, `w${i}`));
+    }
+    if (this.swarm.leases !== undefined) {
+      names.push(...LEASE_PROCESSES);
+      this.#leaseRun = new LeaseRun(this.cluster, this.swarm.leases);
     }
     this.#plan = new FaultPlan(this.cluster, names);
     this.#churn = new MemberChurn(this.cluster);
@@ -146,6 +157,7 @@ class SeedRun {
     for (const each of [...this.#clients, ...this.#watchers]) {
       each.run().catch((error: unknown) => this.stray(error));
     }
+    this.#leaseRun?.run().catch((error: unknown) => this.stray(error));
     if (this.#schedule === undefined) this.#plan.start();
     else this.#plan.follow(this.#schedule.faults);
     if (swarm.churnEveryMs > 0) this.#churn.run().catch((error: unknown) => this.stray(error));
@@ -187,7 +199,7 @@ class SeedRun {
     this.#ledMs = simulator.nowMs;
   }
 
-  async #wait<T>(what: Invariant, promise: Promise<T>): Promise<T | undefined> {
+  async #wait<T>(what: Invariant, promise: Promise<T>, withinMs = 30_000): Promise<T | undefined> {
     const settled: { value?: T; isOver?: boolean } = {};
     promise.then(
       (value) => Object.assign(settled, { value, isOver: true }),
@@ -195,7 +207,7 @@ class SeedRun {
         this.stray(error);
       },
     );
-    await this.#until(what, 30_000, () => settled.isOver === true);
+    await this.#until(what, withinMs, () => settled.isOver === true);
     return settled.value;
   }
 
@@ -223,6 +235,7 @@ class SeedRun {
     this.#probe(ids, answered).catch((error: unknown) => this.stray(error));
     await this.#until('a healed majority responds', boundMs, () => answered.isDone);
     for (const client of this.#clients) client.isStopped = true;
+    await this.#finishLeases();
     const settleMs = boundMs + 2 * swarm.requestTimeoutMs + 10_000;
     await this.#until('a healed majority agrees', settleMs, () => this.#isAgreed(core));
     this.#recoveryMs = cluster.simulator.nowMs - healedMs;
@@ -241,6 +254,12 @@ class SeedRun {
     await this.#until('every watch catches up', watchedMs, () =>
       this.#watchers.every(({ next }) => next > cluster.truth.revision),
     );
+  }
+
+  async #finishLeases(): Promise<void> {
+    if (this.#leaseRun === undefined) return;
+    await this.#wait('a healed majority responds', this.#leaseRun.finish(), LEASE_RUN_END_MS);
+    if (this.#isClean && !this.#isCutShort) this.#leaseRun.judge();
   }
 
   /** Heals the core, and returns the members that must now form a working cluster. */
@@ -289,7 +308,7 @@ class SeedRun {
       const running = members.filter(
         ({ state, injuries }) => !injuries.isDamaged && state?.revision() === revision,
       );
-      const states = await Promise.all(running.map((member) => this.cluster.stored(member)));
+      const states = await Promise.all(running.map(storedBy));
       // A client's last request may be applied during the reads; if so, read again.
       if (truth.revision === revision) return states;
     }
@@ -298,7 +317,7 @@ class SeedRun {
   #judge(finalStates: readonly ReadonlyMap<string, KeyState>[] | undefined): void {
     const { writes, reads } = this.#calls;
     const events = this.cluster.truth.events();
-    const history = { writes, reads, events, finalStates: finalStates ?? [] };
+    const history = { writes, reads, events, finalStates: finalStates ?? [], isLockKey };
     for (const problem of judgeRevisionOrder(history).slice(0, 5)) {
       this.cluster.complaints.add('linearizable by revision', problem);
     }

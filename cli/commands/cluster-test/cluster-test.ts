@@ -7,6 +7,7 @@ import { packageRoot } from '../../../base/node/package-info';
 import { renderTable } from '../../../base/table';
 import { CATALOGUE, faultsOf } from '../../../cluster-test/fault-injection/faults/catalogue';
 import type { TestClusterOptions } from '../../../cluster-test/fault-injection/harness/test-cluster';
+import type { WorkloadsOptions } from '../../../cluster-test/fault-injection/load';
 import { runCampaign } from '../../../cluster-test/fault-injection/power/campaign';
 import { selectTrials } from '../../../cluster-test/fault-injection/power/plan';
 import { SCENES } from '../../../cluster-test/fault-injection/power/scenes';
@@ -21,6 +22,7 @@ export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 
   readonly scenario?: string;
   readonly apiservers: number;
   readonly load: number;
+  readonly workload?: WorkloadsOptions['workload'];
   readonly directory: string;
   readonly powerCuts?: number;
   readonly jobs?: number;
@@ -51,6 +53,7 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
     profile,
     minutes,
     load,
+    workload: flags.workload ?? 'mixed',
     seed,
     faults,
     apiServers: apiservers,

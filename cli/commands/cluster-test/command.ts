@@ -22,6 +22,11 @@ export function registerClusterTest(program: Command): void {
     .option('--apiservers <n>', 'number of API servers', wholeNumber(1, 16), 2)
     .option('--load <percent>', 'client load, relative to the default', wholeNumber(1, 1000), 100)
     .addOption(
+      new Option('--workload <name>', 'the clients: of all APIs, or of leases, TTLs and locks')
+        .choices(['mixed', 'leases'])
+        .default('mixed'),
+    )
+    .addOption(
       new Option('--profile <profile>', 'Raft timing profile (see `keelson replica`)')
         .choices(['up', 'default', 'fast'])
         .default('up'),
@@ -30,7 +35,7 @@ export function registerClusterTest(program: Command): void {
     .addOption(
       new Option('--power-cuts <n>', 'instead, cut the power of small clusters this many times')
         .argParser(wholeNumber(1, 10_000))
-        .conflicts(['minutes', 'apiservers', 'load', 'profile']),
+        .conflicts(['minutes', 'apiservers', 'load', 'workload', 'profile']),
     )
     .option('--jobs <n>', 'with --power-cuts: clusters at a time (default: 2)', wholeNumber(1, 16))
     .option('--build <dir>', 'with --power-cuts: folder of another keelson package to test')

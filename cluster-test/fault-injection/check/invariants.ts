@@ -60,6 +60,10 @@ export const INVARIANTS = {
   'a lease never expires early': 9,
   'a lease expires in time': 9,
   'a renewed lease exists': 9,
+  'a renewal that arrives on time succeeds': 9,
+  'the keys of a lease end with it': 9,
+  'a lock has one holder, or the loser knows': 9,
+  'a lock lasts while it is in use': 9,
   // 10: reads
   'linearizable by revision': 10,
   'linearizable without revisions': 10,

@@ -4,14 +4,15 @@
  * the first builds the timeline, and the second checks every response against it.
  */
 import { TIMELINE, type History, type HistoryRecord, type LeadRecord } from '../history/record';
-import type { LockRecord } from '../history/record';
+import type { LockRecord, SectionRecord } from '../history/record';
 import { checkAnswered } from './answer-check';
 import { Breaches, eventOf } from './breaches';
 import { checkLeads } from './lead-check';
-import { LeaseCheck } from './lease-check';
+import { LeaseCheck, type LeaseBounds } from './lease-check';
 import { checkLocks } from './lock-check';
 import { ReadCheck } from './read-check';
 import { RealTimeOrder } from './real-time-order';
+import { checkSections } from './section-check';
 import { Timeline } from './timeline';
 import { checkTransactions } from './transaction-check';
 import type { Verdict } from './verdict';
@@ -27,8 +28,18 @@ const COUNTED: Readonly<Record<HistoryRecord['kind'], string>> = {
   progress: 'progress notifications',
   watchEnd: 'ended watches',
   lease: 'lease requests',
+  pulse: 'writes that time expiries',
+  section: 'critical sections',
   lead: 'leadership renewals',
   lock: 'lock requests',
+};
+
+/** No profile has an election timeout above a second, and all processes share one clock. */
+const LEASE_BOUNDS: LeaseBounds = {
+  electionMs: 1_000,
+  driftMax: 0,
+  stepMs: 5_000,
+  mayRenewalsWait: false,
 };
 
 /** Checks a history against all guarantees. A legal history has no breaches. */
@@ -39,7 +50,8 @@ export function judge(history: History): Verdict {
   const writes = new WriteCheck(timeline, order, breaches);
   const reads = new ReadCheck(timeline, order, breaches);
   const watches = new WatchCheck(timeline, order, breaches);
-  const leases = new LeaseCheck(timeline, breaches);
+  const leases = new LeaseCheck(timeline, breaches, LEASE_BOUNDS);
+  const sections: SectionRecord[] = [];
   const locks: LockRecord[] = [];
   const leads: LeadRecord[] = [];
   const counts = new Map<string, number>();
@@ -50,7 +62,8 @@ export function judge(history: History): Verdict {
     checkAnswered(record, breaches);
     if (record.kind === 'write') writes.see(record);
     else if (record.kind === 'read') reads.see(record);
-    else if (record.kind === 'lease') leases.see(record);
+    else if (record.kind === 'lease' || record.kind === 'pulse') leases.see(record);
+    else if (record.kind === 'section') sections.push(record);
     else if (record.kind === 'lock') locks.push(record);
     else if (record.kind === 'lead') leads.push(record);
     else watches.see(record);
@@ -61,6 +74,7 @@ export function judge(history: History): Verdict {
   watches.finish();
   checkTransactions(timeline, breaches);
   checkLocks(locks, breaches);
+  checkSections(sections, breaches);
   checkLeads(leads, breaches);
   return {
     breaches: breaches.list,

@@ -66,12 +66,14 @@ export interface History {
   readonly events: readonly WatchedEvent[];
   /** What each member returns at the end. */
   readonly finalStates: readonly ReadonlyMap<string, KeyState>[];
+  /** Selects the keys whose values the client library chooses, and may repeat. */
+  readonly isLockKey?: (key: string) => boolean;
 }
 
 /** Returns a message for each breach of the rules; none for a legal history. */
 export function judgeRevisionOrder(history: History): readonly string[] {
   const problems: string[] = [];
-  const timeline = replay(history.events, problems);
+  const timeline = replay(history, problems);
   judgeWrites(history, timeline, problems);
   judgeReads(history.reads, timeline, problems);
   judgeRealTime(history, timeline, problems);
@@ -102,7 +104,7 @@ interface Timeline {
   readonly events: ReadonlyMap<string, WatchedEvent>;
 }
 
-function replay(events: readonly WatchedEvent[], problems: string[]): Timeline {
+function replay({ events, isLockKey }: History, problems: string[]): Timeline {
   const steps = new Map<string, Step[]>();
   const byValue = new Map<string, WatchedEvent>();
   const byPlace = new Map<string, WatchedEvent>();
@@ -130,7 +132,7 @@ function replay(events: readonly WatchedEvent[], problems: string[]): Timeline {
       }
       const value = state?.value ?? '';
       if (byValue.has(value)) problems.push(`watch: the write of ${value} took effect twice`);
-      byValue.set(value, event);
+      if (isLockKey?.(key) !== true) byValue.set(value, event);
     }
     const list = steps.get(key) ?? [];
     list.push({ revision, state: kind === 'put' ? state : undefined });

@@ -4,7 +4,7 @@
  */
 import type { ClientHttp2Session } from 'node:http2';
 import type { ConnectionOptions } from 'node:tls';
-import type { KvClient } from '../../../store/wire';
+import type { AbortableKvClient } from '../../../store/wire';
 
 /** An API server. Its address is stable across restarts. */
 export interface ApiServerPlace {
@@ -40,7 +40,7 @@ export interface RunningCluster {
    * Creates a store client that connects to any replica and fails over, or only to `replica` if
    * that is given. The caller must close it.
    */
-  storeClient(options?: { readonly replica?: string }): KvClient;
+  storeClient(options?: { readonly replica?: string }): AbortableKvClient;
   /** Connects to etcd's API at a random replica. The caller handles errors and destroys it. */
   etcdSession(): ClientHttp2Session;
   /** Names of the replicas that belong to the cluster now. */

@@ -26,7 +26,7 @@ import type {
   RunningChild,
 } from '../../../runtime/cluster/supervisor/child-process';
 import type { SupervisedChild } from '../../../runtime/cluster/supervisor/supervised-child';
-import { createKvClient, type KvClient } from '../../../store/wire';
+import { createKvClient, type AbortableKvClient } from '../../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
 import { ReplicaDisks } from './disk/replica-disks';
 import { withOpenFilesMax } from './open-files-max';
@@ -162,7 +162,7 @@ export class TestCluster implements RunningCluster {
     return [...this.replicas, ...this.#apiAddresses.keys()];
   }
 
-  storeClient({ replica }: { readonly replica?: string } = {}): KvClient {
+  storeClient({ replica }: { readonly replica?: string } = {}): AbortableKvClient {
     const { members } = this.#cluster;
     const chosen = members.filter(({ name }) => replica === undefined || name === replica);
     return createKvClient({

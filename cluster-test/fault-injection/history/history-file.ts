@@ -18,7 +18,9 @@ const FIELDS: { readonly [K in Kind]: readonly Field<K>[] } = {
   event: ['client', 'atMs', 'type', 'key', 'revision', 'value', 'version', 'previous'],
   progress: ['client', 'atMs', 'revision'],
   watchEnd: ['client', 'atMs', 'error'],
-  lease: [...CALL, 'action', 'leaseId', 'ttlMs', 'key'],
+  lease: [...CALL, 'action', 'leaseId', 'ttlMs', 'key', 'revision', 'term', 'arrivedMs'],
+  pulse: [...CALL, 'term', 'revision'],
+  section: [...CALL, 'lock', 'isShared', 'fencingRevision', 'keptUntilMs', 'isTold'],
   lead: ['client', 'startMs', 'endMs', 'election'],
   lock: [...CALL, 'lock', 'action', 'outcome', 'holder'],
 };

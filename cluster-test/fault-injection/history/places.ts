@@ -11,3 +11,6 @@ export const LONG = '/load/long/';
 
 /** The same for the values of an overload. */
 export const HEAVY = '/load/heavy/';
+
+/** Further keys of leases. A value's first word is the key by which its lease is recorded. */
+export const SCATTERED = '/load/scattered/';

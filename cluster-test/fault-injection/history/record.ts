@@ -131,13 +131,40 @@ export interface WatchEndRecord {
 /** A request to grant, renew or revoke a store lease, whether or not it succeeded. */
 export interface LeaseRecord extends Call {
   readonly kind: 'lease';
-  readonly action: 'grant' | 'renew' | 'revoke';
-  /** Empty if a grant got no response. */
+  /** `set` writes a value with a TTL, for which the client library chooses the lease. */
+  readonly action: 'grant' | 'renew' | 'revoke' | 'set';
+  /** Empty if it is not known. */
   readonly leaseId: string;
   /** The remaining TTL, counted from the start of the request; 0 if the lease has ended. */
   readonly ttlMs: number;
-  /** The key that is attached to the lease. */
+  /** The key that is attached to the lease. Unlike the id, it belongs to one grant only. */
   readonly key: string;
+  /** The revision of the response; 0 if not reported. */
+  readonly revision: number;
+  /** The term of a renewal's leader, if that led and responded throughout the call; else 0. */
+  readonly term: number;
+  /** With a `term`, a time by which that leader had received the renewal. */
+  readonly arrivedMs: number;
+}
+
+/** A write that the leader of `term` committed and applied. Leases must expire meanwhile. */
+export interface PulseRecord extends Call {
+  readonly kind: 'pulse';
+  readonly term: number;
+  readonly revision: number;
+}
+
+/** A critical section under a lock, a Web Lock or a leadership of the client library. */
+export interface SectionRecord extends Call {
+  readonly kind: 'section';
+  readonly lock: string;
+  readonly isShared: boolean;
+  /** Orders the holders of a lock. */
+  readonly fencingRevision: number;
+  /** Until then neither the TTL nor `close()` may take the lock from the section. */
+  readonly keptUntilMs: number;
+  /** Whether every way in which the holder asked reported a loss: the signal, and the call. */
+  readonly isTold: boolean;
 }
 
 /** A period in which a client may consider itself the leader of an election. */
@@ -169,6 +196,8 @@ export type HistoryRecord =
   | ProgressRecord
   | WatchEndRecord
   | LeaseRecord
+  | PulseRecord
+  | SectionRecord
   | LeadRecord
   | LockRecord;
 

@@ -1,3 +1,3 @@
 /** Clients that load a cluster under faults, and record a history. */
-export type { RunningWorkloads } from './running-workloads';
+export type { RunningWorkloads, WorkloadsOptions } from './running-workloads';
 export { startWorkloads } from './start-workloads';

@@ -2,8 +2,12 @@
  * Store leases with one key each: renewed for a while, then revoked or left to expire. The
  * reference watch shows when the key was deleted.
  */
-import { holdLease, LEASE_TTL_SECONDS, type LeaseHolder } from './lease-holder';
+import { LeaseHolder } from './lease-holder';
+import { nowMs } from './notebook';
 import { several, type Workload } from './workload';
+
+/** Long enough that some TTL remains when a new leader takes over. */
+const LEASE_TTL_SECONDS = 8;
 
 /** Clients with a few leases at a time. */
 export const leases: Workload = (place) =>
@@ -15,8 +19,11 @@ export const leases: Workload = (place) =>
     const next = async (): Promise<void> => {
       if (held.length < 4) {
         const key = `/load/leases/${number}.${++granted}`;
-        const holder = await holdLease({ client, key, notebook: place.notebook });
-        if (holder !== undefined) held.push(holder);
+        const holder = new LeaseHolder({ nowMs, notebook: place.notebook }, client, key);
+        if (!(await holder.grant(LEASE_TTL_SECONDS))) return;
+        const { leaseId } = holder;
+        const { outcome } = await client.write([[key, `of ${leaseId}`, 0]], leaseId);
+        if (outcome === 'done') held.push(holder);
         return;
       }
       const holder = held.shift() as LeaseHolder;

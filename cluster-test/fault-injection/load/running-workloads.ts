@@ -8,6 +8,8 @@ export interface WorkloadsOptions {
   readonly cluster: RunningCluster;
   /** Chooses operations, keys and pauses. */
   readonly random: Random;
+  /** `leases` has the clients of `lease-workload.ts`, and few others. */
+  readonly workload: 'mixed' | 'leases';
   /** Percentage of the default load: at 50, clients pause twice as long between operations. */
   readonly load: number;
   /** The file to which each record is appended as it happens. */

@@ -4,6 +4,7 @@ import { bank, openAccounts } from './bank';
 import { controllers } from './controllers';
 import { elections } from './elections';
 import { etcdObservers } from './etcd-observers';
+import { LeaseLoad } from './lease-load';
 import { leases } from './leases';
 import { Notebook, pause } from './notebook';
 import { objectLocks } from './object-locks';
@@ -34,6 +35,9 @@ const WORKLOADS: readonly Workload[] = [
   controllers,
 ];
 
+/** Beside the clients of leases, these show for how long writes were unavailable. */
+const BESIDE_LEASES: readonly Workload[] = [registers];
+
 /** Resolves when the initial objects are written and all clients are running. */
 export async function startWorkloads(options: WorkloadsOptions): Promise<RunningWorkloads> {
   const { cluster, random, load, historyPath } = options;
@@ -50,7 +54,9 @@ export async function startWorkloads(options: WorkloadsOptions): Promise<Running
       await pause(2 * pauseMs * own.unit() * (100 / load));
     }
   };
-  const lanes = Promise.all(WORKLOADS.flatMap((workload) => workload(place)).map(work));
+  const leaseLoad = options.workload === 'leases' ? new LeaseLoad(options, notebook) : undefined;
+  const workers = (leaseLoad === undefined ? WORKLOADS : BESIDE_LEASES).flatMap((of) => of(place));
+  const lanes = Promise.all([...workers, ...(leaseLoad?.workers ?? [])].map(work));
   // A client that throws is a bug, which `finish` reports.
   lanes.catch(() => (isRunning = false));
   const overload = new Overload(cluster, notebook);
@@ -62,6 +68,7 @@ export async function startWorkloads(options: WorkloadsOptions): Promise<Running
     // The writer first: an end of the reference watch would mark the history as complete.
     writer.close();
     place.close();
+    leaseLoad?.close();
   };
   return {
     get operations() {

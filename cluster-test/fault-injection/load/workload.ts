@@ -1,5 +1,7 @@
 /** The interface of a workload: a set of clients, each doing one operation per call. */
+import type { Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
+import type { AbortableKvClient } from '../../../store/wire';
 import type { ApiResource } from './api-resources';
 import type { EtcdWatch, EtcdWatchStream } from './etcd-watch-stream';
 import type { Informer } from './informer';
@@ -34,6 +36,19 @@ export interface Workplace {
   readonly etcdWatches: (watches: readonly EtcdWatch[]) => EtcdWatchStream;
   /** Starts an informer for all objects or one label. Its cache is checked at the end. */
   readonly informer: (client: string, resource: ApiResource, label?: string) => Informer;
+}
+
+/** What the workers of leases and locks need of their process, which may be a simulated one. */
+export interface Stage {
+  readonly random: Random;
+  readonly clock: Clock;
+  /** The time of the history, which all processes share. */
+  readonly nowMs: () => number;
+  readonly notebook: Pick<Notebook, 'add'>;
+  /** Creates a client of any replica, or only of the one named. */
+  readonly connect: (replica?: string) => AbortableKvClient;
+  /** Blocks the event loop. The caller continues before any timer or input is handled. */
+  readonly block?: (ms: number) => unknown;
 }
 
 /** Creates the workers of one workload. */

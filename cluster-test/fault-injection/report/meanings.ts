@@ -33,6 +33,11 @@ const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
   'transactions are atomic': 'A transfer takes from one account and gives to another in one step.',
   'a lease never expires early':
     'Locks and leader election rely on a lease being exclusive for its whole TTL.',
+  'a renewal that arrives on time succeeds':
+    'A holder can do no more than renew in time. A busy store must not take its lease away.',
+  'a lease expires in time': 'The lock of a crashed holder blocks all others until it expires.',
+  'a lock has one holder, or the loser knows':
+    'A paused holder can lose its lock. It must learn that, or it reports unprotected work as done.',
   'one client leads at a time':
     'Two leaders would do the same work, or undo the work of each other.',
   'final states': 'After recovery, all servers and caches hold the same state.',

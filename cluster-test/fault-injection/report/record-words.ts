@@ -27,7 +27,11 @@ export function wordsFor(record: HistoryRecord): string {
     case 'watchEnd':
       return `its watch ended${record.error === '' ? '' : `: ${record.error}`}`;
     case 'lease':
-      return `${LEASE_WORDS[record.action]} lease ${record.leaseId} (${record.ttlMs} ms)`;
+      return `${LEASE_WORDS[record.action]} ${record.leaseId}: ${record.error || `${record.ttlMs} ms`}`;
+    case 'pulse':
+      return `wrote revision ${record.revision} at the leader of term ${record.term}`;
+    case 'section':
+      return `held ${record.lock}${record.isTold ? ', and was told of its loss' : ''}`;
     case 'lead':
       return `led ${record.election}`;
     case 'lock': {
@@ -55,7 +59,12 @@ export function shortWordsFor(record: HistoryRecord): string {
   }
 }
 
-const LEASE_WORDS = { grant: 'got', renew: 'renewed', revoke: 'revoked' } as const;
+const LEASE_WORDS = {
+  grant: 'asked for lease',
+  renew: 'renewed lease',
+  revoke: 'revoked lease',
+  set: 'set a value with a TTL',
+} as const;
 
 function changeWords([key, value, expected]: Change): string {
   const what = value === '' ? `delete ${key}` : `write "${value}" to ${key}`;

@@ -16,7 +16,7 @@ import { TestCluster, type TestClusterOptions } from '../harness/test-cluster';
 import type { TimeLine } from '../harness/time-line';
 import { readHistory } from '../history/history-file';
 import { writeReport } from '../report';
-import { startWorkloads, type RunningWorkloads } from '../load';
+import { startWorkloads, type RunningWorkloads, type WorkloadsOptions } from '../load';
 import { checkDisks } from './disk-check';
 import { unexplainedEnds } from './own-ends';
 import { Progress } from './progress';
@@ -29,6 +29,7 @@ export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir'> 
   readonly minutes: number;
   /** The client load, as a percentage of the default. */
   readonly load: number;
+  readonly workload: WorkloadsOptions['workload'];
   readonly faults: readonly Fault[];
   /** Parent of this run's folder, which keeps the report and, after a breach, all data. */
   readonly directory: string;
@@ -90,14 +91,14 @@ async function hurt(
   schedule: readonly PlannedFault[],
   options: ClusterTestOptions & { readonly historyPath: string },
 ): Promise<Seen> {
-  const { seed, load, out, historyPath } = options;
+  const { seed, load, workload, out, historyPath } = options;
   const startMs = performance.now();
   const random = new SeededRandom(`${seed}/workloads`);
   const observer = new Observer(cluster);
   let workloads: RunningWorkloads | undefined;
   let progress: Progress | undefined;
   try {
-    workloads = await startWorkloads({ cluster, random, load, historyPath });
+    workloads = await startWorkloads({ cluster, random, load, workload, historyPath });
     progress = new Progress({ out, startMs, observer, workloads });
     const stage = { cluster, observer, workloads, progress };
     const { player, audit, damage } = await play(stage, schedule, options);

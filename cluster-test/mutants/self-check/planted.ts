@@ -14,6 +14,7 @@ import {
   type ReadRecord,
   type WriteRecord,
 } from '../../fault-injection/history/record';
+import { LEASE_BREACHES } from './planted-leases';
 
 /** A change to a legal history, and the rule that it breaks. */
 export interface Planted {
@@ -374,4 +375,9 @@ const PURPOSES: readonly Planted[] = [
 ];
 
 /** Every planted breach that the self-check tries. */
-export const PLANTED: readonly Planted[] = [...REQUESTS, ...WATCHES, ...PURPOSES];
+export const PLANTED: readonly Planted[] = [
+  ...REQUESTS,
+  ...WATCHES,
+  ...PURPOSES,
+  ...LEASE_BREACHES,
+];

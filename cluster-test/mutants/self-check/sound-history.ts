@@ -190,7 +190,16 @@ class ModelRun {
   #lease(i: number): void {
     const key = `/load/leases/${i}`;
     const { startMs, endMs, client, error } = this.#call();
-    const lease = { kind: 'lease', client, error, leaseId: `${i}`, ttlMs: LEASE_MS, key } as const;
+    const unseen = { revision: this.#revision, term: 0, arrivedMs: 0 };
+    const lease = {
+      kind: 'lease',
+      client,
+      error,
+      leaseId: `${i}`,
+      ttlMs: LEASE_MS,
+      key,
+      ...unseen,
+    } as const;
     this.#records.push({ ...lease, startMs, endMs, action: 'grant' });
     this.#write([[key, `held ${i}`, 0]]);
     this.#records.push({ ...lease, startMs: endMs, endMs: endMs + 1, action: 'renew' });

@@ -11,6 +11,7 @@ import {
   type RaftSettings,
   type SnapshotStreamSettings,
 } from '../../../raft';
+import type { LeaseScale } from '../../fault-injection/load/lease-workers';
 
 /** Faults that affect all links. */
 export const NETWORK_FAULTS = [
@@ -132,6 +133,8 @@ export interface Swarm {
   readonly valueBytes: number;
   readonly thinkMs: number;
   readonly requestTimeoutMs: number;
+  /** Set if the clients of leases and locks run. */
+  readonly leases?: Omit<LeaseScale, 'replicas'>;
 }
 
 /**

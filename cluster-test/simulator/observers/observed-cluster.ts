@@ -3,7 +3,6 @@
  * the observers in `fault-injection/check`. Members can be started and killed at any point; nothing
  * here waits for one.
  */
-import { fromUtf8 } from '../../../base/encoding/bytes';
 import type { Message, RaftNode, RaftStatus } from '../../../raft';
 import { MemoryEngineSet, type KvEngine } from '../../../store/engine';
 import { Replica } from '../../../store/replica';
@@ -14,8 +13,8 @@ import { LeaseTimes } from '../../fault-injection/check/lease-times';
 import { ConfigurationObserver } from '../../fault-injection/check/configuration-observer';
 import { LogObserver } from '../../fault-injection/check/log-observer';
 import { RaftObserver } from '../../fault-injection/check/raft-observer';
+import { Timeline } from '../../fault-injection/check/timeline';
 import { TrueHistory } from '../../fault-injection/check/true-history';
-import type { KeyState } from '../../fault-injection/check/revision-order';
 import { judgeEnding } from './endings';
 import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
 import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
@@ -30,7 +29,7 @@ import {
   type ObservedMember,
 } from './observed-member';
 import { observeCommands } from './observe-commands';
-import { seenEvents, seenState } from './seen-values';
+import { seenEvents } from './seen-values';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { engineOptions, flushUnlessDamaged } from '../simulated-engine';
 import { SimNetwork } from '../../../base/test-support/simulator/sim-network';
@@ -42,6 +41,8 @@ import { sayMessage, sayStatus, Trace } from './trace';
 const CLUSTER_ID = '00000000000000c1';
 /** A member must exit within this time after a failed sync. */
 const FAILED_SYNC_NOTICE_MS = 10_000;
+/** The observers need the events of every revision, which a sweep does not list. */
+const WITHOUT_SWEEPS = { keysMax: 100_000, bytesMax: 100_000_000 };
 
 /** All members, clients and observers of a run. */
 export class ObservedCluster implements TapSink {
@@ -55,6 +56,7 @@ export class ObservedCluster implements TapSink {
   readonly configurations = new ConfigurationObserver(this.complaints);
   readonly truth = new TrueHistory(this.complaints);
   readonly leases: LeaseTimes;
+  readonly timeline = new Timeline();
   readonly trace: Trace;
   digest = 0;
   /** The number of events run so far. */
@@ -166,6 +168,7 @@ export class ObservedCluster implements TapSink {
         historyKeptMs: swarm.historyKeptMs,
         sessionsMax: swarm.sessionsMax,
         ...swarm.periods,
+        ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
         ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
       },
       clock: process.clock,
@@ -388,13 +391,5 @@ export class ObservedCluster implements TapSink {
     const who = text.slice(0, Math.max(0, text.indexOf(' ')));
     this.trace.add(this.#moment(), who, text);
     this.digest = digestOf(`${this.simulator.nowMs} ${text}`, this.digest);
-  }
-
-  /** Lists all of one member's keys with a serializable read. */
-  async stored(member: ObservedMember): Promise<Map<string, KeyState>> {
-    const kv = member.replica?.kv;
-    const range = { start: new Uint8Array(0), end: undefined };
-    const list = await kv?.list(range, { serializable: true });
-    return new Map((list?.keyValues ?? []).map((each) => [fromUtf8(each.key), seenState(each)]));
   }
 }

@@ -2,6 +2,7 @@
 import { fromUtf8 } from '../../../base/encoding/bytes';
 import type { KeyValue, WatchEvent } from '../../../store/kv';
 import type { KeyState, WatchedEvent } from '../../fault-injection/check/revision-order';
+import type { ObservedMember } from './observed-member';
 
 /** Converts a `KeyValue` to the checkers' `KeyState`. */
 export function seenState(keyValue: KeyValue): KeyState;
@@ -22,4 +23,11 @@ export function seenEvents(events: readonly WatchEvent[]): WatchedEvent[] {
     state: kind === 'put' ? seenState(keyValue) : undefined,
     previous: seenState(previous),
   }));
+}
+
+/** Lists all of one member's keys with a serializable read. */
+export async function storedBy({ replica }: ObservedMember): Promise<Map<string, KeyState>> {
+  const range = { start: new Uint8Array(0), end: undefined };
+  const list = await replica?.kv.list(range, { serializable: true });
+  return new Map((list?.keyValues ?? []).map((each) => [fromUtf8(each.key), seenState(each)]));
 }
