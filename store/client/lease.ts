@@ -115,6 +115,12 @@ export class Leases {
     for (const lease of this.#open) lease.abort(reason);
   }
 
+  /** Like `close`, for leases that are not revoked afterwards, and so last until their deadline. */
+  leave(reason: StoreError): void {
+    this.#closedBy ??= reason;
+    for (const lease of this.#open) lease.leave(reason);
+  }
+
   /** Revokes all leases, as far as the store is available. */
   async revokeAll(): Promise<void> {
     await Promise.all([...this.#open].map((lease) => lease[Symbol.asyncDispose]()));
@@ -167,8 +173,8 @@ export class RenewedLease implements Lease {
   readonly #keeping = sharedAbortController();
   /** What the last successful renewal proves, by the time at which it was sent. */
   #lostAtMs = Infinity;
-  /** Its holder ended it before it was lost. */
-  #isReleased = false;
+  /** If the renewals have stopped by the holder's own act, until when that is no loss. */
+  #excusedUntilMs = -Infinity;
   #cancelDeadline: Cancel | undefined;
   #revoking: Promise<void> | undefined;
 
@@ -208,6 +214,12 @@ export class RenewedLease implements Lease {
     this.#controller.abort(reason);
   }
 
+  /** Like `abort`, for a lease that is left to expire. */
+  leave(reason: unknown): void {
+    if (!this.kept.aborted) this.#excusedUntilMs = this.#lostAtMs;
+    this.abort(reason);
+  }
+
   /** Like `abort`, and the client no longer revokes the lease when it is disposed of. */
   lose(reason: unknown): void {
     if (this.kept.aborted) return;
@@ -216,15 +228,15 @@ export class RenewedLease implements Lease {
     this.abort(reason);
   }
 
-  /** Throws if the lease has ended, unless its holder has revoked it in time. */
+  /** Throws if the lease may have ended, unless its holder has revoked it in time. */
   throwIfLost(): void {
     this.#checkDeadline();
-    if (!this.#isReleased) this.kept.throwIfAborted();
+    if (this.#host.clock.monotonicMs() >= this.#excusedUntilMs) this.kept.throwIfAborted();
   }
 
   revoke(): Promise<void> {
     this.#checkDeadline();
-    this.#isReleased ||= !this.kept.aborted;
+    if (!this.kept.aborted) this.#excusedUntilMs = Infinity;
     this.abort(storeError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
     this.#revoking ??= this.#revoke();
     return this.#revoking;

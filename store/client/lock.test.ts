@@ -294,8 +294,14 @@ t.test('disposal waits 5 s for a callback, whose call then reports the loss', as
   const disposing = store.withLock('job', () => store[Symbol.asyncDispose]());
   await t.rejects(run(disposing), { code: 'STORE_STOPPED' });
   t.equal(Math.floor((simulator.nowMs - startMs) / 1_000), 5);
-  const other = connect().store;
-  const closing = other.withLock('job', () => other.close());
+});
+
+t.test('after a plain close, withLock rejects only once its lock may have expired', async (t) => {
+  const { store, clock, run } = await startStalling('left');
+  const closing = store.withLock('outer', async () => {
+    await t.resolves(store.withLock('inner', () => store.close()));
+    clock.stall(15_000);
+  });
   await t.rejects(run(closing), { code: 'STORE_STOPPED' });
 });
 

@@ -317,7 +317,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   /** Ends all requests, watches and renewals at once. Leases and locks expire by their TTL. */
   close(): void {
     this.#closing.abort();
-    this.#host.leases.close(closedError());
+    this.#host.leases.leave(closedError());
     this.#kv.close();
   }
 
