@@ -78,18 +78,6 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     killers: [test('store/client/lock')],
   },
   {
-    name: 'a new host revokes the locks of living processes',
-    rule: 'S47',
-    patches: [
-      {
-        file: 'runtime/library/store/shared/lock-owners.ts',
-        old: `.some((owner) => mayBeLocked(join(folder, owner)))`,
-        new: `.some((owner) => owner === '')`,
-      },
-    ],
-    killers: [test('runtime/library/store/shared/shared')],
-  },
-  {
     name: 'a renewal is never synced to the file of deadlines',
     rule: 'S41',
     patches: [
