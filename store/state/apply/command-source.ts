@@ -12,6 +12,7 @@ import type { RangeReader } from '../read/range-reader';
 import type { BatchLimits } from './batch-result';
 import type { CurrentSource } from './current-source';
 import { requireInEngine } from './engine-lag';
+import type { KeyLookups } from './key-lookups';
 
 /** The state before a batch. It does not change while the batch is staged. */
 export interface StoredState {
@@ -21,6 +22,7 @@ export interface StoredState {
   readonly limits: BatchLimits;
   readonly budget: TurnBudget;
   readonly source: CurrentSource;
+  readonly lookups: KeyLookups;
 }
 
 /** The state before one command. Valid until that command stages a change. */

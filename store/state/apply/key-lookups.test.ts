@@ -29,7 +29,7 @@ async function openOnDisk(t: Test, { diskMs = 5, cachedMs = 0, isReadable = true
     for (const key of keys) cached.add(bytesId(key));
     return [new Uint8Array(bytes)];
   });
-  return { bench, seen };
+  return { bench, seen, cached };
 }
 
 const puts = (count: number) => Array.from({ length: count }, (_, i) => put(`k${i}`, 'v'));
@@ -45,6 +45,18 @@ t.test('after three slow lookups, the other keys are read side by side, once eac
   await bench.apply(...puts(100), ...others);
   t.strictSame(seen, { blockedMs: 15, prefetched: 99, atOnce: 8 });
   t.equal(bench.store.revision(), 102);
+});
+
+t.test('the keys of a lease that ends are prefetched too', async (t) => {
+  const { bench, seen, cached } = await openOnDisk(t, {});
+  const leaseId = '0000000000000007';
+  const attached = puts(600).map((each) => ({ ...each, leaseId }) as CommandBody);
+  await bench.apply({ kind: 'leaseGrant', leaseId, ttlSeconds: 5 }, ...attached);
+  cached.clear();
+  seen.blockedMs = 0;
+  await bench.apply({ kind: 'leaseRevoke', leaseId });
+  t.ok(seen.blockedMs <= 100, `${seen.blockedMs} of 3,000 ms`);
+  t.equal(bench.store.revision(), 602);
 });
 
 t.test('nothing is prefetched while lookups are fast', async (t) => {

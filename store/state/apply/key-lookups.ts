@@ -65,7 +65,7 @@ export class KeyLookups {
     return this.#coldness >= COLDNESS_MIN && index > this.#prefetchedIndex;
   }
 
-  /** Reads the keys of leading entries. A read that fails is left for the lookup to report. */
+  /** Reads the keys of leading entries. */
   async prefetch(entries: readonly StateEntry[]): Promise<void> {
     const keys = new Map<string, Uint8Array>();
     for (const { index, command } of entries) {
@@ -73,8 +73,29 @@ export class KeyLookups {
       for (const key of command ? singleKeysOf(command) : []) keys.set(bytesId(key), key);
       this.#prefetchedIndex = index;
     }
+    await this.#prefetch(keys.values());
+  }
+
+  /** Looks up keys in order, until `take` returns false. Resolves with whether it took all. */
+  async readEach(
+    keys: readonly Uint8Array[],
+    take: (record: CurrentRecord | undefined) => boolean,
+  ): Promise<boolean> {
+    let prefetched = 0;
+    for (const [i, key] of keys.entries()) {
+      if (this.#coldness >= COLDNESS_MIN && i >= prefetched) {
+        prefetched = i + PREFETCHED_KEYS;
+        await this.#prefetch(keys.slice(i, prefetched));
+      }
+      if (!take(this.read(key))) return false;
+    }
+    return true;
+  }
+
+  /** A read that fails is left for the lookup to report. */
+  async #prefetch(keys: Iterable<Uint8Array>): Promise<void> {
     let bytes = 0;
-    await inParallel(keys.values(), READS_AT_ONCE, async (key) => {
+    await inParallel(keys, READS_AT_ONCE, async (key) => {
       if (bytes >= PREFETCHED_BYTES) return;
       const engineKey = this.#sweeps().shadowKeyOf(key) ?? currentKey(key);
       const [value] = await this.#engine.getMany([engineKey]).catch(() => []);

@@ -16,11 +16,9 @@ import type { BatchResult, StateEntry } from './batch-result';
 import type { StoredState } from './command-source';
 import { NEEDS_NEXT_BATCH } from './engine-lag';
 import { evaluateCommand, evaluateConfChange } from './evaluate';
-import type { KeyLookups } from './key-lookups';
 
 /** The state before a batch, and the tools to evaluate it. */
 export interface BatchBase extends StoredState, StoredPosition {
-  readonly lookups: KeyLookups;
   readonly encoders: Encoders;
   readonly hashes: StateHashes;
 }

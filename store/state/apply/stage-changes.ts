@@ -9,7 +9,7 @@ import { asRange, isInRange } from '../../key-range';
 import type { KeyRange } from '../../kv';
 import { corrupt, decodeCurrent, WriteTxn } from '../../mvcc';
 import type { CurrentRecord, StagedState, TxnChange } from '../../mvcc';
-import { iterateCurrent, readCurrent } from '../read/current-column';
+import { iterateCurrent } from '../read/current-column';
 import { attachedKeyChunks } from './attached-keys';
 import type { StoredState } from './command-source';
 import { requireInEngine } from './engine-lag';
@@ -136,11 +136,11 @@ class DeletedRecords {
 
   /** Resolves with their number, if they fit. */
   async addAttached(leaseId: string): Promise<number> {
-    const { engine, sweeps } = this.#stored;
+    const { engine, sweeps, lookups } = this.#stored;
     const before = this.#keys;
     for await (const keys of attachedKeyChunks(engine, sweeps, leaseId)) {
       if (!this.reserve(keys.length)) break;
-      if (!keys.every((key) => this.add(readCurrent(engine, sweeps, key)))) break;
+      if (!(await lookups.readEach(keys, (record) => this.add(record)))) break;
     }
     return this.#keys - before;
   }
