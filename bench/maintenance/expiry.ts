@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { abortable } from '../../base/async/abortable';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import {
   planEtcdCluster,
@@ -21,6 +22,7 @@ const KEYS_PER_TXN = 125;
 /** About the size of an Event. */
 const VALUE_BYTES = 500;
 const TTL_SECONDS = 30;
+const WAIT_MS = 30 * 60_000;
 const HELD = { count: 10, ttlSeconds: 5, everyMs: 1_000 } as const;
 
 interface Figures {
@@ -72,10 +74,10 @@ async function runSide(launch: EtcdOptions, leases: number, count: number): Prom
   const client = new EtcdClient(urls, 2);
   try {
     const leaseIds = await fill(client, leases);
-    await Promise.all(leaseIds.map((leaseId) => client.renew(leaseId)));
+    await renewAll(client, leaseIds);
     const dueMs = performance.now() + TTL_SECONDS * 1_000;
     await sleep(TTL_SECONDS * 1_000 - 2_000);
-    return await measure(client, new Set(leaseIds), dueMs);
+    return await abortable(measure(client, new Set(leaseIds), dueMs), AbortSignal.timeout(WAIT_MS));
   } finally {
     client.close();
     await Promise.all(members.map((member) => member.close()));
@@ -93,9 +95,14 @@ async function fill(client: EtcdClient, leases: number): Promise<readonly string
     await Promise.all(Array.from({ length: KEYS_PER_LEASE / KEYS_PER_TXN }, putSome));
     if (performance.now() - renewedMs < (TTL_SECONDS * 1_000) / 4) continue;
     renewedMs = performance.now();
-    await Promise.all(leaseIds.map((each) => client.renew(each)));
+    await renewAll(client, leaseIds);
   }
   return leaseIds;
+}
+
+async function renewAll(client: EtcdClient, leaseIds: readonly string[]): Promise<void> {
+  const renewed = await Promise.all(leaseIds.map((leaseId) => client.renew(leaseId)));
+  if (renewed.includes(false)) throw new Error('A lease expired while the store was filled');
 }
 
 async function measure(
@@ -115,7 +122,7 @@ async function measure(
     for (let lastMs = performance.now(), isLast = false; !isLast;) {
       const isStored = await client.put(key, key).then(
         () => true,
-        () => false,
+        () => sleep(10, false),
       );
       if (!isStored) continue;
       gapMs = Math.max(gapMs, performance.now() - lastMs);

@@ -10,7 +10,10 @@ import type { StoreError } from '../errors';
 import type { WriteOutcome } from '../mvcc';
 import type { Session, WriteId } from '../write-id';
 
-/** Identifies a proposal by member, incarnation and counter. Never reused, except counter 0. */
+/**
+ * Identifies a proposal by member, incarnation and counter. Never reused. Counter 0 identifies
+ * none: it is for membership changes, and for the leader's own lease commands.
+ */
 export interface RequestId {
   readonly memberId: string;
   /** Increases with each start of the member. */

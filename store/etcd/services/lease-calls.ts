@@ -70,9 +70,10 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
 
   receive({ leaseId }: KeepAliveRequest): Promise<void> | undefined {
     this.#inFlight += 1;
-    this.#answered = this.#answer(leaseId, this.#answered);
+    const sent = this.#answer(leaseId, this.#answered);
+    this.#answered = Promise.all([this.#answered, sent]).then(() => undefined);
     this.#answered.catch((error: unknown) => this.#call.end(error));
-    return this.#inFlight < RENEWALS_MAX ? undefined : this.#answered;
+    return this.#inFlight < RENEWALS_MAX ? undefined : sent;
   }
 
   finished(): void {
@@ -100,7 +101,6 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
     const isLate = new Promise<void>((end) => (cancel = this.#member.clock.after(ORDER_MS, end)));
     await Promise.race([before, isLate]).finally(cancel);
     this.#call.send({ header: headerOf(this.#member, revision), leaseId, ttl: ttlSeconds });
-    await before;
     this.#inFlight -= 1;
   }
 }

@@ -33,9 +33,9 @@ export class LeaderLeases implements ServedLeases {
 
   keepAliveLease(leaseId: string, options?: RenewalOptions): Promise<LeaseRenewal> {
     const { keeper, store } = this.#options;
+    if (options?.isUnchecked !== true) return keeper.renew(leaseId);
     return keeper.renew(leaseId, () => {
-      if (options?.isUnchecked !== true || !store.auth().isEnabled) return;
-      if (options.authRevision === store.auth().revision) return;
+      if (!store.auth().isEnabled || options.authRevision === store.auth().revision) return;
       throw authRefused('userNameEmpty', 'authentication was enabled');
     });
   }

@@ -45,7 +45,7 @@ export class LeaseExpirer {
   readonly #steps = new Serial();
   #rounds: Promise<void> = Promise.resolve();
   #cancelTimer: Cancel | undefined;
-  #isInGrace = false;
+  #isRoundStarting = false;
 
   constructor(options: LeaseExpirerOptions) {
     this.#options = options;
@@ -57,7 +57,7 @@ export class LeaseExpirer {
     const { clock, lessor, signal, onRound } = this.#options;
     this.#cancelTimer?.();
     const nextMs = lessor.nextExpiryMs();
-    if (nextMs === undefined || this.#isInGrace || signal.aborted) return;
+    if (nextMs === undefined || this.#isRoundStarting || signal.aborted) return;
     this.#cancelTimer = clock.after(Math.max(0, nextMs - clock.monotonicMs()), () => {
       this.#rounds = Promise.all([this.#rounds, this.#runRound()]).then(onRound);
     });
@@ -66,9 +66,11 @@ export class LeaseExpirer {
   async #runRound(): Promise<void> {
     const { clock, lessor, graceMs, signal } = this.#options;
     const dueMs = clock.monotonicMs();
-    this.#isInGrace = true;
+    this.#isRoundStarting = true;
     if (graceMs > 0) await delay(clock, graceMs, signal);
-    this.#isInGrace = false;
+    // On a slow disk, a round for each 100 ms would queue faster than its steps are committed.
+    await this.#steps.idle();
+    this.#isRoundStarting = false;
     const due = lessor.takeDue(dueMs, ROUND_LEASES_MAX);
     this.schedule();
     while (due.length > 0 && !signal.aborted) await this.#steps.run(() => this.#step(due, dueMs));
@@ -89,7 +91,7 @@ export class LeaseExpirer {
     }
   }
 
-  /** Makes the leases due again that are still overdue. */
+  /** Schedules another attempt for those of these leases that are still overdue. */
   #retry(leaseIds: readonly string[], waitMs: number): void {
     const { clock, lessor } = this.#options;
     for (const leaseId of leaseIds) lessor.postpone(leaseId, clock.monotonicMs() + waitMs);

@@ -25,6 +25,7 @@ function newLeader(...initial: readonly Lease[]) {
   const current = {
     applied: () => ({ index: 0 }),
     revision: () => revision,
+    auth: () => ({ isEnabled: false }),
     leases: () => leases.values(),
     lease: (id: string) => leases.get(id),
     attachedKeys: () => Promise.resolve([]),

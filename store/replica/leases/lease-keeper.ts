@@ -1,7 +1,7 @@
 /**
  * Serves the calls that need the lease timers, which only the leader runs (S46). It renews a lease
- * after a round begun after the request confirms leadership, and waits for no entry that concerns
- * neither that lease nor authentication (S42). Until then the renewal holds off the expiry (S43).
+ * once a round begun after the request has confirmed leadership. It waits only for entries about
+ * that lease or about permissions (S42). Until then the renewal holds off the expiry (S43).
  */
 import type { Clock } from '../../../base/ports/clock';
 import type { Proposer } from '../../../raft/service';
@@ -12,6 +12,8 @@ import type { Lessor, TimeLeft } from '../../lease';
 import { LeaseTerm, type LeaseTermOptions } from './lease-term';
 
 const POLL_MS = 20;
+/** A renewal may take several calls, as with authentication. Its hold outlasts each by this. */
+const LINGER_MS = 500;
 
 export interface LeaseKeeperOptions extends Omit<LeaseTermOptions, 'isHeld' | 'isRevoking'> {
   /** Times requests, unlike `clock`, which times the leases. */
@@ -77,15 +79,17 @@ export class LeaseKeeper {
     const { requestClock, deadlineMs, state } = this.#options;
     const giveUpMs = requestClock.monotonicMs() + deadlineMs;
     return this.#holding(leaseId, async (leading) => {
+      const authIndex = leading.unapplied.lastAuthIndex(state.current.auth().isEnabled);
       for (;;) {
         this.#checkLeading(leading, `renew lease ${leaseId}`);
-        if (!leading.unapplied.changesAuth()) {
+        if (authorize === undefined || state.current.applied().index >= authIndex) {
           authorize?.();
           const ttlSeconds = leading.renew(leaseId);
           if (ttlSeconds !== undefined) return { revision: state.current.revision(), ttlSeconds };
         }
         if (requestClock.monotonicMs() >= giveUpMs) {
-          const reason = 'a change of it or of authentication is pending';
+          leading.extend(leaseId);
+          const reason = 'a change of it or of permissions is not applied yet';
           throw storeError('STORE_TIMEOUT', `Cannot renew lease ${leaseId}: ${reason}`);
         }
         await leading.nextBatch({ clock: requestClock, ms: POLL_MS });
@@ -131,7 +135,10 @@ export class LeaseKeeper {
       await this.#options.confirmLeader();
       return await serve(this.#checkLeading(leading, `renew lease ${leaseId}`));
     } finally {
-      release();
+      const { clock } = this.#options;
+      const leftMs = (leading?.lessor?.deadlineMs(leaseId) ?? Infinity) - clock.monotonicMs();
+      if (leftMs < LINGER_MS && this.#leading === leading) clock.after(LINGER_MS, release);
+      else release();
     }
   }
 

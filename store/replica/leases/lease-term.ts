@@ -1,7 +1,7 @@
 /**
  * The leases during one term of a leader. The timers start once the first entry of the term is
- * applied, so that all earlier grants and revokes are known (S41). Renewals are served before that
- * too, since every timer then starts later than they were sent.
+ * applied, so that all earlier grants and revokes are known (S41). Without a journal, renewals are
+ * served before that too, since every timer then starts later than they were sent.
  *
  * The log must never record less time than a client was promised. A lease whose last checkpoint is
  * shorter than its TTL is therefore renewed only after a checkpoint of the full TTL is committed.
@@ -53,6 +53,7 @@ export class LeaseTerm {
   readonly #stop = new AbortController();
   readonly #onApplied = new Condition();
   #timers: Timers | undefined;
+  #hasWarned = false;
 
   constructor(term: number, options: LeaseTermOptions) {
     this.term = term;
@@ -84,10 +85,11 @@ export class LeaseTerm {
     else if (command.kind === 'leaseRevoke' && result.kind === 'leaseRevoke') {
       this.lessor?.ended(command.leaseId);
     } else if (command.kind === 'leaseCheckpoint') {
-      // The renewal that wrote a full checkpoint may precede the timers, which started without it.
+      // A renewal may return before its full checkpoint is applied. If the timers started between
+      // the two, they took the shorter time of the checkpoint before.
       for (const { leaseId, remainingSeconds } of command.checkpoints) {
-        const ttlSeconds = this.#options.state.current.lease(leaseId)?.ttlSeconds;
-        if (remainingSeconds === ttlSeconds) this.#restart(leaseId, ttlSeconds);
+        const lease = this.#options.state.current.lease(leaseId);
+        if (remainingSeconds === lease?.ttlSeconds) this.extend(leaseId);
       }
     }
   }
@@ -116,6 +118,12 @@ export class LeaseTerm {
     if (checkpoint !== undefined && checkpoint.index > log.commitIndex()) return undefined;
     this.#restart(leaseId, ttlSeconds);
     return ttlSeconds;
+  }
+
+  /** Restarts a lease's timer without promising that, as for a renewal that has waited in vain. */
+  extend(leaseId: string): void {
+    const lease = this.#options.state.current.lease(leaseId);
+    if (lease !== undefined) this.#restart(leaseId, lease.ttlSeconds);
   }
 
   /** Ends the term. */
@@ -172,7 +180,6 @@ export class LeaseTerm {
   async #expire(leaseIds: readonly string[]): Promise<void> {
     for (const leaseId of leaseIds) this.#options.journal?.forget(leaseId);
     const index = this.#append({ kind: 'leaseExpire', leaseIds, term: this.term });
-    if (index === undefined) throw storeError('RAFT_PROPOSAL_DROPPED', 'Expiry not appended');
     await this.#onApplied.until(() => this.#appliedIndex >= index, this.#stop.signal);
   }
 
@@ -181,14 +188,24 @@ export class LeaseTerm {
       this.#append({ kind: 'leaseCheckpoint', checkpoints, term: this.term });
   }
 
-  #append(body: CommandBody): number | undefined {
+  #append(body: CommandBody): number {
     const { log, encode } = this.#options;
-    return this.#stop.signal.aborted ? undefined : log.append(this.term, encode(this.term, body));
+    const { term } = this;
+    const index = this.#stop.signal.aborted ? undefined : log.append(term, encode(term, body));
+    if (index === undefined) {
+      const reason = "the leader's disk is full, its log is behind, or leadership is moving";
+      throw storeError('RAFT_PROPOSAL_DROPPED', `Cannot record a change of leases: ${reason}`);
+    }
+    this.#hasWarned = false;
+    return index;
   }
 
   #report(error: unknown): void {
     const { logger, fail } = this.#options;
     if (!isStoreError(error) || error.code === 'STORE_CORRUPT') fail(error);
-    else logger.debug('failed to expire or checkpoint leases', { error: error.message });
+    else if (!this.#hasWarned) {
+      logger.warn('failed to expire or checkpoint leases', { error: error.message });
+      this.#hasWarned = true;
+    }
   }
 }

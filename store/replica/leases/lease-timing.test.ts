@@ -277,6 +277,45 @@ t.test(
   },
 );
 
+t.test('changes of roles delay no renewal while authentication is off (S42)', async (t) => {
+  const { near, far, run, stall, keep } = await setUp(t);
+  await run(far.grantLease(2, { leaseId }));
+  stall(20_000);
+  near.changeAuth({ kind: 'roleAdd', role: 'late' }).catch(() => undefined);
+  await keep({ keepAliveLease: (id) => far.keepAliveLease(id, { isUnchecked: true }) }, 10_000);
+});
+
+t.test('a lease outlasts a change of roles that its renewals must wait for (S43)', async (t) => {
+  const { simulator, near, run, stall, has } = await setUp(t);
+  await run(near.changeAuth({ kind: 'userAdd', user: 'root', passwordHash: 'x' }));
+  await run(near.changeAuth({ kind: 'userGrantRole', user: 'root', role: 'root' }));
+  await run(near.changeAuth({ kind: 'enable', tokenSecret: 'secret' }));
+  const root = new UserStore(near, {
+    unnamed: near.as(ANONYMOUS),
+    identify: ({ revision }) => ({ user: 'root', authRevision: revision }),
+  });
+  await run(near.grantLease(2, { leaseId }));
+  await run(attach(near, leaseId, 'key'));
+  stall(20_000);
+  near.changeAuth({ kind: 'roleAdd', role: 'late' }).catch(() => undefined);
+  await simulator.runFor(500);
+  const renew = () => run(root.keepAliveLease(leaseId)).catch(() => undefined);
+  while ((await renew()) === undefined) await simulator.runFor(300);
+  t.ok(await has('key'));
+});
+
+t.test('expiries keep up on a slow disk (S67)', async (t) => {
+  const { cluster, simulator, near, run } = await setUp(t, 1);
+  for (let i = 0; i < 100; i++) {
+    await run(near.grantLease(20));
+    await simulator.runFor(100);
+  }
+  const { conditions } = cluster.members[0]!.disk;
+  conditions.latencyMinMs = conditions.latencyMaxMs = 300;
+  await simulator.runFor(22_000);
+  t.strictSame((await run(near.leaseList())).leaseIds, []);
+});
+
 t.test('an expiry that the log rejects is tried again', async (t) => {
   const { cluster, simulator, leader, near, far, run, has } = await setUp(t);
   await run(near.grantLease(2, { leaseId }));

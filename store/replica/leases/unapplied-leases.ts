@@ -30,6 +30,7 @@ export class UnappliedLeases {
   readonly #order: { readonly index: number; readonly leaseId: string }[] = [];
   #readIndex = 0;
   #authIndex = 0;
+  #enableIndex = 0;
 
   constructor(log: LeaderLog, term: number, appliedIndex: () => number) {
     this.#log = log;
@@ -48,10 +49,10 @@ export class UnappliedLeases {
     return !this.of(leaseId).some(({ kind }) => kind === 'end' || kind === 'checkpoint');
   }
 
-  /** Whether users, roles or authentication itself will change. */
-  changesAuth(): boolean {
+  /** The last entry that may change who is permitted a renewal. It may be applied already. */
+  lastAuthIndex(isEnabled: boolean): number {
     this.#update();
-    return this.#authIndex > this.#appliedIndex();
+    return isEnabled || this.#enableIndex > this.#appliedIndex() ? this.#authIndex : 0;
   }
 
   #update(): void {
@@ -89,7 +90,10 @@ export class UnappliedLeases {
       this.#add(body.leaseId, { index, kind: 'attach', key: body.key });
     } else if (body.kind === 'txn') {
       for (const each of [...body.txn.success, ...body.txn.failure]) this.#note(index, each);
-    } else if (body.kind === 'auth') this.#authIndex = index;
+    } else if (body.kind === 'auth') {
+      this.#authIndex = index;
+      if (body.change.kind === 'enable') this.#enableIndex = index;
+    }
   }
 
   #add(leaseId: string, change: LeaseChange): void {
