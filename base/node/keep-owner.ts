@@ -8,45 +8,80 @@ import {
   lstatSync,
   openSync,
   readdirSync,
+  realpathSync,
+  type BigIntStats,
 } from 'node:fs';
 import { join } from 'node:path';
 
 const DESCRIPTORS = '/proc/self/fd';
 
+/** An open file or directory. Where there is `/proc`, `path` leads to it even after a rename. */
+interface Entry {
+  readonly fd: number;
+  readonly path: string;
+  readonly id: string;
+  readonly stats: BigIntStats;
+}
+
 /**
- * If root opens a member whose WAL belongs to another user, gives root's files there to that user:
- * when the returned function is called, or else when the process exits.
+ * If root opens a member whose WAL belongs to another user, gives root's new files there to that
+ * user: when the returned function is called, or else when the process exits. Root's older files
+ * stay its own, since they may be keys or programs that the user must not read or change.
  */
 export function keepOwner(directory: string): () => void {
-  const wal = join(directory, 'wal');
-  const owner = process.geteuid?.() === 0 && existsSync(wal) ? lstatSync(wal) : undefined;
-  if (owner === undefined || owner.uid === 0) return () => undefined;
+  if (process.geteuid?.() !== 0 || !existsSync(directory)) return () => undefined;
+  const real = realpathSync(directory);
+  const before = withEntry(real, ({ id, path }) => {
+    const { uid, gid } = lstatSync(join(path, 'wal'));
+    return uid === 0 ? undefined : { id, uid, gid, kept: olderEntriesOfRoot(path) };
+  });
+  if (before === undefined) return () => undefined;
+  const give = ({ fd, id, stats }: Entry): boolean => {
+    if (before.kept.has(id)) return false;
+    const hasOneName = stats.isDirectory() || (stats.isFile() && stats.nlink === 1n);
+    if (hasOneName && stats.uid === 0n) fchownSync(fd, before.uid, before.gid);
+    return true;
+  };
   const giveBack = (): void => {
     process.off('exit', giveBack);
-    if (existsSync(directory)) giveEntries(directory, owner);
+    // The user may have put a link to a system directory in the place of the member's.
+    withEntry(real, ({ id, path }) => (id === before.id ? walk(path, give) : undefined));
   };
   process.on('exit', giveBack);
   return giveBack;
 }
 
-/** The owner can replace any entry, so no link is followed: it could lead to a system file. */
-function giveEntries(
-  directory: string,
-  owner: { readonly uid: number; readonly gid: number },
-): void {
-  for (const name of readdirSync(directory).filter((each) => each !== 'lost+found')) {
-    let fd: number | undefined;
-    try {
-      fd = openSync(join(directory, name), constants.O_NOFOLLOW | constants.O_NONBLOCK);
-      const found = fstatSync(fd);
-      const isOwn = found.isDirectory() || (found.isFile() && found.nlink === 1);
-      if (isOwn && found.uid === 0) fchownSync(fd, owner.uid, owner.gid);
-      const pinned = existsSync(DESCRIPTORS) ? `${DESCRIPTORS}/${fd}` : join(directory, name);
-      if (found.isDirectory()) giveEntries(pinned, owner);
-    } catch {
-      // A link, a socket, a file that was just deleted, or a root that may not change owners.
-    } finally {
-      if (fd !== undefined) closeSync(fd);
-    }
+/** Those from before this process, which may have written some files before it took the lock. */
+function olderEntriesOfRoot(directory: string): ReadonlySet<string> {
+  const ids = new Set<string>();
+  walk(directory, ({ id, stats }) => {
+    if (stats.uid === 0n && stats.mtimeMs < performance.timeOrigin) ids.add(id);
+    return !ids.has(id);
+  });
+  return ids;
+}
+
+/** Visits each entry, and enters the directories for which `visit` returns true. */
+function walk(directory: string, visit: (entry: Entry) => boolean): void {
+  for (const name of readdirSync(directory)) {
+    withEntry(join(directory, name), (entry) => {
+      if (visit(entry) && entry.stats.isDirectory()) walk(entry.path, visit);
+    });
+  }
+}
+
+/** The user can replace any entry, so no link is followed: it could lead to a system file. */
+function withEntry<T>(path: string, use: (entry: Entry) => T): T | undefined {
+  let fd: number | undefined;
+  try {
+    fd = openSync(path, constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const stats = fstatSync(fd, { bigint: true });
+    const pinned = existsSync(DESCRIPTORS) ? `${DESCRIPTORS}/${fd}` : path;
+    return use({ fd, path: pinned, id: `${stats.dev} ${stats.ino}`, stats });
+  } catch {
+    // A link, a socket, a missing file, or a root that may not change owners.
+    return undefined;
+  } finally {
+    if (fd !== undefined) closeSync(fd);
   }
 }

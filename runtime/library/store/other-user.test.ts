@@ -6,12 +6,15 @@ import {
   linkSync,
   lstatSync,
   readdirSync,
+  renameSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { keepOwner } from '../../../base/node/keep-owner';
 import { builtPath } from '../../../base/node/package-info';
 import { openStore } from '../../store-entry';
 
@@ -68,4 +71,23 @@ t.test("root gives its files to the store's owner, but none behind a link", { sk
   linkSync(join(system, 'hard'), join(data, 'hard'));
   await (await openStore({ directory: data })).close();
   t.equal(ofRoot(system).length, 3);
+});
+
+t.test('root keeps its older files, and those of a replaced directory', { skip }, async (t) => {
+  const root = t.testdir({ service: {}, system: { data: { passwd: '' } } });
+  const [service, system] = [join(root, 'service'), join(root, 'system')];
+  const data = join(service, 'data');
+  await (await openStore({ directory: data })).close();
+  for (const path of pathsIn(data)) chownSync(path, 1234, 1234);
+  const key = join(data, 'root.key');
+  writeFileSync(key, '');
+  utimesSync(key, 0, 0);
+  await (await openStore({ directory: data })).close();
+  t.equal(lstatSync(key).uid, 0);
+
+  const giveBack = keepOwner(data);
+  renameSync(service, `${service}.old`);
+  symlinkSync(system, service);
+  giveBack();
+  t.equal(lstatSync(join(system, 'data/passwd')).uid, 0);
 });
