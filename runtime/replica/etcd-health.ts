@@ -11,7 +11,7 @@ export type CheckedReplica = Pick<Replica, 'figures' | 'status'> & {
 type Check = (replica: CheckedReplica) => Promise<string | undefined>;
 
 /** As long as etcd lets a write wait, before it adds its election timeouts. */
-const UNCOMMITTED_MS_MAX = 5_000;
+const WRITE_MS_MAX = 5_000;
 
 /** The reads of the local state never wait, so a member that responds can serve them. */
 const serializableRead: Check = () => Promise.resolve(undefined);
@@ -61,11 +61,12 @@ export async function etcdHealth(
 
 /** Reads still work on full disks. Those of other members show only in what stays uncommitted. */
 function writeProblem(replica: CheckedReplica, excluded: readonly string[]): string | undefined {
-  const { disk, hasLeader, uncommittedMs } = replica.figures();
-  if (disk === 'stuck') return 'DISK STUCK';
+  const { disk, hasLeader, syncStuckMs, uncommittedMs } = replica.figures();
+  // A disk counts as `stuck` after one election timeout, when writes are only slow.
+  if (syncStuckMs >= WRITE_MS_MAX) return 'DISK STUCK';
   if (excluded.includes('NOSPACE')) return undefined;
   if (disk === 'noSpace') return 'DISK NOSPACE';
-  return hasLeader && uncommittedMs >= UNCOMMITTED_MS_MAX ? 'RAFT NO COMMIT' : undefined;
+  return hasLeader && uncommittedMs >= WRITE_MS_MAX ? 'RAFT NO COMMIT' : undefined;
 }
 
 async function alarmProblem(

@@ -23,6 +23,7 @@ const HEALTHY: ReplicaFigures = {
   leaderChanges: 2,
   commitIndex: 41,
   uncommittedMs: 0,
+  syncStuckMs: 0,
   appliedIndex: 40,
   proposalsPending: 3,
   proposalsFailed: 1,
@@ -99,7 +100,7 @@ t.test('probes that are written for etcd work', async (t) => {
 t.test('/health fails while no write can succeed, but liveness probes pass', async (t) => {
   for (const [reason, change] of [
     ['DISK NOSPACE', { disk: 'noSpace' }],
-    ['DISK STUCK', { disk: 'stuck' }],
+    ['DISK STUCK', { disk: 'stuck', syncStuckMs: 5_000 }],
     ['RAFT NO COMMIT', { uncommittedMs: 5_000 }],
   ] as const) {
     const ask = await withListener(t, { figures: { ...HEALTHY, ...change }, alarms: [] });
@@ -107,6 +108,12 @@ t.test('/health fails while no write can succeed, but liveness probes pass', asy
     t.match(await ask('/health?exclude=NOSPACE'), reason === 'DISK STUCK' ? /^503/ : /^200/);
     for (const path of ['/health?serializable=true', '/livez']) t.match(await ask(path), /^200/);
   }
+});
+
+t.test('/health passes while a slow disk still completes writes in time', async (t) => {
+  const figures = { ...HEALTHY, disk: 'stuck', syncStuckMs: 1_500, uncommittedMs: 1_500 } as const;
+  const ask = await withListener(t, { figures, alarms: [] });
+  t.match(await ask('/health'), /^200/);
 });
 
 t.test('/readyz of keelson etcd responds with 503 wherever etcd does', async (t) => {

@@ -139,7 +139,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const served = { options, assembled, health, proposer, transport, electionTimeoutMs };
   const server = makeServer(served, opened);
   const { memberId, quotaBytes = QUOTA_BYTES } = config;
-  const figures = figuresOf({ ...served, memberId, node, state, applier, server, quotaBytes });
+  const figures = figuresOf({ ...opened, ...served, memberId, node, applier, server, quotaBytes });
   const ends = { figures, server, health, link, memberPeers, jobs, failed, fail, removed };
   return { ...opened, clock, electionTimeoutMs, node, transport, applier, assembled, ...ends };
 }

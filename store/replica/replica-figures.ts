@@ -42,6 +42,8 @@ export interface ReplicaFigures {
   readonly hasState: boolean;
   /** The state of the log's disk. */
   readonly disk: DiskState;
+  /** How long that disk has been working on one batch; 0 while it is idle. */
+  readonly syncStuckMs: number;
 }
 
 /** The parts that the figures are read from. */
@@ -49,6 +51,7 @@ export interface FiguresParts {
   readonly memberId: string;
   readonly options: { readonly clock: Clock };
   readonly node: RaftNode;
+  readonly wal: { readonly syncStuckMs: number };
   readonly proposer: Proposer;
   readonly state: ReplicaState;
   readonly quotaBytes: number;
@@ -93,6 +96,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       quotaBytes,
       hasState: voters.length > 0,
       disk,
+      syncStuckMs: parts.wal.syncStuckMs,
     };
   };
 }
