@@ -287,6 +287,19 @@ t.test('without space appends with data are dropped, and other messages pass (R6
   t.end();
 });
 
+t.test('a transfer is logged with its cause (R67, R68)', (t) => {
+  const warnings: string[] = [];
+  const logger = { ...nullLogger, warn: (message: string) => void warnings.push(message) };
+  const progress = [{ isLearner: false, isRecentlyActive: true, match: 1 }] as never;
+  const core = { status: () => ({ stableIndex: 0 as Index, progress }) };
+  for (const reserve of ['noSpace', 'ok'] as const) {
+    const wal = { reserve, syncStuckMs: 2_000 };
+    new DiskHealth({ wal, core, electionTimeoutTicks: 10, tickMs: 10, logger }).tick(true);
+  }
+  t.match(warnings, [/the WAL disk is full$/, /the WAL disk is too slow$/]);
+  t.end();
+});
+
 t.test('without space votes go ahead of all else, with the newest hard state (R1, R67)', (t) => {
   const saves: Save[] = [];
   const released: string[] = [];

@@ -99,7 +99,8 @@ export class DiskHealth {
     this.#ticksLeft = this.#pauseTicks;
     this.#pauseTicks = Math.min(2 * this.#pauseTicks, PAUSE_MAX * electionTimeoutTicks);
     if (state === 'stuck') mark('stuck disk hands over');
-    logger.warn('transferring leadership: the WAL disk is too slow', { state });
+    const problem = state === 'stuck' ? 'too slow' : 'full';
+    logger.warn(`transferring leadership: the WAL disk is ${problem}`, { state });
     return true;
   }
   /** Whether an active voter has already synced the entries that this member is stuck on. */
