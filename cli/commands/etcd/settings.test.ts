@@ -58,6 +58,9 @@ t.test("Bitnami's root password comes from a variable or a file", (t) => {
   t.equal(read(given, `--config-file ${fileWith('name: a')}`), 'a b');
   for (const text of ['pä ', 'pä \n', '\uFEFFpä \r\n\r\n']) t.equal(fromFile(text), 'pä ');
   for (const text of ['', '\n', 'a\nb', 'a\0']) t.throws(() => fromFile(text), /one line/);
+  const latin1 = fileWith('');
+  writeFileSync(latin1, 'pä\n', 'latin1');
+  t.throws(() => read({ ETCD_ROOT_PASSWORD_FILE: latin1 }), /one line of UTF-8/);
   t.throws(
     () => read({ ETCD_ROOT_PASSWORD_FILE: directory }),
     /Cannot read ETCD_ROOT_PASSWORD_FILE/,

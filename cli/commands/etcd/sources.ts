@@ -70,7 +70,8 @@ function rootPasswordOf(environment: Environment): string | undefined {
   } catch (error) {
     throw new CommandError(`Cannot read ${ROOT_PASSWORD}_FILE: ${describeFailure(error)}`);
   }
-  if (/^[^\0\r\n]+$/.test(password)) return password;
+  // U+FFFD stands for bytes that are not UTF-8, with which no client could log in.
+  if (/^[^\0\r\n\uFFFD]+$/.test(password)) return password;
   throw new CommandError(`${ROOT_PASSWORD}_FILE must have one line of UTF-8: ${path}.`);
 }
 

@@ -20,7 +20,12 @@ async function plan(t: Test, count: number) {
   return async (index: number, rootPassword?: string, size = count, isExisting = false) => {
     let onServing = (): void => undefined;
     const serving = new Promise<void>((resolve) => (onServing = resolve));
-    const info = (message: string) => (message === 'serving clients' ? onServing() : undefined);
+    const log: string[] = [];
+    const info = (message: string, fields?: object) => {
+      log.push(`${message} ${JSON.stringify(fields)}`);
+      if (message === 'serving clients') onServing();
+    };
+    const logger = { ...nullLogger, info, warn: info };
     const address = addresses[index]!;
     const listed = addresses.slice(0, size).map((each, i) => `m${i}=http://${each}`);
     const dataDir = join(root, address.replace(/\D/g, ''));
@@ -35,7 +40,7 @@ async function plan(t: Test, count: number) {
         tuning: { raft: RAFT_PROFILES.default, login: { bcryptCost: 4 } },
         rootPassword,
       },
-      { clock: new RealClock(), random: systemRandom().random, logger: { ...nullLogger, info } },
+      { clock: new RealClock(), random: systemRandom().random, logger },
     );
     t.teardown(() => member.close());
     const url = member.clientUrls![0]!;
@@ -50,7 +55,8 @@ async function plan(t: Test, count: number) {
       const token = /"token":"(.*?)"/.exec(login)?.[1];
       return token === undefined ? login : post(path, body, token);
     };
-    return { close: () => member.close(), addresses, address, url, dataDir, serving, post, asRoot };
+    const close = () => member.close();
+    return { close, addresses, address, url, dataDir, log, serving, post, asRoot };
   };
 }
 
@@ -102,6 +108,7 @@ t.test('it closes an open store, lets a member join, and keeps a changed passwor
 
   const closed = await start(0, 'pw', 1);
   await closed.serving;
+  t.match(closed.log.join(), /replaced root's password.*enabled authentication/);
   t.match(await closed.asRoot('other', 'kv/range', KEY), /authentication failed/);
   t.match(await closed.asRoot('pw', 'kv/range', KEY), /"count":"1"/);
   await closed.asRoot('pw', 'auth/user/changepw', { name: 'root', password: 'new' });
@@ -109,6 +116,7 @@ t.test('it closes an open store, lets a member join, and keeps a changed passwor
 
   const again = await start(0, 'pw', 1);
   await again.serving;
+  t.notMatch(again.log.join(), 'ETCD_ROOT_PASSWORD');
   const added = { peerURLs: [`http://${again.addresses[1]!}`] };
   t.match(await again.asRoot('new', 'cluster/member/add', added), /^200/);
   const joiner = await start(1, 'new', 2, true);

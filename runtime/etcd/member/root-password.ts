@@ -1,5 +1,6 @@
 /** Enables authentication for `ETCD_ROOT_PASSWORD`. */
 import type { Credentials } from '../../../base/ports/credentials';
+import type { Logger } from '../../../base/ports/logger';
 import { ROOT } from '../../../store/auth';
 import type { Replica } from '../../../store/replica';
 import type { StartReplicaOptions } from '../../replica/start-replica';
@@ -26,6 +27,7 @@ export async function enableAuthentication(
   { kv }: Replica,
   password: string,
   credentials: Credentials,
+  logger: Logger,
 ): Promise<void> {
   await kv.currentRevision();
   const { isEnabled, users, roles } = kv.auth();
@@ -36,8 +38,10 @@ export async function enableAuthentication(
     const passwordHash = await credentials.hashPassword(password);
     if (kv.auth().isEnabled) return;
     await kv.changeAuth({ kind, user: ROOT, passwordHash });
+    if (root !== undefined) logger.warn("replaced root's password with ETCD_ROOT_PASSWORD");
   }
   if (!roles.has(ROOT)) await kv.changeAuth({ kind: 'roleAdd', role: ROOT });
   await kv.changeAuth({ kind: 'userGrantRole', user: ROOT, role: ROOT });
   await kv.changeAuth({ kind: 'enable', tokenSecret: credentials.makeSecret() });
+  logger.info('enabled authentication, because ETCD_ROOT_PASSWORD is set');
 }

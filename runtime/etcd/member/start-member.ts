@@ -77,7 +77,7 @@ export async function startEtcdMember(
   const setUp =
     rootPassword === undefined
       ? undefined
-      : () => enableAuthentication(replica, rootPassword, credentials);
+      : () => enableAuthentication(replica, rootPassword, credentials, context.logger);
   // A rejection is a bug, and ends the process.
   void enterService(replica, context, stop.signal, setUp).then(async () => {
     if (stop.signal.aborted) return;
