@@ -168,6 +168,19 @@ t.test('a raised limit of operations waits for members that may be older (S25)',
   }
 });
 
+t.test('under a hold, a member that may be older counts while it is down (S25)', async (t) => {
+  const { cluster, a, c, run, restart, settle } = await setUp(t, 'old down', { isHeld: true });
+  await restart(a, { ...HOLD, limits: { ...HIGHEST_LIMITS, operationsPerTxnMax: 200 } });
+  cluster.kill(c);
+  await settle();
+  const success = Array.from(
+    { length: 200 },
+    (_, i) => optimisticPutTxn(utf8(`k${i}`), utf8('v'), 0 as Revision).success[0]!,
+  );
+  const write = a.replica!.kv.txn({ compare: [], success, failure: [] });
+  t.match(await run(write.then(() => ACCEPTED, String)), /more than 128 operations/);
+});
+
 for (const [what, count, bytes] of [
   ['operations', 1_025, 1],
   ['bytes', 1, 1_572_864],

@@ -11,8 +11,9 @@ import type { ServedState } from './replica-state';
 /**
  * Why the cluster must stay below `format`, or undefined if every member accepts it. A decision
  * that moves no format asks only whether the `connected` members' releases are new enough, which a
- * hold does not change. The last announcement counts for a member that is `moving`, since it may be
- * unreachable until it has its new address.
+ * hold does not change. Under a hold it also asks those that have disconnected. The last
+ * announcement counts for a member that is `moving`, since it may be unreachable until it has its
+ * new address.
  */
 export type FormatGate = (
   format: number,
@@ -52,8 +53,10 @@ export function formatGate({ config, state, transport, keys }: FormatGateParts):
       const isOwn = id === config.memberId;
       if (asked === 'connected' && (isOwn || keys?.signingPeers.includes(id) === true)) continue;
       if (!isOwn && !connected.includes(id as MemberId)) {
-        if (asked === 'connected') continue;
-        return `${name} is not connected`;
+        if (asked === 'all') return `${name} is not connected`;
+        // A hold promises that an old member that is down can return as it is.
+        const isKnown = transport.storeSchemaMaxOf(id as MemberId) !== undefined;
+        if (config.holdFormat !== true || !isKnown) continue;
       }
       const accepted = isOwn
         ? announcedFormat(config, state)
