@@ -14,6 +14,8 @@ const KEYS_MAX = 1_000;
 
 interface SharedLease {
   readonly leaseId: Promise<string>;
+  /** Only the wall clock shows the pause of a virtual machine, which a remote store counts. */
+  readonly endWallMs: number;
   keys: number;
 }
 
@@ -36,7 +38,8 @@ export class ExpiryLeases {
     const slotMs = 1000 * 2 ** Math.floor(Math.log2(Math.max(1, ttlSeconds * SLOT_SHARE)));
     const slot = Math.ceil((nowMs + ttlMs) / slotMs) * slotMs;
     let lease = this.#slots.get(slot);
-    if (lease === undefined || lease.keys >= KEYS_MAX) {
+    const endWallMs = this.#clock.wallMs() + ttlMs;
+    if (lease === undefined || lease.keys >= KEYS_MAX || lease.endWallMs < endWallMs) {
       lease = this.#grant(slot, Math.ceil((slot - nowMs) / 1000), nowMs);
     }
     lease.keys += 1;
@@ -52,7 +55,7 @@ export class ExpiryLeases {
     for (const each of this.#slots.keys()) if (each <= nowMs) this.#slots.delete(each);
     const leaseId = retryUnknown(() => this.#kv.grantLease(seconds)).then((it) => it.leaseId);
     leaseId.catch(() => this.#slots.delete(slot));
-    const lease = { leaseId, keys: 0 };
+    const lease = { leaseId, endWallMs: this.#clock.wallMs() + seconds * 1000, keys: 0 };
     this.#slots.set(slot, lease);
     return lease;
   }

@@ -2,10 +2,12 @@
 import t, { type Test } from 'tap';
 import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { realCredentials } from '../../../base/node';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { AuthChange } from '../../auth';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import { createKvClient, withLogin } from '../../wire';
 import { StoreClient } from '../store-client';
+import { ExpiryLeases } from './expiry-leases';
 import { readerOf } from './test-support';
 
 /** Authentication is on. Eve may use the keys below `/own/`. */
@@ -112,6 +114,18 @@ t.test('a failover delays an expiry by at most the TTL, and never hastens it', a
   t.equal(await run(view.get('key')), 1);
   await simulator.runFor(15_000);
   t.equal(await run(view.get('key')), undefined);
+});
+
+t.test('after the pause of a virtual machine, a key gets a lease with its full TTL', async (t) => {
+  const { run, connect } = await setUp(t);
+  const clock = new ManualClock();
+  const leases = new ExpiryLeases(connect('eve'), clock);
+  const take = () => run(leases.take(86_400));
+  const first = await take();
+  t.equal(await take(), first);
+  const resumedMs = clock.wallMs() + 7_200_000;
+  clock.wallMs = () => resumedMs;
+  t.not(await take(), first);
 });
 
 t.test('a live view catches up after its member was down during a compaction', async (t) => {
