@@ -128,7 +128,11 @@ export class Leases {
 
   async #start(ttlSeconds: number, tracker: LockTracker | undefined): Promise<RenewedLease> {
     const { grant, sentMs } = await this.#grant(ttlSeconds);
-    if (this.#closedBy !== undefined) throw this.#closedBy;
+    if (this.#closedBy !== undefined) {
+      // A lifelong lease would never expire.
+      await this.#kv.revokeLease(grant.leaseId).catch(() => undefined);
+      throw this.#closedBy;
+    }
     const untrack = tracker?.track(grant.leaseId);
     const lease: RenewedLease = new RenewedLease(grant, sentMs, {
       kv: this.#kv,

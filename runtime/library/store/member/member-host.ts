@@ -144,16 +144,12 @@ export class MemberHost {
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
   }
 
-  /** Resolves once the locks of dead processes are released. With `isShared`, that goes on. */
+  /** Resolves once the locks of dead processes are released. That goes on in the background. */
   #releaseLocks(folder: string, { kv }: Replica, isShared: boolean, defer: Defer): Promise<void> {
     const stopped = new AbortController();
     defer(() => stopped.abort());
-    return new Promise((resolve) => {
-      const onReleased = (): void => {
-        if (!isShared) stopped.abort();
-        resolve();
-      };
-      const watch = { folder, kv, clock: this.#clock, logger: this.#logger, onReleased };
+    return new Promise((onReleased) => {
+      const watch = { folder, kv, clock: this.#clock, logger: this.#logger, isShared, onReleased };
       void watchOwners(watch, stopped.signal);
     });
   }

@@ -3,8 +3,8 @@
  *
  * Each client holds a kernel lock on an empty file `OWNER`, and keeps an empty file `OWNER.LEASE`
  * for the lease of each of its locks. A frozen process keeps its kernel lock. A lock whose file
- * cannot be written gets a TTL. The files are not synced, so a host that starts while no owner
- * lives, as after a power cut, revokes all lifelong leases.
+ * cannot be written gets a TTL. The files are not synced, and a power cut may lose them. So each
+ * new host also revokes the lifelong leases that have no file.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -69,6 +69,8 @@ export class LockOwner implements LockTracker {
 
   /** The host removes the files, along with any lease that this client failed to revoke. */
   close(): void {
+    // A later `register` would take a kernel lock that nothing releases.
+    this.#hasFileLocks = false;
     if (this.#file !== undefined) closeSync(this.#file.fd);
   }
 
@@ -89,21 +91,24 @@ export interface OwnerWatch {
   readonly kv: OwnerStore;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Otherwise no new owner can connect, and the watch ends with the last one. */
+  readonly isShared: boolean;
   /** Called after each round that succeeds. */
   readonly onReleased: () => void;
 }
 
 /** Releases the locks of dead owners until `signal` aborts. It never rejects. */
 export async function watchOwners(watch: OwnerWatch, signal: AbortSignal): Promise<void> {
-  const { folder, kv, clock, logger, onReleased } = watch;
+  const { folder, kv, clock, logger, isShared, onReleased } = watch;
   let isFirst = true;
   let lastError = '';
   while (!signal.aborted) {
     try {
+      await releaseDeadOwners(folder, kv);
       if (isFirst) await releaseOrphans(folder, kv);
       isFirst = false;
-      await releaseDeadOwners(folder, kv);
       onReleased();
+      if (!isShared && ownersIn(folder).length === 0) return;
     } catch (cause) {
       const error = describeWithCauses(cause);
       // The program reports a directory that is gone.
@@ -116,15 +121,22 @@ export async function watchOwners(watch: OwnerWatch, signal: AbortSignal): Promi
   }
 }
 
-/** An owner registers before its grant, so the leases must be listed before the owners. */
+/** Revokes the lifelong leases that no owner has recorded. */
 async function releaseOrphans(folder: string, kv: OwnerStore): Promise<void> {
   const { leaseIds } = await kv.leaseList();
-  if (ownersIn(folder).some((owner) => mayBeLocked(join(folder, owner)))) return;
+  const recorded = recordedIn(folder);
   // The list ends with the latest expiries.
   for (const leaseId of leaseIds.toReversed()) {
+    if (recorded.has(leaseId)) continue;
     const { ttlSeconds } = await kv.leaseTimeToLive(leaseId);
-    if (ttlSeconds === LIFELONG_TTL_SECONDS) await revoke(kv, leaseId);
-    else if (ttlSeconds > 0 && ttlSeconds < LIFELONG_TTL_SECONDS / 2) return;
+    if (ttlSeconds > 0 && ttlSeconds < LIFELONG_TTL_SECONDS / 2) return;
+    if (ttlSeconds !== LIFELONG_TTL_SECONDS) continue;
+    // An owner registers, grants the lease, records it, and then puts the lock's key. Reading in
+    // the reverse order spares a lease whose owner is between two of these steps.
+    const { keys } = await kv.leaseTimeToLive(leaseId, { withKeys: true });
+    const mayBeOwned =
+      keys.length > 0 ? recordedIn(folder).has(leaseId) : ownersIn(folder).length > 0;
+    if (!mayBeOwned) await revoke(kv, leaseId);
   }
 }
 
@@ -150,6 +162,13 @@ async function releaseDeadOwners(folder: string, kv: OwnerStore): Promise<void> 
 
 function ownersIn(folder: string): string[] {
   return readdirSync(folder).filter((name) => OWNER.test(name));
+}
+
+/** The leases whose file and whose owner's file both exist. */
+function recordedIn(folder: string): Set<string> {
+  const names = new Set(readdirSync(folder));
+  const files = [...names].map((name) => name.split('.'));
+  return new Set(files.flatMap(([owner = '', ...leaseId]) => (names.has(owner) ? leaseId : [])));
 }
 
 async function revoke(kv: Pick<OwnerStore, 'revokeLease'>, leaseId: string): Promise<void> {

@@ -6,6 +6,7 @@ import { nullLogger } from '../../../../base/ports/logger';
 import { LIFELONG_TTL_SECONDS } from '../../../../store/client';
 import { openStore, type OpenedStore } from '../../../store-entry';
 import type { DurableOptions } from '../open-options';
+import { LockOwner } from './lock-owners';
 import { checkFileSystem } from './shared-directory';
 
 const open = (directory: string, options: Partial<DurableOptions> = {}) =>
@@ -146,6 +147,54 @@ t.test('no lease of a lock that was lost or given up stays for ever', async (t) 
     if (kind === 'delete') break;
   }
   t.strictSame((await store.leaseList()).leaseIds, []);
+});
+
+/** A lease like that of a lock, which no owner has recorded. */
+async function grantLifelong(store: OpenedStore, key?: string) {
+  const { leaseId } = await store.grantLease(LIFELONG_TTL_SECONDS);
+  if (key !== undefined) await store.put(key, '', { leaseId });
+  return leaseId;
+}
+
+t.test('a new host frees a lock whose record is lost, but not those of the living', async (t) => {
+  const directory = t.testdir();
+  const host = await open(directory);
+  await using guest = await open(directory);
+  await grantLifelong(host, 'orphan');
+  const [held, justGranted] = [await guest.lock('lock'), await grantLifelong(host)];
+  await host.close();
+  t.strictSame((await guest.leaseList()).leaseIds.toSorted(), [held.leaseId, justGranted].sort());
+});
+
+t.test('a store without the option frees the lock of a process that dies later', async (t) => {
+  const directory = t.testdir();
+  const host = await open(directory);
+  const frozen = new LockOwner(join(directory, 'shared'));
+  frozen.track(await grantLifelong(host, 'lock'));
+  await host.close();
+  await using plain = await openStore({ directory });
+  const { keyValue } = await plain.get('lock');
+  t.ok(keyValue);
+  frozen.close();
+  const watch = plain.watch('lock', { startRevision: keyValue!.modRevision });
+  for await (const { kind } of watch.events()) if (kind === 'delete') break;
+});
+
+t.test('a client that closes leaves no lease, and no file that passes for an owner', async (t) => {
+  const directory = t.testdir();
+  await using host = await open(directory);
+  const [unused, guest] = [await open(directory), await open(directory)];
+  await unused.close();
+  await t.rejects(unused.lock('late'), { code: 'STORE_STOPPED' });
+  t.strictSame(fs.readdirSync(join(directory, 'shared')).sort(), ['deadlines', 'socket']);
+  await guest.withLock('lock', async () => {
+    const inFlight = guest.lock('in flight');
+    void guest.close();
+    await t.rejects(inFlight, { code: 'STORE_STOPPED' });
+    await t.rejects(guest.lock('late'), { code: 'STORE_STOPPED' });
+  });
+  await guest.close();
+  t.strictSame((await host.leaseList()).leaseIds, []);
 });
 
 t.test('a directory that is open without the option is reported with its holder', async (t) => {
