@@ -57,4 +57,8 @@ export class ElapsedClock extends RealClock {
     }
     return nowMs + this.#sleptMs;
   }
+
+  protected override timerNowMs(): number {
+    return this.monotonicMs();
+  }
 }

@@ -25,17 +25,22 @@ export class RealClock implements Clock {
       const immediate = setImmediate(run);
       return () => clearImmediate(immediate);
     }
-    const dueMs = this.monotonicMs() + ms;
+    const dueMs = this.timerNowMs() + ms;
     let timer: NodeJS.Timeout;
     const arm = (): void => {
-      const restMs = Math.max(0, dueMs - this.monotonicMs());
+      const restMs = Math.max(0, dueMs - this.timerNowMs());
       timer = setTimeout(fire, Math.min(this.timerMsMax, Math.ceil(restMs)));
     };
     const fire = (): void => {
-      if (this.monotonicMs() < dueMs) arm();
+      if (this.timerNowMs() < dueMs) arm();
       else run();
     };
     arm();
     return () => clearTimeout(timer);
+  }
+
+  /** The time that timers go by. A subclass that overrides only `monotonicMs` keeps real timers. */
+  protected timerNowMs(): number {
+    return performance.now();
   }
 }
