@@ -42,7 +42,13 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'a callback that has lost its lock succeeds',
     rule: 'S47',
-    patches: [{ file: 'store/client/lease.ts', old: `      lease.throwIfLost();\n`, new: `` }],
+    patches: [
+      {
+        file: 'store/client/lease.ts',
+        old: `if (!this.#isOwnAct(section, lease.signal.reason)) lease.throwIfLost();`,
+        new: ``,
+      },
+    ],
     killers: [test('store/client/lock')],
   },
   {

@@ -12,7 +12,8 @@ import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
-import type { LeaseGrant, TxnKv } from '../kv';
+import { asRange, isInRange } from '../key-range';
+import type { LeaseGrant, Operation, TxnKv } from '../kv';
 import { retryUnknown, retryUntilAborted } from './retry';
 
 /** Renewing after a third of the TTL leaves time for a failover. */
@@ -52,15 +53,24 @@ export interface LockTracker {
 
 type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
 
+/** A callback that runs under a lock. */
+interface Section {
+  readonly leaseId: string;
+  readonly key: Uint8Array | undefined;
+  /** This client has asked to delete the lock's key or to revoke its lease. */
+  isGivenUp: boolean;
+}
+
 /** The leases of one client. */
 export class Leases {
   readonly #kv: LeaseStore;
   readonly #clock: Clock;
   /** Renewed, or with a revocation in flight. */
   readonly #open = new Set<RenewedLease>();
-  /** The callbacks that run under a lock. */
-  readonly #running = new Set<Promise<unknown>>();
+  /** Each with a promise of its end. */
+  readonly #running = new Map<Section, Promise<void>>();
   #closedBy: StoreError | undefined;
+  #isJustClosed = false;
 
   constructor(kv: LeaseStore, clock: Clock) {
     this.#kv = kv;
@@ -82,19 +92,44 @@ export class Leases {
   }
 
   /** Runs `work`, and rejects if the lease was lost before it returned. `drain` waits for it. */
-  async hold<T>(lease: RenewedLease, work: () => T): Promise<Awaited<T>> {
+  async hold<T>(lease: RenewedLease, work: () => T, key?: Uint8Array): Promise<Awaited<T>> {
     lease.signal.throwIfAborted();
     let finish = (): void => undefined;
     const finished = new Promise<void>((resolve) => (finish = resolve));
-    this.#running.add(finished);
+    const section = { leaseId: lease.leaseId, key, isGivenUp: false };
+    this.#running.set(section, finished);
     try {
       const result = await work();
-      lease.throwIfLost();
+      if (!this.#isOwnAct(section, lease.signal.reason)) lease.throwIfLost();
       return result;
     } finally {
-      this.#running.delete(finished);
+      this.#running.delete(section);
       finish();
     }
+  }
+
+  /** Notes the client's own deletes, since a holder may release its lock by deleting the key. */
+  noteDeletes(operations: readonly Operation[]): void {
+    if (this.#running.size === 0) return;
+    for (const each of operations) {
+      if (each.kind === 'txn') this.noteDeletes([...each.txn.success, ...each.txn.failure]);
+      if (each.kind !== 'deleteRange') continue;
+      for (const section of this.#running.keys()) {
+        if (section.key && isInRange(section.key, asRange(each.range))) section.isGivenUp = true;
+      }
+    }
+  }
+
+  /** The same for a revoke. */
+  noteRevoke(leaseId: string): void {
+    for (const section of this.#running.keys()) section.isGivenUp ||= section.leaseId === leaseId;
+  }
+
+  /** The client's close is about to resolve. A callback that returns with it has awaited it. */
+  noteClosed(): void {
+    if (this.#running.size === 0) return;
+    this.#isJustClosed = true;
+    this.#clock.after(0, () => (this.#isJustClosed = false));
   }
 
   /** Aborts all signals, renews on while it waits for the callbacks of `hold`, and then closes. */
@@ -103,7 +138,7 @@ export class Leases {
     for (const lease of this.#open) lease.notify(reason);
     if (this.#running.size > 0) {
       const finished = new AbortController();
-      void Promise.all(this.#running).then(() => finished.abort());
+      void Promise.all(this.#running.values()).then(() => finished.abort());
       await delay(this.#clock, CALLBACKS_MS, finished.signal);
     }
     this.close(reason);
@@ -124,6 +159,14 @@ export class Leases {
   /** Revokes all leases, as far as the store is available. */
   async revokeAll(): Promise<void> {
     await Promise.all([...this.#open].map((lease) => lease[Symbol.asyncDispose]()));
+  }
+
+  /** Whether a lock that ended for `reason` was ended by its holder, and so is not lost. */
+  #isOwnAct({ isGivenUp }: Section, reason: unknown): boolean {
+    if (this.#isJustClosed) return reason === this.#closedBy;
+    const isGone =
+      hasCode(reason, 'STORE_KEY_NOT_FOUND') || hasCode(reason, 'STORE_LEASE_NOT_FOUND');
+    return isGivenUp && isGone;
   }
 
   async #start(ttlSeconds: number, tracker: LockTracker | undefined): Promise<RenewedLease> {

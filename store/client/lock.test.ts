@@ -289,11 +289,31 @@ t.test('a client that is disposed of keeps a lock while its callback finishes', 
 
 t.test('disposal waits 5 s for a callback, whose call then reports the loss', async (t) => {
   const { simulator, connect, run } = await startReplicas('bound');
-  const { store } = connect();
+  const { store, process } = connect();
   const startMs = simulator.nowMs;
-  const disposing = store.withLock('job', () => store[Symbol.asyncDispose]());
-  await t.rejects(run(disposing), { code: 'STORE_STOPPED' });
+  const slow = store.withLock('slow', () => delay(process.clock, 8_000));
+  const lost = t.rejects(slow, { code: 'STORE_STOPPED' });
+  await simulator.runFor(500);
+  await t.resolves(run(store.withLock('job', () => store[Symbol.asyncDispose]())), 'its own act');
   t.equal(Math.floor((simulator.nowMs - startMs) / 1_000), 5);
+  await run(lost);
+});
+
+t.test('withLock rejects if another client ends its lock, but not if it does so', async (t) => {
+  const { connect, run } = await startReplicas('own act');
+  const [{ store }, other] = [connect(), connect().store];
+  const ends: readonly ((client: StoreClient, lock: Lock) => Promise<unknown>)[] = [
+    (client, { key }) => client.delete(key),
+    (client, { key, fencingRevision }) => client.optimisticDelete(key, fencingRevision),
+    (client, { key }) => client.txn({ success: [{ kind: 'deleteRange', range: { key } }] }),
+    (client, { leaseId }) => client.revokeLease(leaseId),
+  ];
+  for (const end of ends) {
+    const endedBy = (client: StoreClient) =>
+      store.withLock('job', (lock) => end(client, lock).then(() => whenAborted(lock.signal)));
+    await t.resolves(run(endedBy(store)));
+    await t.rejects(run(endedBy(other)), { code: 'STORE_KEY_NOT_FOUND' });
+  }
 });
 
 t.test('after a plain close, withLock rejects only once its lock may have expired', async (t) => {

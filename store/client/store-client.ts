@@ -24,6 +24,7 @@ import type {
   OptimisticResult,
   ReadOptions,
   Revision,
+  Txn,
   TxnResult,
   WatchOptions,
 } from '../kv';
@@ -194,10 +195,11 @@ export class StoreClient extends MemberCalls implements KvClient {
     expectedModRevision: number | undefined,
     options?: RequestOptions,
   ): Promise<OptimisticResult<Buffer>> {
-    const result = await this.#only('optimisticDelete', options).optimisticDelete(
-      toBytes('optimisticDelete', 'key', key),
-      toExpectedRevision('optimisticDelete', expectedModRevision),
-    );
+    const kv = this.#only('optimisticDelete', options);
+    const range = { key: toBytes('optimisticDelete', 'key', key) };
+    const expected = toExpectedRevision('optimisticDelete', expectedModRevision);
+    this.#host.leases.noteDeletes([{ kind: 'deleteRange', range, withPrevious: false }]);
+    const result = await kv.optimisticDelete(range.key, expected);
     return optimisticResultOf(result);
   }
 
@@ -216,7 +218,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   >(txn: TxnOfKinds<Success, Failure>, options?: RequestOptions): Promise<Result>;
   txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>>;
   async txn(txn: TxnInput, options?: RequestOptions): Promise<TxnResult<Buffer>> {
-    return txnResultOf(await this.#only('txn', options).txn(toTxn('txn', txn)));
+    return txnResultOf(await this.#txn(this.#only('txn', options), toTxn('txn', txn)));
   }
 
   /** Watches a key or a range, without gaps or repetitions across failovers. */
@@ -250,7 +252,7 @@ export class StoreClient extends MemberCalls implements KvClient {
     checkArgument('withLock', 'work', work, FUNCTION);
     const claim = await acquire(this.#host, toLockRequest('withLock', name, options));
     await using lock = lockOf(claim);
-    return await this.#host.leases.hold(claim.lease, () => work(lock));
+    return await this.#host.leases.hold(claim.lease, () => work(lock), lock.key);
   }
 
   /** The leader election of this name. */
@@ -280,6 +282,7 @@ export class StoreClient extends MemberCalls implements KvClient {
     options?: RequestOptions,
   ): Promise<{ readonly revision: Revision }> {
     checkArgument('revokeLease', 'leaseId', leaseId, ID);
+    this.#host.leases.noteRevoke(leaseId);
     return this.#only('revokeLease', options).revokeLease(leaseId);
   }
 
@@ -328,7 +331,13 @@ export class StoreClient extends MemberCalls implements KvClient {
       await this.#host.leases.revokeAll();
     } finally {
       this.#kv.close();
+      this.noteClosed();
     }
+  }
+
+  /** Lets a lock's callback that has awaited the close return without an error. */
+  protected noteClosed(): void {
+    this.#host.leases.noteClosed();
   }
 
   /** Aborts the signals of all leases and locks, and keeps them while their callbacks finish. */
@@ -352,7 +361,12 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   #run(operation: Operation, options: RequestOptions): Promise<TxnResult> {
-    return this.#kvFor(options).txn({ compare: [], success: [operation], failure: [] });
+    return this.#txn(this.#kvFor(options), { compare: [], success: [operation], failure: [] });
+  }
+
+  #txn(kv: KvClient, txn: Txn): Promise<TxnResult> {
+    this.#host.leases.noteDeletes([{ kind: 'txn', txn }]);
+    return kv.txn(txn);
   }
 }
 
