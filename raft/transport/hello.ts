@@ -95,9 +95,9 @@ interface PeerAdmission {
    */
   judge(hello: Hello, isDialled: boolean, isKnown?: boolean): 'admitted' | 'undialled' | 'unproven';
   /** Ends the refusal of an `undialled` peer, which then recognizes this member's own hello. */
-  readonly fingerprint: string;
-  /** A peer has sent this refusal from its address. */
-  onUndialled(peerId: string, refusal: string): void;
+  readonly fingerprint?: string;
+  /** A peer has sent this refusal from its address. Without it, only first contacts are judged. */
+  onUndialled?(peerId: string, refusal: string): void;
   /** Called for each accepted hello. */
   onAccepted(hello: Hello): void;
   /** The peer at `address` has rejected this member's proof. True if it will get another. */
@@ -178,7 +178,9 @@ export function checkHello(
   if (hello.clusterId !== own.identity.clusterId) {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
   }
-  const verdict = own.admission?.judge(hello, isDialled, peer?.logId !== undefined);
+  const isKnown = peer?.logId !== undefined;
+  const isJudged = !isKnown || own.admission?.onUndialled !== undefined;
+  const verdict = isJudged ? own.admission?.judge(hello, isDialled, isKnown) : undefined;
   if (verdict === 'unproven') {
     return refuse(CLOSE_CODES.certificate, 'a new member needs a credential', hello.memberId);
   }
@@ -207,7 +209,8 @@ export function checkHello(
   }
   // Last, so that a wiped member or an old copy learns what is wrong with it (R66).
   if (verdict === 'undialled') {
-    const message = `Peer handshake rejected: not reached at its address yet, by key ${own.admission?.fingerprint}`;
+    const key = own.admission?.fingerprint ?? 'none';
+    const message = `Peer handshake rejected: not reached at its address yet, by key ${key}`;
     return { code: CLOSE_CODES.unknownMember, message };
   }
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;

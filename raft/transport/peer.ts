@@ -358,7 +358,7 @@ export class Peer {
       reason.code > CLOSE_CODES.frameInvalid && reason.code <= CLOSE_CODES.storeSchema;
     const admission = link.isClosedHere === true ? undefined : this.#context.own.admission;
     const { code, message } = reason;
-    if (code === CLOSE_CODES.unknownMember) admission?.onUndialled(this.known.id, message);
+    if (code === CLOSE_CODES.unknownMember) admission?.onUndialled?.(this.known.id, message);
     const isHandled = code === CLOSE_CODES.certificate && admission?.onUnproven(this.address);
     if (isRefusal && isHandled !== true) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
