@@ -111,6 +111,18 @@ t.test('renewals that never succeed hold off an expiry only for a request timeou
   t.equal(appended.length, 1);
 });
 
+t.test(
+  'a full checkpoint that is applied after the timers have started extends them',
+  async (t) => {
+    const { simulator, keeper, appended } = startLeader({ ...LEASE, remainingSeconds: 1 });
+    const checkpoints = [{ leaseId, remainingSeconds: 5 }];
+    const command = { kind: 'leaseCheckpoint', checkpoints, term: 1 } as const;
+    keeper.applied(command as unknown as Command, { kind: 'leaseCheckpoint', revision });
+    await simulator.runFor(4_900);
+    t.strictSame(appended, []);
+  },
+);
+
 t.test('a renewal waits until the journal can record it', async (t) => {
   const { simulator, keeper, recordedMs } = newLeader(LEASE);
   const renewal = keeper.renew(leaseId);

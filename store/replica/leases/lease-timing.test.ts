@@ -316,6 +316,21 @@ t.test('expiries keep up on a slow disk (S67)', async (t) => {
   t.strictSame((await run(near.leaseList())).leaseIds, []);
 });
 
+t.test('a lease that is renewed while it waits for its step does not expire (S40)', async (t) => {
+  const { simulator, near, run, stall } = await setUp(t, 1);
+  const ids = Array.from({ length: 300 }, (_, i) => (i + 1).toString(16).padStart(16, '0'));
+  await run(Promise.all(ids.map((id) => near.grantLease(5, { leaseId: id }))));
+  await simulator.runFor(4_900);
+  stall(2_000);
+  await simulator.runFor(500);
+  const renewals = ids.map((id) => near.keepAliveLease(id));
+  const ttls = (await run(Promise.all(renewals))).map(({ ttlSeconds }) => ttlSeconds);
+  await simulator.runFor(1_000);
+  const renewed = ids.filter((_, i) => ttls[i] === 5);
+  t.ok(renewed.length > 0 && renewed.length < 300, 'only the first step was in the log');
+  t.strictSame((await run(near.leaseList())).leaseIds.toSorted(), renewed);
+});
+
 t.test('an expiry that the log rejects is tried again', async (t) => {
   const { cluster, simulator, leader, near, far, run, has } = await setUp(t);
   await run(near.grantLease(2, { leaseId }));
