@@ -208,6 +208,8 @@ export class WatchFeed implements WatchSource {
   }
 
   async #readHistory(): Promise<void> {
+    // A microtask later, so that all watches of a frame share the first read.
+    await Promise.resolve();
     for (;;) {
       const next = this.#hub.nextCatchUp();
       if (next === undefined || this.#isStopped) return;
@@ -224,7 +226,9 @@ export class WatchFeed implements WatchSource {
   }
 
   async #readSlice({ fromRevision, isInParts }: CatchUp): Promise<'muchLeft' | undefined> {
-    const slice = isInParts ? undefined : await this.#state.events.read(fromRevision, SLICE);
+    const { needs, provide } = this.#hub.nextSlice(fromRevision, SLICE.eventsMax);
+    const limits = { ...SLICE, needs };
+    const slice = isInParts ? undefined : await this.#state.events.read(fromRevision, limits);
     if (slice === undefined || slice.obstacle?.kind === 'large') {
       const wanted = this.#hub.nextPart(fromRevision);
       const part = await this.#state.events.readPart?.(wanted);
@@ -232,9 +236,8 @@ export class WatchFeed implements WatchSource {
       wanted.provide(part);
       return 'muchLeft';
     }
-    if (slice.obstacle === undefined) {
-      this.#hub.provide(fromRevision, slice.throughRevision, slice.changes);
-    } else this.#awaitSweep(fromRevision, slice.obstacle);
+    if (slice.obstacle === undefined) provide(slice.throughRevision, slice.changes);
+    else this.#awaitSweep(fromRevision, slice.obstacle);
     return this.#catchUpEnd - slice.throughRevision > SLICE.eventsMax ? 'muchLeft' : undefined;
   }
 

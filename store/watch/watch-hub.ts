@@ -45,6 +45,11 @@ export interface HubRevisions {
   readonly compactRevision: Revision;
 }
 
+/** The next whole revisions to read from history. */
+export interface WantedSlice extends Pick<PartRequest, 'needs'> {
+  readonly provide: (throughRevision: Revision, changes: readonly RevisionEvents[]) => void;
+}
+
 /** The most watchers that one history slice serves. The others wait for a later one (S39). */
 const WATCHERS_PER_SLICE = 512;
 
@@ -157,23 +162,34 @@ export class WatchHub {
   }
 
   /**
-   * Takes exactly the events of [fromRevision, throughRevision], and delivers them to lagging
-   * watchers whose cursor is in that interval.
+   * What the watchers that a read of up to `revisionsMax` revisions can serve need of it. A watcher
+   * that joins during the read waits for the next, because this one may lack its events.
+   */
+  nextSlice(fromRevision: Revision, revisionsMax: number): WantedSlice {
+    const served = this.#between(this.#catchingUp, fromRevision, fromRevision + revisionsMax);
+    const audience = audienceOf(served);
+    return {
+      needs: (kind, key) => audience.needs(kind, key),
+      provide: (through, changes) => this.provide(fromRevision, through, changes, served),
+    };
+  }
+
+  /**
+   * Takes the events of [fromRevision, throughRevision] that `served` need, by default all, and
+   * delivers them to lagging watchers whose cursor is in that interval.
    */
   provide(
     fromRevision: Revision,
     throughRevision: Revision,
     changes: readonly RevisionEvents[],
+    served: Iterable<WatcherState> = this.#catchingUp,
   ): void {
     assert(throughRevision <= this.#revision, 'old events were published before', {
       throughRevision,
       revision: this.#revision,
     });
     this.#slicesProvided += 1;
-    const due = [...this.#catchingUp]
-      .filter(({ cursor, sub }) => sub === 0 && cursor >= fromRevision && cursor <= throughRevision)
-      .sort((a, b) => a.cursor - b.cursor)
-      .slice(0, WATCHERS_PER_SLICE);
+    const due = this.#between(served, fromRevision, throughRevision);
     const own = batchesOf(audienceOf(due), changes);
     for (const watcher of due) {
       if (!watcher.deliver(own.get(watcher) ?? [], throughRevision)) this.#block(watcher);
@@ -247,6 +263,15 @@ export class WatchHub {
     this.#revision = revisions.revision;
     for (const watcher of this.#watchers) this.#unsyncIfBehind(watcher, revisions.revision);
     this.compact(revisions.compactRevision);
+  }
+
+  /** The first of `watchers` that are catching up, and need a whole revision of this interval. */
+  #between(watchers: Iterable<WatcherState>, from: number, through: number): WatcherState[] {
+    return [...watchers]
+      .filter(({ cursor, sub }) => sub === 0 && cursor >= from && cursor <= through)
+      .filter((watcher) => this.#catchingUp.has(watcher))
+      .sort((a, b) => a.cursor - b.cursor)
+      .slice(0, WATCHERS_PER_SLICE);
   }
 
   /** The watchers that are catching up, and need `revision` next. */

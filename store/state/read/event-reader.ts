@@ -33,7 +33,7 @@ export interface SweepObstacle {
 
 /** A part of the history. */
 export interface EventSlice {
-  /** `changes` has all events up to and including this revision. */
+  /** `changes` has all needed events up to and including this revision. */
   readonly throughRevision: Revision;
   readonly changes: readonly RevisionEvents[];
   /** Why the slice is empty, if its first revision cannot be read as a whole. */
@@ -43,10 +43,13 @@ export interface EventSlice {
 /** How much to read at once. */
 export interface EventLimits {
   readonly bytesMax?: number;
+  /** Counts the events that are not needed too. */
   readonly eventsMax?: number;
+  /** By default all. An idle watch thus passes a mass expiry without reading its values. */
+  readonly needs?: PartRequest['needs'];
 }
 
-const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000 } as const;
+const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000, needs: () => 'previous' as const };
 const CHUNK_RECORDS = 500;
 const LARGE = { kind: 'large' } as const;
 
@@ -99,10 +102,8 @@ export class EventReader {
       const events: WatchEvent[] = [];
       let bytes = 0;
       for await (const group of this.#groups(view, bounds, values)) {
-        const needed = group.filter(({ type, key }) => needs(type, key) !== 'nothing');
-        const isFull = ({ type, key }: RevisionLogRecord): boolean =>
-          needs(type, key) === 'previous';
-        for (const event of await values.eventsOf(needed, isFull)) {
+        for (const event of await values.neededEvents(group, needs)) {
+          if (event === undefined) continue;
           events.push(event);
           bytes += eventSize(event);
         }
@@ -131,7 +132,7 @@ export class EventReader {
   async #read(
     view: ReadView,
     from: Revision,
-    { bytesMax, eventsMax }: Required<EventLimits>,
+    { bytesMax, eventsMax, needs }: Required<EventLimits>,
   ): Promise<EventSlice> {
     const changes: { readonly revision: Revision; readonly events: WatchEvent[] }[] = [];
     const before = (revision: number): EventSlice => ({
@@ -147,21 +148,23 @@ export class EventReader {
     const end = sweep?.main ?? view.revision + 1;
     const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
     const values = new EventValues(this.#engine, view);
-    let [count, bytes, revisionBytes] = [0, 0, 0];
+    let [count, bytes, revisionBytes, nextSub] = [0, 0, 0, -1];
     for await (const group of this.#groups(view, bounds, values)) {
-      const events = await values.eventsOf(group);
+      const events = await values.neededEvents(group, needs);
       for (const [at, { main, sub, head }] of group.entries()) {
         if (sub === 0) {
           if (count > 0 && (bytes >= bytesMax || count >= eventsMax)) return before(main);
           changes.push({ revision: main, events: [] });
-          revisionBytes = 0;
+          [revisionBytes, nextSub] = [0, 0];
         }
-        const [own, event] = [changes.at(-1)?.events, events[at] as WatchEvent];
-        assert(sub === own?.length, 'the changes of a revision are complete', { main, sub });
-        own.push(event);
+        assert(sub === nextSub++, 'the changes of a revision are complete', { main, sub });
         count += 1;
-        bytes += eventSize(event);
-        revisionBytes += eventSize(event);
+        const event = events[at];
+        if (event !== undefined) {
+          changes.at(-1)?.events.push(event);
+          bytes += eventSize(event);
+          revisionBytes += eventSize(event);
+        }
         const isLarge =
           (head?.changeCount ?? 0) > this.#whole.keysMax || revisionBytes > this.#whole.bytesMax;
         if (isLarge) return main > from ? before(main) : { ...before(main), obstacle: LARGE };

@@ -14,6 +14,7 @@ import {
   tombstone,
   type RevisionLogRecord,
 } from '../../mvcc';
+import type { PartRequest } from '../../watch';
 import type { ReadView } from './read-view';
 
 /** Values that are fetched together: few at first, and more as long as they are small. */
@@ -31,10 +32,21 @@ export class EventValues {
     this.#view = view;
   }
 
-  /** An event for each record. Previous values are read only where `needsPrevious`. */
-  async eventsOf(
+  /** The event of each record; undefined where it is not needed. */
+  async neededEvents(
     records: readonly RevisionLogRecord[],
-    needsPrevious: (record: RevisionLogRecord) => boolean = () => true,
+    needs: PartRequest['needs'],
+  ): Promise<(WatchEvent | undefined)[]> {
+    const needOf = new Map(records.map((record) => [record, needs(record.type, record.key)]));
+    const needed = records.filter((record) => needOf.get(record) !== 'nothing');
+    const events = await this.#eventsOf(needed, (record) => needOf.get(record) === 'previous');
+    let at = 0;
+    return records.map((record) => (record === needed[at] ? events[at++] : undefined));
+  }
+
+  async #eventsOf(
+    records: readonly RevisionLogRecord[],
+    needsPrevious: (record: RevisionLogRecord) => boolean,
   ): Promise<WatchEvent[]> {
     const previous = await this.#fromHistory(
       records.map((record) =>

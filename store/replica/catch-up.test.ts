@@ -1,0 +1,39 @@
+/** What lagging watches read of the history (S39). */
+import t from 'tap';
+import { fromUtf8, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import { RealClock } from '../../base/node';
+import { SeededRandom } from '../../base/ports/random';
+import { MemoryEngine } from '../engine';
+import type { Revision } from '../kv';
+import { openLocalStore } from '.';
+
+t.test('a watch reads only its own values, and one that joins a read misses none', async (t) => {
+  const [engine, clock] = [new MemoryEngine(), new RealClock()];
+  const local = await openLocalStore({ engine, clock, random: new SeededRandom('catch up') });
+  t.teardown(() => local.close());
+  const keys = [...Array.from({ length: 1_500 }, (_, i) => `event/${i}`), 'lock'];
+  for (const key of keys) await local.kv.optimisticPut(utf8(key), utf8('v'), 0 as Revision);
+  const watch = async (prefix: string, count: number): Promise<string[]> => {
+    const range = { start: utf8(prefix), end: prefixRangeEnd(utf8(prefix)) };
+    const seen: string[] = [];
+    for await (const batch of local.kv.watch(range, { startRevision: 2 as Revision })) {
+      if (batch.kind === 'events') seen.push(...batch.events.map((e) => fromUtf8(e.keyValue.key)));
+      if (seen.length >= count || seen.includes('lock')) break;
+    }
+    return seen;
+  };
+  const getMany = engine.getMany.bind(engine);
+  let fetched = 0;
+  let joining: (() => void) | undefined = undefined;
+  t.capture(engine, 'getMany', (...asked: Parameters<typeof getMany>) => {
+    fetched += asked[0].length;
+    joining?.();
+    return getMany(...asked);
+  });
+  t.strictSame(await watch('lock', 1), ['lock']);
+  t.equal(fetched, 1);
+  let joined: Promise<string[]> | undefined;
+  joining = () => void (joined ??= watch('', keys.length));
+  await watch('lock', 1);
+  t.strictSame(await joined, keys);
+});
