@@ -45,7 +45,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/client/lease.ts',
-        old: `if (!this.#isOwnAct(section, lease.signal.reason)) lease.throwIfLost();`,
+        old: `if (!this.#isOwnAct(section)) lease.throwIfLost();`,
         new: ``,
       },
     ],

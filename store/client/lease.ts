@@ -12,8 +12,7 @@ import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
-import { asRange, isInRange } from '../key-range';
-import type { LeaseGrant, Operation, TxnKv } from '../kv';
+import type { LeaseGrant, TxnKv } from '../kv';
 import { retryUnknown, retryUntilAborted } from './retry';
 
 /** Renewing after a third of the TTL leaves time for a failover. */
@@ -55,9 +54,9 @@ type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
 
 /** A callback that runs under a lock. */
 interface Section {
-  readonly leaseId: string;
+  readonly lease: RenewedLease;
   readonly key: Uint8Array | undefined;
-  /** This client has asked to delete the lock's key or to revoke its lease. */
+  /** This client has deleted the lock's key, or revoked its lease. */
   isGivenUp: boolean;
 }
 
@@ -96,11 +95,11 @@ export class Leases {
     lease.signal.throwIfAborted();
     let finish = (): void => undefined;
     const finished = new Promise<void>((resolve) => (finish = resolve));
-    const section = { leaseId: lease.leaseId, key, isGivenUp: false };
+    const section = { lease, key, isGivenUp: false };
     this.#running.set(section, finished);
     try {
       const result = await work();
-      if (!this.#isOwnAct(section, lease.signal.reason)) lease.throwIfLost();
+      if (!this.#isOwnAct(section)) lease.throwIfLost();
       return result;
     } finally {
       this.#running.delete(section);
@@ -108,28 +107,26 @@ export class Leases {
     }
   }
 
-  /** Notes the client's own deletes, since a holder may release its lock by deleting the key. */
-  noteDeletes(operations: readonly Operation[]): void {
-    if (this.#running.size === 0) return;
-    for (const each of operations) {
-      if (each.kind === 'txn') this.noteDeletes([...each.txn.success, ...each.txn.failure]);
-      if (each.kind !== 'deleteRange') continue;
-      for (const section of this.#running.keys()) {
-        if (section.key && isInRange(section.key, asRange(each.range))) section.isGivenUp = true;
-      }
-    }
+  /** Passes on a write of this client, and notes the held locks that its result `ends`. */
+  ending<R>(write: Promise<R>, ends: (result: R, section: Section) => boolean): Promise<R> {
+    if (this.#running.size === 0) return write;
+    const held = [...this.#running.keys()].filter(({ lease }) => !lease.kept.aborted);
+    return write.then((result) => {
+      for (const section of held) section.isGivenUp ||= ends(result, section);
+      return result;
+    });
   }
 
-  /** The same for a revoke. */
-  noteRevoke(leaseId: string): void {
-    for (const section of this.#running.keys()) section.isGivenUp ||= section.leaseId === leaseId;
-  }
-
-  /** The client's close is about to resolve. A callback that returns with it has awaited it. */
-  noteClosed(): void {
+  /**
+   * The last step of a close. Nothing else runs between its two callbacks, so a lock's callback
+   * that returns between them has awaited the close.
+   */
+  async finishClose(): Promise<void> {
     if (this.#running.size === 0) return;
-    this.#isJustClosed = true;
+    const begun = delay(this.#clock, 0);
     this.#clock.after(0, () => (this.#isJustClosed = false));
+    await begun;
+    this.#isJustClosed = true;
   }
 
   /** Aborts all signals, renews on while it waits for the callbacks of `hold`, and then closes. */
@@ -161,9 +158,10 @@ export class Leases {
     await Promise.all([...this.#open].map((lease) => lease[Symbol.asyncDispose]()));
   }
 
-  /** Whether a lock that ended for `reason` was ended by its holder, and so is not lost. */
-  #isOwnAct({ isGivenUp }: Section, reason: unknown): boolean {
-    if (this.#isJustClosed) return reason === this.#closedBy;
+  /** Whether a lock was ended by its holder, and so is not lost. */
+  #isOwnAct({ lease, isGivenUp }: Section): boolean {
+    const reason: unknown = lease.kept.reason;
+    if (this.#isJustClosed && reason === this.#closedBy) return true;
     const isGone =
       hasCode(reason, 'STORE_KEY_NOT_FOUND') || hasCode(reason, 'STORE_LEASE_NOT_FOUND');
     return isGivenUp && isGone;

@@ -218,6 +218,11 @@ async function startStalling(seed: string) {
   return { store: new StoreClient(kv, clock), kv, clock, run, simulator };
 }
 
+const whenEnded = (watch: AsyncIterable<unknown>) =>
+  watch[Symbol.asyncIterator]()
+    .next()
+    .catch(() => undefined);
+
 const LOST = { code: 'STORE_TIMEOUT', message: /is lost/ };
 
 t.test('every check of a signal sees a deadline that no timer has reported', async (t) => {
@@ -293,10 +298,12 @@ t.test('disposal waits 5 s for a callback, whose call then reports the loss', as
   const startMs = simulator.nowMs;
   const slow = store.withLock('slow', () => delay(process.clock, 8_000));
   const lost = t.rejects(slow, { code: 'STORE_STOPPED' });
+  const reading = store.withLock('reading', () => whenEnded(store.watch('idle')));
+  const ended = t.rejects(reading, { code: 'STORE_STOPPED' }, 'one that the close interrupts');
   await simulator.runFor(500);
   await t.resolves(run(store.withLock('job', () => store[Symbol.asyncDispose]())), 'its own act');
   t.equal(Math.floor((simulator.nowMs - startMs) / 1_000), 5);
-  await run(lost);
+  await run(Promise.all([lost, ended]));
 });
 
 t.test('withLock rejects if another client ends its lock, but not if it does so', async (t) => {
@@ -313,6 +320,11 @@ t.test('withLock rejects if another client ends its lock, but not if it does so'
       store.withLock('job', (lock) => end(client, lock).then(() => whenAborted(lock.signal)));
     await t.resolves(run(endedBy(store)));
     await t.rejects(run(endedBy(other)), { code: 'STORE_KEY_NOT_FOUND' });
+    const late = store.withLock('job', async (lock) => {
+      await Promise.all([other.revokeLease(lock.leaseId), whenAborted(lock.signal)]);
+      await end(store, lock).catch(() => undefined);
+    });
+    await t.rejects(run(late), { code: 'STORE_KEY_NOT_FOUND' }, 'after the loss');
   }
 });
 

@@ -8,7 +8,8 @@ import { onAbort } from '../../base/async/abortable';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { delay, type Clock } from '../../base/ports/clock';
 import { storeError, type StoreError } from '../errors';
-import type { Compare, Revision } from '../kv';
+import { asRange, isInRange } from '../key-range';
+import type { Compare, Revision, Txn, TxnResult } from '../kv';
 import {
   awaitRemoval,
   awaitTurn,
@@ -128,6 +129,17 @@ export function ownershipOf({ entry, lease }: Claim): Ownership {
 /** The same for a lock. */
 export function lockOf(claim: Claim): Lock {
   return { ...ownershipOf(claim), release: () => claim.lease.revoke() };
+}
+
+/** Whether the branch of a transaction that ran has deleted keys of a range with this key. */
+export function hasDeleted(txn: Txn, result: TxnResult, key: Uint8Array | undefined): boolean {
+  return (result.succeeded ? txn.success : txn.failure).some((operation, i) => {
+    const own = result.results[i];
+    if (operation.kind === 'txn')
+      return own?.kind === 'txn' && hasDeleted(operation.txn, own.result, key);
+    if (operation.kind !== 'deleteRange' || own?.kind !== 'deleteRange') return false;
+    return own.deleted > 0 && key !== undefined && isInRange(key, asRange(operation.range));
+  });
 }
 
 /** The failure of an entry that was deleted by another client, or together with its lease. */

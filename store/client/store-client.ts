@@ -4,8 +4,9 @@
  */
 import { allowAsCallbacks } from '../../base/arguments/callbacks';
 import { checkArgument, FUNCTION, isOptions } from '../../base/arguments/check-fields';
-import { essential, FLAG, readExactFields, readFields } from '../../base/arguments/read-fields';
+import { essential, readExactFields, readFields } from '../../base/arguments/read-fields';
 import { assert } from '../../base/assert';
+import { equalBytes } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
 import { storeError, type StoreError } from '../errors';
 import type {
@@ -29,7 +30,7 @@ import type {
   WatchOptions,
 } from '../kv';
 import type { AbortableKvClient, KvClient } from '../wire';
-import { asBuffer, keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
+import { keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
 import { electionOf, type Election } from './election';
 import {
   STRICT_BYTES,
@@ -39,9 +40,11 @@ import {
   type RangeInput,
   type Target,
 } from './keys';
+import { keepAlive, timeToLive } from './lease-calls';
 import { Leases, type Lease, type LockTracker } from './lease';
 import {
   acquire,
+  hasDeleted,
   lockOf,
   toLockRequest,
   toName,
@@ -196,10 +199,11 @@ export class StoreClient extends MemberCalls implements KvClient {
     options?: RequestOptions,
   ): Promise<OptimisticResult<Buffer>> {
     const kv = this.#only('optimisticDelete', options);
-    const range = { key: toBytes('optimisticDelete', 'key', key) };
-    const expected = toExpectedRevision('optimisticDelete', expectedModRevision);
-    this.#host.leases.noteDeletes([{ kind: 'deleteRange', range, withPrevious: false }]);
-    const result = await kv.optimisticDelete(range.key, expected);
+    const bytes = toBytes('optimisticDelete', 'key', key);
+    const result = await this.#host.leases.ending(
+      kv.optimisticDelete(bytes, toExpectedRevision('optimisticDelete', expectedModRevision)),
+      ({ succeeded }, lock) => succeeded && lock.key !== undefined && equalBytes(lock.key, bytes),
+    );
     return optimisticResultOf(result);
   }
 
@@ -282,8 +286,8 @@ export class StoreClient extends MemberCalls implements KvClient {
     options?: RequestOptions,
   ): Promise<{ readonly revision: Revision }> {
     checkArgument('revokeLease', 'leaseId', leaseId, ID);
-    this.#host.leases.noteRevoke(leaseId);
-    return this.#only('revokeLease', options).revokeLease(leaseId);
+    const revoked = this.#only('revokeLease', options).revokeLease(leaseId);
+    return this.#host.leases.ending(revoked, (_, { lease }) => lease.leaseId === leaseId);
   }
 
   /** The time that a lease has left, and optionally its keys. */
@@ -331,13 +335,13 @@ export class StoreClient extends MemberCalls implements KvClient {
       await this.#host.leases.revokeAll();
     } finally {
       this.#kv.close();
-      this.noteClosed();
     }
+    await this.finishClose();
   }
 
   /** Lets a lock's callback that has awaited the close return without an error. */
-  protected noteClosed(): void {
-    this.#host.leases.noteClosed();
+  protected finishClose(): Promise<void> {
+    return this.#host.leases.finishClose();
   }
 
   /** Aborts the signals of all leases and locks, and keeps them while their callbacks finish. */
@@ -365,33 +369,10 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   #txn(kv: KvClient, txn: Txn): Promise<TxnResult> {
-    this.#host.leases.noteDeletes([{ kind: 'txn', txn }]);
-    return kv.txn(txn);
+    return this.#host.leases.ending(kv.txn(txn), (result, { key }) => hasDeleted(txn, result, key));
   }
 }
 
 function closedError(): StoreError {
   return storeError('STORE_STOPPED', 'The store client is closed');
-}
-
-async function keepAlive(clocks: LeaseClocks, leaseId: string): Promise<LeaseRenewal> {
-  checkArgument('keepAliveLease', 'leaseId', leaseId, ID);
-  return clocks.keepAliveLease(leaseId);
-}
-
-async function timeToLive(
-  clocks: LeaseClocks,
-  leaseId: string,
-  options: { readonly withKeys?: boolean } = {},
-): Promise<LeaseTimeToLive<Buffer>> {
-  checkArgument('leaseTimeToLive', 'leaseId', leaseId, ID);
-  const wanted = readFields(
-    'leaseTimeToLive',
-    options,
-    { withKeys: essential(FLAG, 'keys') },
-    [],
-    ['signal'],
-  );
-  const lease = await clocks.leaseTimeToLive(leaseId, wanted);
-  return { ...lease, keys: lease.keys.map(asBuffer) };
 }

@@ -86,7 +86,7 @@ export class OpenedStore extends StoreClient {
     revoked.abort();
     this.#end();
     await Promise.allSettled([this.ended]);
-    this.noteClosed();
+    await this.finishClose();
   }
 }
 
