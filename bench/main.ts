@@ -1,6 +1,8 @@
 /** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
 import { parseArgs } from 'node:util';
 import { systemCode } from '../base/node';
+import { benchCatchUp } from './catch-up/catch-up';
+import { CATCH_UP_PARTS } from './catch-up/scenarios';
 import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { runtimeOf } from './harness/comparison';
@@ -27,6 +29,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
        npm run bench -- backup [--gib N] [--node PATH]...
+       npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--puts N]
+                                 [--beside BUILD]... [--node PATH]...
        npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
@@ -52,6 +56,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           with a defragmentation; needs 2.5 times the data of all members on disk
   backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH);
           etcdutl restores if it is there
+  catch-up  how soon one of three members serves again under steady updates, beside etcd and
+          etcdctl (from PATH); parts: ${Object.keys(CATCH_UP_PARTS).join(', ')}
   expiry  puts and renewals while leases of 1,000 scattered keys each fall due together,
           beside etcd (from PATH)
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
@@ -74,7 +80,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --beside BUILD  also measure a release from 0.4.0 on, or the folder of a built checkout
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
-  --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes)
+  --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes);
+                for catch-up, how long the outage lasts (default 60)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)
   --interval N  seconds between a Node's renewals (default 10)
@@ -86,9 +93,10 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for maintenance and expiry)
   --leases N    how many leases expire (default 80)
-  --gib N       the size of the large store's values (default 8, and 0.3 for backup)
+  --gib N       the size of the large store's values (default 8, 2 for catch-up, 0.3 for backup)
   --minutes N   how long it is overwritten (default 10)
-  --puts N      how many keys are overwritten in a second (default 250)`;
+  --puts N      how many keys are overwritten in a second (default 250; for catch-up,
+                half of keelson's best rate)`;
 
 const BENCHMARKS = [
   'store',
@@ -97,6 +105,7 @@ const BENCHMARKS = [
   'work',
   'maintenance',
   'backup',
+  'catch-up',
   'expiry',
   'kubernetes',
   'nodes',
@@ -123,7 +132,12 @@ const NUMBERS = [
   'faults',
   'leases',
 ] as const;
-const DEFAULT_SECONDS: Readonly<Record<string, string>> = { overload: '15', nodes: '20' };
+const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
+  overload: '15',
+  nodes: '20',
+  'catch-up': '60',
+};
+const DEFAULT_GIB: Readonly<Record<string, string>> = { backup: '0.3', 'catch-up': '2' };
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
@@ -135,7 +149,7 @@ const FLAGS = {
   gib: { type: 'string' },
   members: { type: 'string' },
   minutes: { type: 'string', default: '10' },
-  puts: { type: 'string', default: '250' },
+  puts: { type: 'string' },
   nodes: { type: 'string', default: '5000' },
   pods: { type: 'string', default: '15000' },
   interval: { type: 'string', default: '10' },
@@ -149,6 +163,8 @@ const FLAGS = {
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
 
+type Values = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
+
 async function main(): Promise<number> {
   const { positionals, values } = parseArgs({ allowPositionals: true, options: FLAGS });
   const name = positionals[0] ?? '';
@@ -158,8 +174,12 @@ async function main(): Promise<number> {
   }
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
   values.members ??= ['maintenance', 'expiry'].includes(name) ? '1' : '3';
-  values.gib ??= name === 'backup' ? '0.3' : '8';
-  if (!hasValidNumbers(values)) return 2;
+  values.gib ??= DEFAULT_GIB[name] ?? '8';
+  if (name === 'maintenance') values.puts ??= '250';
+  return hasValidNumbers(values) ? run(name, values) : 2;
+}
+
+async function run(name: string, values: Values): Promise<number> {
   const runtimes = (values.node ?? [process.execPath]).map(runtimeOf);
   if (name === 'testing') return benchTestKit(runtimes);
   if (name === 'kind') return benchKind();
@@ -168,7 +188,12 @@ async function main(): Promise<number> {
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
   if (name === 'expiry') return benchExpiry(number('leases'), number('members'), values.beside);
-  if (name === 'store') {
+  if (name === 'catch-up') {
+    const parts = partsOf(CATCH_UP_PARTS, only);
+    const putsPerSecond = values.puts === undefined ? undefined : number('puts');
+    const options = { gib: number('gib'), seconds, putsPerSecond, beside: values.beside ?? [] };
+    return parts === undefined ? 2 : benchCatchUp({ ...options, parts }, runtimes);
+  } else if (name === 'store') {
     const parts = partsOf(STORE_PARTS, only);
     if (parts === undefined) return 2;
     await benchStore(parts, { versions: number('versions') }, { json });

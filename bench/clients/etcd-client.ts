@@ -11,6 +11,7 @@ import {
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import {
+  Cluster,
   KV,
   Lease,
   Maintenance,
@@ -106,6 +107,20 @@ export class EtcdClient {
     const { status } = Maintenance;
     const { header, leader } = status.response.decode(await this.#call(status, {}));
     return header?.memberId === leader;
+  }
+
+  async memberId(): Promise<string> {
+    const { status } = Maintenance;
+    return status.response.decode(await this.#call(status, {})).header?.memberId ?? NO_ID;
+  }
+
+  /** Adds a voter. */
+  async addMember(peerUrl: string): Promise<void> {
+    await this.#call(Cluster.memberAdd, { peerUrls: [peerUrl] });
+  }
+
+  async removeMember(memberId: string): Promise<void> {
+    await this.#call(Cluster.memberRemove, { memberId });
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */
