@@ -1,5 +1,6 @@
 /** The client that `keelson/store` gives to programs, as a layer over `KvClient`. */
 export type { BytesInput, RangeInput, Target } from './keys';
+export { CLOSE_STEPS } from './close-steps';
 export type { Election, Leadership } from './election';
 export { LIFELONG_TTL_SECONDS, type Lease, type LockTracker } from './lease';
 export type { Lock, LockOptions } from './lock';

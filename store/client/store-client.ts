@@ -31,6 +31,7 @@ import type {
 } from '../kv';
 import type { AbortableKvClient, KvClient } from '../wire';
 import { keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
+import { CLOSE_STEPS, type CloseSteps } from './close-steps';
 import { electionOf, type Election } from './election';
 import {
   STRICT_BYTES,
@@ -331,28 +332,27 @@ export class StoreClient extends MemberCalls implements KvClient {
   /** Waits up to 5 s for the callbacks of its locks, revokes its leases, and closes the client. */
   async [Symbol.asyncDispose](): Promise<void> {
     try {
-      await this.drain();
+      await this.#drain();
       await this.#host.leases.revokeAll();
     } finally {
       this.#kv.close();
     }
-    await this.finishClose();
+    await this.#host.leases.finishClose();
   }
 
-  /** Lets a lock's callback that has awaited the close return without an error. */
-  protected finishClose(): Promise<void> {
-    return this.#host.leases.finishClose();
+  /** @internal The steps of an orderly close, for a client that owns its store. */
+  get [CLOSE_STEPS](): CloseSteps {
+    const { leases } = this.#host;
+    return {
+      drain: () => this.#drain(),
+      finish: () => leases.finishClose(),
+      abortLeases: (failure) => leases.close(failure),
+    };
   }
 
-  /** Aborts the signals of all leases and locks, and keeps them while their callbacks finish. */
-  protected drain(): Promise<void> {
+  #drain(): Promise<void> {
     this.#closing.abort();
     return (this.#draining ??= this.#host.leases.drain(closedError()));
-  }
-
-  /** Ends all leases and locks with the failure of their store. */
-  protected abortLeases(failure: StoreError): void {
-    this.#host.leases.close(failure);
   }
 
   #kvFor(options: RequestOptions | undefined): KvClient {

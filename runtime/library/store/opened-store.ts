@@ -4,7 +4,12 @@ import { delay, type Clock } from '../../../base/ports/clock';
 import { KeelsonError } from '../../../base/error';
 import { describeWithCauses } from '../../../base/thrown';
 import { isStoreError, type StoreError } from '../../../store';
-import { StoreClient, type LockTracker, type RequestOptions } from '../../../store/client';
+import {
+  CLOSE_STEPS,
+  StoreClient,
+  type LockTracker,
+  type RequestOptions,
+} from '../../../store/client';
 import type { AbortableKvClient } from '../../../store/wire';
 
 /** Without a quorum no lease can be revoked, and `close` must not wait for one. */
@@ -42,7 +47,7 @@ export class OpenedStore extends StoreClient {
     this.#running = running;
     const ending = new Promise<StoreError | undefined>((resolve) => (this.#end = resolve));
     this.ended = ending.then(async (failure) => {
-      if (failure !== undefined) this.abortLeases(failure);
+      if (failure !== undefined) this[CLOSE_STEPS].abortLeases(failure);
       kv.close(failure);
       cluster.close(failure);
       await running.stop();
@@ -79,14 +84,14 @@ export class OpenedStore extends StoreClient {
   }
 
   async #close(): Promise<void> {
-    await this.drain();
+    await this[CLOSE_STEPS].drain();
     const revoked = new AbortController();
     const limit = delay(this.#running.clock, REVOKE_MS, revoked.signal);
     await Promise.race([super[Symbol.asyncDispose](), limit]);
     revoked.abort();
     this.#end();
     await Promise.allSettled([this.ended]);
-    await this.finishClose();
+    await this[CLOSE_STEPS].finish();
   }
 }
 
