@@ -61,6 +61,10 @@ export const MARK_NAMES = [
   'snapshot of what the log holds',
   'snapshot overtaken by appends',
   'snapshot report lost',
+  'retained log read for a follower',
+  'retained log unreadable',
+  'retained log dropped for space',
+  'writes slowed for a member',
   // raft: snapshots
   'chunk stream resumed',
   'half-received snapshot expired',

@@ -23,6 +23,11 @@ export const RETENTION_SETTINGS = {
     placeholder: '<amount>',
     help: 'history that compaction keeps: hours, a time such as 30m, or revisions; 0 keeps all (default: 5m)',
   },
+  retainedLogBytes: {
+    kind: 'bytes',
+    help: "disk space for the log that lagging members catch up from (default: twice the state's size)",
+    min: 0,
+  },
   /** Progress keeps idle watches within the retained history. */
   watchProgressNotifyInterval: {
     kind: 'interval',

@@ -12,9 +12,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'raft/wal/segment-files.ts',
-        old:
-          `    await this.#disk.rename(this.path(source), this.path(name));\n` +
-          `    await this.#disk.syncDirectory(this.#directory);`,
+        old: `    await this.rename(source, name);`,
         new: `    await this.#disk.rename(this.path(source), this.path(name));`,
       },
     ],

@@ -3,6 +3,7 @@ import { ADMISSION_MUTANTS } from './admission-mutants';
 import { AUTH_MUTANTS } from './auth-mutants';
 import { BACKUP_MUTANTS } from './backup-mutants';
 import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
+import { CATCH_UP_MUTANTS } from './catch-up-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ADMISSION_MUTANTS,
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
+  ...CATCH_UP_MUTANTS,
   ...THREAD_MUTANTS,
   ...STORE_MUTANTS,
   ...LEASE_MUTANTS,

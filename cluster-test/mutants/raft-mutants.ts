@@ -305,9 +305,9 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     rule: 'R40',
     patches: [
       {
-        file: 'raft/node/retention.ts',
-        old: `    durableAppliedIndex: stateMachine.durableAppliedIndex(),`,
-        new: `    durableAppliedIndex: stateMachine.applied.index,`,
+        file: 'raft/node/catch-up.ts',
+        old: `stateMachine.durableAppliedIndex(),`,
+        new: `stateMachine.applied().index,`,
       },
     ],
     killers: [RETENTION, NODE, sim()],

@@ -124,7 +124,7 @@ const OF_CONTINUOUS: readonly Row[] = [
   [
     'the log is released while a snapshot is taken',
     'raft/node/snapshot-sender.ts',
-    `    this.#indexes.set(id, stateMachine.applied().index);`,
+    `    this.#indexes.set(id, stateMachine.durableAppliedIndex());`,
     ``,
   ],
 ];

@@ -19,6 +19,7 @@ export function hasWork(state: RaftState): boolean {
     state.messagesAfterAppend.length > 0 ||
     state.readStates.length > 0 ||
     state.snapshotsDue.length > 0 ||
+    state.retainedDue.length > 0 ||
     state.log.hasSnapshotToInstall ||
     state.log.hasEntriesToWrite ||
     state.log.hasAppliable(state.config.maxCommittedBytesPerReady) ||
@@ -45,6 +46,7 @@ export function collect(state: RaftState): Ready {
     appendAck: write?.ack,
     snapshot,
     snapshotsDue: takeSnapshotsDue(state),
+    ...(state.retainedDue.length > 0 && { retainedDue: state.retainedDue.splice(0) }),
     committedEntries: state.log.handToApply(state.config.maxCommittedBytesPerReady),
     readStates: state.readStates,
     messages: state.messages,

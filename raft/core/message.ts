@@ -111,6 +111,8 @@ export interface AppendEntriesResponse extends MessageHeader {
   readonly result: AppendResult;
   /** The sender has no clients, and can wait to learn of a commit (R16). */
   readonly isPassive?: boolean;
+  /** Committed entries that the sender has yet to apply, if they are many (R112). */
+  readonly unapplied?: number;
 }
 
 /** Keeps followers from campaigning, and carries the newest read batch (R81). */

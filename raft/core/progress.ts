@@ -1,7 +1,7 @@
 /**
  * The leader's view of one member's log, and the transitions between the three flow states:
  *
- *              accepted                     entries released
+ *              accepted                     entries gone
  *     probe  ----------->  replicate      probe, replicate ---> snapshotting
  *       ^  <-----------                                           |
  *       |   rejected, unreachable                                 |
@@ -16,7 +16,11 @@
  */
 import { assert, assertNever } from '../../base/assert';
 import { Inflights, type InflightLimits } from './inflights';
+import type { RaftLog } from './raft-log';
 import type { Index } from './types';
+
+/** The entries that an append is cut from. */
+export type AppendSource = Pick<RaftLog, 'termAt' | 'entries' | 'lastIndex'>;
 
 /** Searching for the match index, with at most one append in flight. */
 export interface Probe {
@@ -32,7 +36,7 @@ export interface Replicate {
   probedTick: number;
 }
 
-/** The entries that the member needs are released, so it needs a snapshot (Raft §5). */
+/** The entries that the member needs are gone, so it needs a snapshot (Raft §5). */
 export interface Snapshotting {
   readonly kind: 'snapshotting';
   /** The snapshot covers at least this index. */
@@ -59,6 +63,10 @@ export interface Progress {
   wasRecentlyActive: boolean;
   /** As of its last response to an append (R16). */
   isPassive: boolean;
+  /** Committed entries that it had not applied at that response; 0 unless they were many. */
+  unapplied: number;
+  /** The part of the retained log that its appends are cut from (`retained.ts`). */
+  retained: AppendSource | 'reading' | undefined;
   flow: Probe | Replicate | Snapshotting;
 }
 
@@ -73,6 +81,8 @@ export function newProgress(next: Index): Progress {
     isRecentlyActive: false,
     wasRecentlyActive: false,
     isPassive: false,
+    unapplied: 0,
+    retained: undefined,
     flow: { kind: 'probe', isPaused: false },
   };
 }
@@ -221,4 +231,5 @@ export function reject(progress: Progress, prevIndex: Index, hint: Index): boole
  */
 export function noteUnreachable(progress: Progress): void {
   if (progress.flow.kind === 'replicate') becomeProbe(progress);
+  progress.retained = undefined;
 }

@@ -22,6 +22,7 @@ import { tickStrideOf, ticksUntilDue } from './pacing';
 import { ask, soleReadIndexOf, type ReadIndexResult } from './read-index';
 import type { Ready, StorageAppendAck } from './ready';
 import { appendProposals, handleUnreachable, hasRoomFor, maybeCommit } from './replication';
+import { handleRetainedRead } from './retained';
 import { noteOwnMatch } from './roles';
 import { handleSnapshotReport, type SnapshotOutcome } from './snapshot';
 import { createState, send, type RaftState } from './state';
@@ -45,6 +46,8 @@ export interface RawNodeOptions {
   readonly isMeantToVote?: (id: MemberId) => boolean;
   /** Whether this member has no clients now, and can wait to learn of commits (R16). */
   readonly isPassive?: () => boolean;
+  /** @internal The driver can read the released entries after this index (R113). */
+  readonly retainedIndex?: () => number;
 }
 
 /** The outcome of a proposal. Returned rather than thrown, since every case is expected. */
@@ -178,6 +181,11 @@ export class RawNode {
    */
   reportSnapshot(id: MemberId, outcome: SnapshotOutcome): void {
     handleSnapshotReport(this.#state, id, outcome);
+  }
+
+  /** @internal The result of a read in `Ready.retainedDue`; undefined if it failed. */
+  retainedRead(id: MemberId, part: LogReader | undefined): void {
+    handleRetainedRead(this.#state, id, part);
   }
 
   /** The snapshot that is to be installed, handed out or not; undefined without one. */

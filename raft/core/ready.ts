@@ -32,6 +32,12 @@ export type ReadState =
   /** The leader changed; retry with a new key (R83). */
   | { readonly kind: 'leaderChanged'; readonly key: ReadKey };
 
+/** @internal A request for a part of the retained log, with at least one entry after `index`. */
+export interface RetainedRead {
+  readonly id: MemberId;
+  readonly index: Index;
+}
+
 /** One turn's work. */
 export interface Ready {
   /** Role and leader, if they changed. Not durable. */
@@ -59,6 +65,8 @@ export interface Ready {
    * progress then continues.
    */
   readonly snapshotsDue: readonly MemberId[];
+  /** @internal Parts of the retained log to read, each for `retainedRead` (R113). */
+  readonly retainedDue?: readonly RetainedRead[];
   /**
    * To be applied in this order, each once. All are durable locally (R28), so the state machine is
    * never ahead of it. Entries of kind `confChange` are among them.

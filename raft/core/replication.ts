@@ -19,12 +19,17 @@ import {
   noteSent,
   noteUnreachable,
   reject,
+  type AppendSource,
   type Progress,
 } from './progress';
 import { assertContiguous } from './raft-log';
+import { findHint, sourceFor } from './retained';
 import { needSnapshot, noteStillBehind } from './snapshot';
 import { send, type RaftState } from './state';
 import type { Entry, Index, MemberId, Term } from './types';
+
+/** A follower tells its leader of more unapplied entries than this (R112). */
+const UNAPPLIED_REPORTED = 1_000;
 
 /** Whether `bytes` more fit under the uncommitted limit (R30). Any size fits an empty backlog. */
 export function hasRoomFor(state: RaftState, bytes: number): boolean {
@@ -101,8 +106,8 @@ export function sendProbe(state: RaftState, id: MemberId): void {
     state.isAppendDue = true;
     if (progress.next <= state.log.lastIndex) return;
   }
-  if (!isReachable(state, id, progress)) return;
-  emitAppend(state, id, progress, []);
+  const source = sourceFor(state, id, progress);
+  if (source !== undefined) emitAppend(state, id, progress, source, []);
 }
 
 /** Handles the loss of in-flight messages to a member (R34). */
@@ -160,6 +165,7 @@ export function handleAppendEntriesResponse(
   assert(message.from !== state.config.id, 'the own match moves by storage acknowledgements');
   progress.isRecentlyActive = true;
   progress.isPassive = message.isPassive === true;
+  progress.unapplied = message.unapplied ?? 0;
   const { result } = message;
   switch (result.kind) {
     case 'accepted':
@@ -177,14 +183,17 @@ export function handleAppendEntriesResponse(
       state.isAppendDue ||= progress.next <= state.log.lastIndex || isCommitDue(state, progress);
       return;
     case 'rejected': {
-      if (progress.flow.kind === 'snapshotting') noteStillBehind(state, message.from, progress);
+      if (progress.flow.kind === 'snapshotting') {
+        noteStillBehind(state, message.from, progress, result.hintIndex);
+        return;
+      }
       // Every log matches at index 0, so this member must lack a configuration (R42).
-      else if (result.prevIndex === 0 && progress.next === 1) {
+      if (result.prevIndex === 0 && progress.next === 1) {
         needSnapshot(state, message.from, progress);
       }
       // The follower skipped the terms above the leader's, now the leader those above its own.
-      const hint = state.log.findHint(result.hintIndex, result.hintTerm);
-      if (reject(progress, result.prevIndex, hint.index)) state.isAppendDue = true;
+      const hint = findHint(state, progress, result.hintIndex, result.hintTerm);
+      if (reject(progress, result.prevIndex, hint)) state.isAppendDue = true;
       return;
     }
     case 'stale':
@@ -222,8 +231,9 @@ function sendAppend(state: RaftState, id: MemberId, progress: Progress): boolean
   const { lastIndex } = state.log;
   const hasEntries = progress.next <= lastIndex && mayTakeEntries(progress);
   if (!hasEntries && !isCommitDue(state, progress)) return false;
-  if (!isReachable(state, id, progress)) return false;
-  emitAppend(state, id, progress, hasEntries ? takeEntries(state, progress) : []);
+  const source = sourceFor(state, id, progress);
+  if (source === undefined) return false;
+  emitAppend(state, id, progress, source, hasEntries ? takeEntries(state, progress, source) : []);
   return hasEntries && progress.next <= lastIndex;
 }
 
@@ -250,27 +260,21 @@ function acceptAppend(state: RaftState, progress: Progress, matchIndex: Index): 
   return true;
 }
 
-/** Whether the log still reaches back to the member's position; if not, requests a snapshot. */
-function isReachable(state: RaftState, id: MemberId, progress: Progress): boolean {
-  if (state.log.termAt((progress.next - 1) as Index) !== undefined) return true;
-  needSnapshot(state, id, progress);
-  return false;
-}
-
-function takeEntries(state: RaftState, progress: Progress): readonly Entry[] {
-  const end = Math.min(state.log.lastIndex + 1, progress.next + RAFT_LIMITS.entriesPerMessageMax);
-  return state.log.entries(progress.next, end as Index, state.config.maxMessageBytes);
+function takeEntries(state: RaftState, { next }: Progress, source: AppendSource): readonly Entry[] {
+  const end = Math.min(source.lastIndex + 1, next + RAFT_LIMITS.entriesPerMessageMax);
+  return source.entries(next, end as Index, state.config.maxMessageBytes);
 }
 
 function emitAppend(
   state: RaftState,
   to: MemberId,
   progress: Progress,
+  source: AppendSource,
   entries: readonly Entry[],
 ): void {
   const { log } = state;
   const prevIndex = (progress.next - 1) as Index;
-  const prevTerm = log.termAt(prevIndex);
+  const prevTerm = source.termAt(prevIndex);
   assert(prevTerm !== undefined, 'an append begins inside of the log', { prevIndex });
   assertContiguous(prevIndex, entries);
   endQuiet(state);
@@ -302,6 +306,10 @@ function skipReleased(state: RaftState, message: AppendEntries): Index | undefin
 }
 
 function respond(state: RaftState, to: MemberId, result: AppendResult): void {
+  const { log, config } = state;
+  const unapplied = log.commitIndex - log.appliedIndex;
+  const isBehind =
+    unapplied > UNAPPLIED_REPORTED || log.isApplyBacklogFull(config.maxCommittedBytesPerReady);
   send(state, {
     kind: 'appendEntriesResponse',
     from: state.config.id,
@@ -309,5 +317,6 @@ function respond(state: RaftState, to: MemberId, result: AppendResult): void {
     term: state.term,
     result,
     ...(state.isPassive() && { isPassive: true }),
+    ...(isBehind && { unapplied }),
   });
 }

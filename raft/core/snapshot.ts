@@ -2,7 +2,7 @@
  * Snapshots in the core (Raft §5): which members need one, and how receiving one changes the log.
  * The content travels on separate connections and never passes through the core (N7, N11):
  *
- *     leader: entries needed are released ──> snapshotting, Ready.snapshotsDue ──> driver sends
+ *     leader: entries needed are gone ──> snapshotting, Ready.snapshotsDue ──> driver sends
  *     receiver's driver: all there, checked, synced beside the state ──> step(installSnapshot)
  *     receiver: R41 ──> Ready.snapshot ──> driver installs ──> storageInstalled ──> response
  *     leader: response, or reportSnapshot(failed) ──> replicate, or probe
@@ -94,14 +94,24 @@ export function needSnapshot(state: RaftState, id: MemberId, progress: Progress)
 
 /**
  * Handles a rejected probe from a member that awaits a snapshot. That is normal during the
- * transfer; after `snapshotRetryTicks` another snapshot is requested.
+ * transfer; after `snapshotRetryTicks` another snapshot is requested, unless the member's log ends
+ * in the retained one. Then it has installed the snapshot, and its response was lost.
  */
-export function noteStillBehind(state: RaftState, id: MemberId, progress: Progress): void {
+export function noteStillBehind(
+  state: RaftState,
+  id: MemberId,
+  progress: Progress,
+  hintIndex: Index,
+): void {
   const { flow } = progress;
   if (flow.kind !== 'snapshotting') return;
   if (state.tickCount - flow.sinceTick < state.config.snapshotRetryTicks) return;
   mark('snapshot report lost');
-  needSnapshot(state, id, progress);
+  if (hintIndex > 0 && hintIndex >= state.retainedIndex()) {
+    // The probe at `next` is rejected as well, and that leads to the member's position.
+    progress.flow = { kind: 'probe', isPaused: false };
+    state.isAppendDue = true;
+  } else needSnapshot(state, id, progress);
 }
 
 /** Takes the members for `Ready.snapshotsDue`, except those that have caught up since. */

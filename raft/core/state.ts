@@ -10,7 +10,7 @@ import type { LogReader } from './log-reader';
 import type { Message, Proposal, ReadKey } from './message';
 import { electionTimeoutOf, type ElectionBackoff } from './election-backoff';
 import { RaftLog } from './raft-log';
-import type { ReadState } from './ready';
+import type { ReadState, RetainedRead } from './ready';
 import { Tracker } from './tracker';
 import type { HardState, Index, MemberId, Role, SoftState, Term } from './types';
 
@@ -92,6 +92,8 @@ export interface RaftState extends ElectionBackoff {
   readonly isMeantToVote: (id: MemberId) => boolean;
   /** Whether this member has no clients (R16). */
   readonly isPassive: () => boolean;
+  /** The driver can read the released entries after this index (R113). */
+  readonly retainedIndex: () => number;
 
   term: Term;
   /** The term at startup. The member may have sent messages in it before the restart. */
@@ -139,6 +141,7 @@ export interface RaftState extends ElectionBackoff {
 
   /** Members that entered `snapshotting` since the last Ready. */
   snapshotsDue: MemberId[];
+  retainedDue: RetainedRead[];
   /** Whether followers may need entries or a new commitIndex. */
   isAppendDue: boolean;
   messages: Message[];
@@ -158,6 +161,7 @@ export interface StateOptions {
   readonly isRemovedMember?: ((id: MemberId) => boolean) | undefined;
   readonly isMeantToVote?: ((id: MemberId) => boolean) | undefined;
   readonly isPassive?: (() => boolean) | undefined;
+  readonly retainedIndex?: (() => number) | undefined;
 }
 
 const EMPTY_HARD_STATE: HardState = { term: 0 as Term, vote: undefined, commitIndex: 0 as Index };
@@ -183,6 +187,7 @@ export function createState(options: StateOptions): RaftState {
     isRemovedMember: options.isRemovedMember ?? (() => false),
     isMeantToVote: options.isMeantToVote ?? (() => false),
     isPassive: options.isPassive ?? (() => false),
+    retainedIndex: options.retainedIndex ?? (() => Infinity),
     term,
     startTerm: term,
     vote: term === hardState.term ? hardState.vote : undefined,
@@ -210,6 +215,7 @@ export function createState(options: StateOptions): RaftState {
     lease: { sinceTick: undefined, isGivenUp: false, rounds: [] },
     askedReads: { lastCounter: 0, open: [] },
     snapshotsDue: [],
+    retainedDue: [],
     isAppendDue: false,
     messages: [],
     messagesAfterAppend: [],

@@ -10,10 +10,12 @@ export interface ProgressStatus {
   readonly state: 'probe' | 'replicate' | 'snapshotting';
   readonly match: Index;
   readonly next: Index;
+  /** Committed entries up to `match` that it has yet to apply; 0 unless they are many. */
+  readonly unapplied: number;
   readonly isLearner: boolean;
   /** Responded since the last quorum check but one: within one to two election timeouts. */
   readonly isRecentlyActive: boolean;
-  /** It needs entries that the log has released, so only a snapshot can help it. */
+  /** It needs entries that the log no longer has, so only a snapshot can help it. */
   readonly needsSnapshot: boolean;
 }
 
@@ -61,6 +63,7 @@ function progressStatus({ tracker }: RaftState, id: MemberId): ProgressStatus {
     state: progress.flow.kind,
     match: progress.match,
     next: progress.next,
+    unapplied: progress.unapplied,
     isLearner: tracker.isLearner(id),
     isRecentlyActive: progress.isRecentlyActive || progress.wasRecentlyActive,
     needsSnapshot: progress.flow.kind === 'snapshotting',

@@ -181,7 +181,7 @@ function createNode(
   transport: PeerTransport,
   peers: () => MemberPeers,
 ): RaftNode {
-  const { settings, clock, random, logger } = options;
+  const { settings, clock, random, logger, retainedLogBytes: retainedBytes = 'auto' } = options;
   const half = Math.ceil(options.snapshotEveryEntries / 2);
   return new RaftNode({
     memberId: options.idOf(options.name),
@@ -191,7 +191,12 @@ function createNode(
     wal,
     transport,
     stateMachine: machine,
-    retention: { ...DEFAULT_LOG_RETENTION, catchUpEntries: half, releaseEveryEntries: half },
+    retention: {
+      ...DEFAULT_LOG_RETENTION,
+      catchUpEntries: half,
+      releaseEveryEntries: half,
+      retainedBytes,
+    },
     isRemovedMember: (id) => machine.table.removed.has(id),
     onFirstContact: (id, logId, incarnation) => {
       agreement.restarted(id);

@@ -113,6 +113,7 @@ function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined)
     random: random.fork('wal'),
     logger,
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
+    isRetaining: true,
     isCreationAllowed: snapshot === undefined,
     ...(snapshot !== undefined && { durableAppliedIndex: snapshot.meta.index }),
     ...(snapshot?.isInstalled === true && { installedSnapshot: snapshot.meta }),

@@ -31,6 +31,8 @@ export interface EmbeddedOptions {
   readonly holdFormat: boolean;
   /** Default: that of `raft/limits`. */
   readonly walSegmentBytes?: number;
+  /** Default: that of `DEFAULT_LOG_RETENTION`. */
+  readonly retainedLogBytes?: number | 'auto';
   readonly isMutuallyAuthenticated: boolean;
   /** Names the root of `disk` in messages. */
   readonly directory: string;

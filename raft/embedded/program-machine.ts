@@ -105,6 +105,10 @@ export class ProgramMachine implements StateMachine {
     return this.snapshots.durable.meta.index;
   }
 
+  sizeBytes(): number {
+    return this.snapshots.durable.bytes;
+  }
+
   async apply(entries: readonly Entry[], confState: ConfState): Promise<void> {
     const { agreement, gate, proposals, onApplied } = this.#owner;
     const pause = gate.pause();

@@ -20,6 +20,7 @@ export function createCore(options: RaftNodeOptions): RawNode {
   return new RawNode({
     config: { quietHeartbeatTicks, ...settings, id: memberId, incarnation, lostEnd: wal.lostEnd },
     log: wal.log,
+    retainedIndex: () => wal.retained.index,
     random,
     appliedIndex: stateMachine.applied().index,
     ...(isRemovedMember && { isRemovedMember }),

@@ -14,12 +14,13 @@ function scripted() {
   const log = { dataBytes: 0, firstIndex: () => 1, lastIndex: () => 20 };
   const core = { status: () => status, step: ({ name }: { name: string }) => stepped.push(name) };
   const disk = { admits: () => true };
-  const inbox = new Inbox({ core, log, apply, disk, holdTicksMax: 2 } as never);
-  const send = (name: string, kind: string, length = 1) => {
+  const catchUp = { isPausing: false };
+  const inbox = new Inbox({ core, log, apply, disk, catchUp, holdTicksMax: 2 } as never);
+  const send = (name: string, kind: string, length = 1, term = 1) => {
     const items = [{ data: { length } }];
-    inbox.receive([{ name, kind, from, proposals: items, entries: items } as never]);
+    inbox.receive([{ name, kind, from, term, proposals: items, entries: items } as never]);
   };
-  return { inbox, stepped, status, apply, log, send };
+  return { inbox, stepped, status, apply, log, catchUp, send };
 }
 
 t.test('forwarded proposals wait for earlier commits, in order, and nothing else waits', (t) => {
@@ -50,15 +51,36 @@ t.test('their wait is bounded in time and in bytes (R111)', (t) => {
   t.end();
 });
 
-t.test('a follower drops data only while too much is committed and not applied', (t) => {
-  const { stepped, status, log, send } = scripted();
+t.test('forwarded proposals wait for the end of a pause (R112)', (t) => {
+  const { inbox, stepped, status, apply, catchUp, send } = scripted();
+  apply.isBehind = false;
+  catchUp.isPausing = true;
+  send('first', 'propose');
+  inbox.applied((status.appliedIndex = 10));
+  t.strictSame(stepped, []);
+  catchUp.isPausing = false;
+  inbox.tick();
+  t.strictSame(stepped, ['first']);
+  t.end();
+});
+
+t.test('appends wait in order while too much is committed and not applied', (t) => {
+  const { inbox, stepped, status, log, send } = scripted();
   log.dataBytes = 200 * MIB;
-  send('dropped', 'appendEntries');
   send('empty', 'appendEntries', 0);
+  send('first', 'appendEntries', 16 * MIB - 5_000);
+  send('probe', 'appendEntries', 0);
+  send('beyond the bound', 'appendEntries');
   send('beat', 'heartbeat');
-  status.appliedIndex = 5;
-  send('taken', 'appendEntries');
-  t.strictSame(stepped, ['empty', 'beat', 'taken']);
+  inbox.applied((status.appliedIndex = 1));
+  t.strictSame(stepped, ['empty', 'beat']);
+  inbox.applied((status.appliedIndex = 5));
+  t.strictSame(stepped.splice(0), ['empty', 'beat', 'first', 'probe']);
+  status.commitIndex = 20;
+  send('of the old leader', 'appendEntries');
+  send('of the new leader', 'appendEntries', 0, 2);
+  inbox.applied((status.appliedIndex = 20));
+  t.strictSame(stepped, ['of the new leader']);
   t.end();
 });
 

@@ -4,13 +4,14 @@
  *
  * - While apply is behind, a forwarded proposal waits until what was committed before it is
  *   applied. Its sender sees that delay, and sends less. Otherwise a leader, which has the most
- *   work, would fall behind, and lease renewals with it.
- * - A follower that is far behind drops appends, since its log is in memory. The leader sends them
- *   again, or a snapshot.
+ *   work, would fall behind, and lease renewals with it. It also waits during a pause (R112).
+ * - On a follower whose apply is far behind, appends wait, since its log is in memory. That fills
+ *   the leader's window. Dropping them would make the leader send a whole window again and again.
  */
-import type { Message, RawNode } from '../core';
+import type { AppendEntries, Message, RawNode } from '../core';
 import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
+import type { CatchUp } from './catch-up';
 import type { DiskHealth } from './disk-health';
 import { MemberFilter } from './member-filter';
 
@@ -19,12 +20,16 @@ const UNAPPLIED_BYTES_MAX = 64 * 1024 * 1024;
 /** Twice what a member's window can send. Earlier releases have none, and are then not delayed. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Counted for each append that waits, so that empty ones are bounded too. */
+const APPEND_OVERHEAD_BYTES = 4096;
+
 /** What an {@link Inbox} consults, and the core that it feeds. */
 export interface InboxOptions {
   readonly core: Pick<RawNode, 'step' | 'status'>;
   readonly log: Pick<Wal['log'], 'dataBytes' | 'firstIndex' | 'lastIndex'>;
   readonly disk: Pick<DiskHealth, 'admits'>;
   readonly apply: Pick<ApplyPipeline, 'confState' | 'isBehind'>;
+  readonly catchUp: Pick<CatchUp, 'isPausing'>;
   /** A leader whose apply is stuck still replicates for the others, this much later. */
   readonly holdTicksMax: number;
 }
@@ -43,6 +48,9 @@ export class Inbox {
   /** In the order of arrival, which they keep. */
   readonly #held: Held[] = [];
   #heldBytes = 0;
+  /** Of one term, in the order of arrival. */
+  #appends: AppendEntries[] = [];
+  #appendBytes = 0;
   #ticks = 0;
 
   constructor(options: InboxOptions) {
@@ -50,21 +58,44 @@ export class Inbox {
   }
 
   receive(messages: readonly Message[]): void {
+    const { apply, catchUp } = this.#options;
     for (const message of messages) {
-      if (message.kind === 'propose' && (this.#held.length > 0 || this.#options.apply.isBehind)) {
-        this.#hold(message);
-      } else if (!this.#isSurplus(message)) this.#deliver(message);
+      if (message.kind === 'appendEntries') this.#receiveAppend(message);
+      else if (message.kind !== 'propose') this.#deliver(message);
+      else if (this.#held.length > 0 || apply.isBehind || catchUp.isPausing) this.#hold(message);
+      else this.#deliver(message);
     }
   }
 
   /** Everything up to `index` is applied. */
   applied(index: number): void {
-    this.#releaseWhile(({ untilIndex }) => untilIndex <= index);
+    const { isPausing } = this.#options.catchUp;
+    if (!isPausing) this.#releaseWhile(({ untilIndex }) => untilIndex <= index);
+    for (let next = this.#appends[0]; next && !this.#isSurplus(next); next = this.#appends[0]) {
+      this.#appends.shift();
+      this.#appendBytes -= weightOf(next);
+      this.#deliver(next);
+    }
   }
 
   tick(): void {
     this.#ticks += 1;
     this.#releaseWhile(({ untilTick }) => untilTick <= this.#ticks);
+    const isWaiting = this.#held.length > 0 || this.#appends.length > 0;
+    if (isWaiting) this.applied(this.#options.core.status().appliedIndex);
+  }
+
+  #receiveAppend(message: AppendEntries): void {
+    if (message.term > (this.#appends[0]?.term ?? Infinity)) {
+      // A new leader's first entry must not wait behind those of the old one.
+      this.#appends = [];
+      this.#appendBytes = 0;
+    }
+    if (this.#appends.length === 0 && !this.#isSurplus(message)) this.#deliver(message);
+    else if (this.#appendBytes < HELD_BYTES_MAX) {
+      this.#appends.push(message);
+      this.#appendBytes += weightOf(message);
+    }
   }
 
   #hold(message: Extract<Message, { readonly kind: 'propose' }>): void {
@@ -84,9 +115,9 @@ export class Inbox {
     }
   }
 
-  #isSurplus(message: Message): boolean {
+  #isSurplus(message: AppendEntries): boolean {
     const { core, log } = this.#options;
-    if (message.kind !== 'appendEntries' || log.dataBytes <= UNAPPLIED_BYTES_MAX) return false;
+    if (log.dataBytes <= UNAPPLIED_BYTES_MAX) return false;
     if (message.entries.every(({ data }) => data.length === 0)) return false;
     const { commitIndex, appliedIndex } = core.status();
     // Estimated from the average size, as for retention.
@@ -98,4 +129,8 @@ export class Inbox {
     const { core, disk, apply } = this.#options;
     if (disk.admits(message) && this.#members.admits(message, apply.confState)) core.step(message);
   }
+}
+
+function weightOf({ entries }: AppendEntries): number {
+  return entries.reduce((sum, { data }) => sum + data.length, APPEND_OVERHEAD_BYTES);
 }

@@ -15,19 +15,12 @@
  */
 import { whenAborted } from '../../base/async/abortable';
 import { toError } from '../../base/thrown';
-import type {
-  ConfChange,
-  ConfState,
-  Entry,
-  Index,
-  MemberId,
-  Message,
-  RawNode,
-  Ready,
-} from '../core';
+import type { ConfChange, ConfState, Entry, Index, MemberId } from '../core';
+import type { Message, RawNode, Ready } from '../core';
 import type { LeaderLog } from '../service';
 import { AppendPipeline } from './append-pipeline';
 import { ApplyPipeline } from './apply-pipeline';
+import { CatchUp } from './catch-up';
 import { leaderRefusal, PendingConfChanges } from './conf-changes';
 import { createCore } from './create-core';
 import { DiskHealth, syncFailure, type DiskState } from './disk-health';
@@ -37,7 +30,6 @@ import { LeadershipWatch, type Leadership } from './leadership';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
 import { forwardingError, PendingProposals, stopped } from './proposals';
 import { PendingReads, type LeaseUse } from './reads';
-import { DEFAULT_LOG_RETENTION, releaseLog } from './retention';
 import { SnapshotTransfer } from './snapshot-transfer';
 import { checkStart } from './start-rule';
 import { Ticker } from './ticker';
@@ -57,10 +49,11 @@ export class RaftNode {
   readonly #confChanges = new PendingConfChanges();
   readonly #inbox: Inbox;
   readonly #snapshots: SnapshotTransfer;
+  readonly #catchUp: CatchUp;
   readonly #leadership: Readonly<LeadershipWatch>;
   readonly #disk: DiskHealth;
-  readonly #failed: Promise<never>;
-  #fail: (error: unknown) => void = () => undefined;
+  #reject: (error: Error) => void = () => undefined;
+  readonly #failed = new Promise<never>((_resolve, reject) => (this.#reject = reject));
   readonly #outbox: Message[] = [];
   #isTurnDue = false;
   #state: 'created' | 'running' | 'closed' = 'created';
@@ -92,15 +85,13 @@ export class RaftNode {
       syncCommit: () => this.#append.syncCommit(),
       onApplied: (index) => this.#onApplied(index),
       onConfChange: (next, entry) => this.#onConfChange(next, entry),
-      onFailure: (error) => this.#fail(error),
+      onFailure: this.#fail,
     });
+    const parts = { options, core: this.#core, apply: this.#apply, onFailure: this.#fail };
     this.#snapshots = new SnapshotTransfer({
-      options,
-      core: this.#core,
-      apply: this.#apply,
+      ...parts,
       carryOut: (ready) => this.#store(ready),
       onProgress: () => this.#scheduleTurn(),
-      onFailure: (error) => this.#fail(error),
     });
     this.#proposals = new PendingProposals(settings.maxUncommittedBytes);
     this.#reads = new PendingReads(settings.electionTimeoutTicks, { core: this.#core, ...options });
@@ -108,14 +99,15 @@ export class RaftNode {
     this.#transfers = new PendingTransfers(memberId, 3 * settings.electionTimeoutTicks);
     this.#leadership = new LeadershipWatch(wal.log.initialState().hardState?.term ?? 0);
     this.#disk = new DiskHealth({ wal, ...settings, logger, core: this.#core });
-    const parts = { core: this.#core, disk: this.#disk, apply: this.#apply, log: wal.log };
-    this.#inbox = new Inbox({ ...parts, holdTicksMax: 2 * settings.electionTimeoutTicks });
-    this.#failed = new Promise((_resolve, reject) => {
-      this.#fail = (error) => {
-        this.#state = 'closed';
-        reject(toError(error));
-      };
+    this.#catchUp = new CatchUp({
+      ...parts,
+      sender: this.#snapshots.sender,
+      feed: (input) => this.#feed(input),
+      onResume: (index) => this.#inbox.applied(index),
     });
+    const gates = { disk: this.#disk, catchUp: this.#catchUp, log: wal.log };
+    const holdTicksMax = 2 * settings.electionTimeoutTicks;
+    this.#inbox = new Inbox({ ...parts, ...gates, holdTicksMax });
     // `run` reports the failure. Outside of `run` it must not be an unhandled rejection.
     this.#failed.catch(() => undefined);
     void wal.whenFailed.then((cause) => this.#fail(syncFailure(cause)));
@@ -193,6 +185,11 @@ export class RaftNode {
     return leaderLogOf(this.#core, this.#disk, (append) => this.#feed(append));
   }
 
+  /** @internal Keeps the log after `index` for a member that copies the state on its own (R113). */
+  holdLog(index: number): () => void {
+    return this.#catchUp.hold(index);
+  }
+
   /**
    * Hands leadership to `targetId`, by default to the most up-to-date active voter (R12). Proposals
    * are dropped until another member leads or an election timeout passes.
@@ -201,7 +198,7 @@ export class RaftNode {
     if (this.#state !== 'running') return Promise.resolve({ kind: 'aborted', reason: 'stopped' });
     try {
       // Earlier proposals go ahead of the transfer.
-      if (!this.#proposals.isEmpty) this.#flushProposals();
+      this.#flushProposals();
       const outcome = this.#transfers.add(this.#core.transferLeadership(targetId));
       this.#scheduleTurn();
       return outcome;
@@ -258,9 +255,9 @@ export class RaftNode {
 
   status(): RaftNodeStatus {
     return {
-      firstIndex: this.#options.wal.log.firstIndex(),
+      firstIndex: this.#catchUp.firstIndex,
       disk: this.#disk.state,
-      sendingSnapshotTo: this.#snapshots.sending,
+      sendingSnapshotTo: this.#snapshots.sender.sending,
       ...this.#core.status(),
     };
   }
@@ -286,6 +283,11 @@ export class RaftNode {
     await wal.close();
   }
 
+  readonly #fail = (error: unknown): void => {
+    this.#state = 'closed';
+    this.#reject(toError(error));
+  };
+
   #scheduleTurn(): void {
     if (this.#isTurnDue) return;
     this.#isTurnDue = true;
@@ -303,7 +305,7 @@ export class RaftNode {
     if (this.#state !== 'running') return;
     try {
       void this.#options.faultPoint?.('raftBeforeTurn');
-      if (!this.#proposals.isEmpty && !this.#options.wal.isSyncing) this.#flushProposals();
+      if (!this.#options.wal.isSyncing) this.#flushProposals();
       this.#reads.ask();
       while (this.#core.hasReady) this.#carryOut(this.#core.ready());
       this.#snapshots.endTurn();
@@ -321,6 +323,7 @@ export class RaftNode {
     if ((ready.hardState ?? ready.softState) !== undefined) this.#updateLeadership(ready);
     for (const state of ready.readStates) this.#reads.settle(state);
     this.#queue(ready.messages);
+    this.#catchUp.take(ready);
     if (!this.#snapshots.take(ready)) this.#store(ready);
   }
 
@@ -334,6 +337,7 @@ export class RaftNode {
     if (!this.#leadership.update(ready.hardState?.term, ready.softState)) return;
     this.#confChanges.onLeaderChange();
     this.#snapshots.onLeaderChange();
+    this.#catchUp.onLeaderChange();
   }
 
   #queue(messages: readonly Message[]): void {
@@ -341,6 +345,7 @@ export class RaftNode {
   }
 
   #flushProposals(): void {
+    if (this.#proposals.isEmpty || this.#catchUp.isPausing) return;
     const error = forwardingError(this.#leadership.current, this.#options.transport);
     if (error !== undefined) this.#proposals.rejectAll(error);
     else this.#proposals.flush((proposals) => this.#core.propose(proposals));
@@ -360,8 +365,9 @@ export class RaftNode {
   #tick(): void {
     try {
       this.#core.tick();
+      this.#catchUp.tick();
       // A stuck disk must not keep proposals from the other members (R28).
-      if (!this.#proposals.isEmpty) this.#flushProposals();
+      this.#flushProposals();
       this.#inbox.tick();
       this.#reads.tick();
       this.#transfers.tick();
@@ -373,26 +379,19 @@ export class RaftNode {
     }
   }
 
-  #onApplied(index: Index): void {
-    this.#core.storageApplied(index);
-    this.#afterApply(index);
-  }
-
   /** A change takes effect now that it is applied, on this member (R52). */
   #onConfChange(confState: ConfState, entry: Entry): void {
     this.#options.wal.log.setConfState(confState);
     this.#core.applyConfChange(confState, entry.index);
     this.#confChanges.onApplied(confState, entry);
     this.#snapshots.onConfChange(confState);
-    this.#afterApply(entry.index);
+    this.#onApplied(entry.index);
   }
 
-  #afterApply(index: Index): void {
+  #onApplied(index: Index): void {
+    this.#core.storageApplied(index);
     if (this.#state === 'running') this.#inbox.applied(index);
-    const { stateMachine, wal, retention = DEFAULT_LOG_RETENTION } = this.#options;
     this.#scheduleTurnIfNeeded();
-    releaseLog(wal, stateMachine, retention, () => this.#snapshots.neededIndex())?.catch(
-      this.#fail,
-    );
+    this.#catchUp.release();
   }
 }

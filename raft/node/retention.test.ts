@@ -11,19 +11,9 @@ t.test('the log is released by count and by bytes, never beyond what is durable 
     releaseEveryEntries: 100,
     releaseEveryBytes: 100_000,
   };
-  const released = (
-    last: number,
-    durable: number,
-    dataBytes: number,
-    { first = 1, neededIndex = Infinity } = {},
-  ): unknown => {
-    const log = {
-      firstIndex: first as Index,
-      lastIndex: last as Index,
-      dataBytes,
-      neededIndex: () => neededIndex,
-    };
-    return releasableIndex({ ...log, durableAppliedIndex: durable as Index }, retention);
+  const released = (last: number, durable: number, dataBytes: number, { first = 1 } = {}) => {
+    const log = { firstIndex: () => first as Index, lastIndex: () => last as Index, dataBytes };
+    return releasableIndex(log, durable as Index, retention);
   };
   t.equal(released(149, 149, 0), undefined, 'not for a few');
   t.equal(released(150, 150, 0), 100, 'all but the tail');
@@ -34,10 +24,6 @@ t.test('the log is released by count and by bytes, never beyond what is durable 
   t.equal(released(100, 40, 180_000), 24, 'but never more than is durable, and a few');
   t.equal(released(100, 10, 180_000), undefined);
   t.equal(released(0, 0, 0), undefined);
-  t.equal(released(100, 100, 180_000, { neededIndex: 30 }), 30, 'somebody needs what follows');
-  t.equal(released(100, 100, 180_000, { neededIndex: 0 }), undefined);
-  t.equal(released(100, 100, 180_000, { neededIndex: 5 }), undefined, 'not for a few of those');
-  t.equal(released(100, 100, 480_000, { neededIndex: 0 }), 84, 'but not for ever');
   t.end();
 });
 
@@ -79,6 +65,7 @@ t.test(
       for (const id of cluster.ids) cluster.list(id).flushEvery = 7 + at;
       await cluster.startAll();
       const leader = await cluster.untilLeader();
+      await cluster.untilEqual();
       const acknowledged: string[] = [];
       for (let i = 0; i < 40 + at; i++) {
         const text = `${i} ${'x'.repeat(400)}`;

@@ -1,5 +1,5 @@
 /**
- * Sends snapshots to members that need released entries (Raft §5). Only a few are sent at a time,
+ * Sends snapshots to members whose next entries are gone (Raft §5). Only a few are sent at a time,
  * since each pins a view of the state and shares the network with appends; the rest are queued.
  *
  *   Ready.snapshotsDue -> queue -> stateMachine.snapshot() -> Transport.sendSnapshot
@@ -29,6 +29,8 @@ export interface SnapshotSenderOptions {
 
 /** Sends snapshots while this member leads. */
 export class SnapshotSender {
+  /** The member has received the snapshot at `index`, or did not need it. */
+  onDelivered: (id: MemberId, index: number) => void = () => undefined;
   readonly #options: SnapshotSenderOptions;
   #line: MemberId[] = [];
   readonly #active = new Map<MemberId, AbortController>();
@@ -94,6 +96,7 @@ export class SnapshotSender {
   async #send(id: MemberId, term: Term, signal: AbortSignal): Promise<void> {
     const { clock, logger, retryMs, onFailed } = this.#options;
     const result = await this.#attempt(id, term, signal);
+    if (result.kind === 'delivered') this.onDelivered(id, this.indexFor(id));
     if (result.kind === 'delivered' || isAborted(signal)) return;
     mark('snapshot not delivered');
     logger.warn('failed to send a snapshot', { peer: id, cause: result.reason });
@@ -105,7 +108,7 @@ export class SnapshotSender {
     const { stateMachine, transport, logger } = this.#options;
     let snapshot: StateSnapshot;
     // Taking it can last, and the entries after it must not be released meanwhile.
-    this.#indexes.set(id, stateMachine.applied().index);
+    this.#indexes.set(id, stateMachine.durableAppliedIndex());
     try {
       snapshot = await stateMachine.snapshot(id);
     } catch (error) {

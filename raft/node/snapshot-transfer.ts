@@ -1,5 +1,5 @@
 /** Combines sending snapshots as leader with installing them as follower. */
-import { membersOf, type ConfState, type MemberId, type RawNode, type Ready } from '../core';
+import { membersOf, type ConfState, type RawNode, type Ready } from '../core';
 import type { SnapshotReceiver } from '../transport';
 import type { ApplyPipeline } from './apply-pipeline';
 import type { RaftNodeOptions } from './options';
@@ -25,8 +25,8 @@ const AT_ONCE_MAX = 2;
 
 /** Sends and installs one member's snapshots. */
 export class SnapshotTransfer {
+  readonly sender: SnapshotSender;
   readonly #core: RawNode;
-  readonly #sender: SnapshotSender;
   readonly #installer: SnapshotInstaller;
 
   constructor({ options, ...context }: SnapshotTransferOptions) {
@@ -34,7 +34,7 @@ export class SnapshotTransfer {
     const { electionTimeoutTicks, tickMs } = options.settings;
     this.#core = core;
     this.#installer = new SnapshotInstaller({ ...options, ...context });
-    this.#sender = new SnapshotSender({
+    this.sender = new SnapshotSender({
       ...options,
       atOnceMax: options.snapshotsAtOnceMax ?? AT_ONCE_MAX,
       retryMs: electionTimeoutTicks * tickMs,
@@ -54,24 +54,10 @@ export class SnapshotTransfer {
     return this.#installer;
   }
 
-  /** Members that a snapshot is being sent to. */
-  get sending(): readonly MemberId[] {
-    return this.#sender.sending;
-  }
-
-  /** The lowest index that an active member has, or is about to get from a snapshot. */
-  neededIndex(): number {
-    const behind = this.#core
-      .status()
-      .progress.filter(({ isRecentlyActive }) => isRecentlyActive)
-      .map(({ id, match, needsSnapshot }) => (needsSnapshot ? this.#sender.indexFor(id) : match));
-    return Math.min(...behind);
-  }
-
   /** Handles a Ready's snapshot work; returns true if the Ready is held for an installation. */
   take(ready: Ready): boolean {
     if (ready.snapshotsDue.length > 0) {
-      this.#sender.due(ready.snapshotsDue, this.#core.status().term);
+      this.sender.due(ready.snapshotsDue, this.#core.status().term);
     }
     const isHeld = ready.snapshot !== undefined || this.#installer.isInstalling;
     if (isHeld) this.#installer.hold(ready);
@@ -85,18 +71,18 @@ export class SnapshotTransfer {
 
   /** Cancels all transfers when this member's term as leader ends. */
   onLeaderChange(): void {
-    this.#sender.keepOnly(() => false);
+    this.sender.keepOnly(() => false);
   }
 
   /** Cancels transfers to removed members. */
   onConfChange(confState: ConfState): void {
     const members = new Set(membersOf(confState));
-    this.#sender.keepOnly((id) => members.has(id));
+    this.sender.keepOnly((id) => members.has(id));
   }
 
   /** Cancels outgoing transfers for good. */
   stopSending(): Promise<void> {
-    return this.#sender.stop();
+    return this.sender.stop();
   }
 
   /** Starts no further step of an installation. */

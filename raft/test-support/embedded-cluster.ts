@@ -71,6 +71,7 @@ export class EmbeddedCluster {
       holdFormat: false,
       passIndex: true,
       walSegmentBytes: 16 * 1024,
+      retainedLogBytes: 0,
       isMutuallyAuthenticated: false,
       directory: name,
       disk: disk.of(process),

@@ -204,6 +204,7 @@ export class RaftCluster {
   readonly lives = new Map<MemberId, MemberLife>();
   retention: LogRetention | undefined;
   segmentBytes = 64 * 1024;
+  logger = nullLogger;
   settings: Partial<RaftSettings> = {};
   snapshotStream: Partial<SnapshotStreamSettings> = { stallMs: 500, resumeMs: 3_000 };
 
@@ -244,7 +245,7 @@ export class RaftCluster {
     const process = new FaultyProcess(this.simulator, id);
     const random = this.simulator.random.fork(`${id} ${this.simulator.eventCount}`);
     const { clock } = process;
-    const logger = nullLogger;
+    const { logger } = this;
     const installedSnapshot = this.list(id).installedFrom;
     const wal = await this.simulator.runUntilSettled(
       openWal({
@@ -257,6 +258,7 @@ export class RaftCluster {
         logger,
         segmentBytes: this.segmentBytes,
         durableAppliedIndex: this.list(id).index,
+        isRetaining: true,
         ...(installedSnapshot && { installedSnapshot }),
       }),
     );

@@ -16,8 +16,10 @@ export function messageToProto(message: Message): Given<proto.Message> {
 function bodyToProto(message: Message): Given<proto.Message['body']> {
   const { kind } = message;
   switch (kind) {
-    case 'appendEntriesResponse':
-      return { result: message.result.kind, isPassive: message.isPassive, ...message.result, kind };
+    case 'appendEntriesResponse': {
+      const { result, isPassive, unapplied } = message;
+      return { result: result.kind, isPassive, unapplied, ...result, kind };
+    }
     case 'installSnapshot':
       return { kind, ...snapshotMetaToProto(message.meta) };
     case 'readIndex':
@@ -41,7 +43,11 @@ export function messageFromProto(message: proto.Message, from: MemberId, to: Mem
     }
     case 'appendEntriesResponse': {
       const result = appendResultFromProto(body);
-      if (body.isPassive) return { kind, from, to, term, result, isPassive: true };
+      const { isPassive, unapplied } = body;
+      if (unapplied > 0) {
+        return { kind, from, to, term, result, ...(isPassive && { isPassive }), unapplied };
+      }
+      if (isPassive) return { kind, from, to, term, result, isPassive };
       return { kind, from, to, term, result };
     }
     case 'installSnapshot':

@@ -11,6 +11,7 @@ import { raftError, type RaftError } from '../errors';
 import { assessLog, describeLoss, hardStateOf, type Assessment } from './assess';
 import { writeLostEnd } from './lost-end';
 import { acceptLossRemedy, REPLACE_MEMBER, waitingRemedy } from './remedy';
+import { removeRetained } from './retained-log';
 import { copyPath, keepCopy, rewriteLog } from './rewrite';
 import { endOf } from './runs';
 import { openWal, type Wal, type WalOptions } from './wal';
@@ -57,6 +58,8 @@ async function heal(options: WalOptions, owner: LogOwner, error: Error): Promise
   const isSafe = found.isComplete || (found.isEndIntact && found.hasPeers);
   if (!isSafe) throw refusal(damage, found, owner);
   await owner.flush?.();
+  // The new log will not continue them, and the copy may need their space.
+  await removeRetained(disk, directory);
   const copy = await keepCopy(options);
   if (!found.isComplete)
     await writeLostEnd(disk, directory, found.lostEnd ?? { ...found.end, copy });

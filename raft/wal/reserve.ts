@@ -27,6 +27,8 @@ export interface ReserveOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly directory: string;
+  /** Removes the retained log; resolves to whether that freed anything (R113). */
+  readonly freeSpace: () => Promise<boolean>;
   /** Called for any error other than a full disk: the process must end (R61). */
   readonly onFailure: (error: unknown) => void;
 }
@@ -106,6 +108,7 @@ export class Reserve {
   #enterNoSpace(): void {
     if (this.#state === 'noSpace') return;
     this.#become('noSpace');
+    this.#options.freeSpace().catch(this.#options.onFailure);
     void this.#retry();
   }
 
@@ -133,7 +136,8 @@ export class Reserve {
       this.#hasSpare = true;
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      this.lacksSpace();
+      if (await this.#options.freeSpace()) await this.#buildSpare();
+      else this.lacksSpace();
     }
   }
 

@@ -63,8 +63,7 @@ export class SegmentFiles {
     const file = await this.#disk.open(this.path(source), { create: false });
     await file.writeAndSync(0, encodeSegmentHeader(header));
     await this.#faultPoint('walBeforeRename');
-    await this.#disk.rename(this.path(source), this.path(name));
-    await this.#disk.syncDirectory(this.#directory);
+    await this.rename(source, name);
     return { file, name, header };
   }
 
@@ -79,12 +78,14 @@ export class SegmentFiles {
   /** Truncates the last segment, first renaming it to show that it is short; returns the name. */
   async cut(name: string, bytes: number): Promise<string> {
     const next = cutName(name);
-    if (next !== name) {
-      await this.#disk.rename(this.path(name), this.path(next));
-      await this.#disk.syncDirectory(this.#directory);
-    }
+    if (next !== name) await this.rename(name, next);
     await this.truncate(next, bytes);
     return next;
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    await this.#disk.rename(this.path(from), this.path(to));
+    await this.#disk.syncDirectory(this.#directory);
   }
 
   async remove(name: string): Promise<void> {
@@ -114,8 +115,7 @@ export class SegmentFiles {
       throw Object.assign(new Error(message), { code: 'ENOSPC' });
     }
     await this.#fill('spare.new', this.#segmentBytes);
-    await this.#disk.rename(this.path('spare.new'), this.path('spare'));
-    await this.#disk.syncDirectory(this.#directory);
+    await this.rename('spare.new', 'spare');
   }
 
   async #fill(name: string, bytes: number): Promise<void> {

@@ -16,7 +16,6 @@ import { randomHexId } from '../../base/encoding/hex-id';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Random } from '../../base/ports/random';
-import { Serial } from '../../base/async/serial';
 import type { HardState, Index, RaftConfig, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
@@ -28,6 +27,7 @@ import { SECTOR_BYTES } from './record';
 import { checkInstalled, recoverLog, type CountedSegment, type RecoveredLog } from './recover';
 import { REPLACE_MEMBER } from './remedy';
 import { Reserve, type ReserveState } from './reserve';
+import { RetainedLog } from './retained-log';
 import { SegmentFiles } from './segment-files';
 import { StableLog } from './stable-log';
 
@@ -57,6 +57,8 @@ export interface WalOptions {
   readonly installedSnapshot?: SnapshotMeta;
   /** Set to false if this member once had a log, to reject an empty directory (R66). */
   readonly isCreationAllowed?: boolean;
+  /** @internal Keeps the released segments that it finds, until the node trims them (R113). */
+  readonly isRetaining?: boolean;
   /** Called with `walBeforeWrite`, `walAfterSync`, `walBeforeRename`. */
   readonly faultPoint?: FaultPoint;
 }
@@ -101,12 +103,13 @@ export class Wal {
   readonly lostEnd: RaftConfig['lostEnd'];
   /** Resolves with the error that stopped all writes; otherwise stays pending. */
   readonly whenFailed: Promise<unknown>;
+  /** @internal The released entries that are still on disk. */
+  readonly retained: RetainedLog;
   readonly #options: WalOptions;
   readonly #files: SegmentFiles;
   readonly #reserve: Reserve;
   readonly #writer: LogWriter;
   readonly #commit: GroupCommit;
-  readonly #releases = new Serial();
   /** Oldest first; the last one is active. */
   #segments: CountedSegment[];
   /** The latest hard state, synced or not. */
@@ -132,7 +135,16 @@ export class Wal {
     this.#files = new SegmentFiles({ disk, directory, segmentBytes, ...points });
     let fail: (error: unknown) => void = () => undefined;
     this.whenFailed = new Promise((resolve) => (fail = resolve));
-    this.#reserve = new Reserve({ files: this.#files, clock, logger, directory, onFailure: fail });
+    const shared = { files: this.#files, disk, directory, clock, logger };
+    const { logId } = this.identity;
+    this.retained = new RetainedLog({
+      ...shared,
+      logId,
+      log: this.log,
+      live: () => this.#segments,
+    });
+    const freeSpace = (): Promise<boolean> => this.retained.dropAll();
+    this.#reserve = new Reserve({ ...shared, freeSpace, onFailure: fail });
     this.#commit = new GroupCommit(
       {
         bytesMax: options.batchBytesMax ?? RAFT_LIMITS.walBatchBytesMax,
@@ -194,6 +206,7 @@ export class Wal {
       installedSnapshot !== undefined &&
       checkInstalled(this.log, installedSnapshot, durableAppliedIndex ?? (0 as Index));
     const records = found === undefined ? [] : recordsToCopy(found.lastBatch);
+    await this.retained.open(found !== undefined && this.#options.isRetaining === true);
     const isTight = !(await this.#buildFirstSpare(found));
     const begin = {
       isTight,
@@ -214,7 +227,7 @@ export class Wal {
     }
     this.#reserve.prepare();
     // Release the unread segments now: later releases consider only the entries in memory.
-    await this.releaseUpTo((this.log.firstIndex() - 1) as Index);
+    await this.releaseRetaining((this.log.firstIndex() - 1) as Index);
     if (!isMarkDue) return;
     mark('install finished at open');
     await this.installSnapshot(installedSnapshot);
@@ -245,20 +258,21 @@ export class Wal {
    * Releases the entries up to and including `index`, which the state machine must hold durably
    * (R40): in memory at once, on disk by whole segments.
    */
-  async releaseUpTo(index: Index): Promise<void> {
+  releaseUpTo(index: Index): Promise<void> {
+    this.retained.giveUpTo(index);
+    return this.releaseRetaining(index);
+  }
+
+  /** @internal Like `releaseUpTo`, but the segments go to the retained log. */
+  async releaseRetaining(index: Index): Promise<void> {
     this.log.release(index);
-    await this.#releases.run(async () => {
-      const nextIndexes = this.#segments.map((segment) => segment.header.nextIndex);
-      // Search from the end: after a truncation (R22, R41), nextIndex is not monotonic.
-      let count = nextIndexes.findLastIndex((nextIndex) => nextIndex - 1 <= index);
-      // The new oldest segment must hold the hard state before the others are removed.
-      const isLast = count === this.#segments.length - 1;
-      if (isLast && this.#writer.activeHeader !== this.#segments.at(-1)?.header) count -= 1;
-      for (; count > 0; count--) {
-        const oldest = this.#segments.shift();
-        if (oldest !== undefined) await this.#files.remove(oldest.name);
-      }
-    });
+    // Search from the end: after a truncation (R22, R41), nextIndex is not monotonic.
+    let count = this.#segments.findLastIndex(({ header }) => header.nextIndex - 1 <= index);
+    // The new oldest segment must hold the hard state before the others are removed.
+    const isLast = count === this.#segments.length - 1;
+    if (isLast && this.#writer.activeHeader !== this.#segments.at(-1)?.header) count -= 1;
+    const released = this.#segments.splice(0, count);
+    await this.retained.add([...released, ...this.#segments.slice(0, 1)]);
   }
 
   /** Names of the segments, oldest first. */
@@ -273,8 +287,7 @@ export class Wal {
     await this.#reserve.close();
     await this.#commit.idle();
     await this.#reserve.close();
-    // The next owner of the directory must not see segments vanish. Their caller gets any failure.
-    await Promise.allSettled([this.#releases.idle()]);
+    await this.retained.close();
     await this.#writer.close();
   }
 
@@ -305,6 +318,7 @@ export class Wal {
     const end = this.#endAfter(batch, mark);
     await this.#writer.write({ records, hardState: this.#hardState, end, position });
     if (mark !== undefined) this.log.install(mark.index, mark.term);
+    if (mark !== undefined) this.retained.giveUpTo(mark.index);
     if (room !== true) this.#reserve.prepare();
     this.#syncBeganMs = undefined;
     for (const save of finished) this.log.append(save.entries);
@@ -328,6 +342,7 @@ export class Wal {
       await this.#files.buildSpare({ mayTakeLast: true });
       return true;
     } catch (error) {
+      if (isNoSpace(error) && (await this.retained.dropAll())) return this.#buildFirstSpare(found);
       const last = this.#segments.pop();
       if (found === undefined || last === undefined || !isNoSpace(error)) throw error;
       const name = await this.#files.cut(last.name, found.lastEnd);

@@ -1,6 +1,7 @@
 /** Opens a replica whose disk may be full. LevelDB needs some space to open, even for reads. */
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
+import { removeRetained } from '../../raft/wal/retained-log';
 import type { EngineSet } from '../../store/engine';
 import { isShortage } from '../../store/engine/level-errors';
 import { Replica } from '../../store/replica';
@@ -11,7 +12,7 @@ const SPARE_SEGMENT = 'wal/spare';
 
 type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
   readonly createEngines: () => EngineSet;
-  /** Whether to wait for space, if the WAL's spare segment does not free enough. */
+  /** Whether to wait for space, if the WAL's spare and retained segments do not free enough. */
   readonly waitsForSpace: boolean;
 };
 
@@ -26,6 +27,7 @@ export async function openOnFullDisk(given: Options): Promise<Replica> {
       if (!isShortage(error, 'space')) throw error;
       await engines.close();
       if (pauseMs === 0) {
+        await removeRetained(options.disk, 'wal');
         await options.disk.remove(SPARE_SEGMENT);
         continue;
       }

@@ -23,6 +23,8 @@ const HEALTHY: ReplicaFigures = {
   leaderChanges: 2,
   commitIndex: 41,
   uncommittedMs: 0,
+  lags: [['00000000000000b2', 7]],
+  retainedLogBytes: 9,
   syncStuckMs: 0,
   appliedIndex: 40,
   proposalsPending: 3,
@@ -220,6 +222,8 @@ t.test('metrics have the names that etcd’s users know', async (t) => {
   for (const line of [
     'etcd_server_has_leader 1',
     'etcd_server_is_leader 0',
+    'keelson_raft_member_lag_entries{To="b2"} 7',
+    'keelson_wal_retained_bytes 9',
     'etcd_server_leader_changes_seen_total 2',
     'etcd_server_proposals_committed_total 41',
     'etcd_server_proposals_applied_total 40',

@@ -66,6 +66,11 @@ const GAUGES: readonly Row[] = [
     '0 while the disk of the log has no space or a sync takes too long.',
     (f) => Number(f.disk === 'ok'),
   ],
+  [
+    'keelson_wal_retained_bytes',
+    'Size of the released log that is kept for lagging members.',
+    (f) => f.retainedLogBytes,
+  ],
 ];
 
 /** All have one value: space is reclaimed automatically, so there is nothing to defragment. */
@@ -74,6 +79,8 @@ const SIZES = [
   ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Approximate database size in use.'],
   ['etcd_debugging_mvcc_db_total_size_in_bytes', 'The same, under its name up to etcd 3.4.'],
 ] as const;
+
+const LAG = 'keelson_raft_member_lag_entries';
 
 const ALARM_KINDS: readonly AlarmKind[] = ['noSpace', 'corrupt'];
 
@@ -161,6 +168,11 @@ export class ReplicaMetrics {
       name: 'keelson_store_rebuilt_timestamp_seconds',
       help: 'When the database was last rebuilt after corruption; 0 if never.',
     });
+    const lags = registry.gauge({
+      name: LAG,
+      help: 'On the leader: committed entries that another member has not applied, by member ID.',
+      labelNames: ['To'],
+    });
     addProcessMetrics(registry);
     addIdentity(registry, memberId);
     metered.connections?.countIn(registry);
@@ -171,6 +183,8 @@ export class ReplicaMetrics {
         const value = read(figures);
         if (value !== undefined) metric.set([], value);
       }
+      registry.removeSeries((name) => name === LAG);
+      for (const [id, entries] of figures.lags) lags.set([asEtcdId(id)], entries);
       publishNetwork(traffic(), replica.peers());
       this.etcdCalls.publish();
       for (const { kind, outcome, count } of [...figures.answers, ...this.etcdCalls.answers]) {

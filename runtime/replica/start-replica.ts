@@ -14,7 +14,7 @@ import {
 } from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
-import { RAFT_PROFILES } from '../../raft';
+import { DEFAULT_LOG_RETENTION, RAFT_PROFILES } from '../../raft';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
@@ -231,11 +231,14 @@ async function serveMetrics(
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
 
 function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
-  const { holdFormat, quotaBytes, watchProgressNotifyInterval } = options;
+  const { holdFormat, quotaBytes, watchProgressNotifyInterval, retainedLogBytes } = options;
   return {
     holdFormat,
     watchProgressMs: watchProgressNotifyInterval ?? DEFAULT_WATCH_PROGRESS_MS,
     ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(retainedLogBytes !== undefined && {
+      retention: { ...DEFAULT_LOG_RETENTION, retainedBytes: retainedLogBytes },
+    }),
     ...historyOf(options),
   };
 }

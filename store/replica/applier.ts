@@ -70,6 +70,10 @@ export class Applier implements AnyStateMachine {
     return this.#state.current.durableAppliedIndex() as Index;
   }
 
+  sizeBytes(): Promise<number> {
+    return this.#state.current.sizeBytes();
+  }
+
   apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
     const outcome = (this.#replica ?? this.#state.current).apply(
       entries.map(decodeEntry),

@@ -1,5 +1,5 @@
 /** Assembles a store on a `Proposer`. Replicas and unreplicated stores share this code. */
-import type { Clock } from '../../base/ports/clock';
+import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import { LinearizableRead, type LeaderLog, type Proposer } from '../../raft/service';
@@ -68,6 +68,8 @@ export interface AssemblyOptions {
   readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
+  /** Keeps the log after an index until it is cancelled; absent without a log. */
+  readonly holdLog?: (index: number) => Cancel;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
@@ -130,6 +132,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const readings = new SnapshotReadings({
     clock,
     exportState: (content) => state.current.export(content),
+    holdLog: () => options.holdLog?.(state.current.applied().index),
     onDamage: (error) => options.onDamage?.(error),
   });
   const store = new ReplicatedStore({

@@ -120,6 +120,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     leaseJournal: options.leaseJournal,
     formatGate: formatGate({ config, state, transport, keys: opened.keys }),
     logEnd: logEndOf(wal),
+    holdLog: (index) => node.holdLog(index),
     askLeader: (ask) => link.ask(ask),
     status: () => memberStatus(config, node, opened),
     transfer: (targetId) => transferLeadership(node, targetId),

@@ -23,6 +23,8 @@ export interface ReplicaFigures {
   /** How long the samples have shown the same first uncommitted entry. */
   readonly uncommittedMs: number;
   readonly appliedIndex: number;
+  /** On the leader: the committed entries that each other member lacks or has yet to apply. */
+  readonly lags: readonly (readonly [memberId: string, entries: number])[];
   readonly proposalsPending: number;
   /** Proposals that were abandoned, whether definitely not applied or of unknown outcome. */
   readonly proposalsFailed: number;
@@ -44,6 +46,8 @@ export interface ReplicaFigures {
   readonly disk: DiskState;
   /** How long that disk has been working on one batch; 0 while it is idle. */
   readonly syncStuckMs: number;
+  /** The size of the released log that is kept for lagging members. */
+  readonly retainedLogBytes: number;
 }
 
 /** The parts that the figures are read from. */
@@ -51,7 +55,7 @@ export interface FiguresParts {
   readonly memberId: string;
   readonly options: { readonly clock: Clock };
   readonly node: RaftNode;
-  readonly wal: { readonly syncStuckMs: number };
+  readonly wal: { readonly syncStuckMs: number; readonly retained: { readonly bytes: number } };
   readonly proposer: Proposer;
   readonly state: ReplicaState;
   readonly quotaBytes: number;
@@ -87,6 +91,9 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       commitIndex,
       uncommittedMs: nowMs - (waiting?.sinceMs ?? nowMs),
       appliedIndex,
+      lags: status.progress
+        .filter(({ id }) => id !== memberId)
+        .map(({ id, match, unapplied }) => [id, Math.max(0, commitIndex - match + unapplied)]),
       ...assembled.load(),
       answers: server.answers,
       revision: state.current.revision(),
@@ -97,6 +104,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       hasState: voters.length > 0,
       disk,
       syncStuckMs: parts.wal.syncStuckMs,
+      retainedLogBytes: parts.wal.retained.bytes,
     };
   };
 }

@@ -272,6 +272,7 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
   const walOptions = {
     ...log,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
+    isRetaining: true,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
     ...(walBatchEntriesMax !== undefined && { batchEntriesMax: walBatchEntriesMax }),

@@ -147,7 +147,9 @@ function retentionOf(flags: GoFlags): RetentionOptions {
   const progress = flags.text(spellingOf(flags, 'watch-progress-notify-interval')) ?? '0';
   const progressMs = Math.ceil(Number(parseDurationNanos(progress)) / 1e6);
   const modes = { periodic: 'periodic', revision: 'revision' } as const;
+  const retained = flags.text('retained-log-bytes');
   const retention = {
+    ...(retained !== undefined && { retainedLogBytes: Math.max(0, Number(retained)) }),
     ...(quota !== 0 && { quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota }),
     autoCompactionMode: choiceOf(flags, 'auto-compaction-mode', modes),
     autoCompactionRetention: retentionTextOf(flags),

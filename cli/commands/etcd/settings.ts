@@ -77,6 +77,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'peer-skip-client-san-verification': honoured('bool'),
   'peer-trusted-ca-file': honoured('string'),
   'quota-backend-bytes': honoured('int', '0'),
+  // Not in etcd.
+  'retained-log-bytes': honoured('int'),
   'self-signed-cert-validity': honoured('int', '1'),
   'strict-reconfig-check': honoured('bool', 'true'),
   'tls-min-version': honoured('string', 'TLS1.2'),

@@ -3,7 +3,7 @@ import t from 'tap';
 import { isServed } from '../../../runtime/admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
-import { alarmLines, backupLines, formatLines } from './status';
+import { alarmLines, backupLines, formatLines, lagOf } from './status';
 
 function answer(name: string, memberId: string, alarms: readonly Alarm[]): EndpointStatus {
   const figures = {
@@ -86,5 +86,18 @@ t.test('members with the same format share a line (S60)', (t) => {
     'Format of r1, r3: 2, held; opens with keelson 0.3.0 or newer',
     'Format of r2: 2, not held; opens with keelson 0.3.0 or newer',
   ]);
+  t.end();
+});
+
+t.test("a member's lag counts from the highest commit that any member knows", (t) => {
+  const at = (commitIndex: number, appliedIndex: number): EndpointStatus => {
+    const { status } = answer('a', '', []) as Extract<EndpointStatus, { reachable: true }>;
+    return { address: 'a:1', reachable: true, status: { ...status, commitIndex, appliedIndex } };
+  };
+  const all = [at(90, 88), at(40, 30), { address: 'c:1', reachable: false, reason: '' } as const];
+  t.strictSame(
+    all.map((each) => lagOf(each, all)),
+    [2, 60, null],
+  );
   t.end();
 });

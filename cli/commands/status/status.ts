@@ -25,6 +25,8 @@ export interface StatusRow {
   readonly revision: number | null;
   readonly databaseBytes: number | null;
   readonly address: string;
+  /** The entries that some member knows to be committed, and this one has not applied. */
+  readonly lag: number | null;
   /** Of the whole cluster, as this member knows them. */
   readonly alarms: Alarms;
   /** When its damaged state was last replaced by another member's; ISO 8601, null for never. */
@@ -46,6 +48,7 @@ const COLUMNS = [
   'revision',
   'databaseBytes',
   'address',
+  'lag',
 ] as const satisfies readonly (keyof StatusRow)[];
 
 /** Asks every member and prints what it says, or why it says nothing. */
@@ -54,6 +57,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   const names = new Map(members.map((member) => [member.address, member.name]));
   const rows = responses.map((response) => ({
     ...statusRow(response, names.get(response.address) ?? '?'),
+    lag: lagOf(response, responses),
     backups: backups.get(response.address) ?? null,
   }));
   const lost = rows.filter((row) => row.reason !== undefined);
@@ -92,6 +96,13 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
         `has lost quorum or is holding an election. Is ${command} running?`,
     );
   }
+}
+
+/** How many entries a member has yet to apply, of those that any member knows to be committed. */
+export function lagOf(member: EndpointStatus, all: readonly EndpointStatus[]): number | null {
+  if (!member.reachable) return null;
+  const commits = all.map((each) => (each.reachable ? each.status.commitIndex : 0));
+  return Math.max(0, Math.max(...commits) - member.status.appliedIndex);
 }
 
 /** The storage format of each member that reports one. */
@@ -150,7 +161,7 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
 }
 
-function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'backups'> {
+function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'backups' | 'lag'> {
   if (!response.reachable) {
     return {
       name,

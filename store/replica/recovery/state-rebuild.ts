@@ -105,7 +105,10 @@ export async function rebuildState(
   }
 }
 
-/** Tries the peers in turn, until one provides its state. */
+/**
+ * Tries the peers in turn, until one provides its state. The first round is for the leader, which
+ * keeps the entries after the state that it sends (R113).
+ */
 async function receiveFromAny(
   options: ReplicaOptions,
   log: LogExtent,
@@ -114,17 +117,18 @@ async function receiveFromAny(
   const { config, clock } = options;
   const peers = sourcesOf(config);
   let said = '';
-  for (;;) {
+  for (let requiresLeader = true; ; requiresLeader = false) {
     const reasons: string[] = [];
     for (const peer of peers) {
       try {
-        return await receiveFrom(options, log, peer);
+        return await receiveFrom(options, log, { address: peer.address, requiresLeader });
       } catch (error) {
         // Any other error is a local fault, and fatal.
         if (!isStoreError(error)) throw error;
         reasons.push(`${peer.name}: ${error.message}`);
       }
     }
+    if (requiresLeader) continue;
     const reason = reasons.join('; ');
     if (reason !== said)
       logger.warn('waiting for a healthy peer to rebuild the state from', { reason });
@@ -136,12 +140,12 @@ async function receiveFromAny(
 async function receiveFrom(
   options: ReplicaOptions,
   log: LogExtent,
-  { address }: ReplicaPeer,
+  peer: { readonly address: string; readonly requiresLeader: boolean },
 ): Promise<KvEngine> {
   const { network, clock, config, engines } = options;
   const { clusterId } = config;
   // A serializable snapshot suffices: without this member there may be no quorum to confirm one.
-  const source = { network, clock, address, serializable: true, silenceMs: SILENCE_MS };
+  const source = { network, clock, ...peer, serializable: true, silenceMs: SILENCE_MS };
   const reading = await openRemoteSnapshot({ ...source, withSessions: true });
   try {
     const engine = await engines.replaceDamaged();

@@ -2,7 +2,7 @@
  * Snapshot downloads by clients. Each pins the data that is overwritten meanwhile, so their number
  * is limited, and each ends when its reader is idle for long or after an hour.
  */
-import type { Cancel, Clock } from '../../../base/ports/clock';
+import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { ExportContent } from '../../state';
@@ -15,6 +15,8 @@ export const READING_LIMITS = {
   /** The idle timeout between a piece and the request for the next one. */
   silenceMs: 30_000,
   durationMs: 60 * 60 * 1_000,
+  /** The time that a rebuilt member has to open its state and rejoin. */
+  rejoinMs: 60_000,
 } as const;
 
 interface StateMeta {
@@ -33,6 +35,8 @@ export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** Exports the current state. */
   readonly exportState: (content: ExportContent) => StateSource;
+  /** Keeps the log after the current state, for a member that rebuilds its own (R113). */
+  readonly holdLog?: () => Cancel | undefined;
   /** Called when a download finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
@@ -41,7 +45,7 @@ export interface SnapshotReadingsOptions {
 export class SnapshotReadings {
   readonly #options: SnapshotReadingsOptions;
   readonly #open = new Set<StateSource | TimedReading>();
-  #isStopped = false;
+  readonly #stopping = new AbortController();
 
   constructor(options: SnapshotReadingsOptions) {
     this.#options = options;
@@ -49,7 +53,7 @@ export class SnapshotReadings {
 
   /** Begins to read the present state. */
   async open(content: ExportContent = 'backup'): Promise<SnapshotReading> {
-    if (this.#isStopped) {
+    if (this.#stopping.signal.aborted) {
       throw storeError('STORE_STOPPED', 'Snapshot download failed: the member is shutting down');
     }
     const { readingsMax } = READING_LIMITS;
@@ -59,13 +63,18 @@ export class SnapshotReadings {
         `Too many concurrent snapshot downloads (limit ${readingsMax}): try again later`,
       );
     }
-    const { clock, exportState } = this.#options;
+    const { clock, exportState, holdLog } = this.#options;
     const source = exportState(content);
+    const releaseLog = content === 'whole' ? holdLog?.() : undefined;
     this.#open.add(source);
     try {
       const meta = await source.meta();
       const reading = new TimedReading(clock, source, meta, {
-        onClosed: () => this.#open.delete(reading),
+        onClosed: () => {
+          this.#open.delete(reading);
+          if (releaseLog === undefined) return;
+          void delay(clock, READING_LIMITS.rejoinMs, this.#stopping.signal).then(releaseLog);
+        },
         onError: (error) => this.#tell(error),
       });
       // A stop may have closed the source meanwhile.
@@ -73,6 +82,7 @@ export class SnapshotReadings {
       else reading.close();
       return reading;
     } catch (error) {
+      releaseLog?.();
       this.#tell(error);
       throw error;
     } finally {
@@ -82,7 +92,7 @@ export class SnapshotReadings {
 
   /** Closes all downloads, and rejects later ones. */
   stop(): void {
-    this.#isStopped = true;
+    this.#stopping.abort();
     for (const reading of [...this.#open]) reading.close();
     this.#open.clear();
   }

@@ -21,6 +21,8 @@ export interface RemoteSnapshotOptions {
   /** See `SnapshotSource`. */
   readonly serializable: boolean;
   readonly withSessions?: boolean;
+  /** Fails unless the replica says that it leads. */
+  readonly requiresLeader?: boolean;
   /** The timeout for the connection, and for each piece. */
   readonly silenceMs: number;
 }
@@ -80,7 +82,11 @@ class Questions {
     this.#options = options;
     const { network, address } = options;
     this.#connection = new ClientConnection(network, address, {
-      onReady: () => this.#send(),
+      onReady: ({ memberId, leaderView }) => {
+        const isLeader = leaderView?.leaderId === memberId;
+        if (isLeader || options.requiresLeader !== true) this.#send();
+        else this.close('not the leader');
+      },
       onMessage: (_from, { id, body }) => this.#answer(id, body),
       onHealth: () => undefined,
       onGoodbye: () => undefined,

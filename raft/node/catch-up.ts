@@ -1,0 +1,211 @@
+/**
+ * What a member does so that the others can always catch up. It releases its log to the disk and
+ * keeps it there for them (R40, R113). As leader it reads that log back, and slows the writers for
+ * a member that would never gain otherwise (R112).
+ */
+import { mark } from '../../base/mark';
+import type { Cancel } from '../../base/ports/clock';
+import { membersOf } from '../core';
+import type { Index, MemberId, ProgressStatus, RawNode, Ready } from '../core';
+import { Laggards, SAMPLE_MS } from './laggards';
+import type { RaftNodeOptions } from './options';
+import { budgetOf, DEFAULT_LOG_RETENTION, releasableIndex, type LogRetention } from './retention';
+import type { SnapshotSender } from './snapshot-sender';
+import { WritePause } from './write-pause';
+
+/** The free space is checked this often, and after each release. */
+const TRIM_SAMPLES = 10;
+/** The resolution of pauses. */
+const PACE_MS = 10;
+
+/** The parts of the node that a {@link CatchUp} uses. */
+export interface CatchUpOptions {
+  readonly options: RaftNodeOptions;
+  readonly core: RawNode;
+  readonly sender: SnapshotSender;
+  /** Gives the core input, unless the node has stopped. */
+  readonly feed: (input: () => void) => void;
+  /** Writes that waited for a pause may go on. */
+  readonly onResume: (appliedIndex: number) => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** Keeps and serves the log for lagging members. */
+export class CatchUp {
+  readonly #parts: CatchUpOptions;
+  readonly #retention: LogRetention;
+  readonly #laggards = new Laggards();
+  readonly #pause = new WritePause();
+  readonly #holds = new Set<{ readonly index: number }>();
+  /** The index of each member's last snapshot, until the member has caught up. */
+  readonly #delivered = new Map<MemberId, number>();
+  #stopPacing: Cancel | undefined;
+  #isSlowingLogged = false;
+  #sinceSampleMs = 0;
+  #samples = 0;
+  #isTrimming = false;
+
+  constructor(parts: CatchUpOptions) {
+    this.#parts = parts;
+    this.#retention = parts.options.retention ?? DEFAULT_LOG_RETENTION;
+    parts.sender.onDelivered = (id, index) => void this.#delivered.set(id, index);
+    this.#giveUp(parts.options.wal.log.firstIndex() - 1);
+  }
+
+  /** The oldest entry in memory or on disk that is still served. */
+  get firstIndex(): Index {
+    const { log, retained } = this.#parts.options.wal;
+    return Math.min(log.firstIndex(), retained.index + 1) as Index;
+  }
+
+  /** Whether new writes must wait for a slow member. */
+  get isPausing(): boolean {
+    return this.#pause.isOn;
+  }
+
+  /** Keeps the entries after `index`, as for a snapshot's receiver, until it is cancelled. */
+  hold(index: number): Cancel {
+    const hold = { index };
+    this.#holds.add(hold);
+    return () => void this.#holds.delete(hold);
+  }
+
+  /** Starts the reads that a Ready asks for, and notes its snapshots. */
+  take({ retainedDue = [], snapshotsDue }: Ready): void {
+    const { options, core, feed, onFailure } = this.#parts;
+    for (const { id, index } of retainedDue) {
+      const read = options.wal.retained.read(index);
+      read.then((part) => feed(() => core.retainedRead(id, part)), onFailure);
+    }
+    for (const id of snapshotsDue) {
+      this.#warnIfRepeated(id);
+      this.#laggards.noteSnapshot(id);
+    }
+  }
+
+  /** Releases what the retention allows, after entries were applied. */
+  release(): void {
+    const { wal, stateMachine } = this.#parts.options;
+    const index = releasableIndex(wal.log, stateMachine.durableAppliedIndex(), this.#retention);
+    if (index === undefined) return;
+    this.#giveUp(index);
+    wal.releaseRetaining(index).then(() => this.#trim(), this.#parts.onFailure);
+  }
+
+  tick(): void {
+    const { options } = this.#parts;
+    this.#sinceSampleMs += options.settings.tickMs;
+    if (this.#sinceSampleMs < SAMPLE_MS) return;
+    this.#sinceSampleMs = 0;
+    this.#sample();
+    this.#giveUp(options.wal.log.firstIndex() - 1);
+    if (this.#samples++ % TRIM_SAMPLES === 0) this.#trim();
+  }
+
+  /** This member's term as leader has ended. */
+  onLeaderChange(): void {
+    this.#laggards.reset();
+    this.#delivered.clear();
+    this.#slowFor([]);
+  }
+
+  #others(): readonly ProgressStatus[] {
+    const { id: own, progress } = this.#parts.core.status();
+    return progress.filter(({ id }) => id !== own);
+  }
+
+  #sample(): void {
+    const { core, sender } = this.#parts;
+    const others = this.#others();
+    if (others.length === 0) this.#laggards.reset();
+    // A member that takes appends again would only be set back by a snapshot.
+    const needed = others.filter(({ state }) => state !== 'replicate').map(({ id }) => id);
+    sender.keepOnly((id) => needed.includes(id));
+    for (const id of sender.sending) this.#laggards.noteSnapshot(id);
+    this.#slowFor(this.#laggards.sample(core.status().commitIndex, others));
+    for (const id of this.#delivered.keys()) {
+      if (!this.#laggards.isCatchingUp(id)) this.#delivered.delete(id);
+    }
+    this.#isSlowingLogged &&= others.some(({ id }) => this.#laggards.isCatchingUp(id));
+  }
+
+  #slowFor(slow: readonly MemberId[]): void {
+    if (slow.length === 0) {
+      this.#stopPacing?.();
+      this.#stopPacing = undefined;
+      this.#pause.end();
+      return;
+    }
+    this.#stopPacing ??= this.#pace();
+    if (this.#isSlowingLogged) return;
+    this.#isSlowingLogged = true;
+    mark('writes slowed for a member');
+    this.#parts.options.logger.info('slowing writes until a member has caught up', {
+      peer: slow.join(),
+    });
+  }
+
+  /** Pauses follow the clock: ticks come in batches, and a starved member drops some. */
+  #pace(): Cancel {
+    const { options, core, feed, onResume } = this.#parts;
+    const sinceMs = options.clock.monotonicMs();
+    const appliedBefore = core.status().appliedIndex;
+    const step = (): void => {
+      const { lastIndex, appliedIndex } = core.status();
+      this.#pause.pass(options.clock.monotonicMs() - sinceMs, appliedBefore < lastIndex);
+      this.#stopPacing = this.#pace();
+      if (!this.#pause.isOn) onResume(appliedIndex);
+    };
+    return options.clock.after(PACE_MS, () => feed(step));
+  }
+
+  #warnIfRepeated(id: MemberId): void {
+    const { wal, logger } = this.#parts.options;
+    const index = this.#delivered.get(id);
+    if (index === undefined) return;
+    this.#delivered.delete(id);
+    const match = this.#others().find((each) => each.id === id)?.match ?? 0;
+    const cause =
+      wal.retained.causeOfLoss(Math.max(index, match)) ??
+      (index < wal.retained.index
+        ? 'it made no progress for a minute, so the log after the last one was released'
+        : 'it has not installed the last one');
+    logger.warn('a member needs a second snapshot in a row', { peer: id, cause });
+  }
+
+  /** The lowest index that a member has or is about to get, and is owed the entries after. */
+  #awaitedIndex(): number {
+    const { sender } = this.#parts;
+    const owed = this.#others()
+      .filter((progress) => this.#laggards.isOwedEntries(progress))
+      .map(({ id, match, needsSnapshot }) => (needsSnapshot ? sender.indexFor(id) : match));
+    return Math.min(...owed, ...[...this.#holds].map(({ index }) => index));
+  }
+
+  /** Without a budget, only awaited entries outlast their release from memory. */
+  #giveUp(releasedIndex: number): void {
+    if (this.#budget(0) > 0) return;
+    this.#parts.options.wal.retained.giveUpTo(Math.min(releasedIndex, this.#awaitedIndex()));
+  }
+
+  /** A member without peers keeps no log for them. */
+  #budget(stateBytes: number): number {
+    const isAlone = membersOf(this.#parts.core.status().confState).length === 1;
+    return isAlone ? 0 : budgetOf(this.#retention, stateBytes);
+  }
+
+  #trim(): void {
+    const { options, onFailure } = this.#parts;
+    const { wal, stateMachine } = options;
+    if (this.#isTrimming || wal.retained.bytes === 0) return;
+    this.#isTrimming = true;
+    const trim = async (): Promise<void> => {
+      // A state that is being replaced or closed has no size. The next attempt gets one.
+      const [size] = await Promise.allSettled([stateMachine.sizeBytes?.() ?? 0]);
+      if (size.status === 'rejected') return;
+      const [budgetBytes, awaitedIndex] = [this.#budget(size.value), this.#awaitedIndex()];
+      await wal.retained.trim({ budgetBytes, awaitedIndex, reservedBytes: size.value });
+    };
+    trim().then(() => (this.#isTrimming = false), onFailure);
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Follows the members that are catching up with a leader, from one sample of their progress to the
+ * next. It decides which entries they are owed (R113), and whether writes must pause (R112).
+ *
+ *   current --gets a snapshot, or advances while it is far behind--> catching up
+ *   catching up --has applied what was committed one sample ago--> current
+ *   catching up --makes no progress for a minute--> stuck, until it makes some
+ */
+import type { MemberId, ProgressStatus } from '../core';
+
+/** The time between two samples. */
+export const SAMPLE_MS = 1_000;
+/** A member is far behind if it lacks what was committed this many samples ago. */
+const BEHIND_SAMPLES = 3;
+/** Without progress for this many samples a member is stuck. A snapshot's transfer has the same. */
+const STUCK_SAMPLES = 60;
+/** Writers get this share of a member's rate, and it catches up with the rest. */
+const WRITERS_SHARE = 3 / 4;
+/** Pauses halve the rate of writes at most, so they cannot help a member that is far slower. */
+const HOPELESS_SHARE = 1 / 4;
+
+interface Member {
+  applied: number;
+  idleSamples: number;
+  isCatchingUp: boolean;
+  /** The entries that it could have spared the writers since it began to catch up. */
+  lead: number;
+}
+
+/** A leader's view of the others. */
+export class Laggards {
+  #members = new Map<MemberId, Member>();
+  /** The commitIndex at the last samples, newest first. */
+  #commits: number[] = [];
+
+  /** Forgets everything, as when a term ends. */
+  reset(): void {
+    this.#members.clear();
+    this.#commits = [];
+  }
+
+  /** Whether the member has fallen behind or got a snapshot, and has not caught up since. */
+  isCatchingUp(id: MemberId): boolean {
+    return this.#members.get(id)?.isCatchingUp ?? false;
+  }
+
+  isStuck(id: MemberId): boolean {
+    return (this.#members.get(id)?.idleSamples ?? 0) >= STUCK_SAMPLES;
+  }
+
+  /** A member that is catching up may be silent for a while, as when it installs a snapshot. */
+  isOwedEntries({ id, isRecentlyActive }: ProgressStatus): boolean {
+    return !this.isStuck(id) && (isRecentlyActive || this.isCatchingUp(id));
+  }
+
+  /** A snapshot is on its way to the member. */
+  noteSnapshot(id: MemberId): void {
+    this.#members.set(id, { applied: 0, idleSamples: 0, isCatchingUp: true, lead: 0 });
+  }
+
+  /** Takes a sample; returns the members that writes must wait for until the next one. */
+  sample(commitIndex: number, others: readonly ProgressStatus[]): MemberId[] {
+    const before = this.#members;
+    const written = commitIndex - (this.#commits[0] ?? commitIndex);
+    const slow: MemberId[] = [];
+    this.#members = new Map();
+    for (const { id, match, unapplied, needsSnapshot } of others) {
+      const member = before.get(id) ?? { applied: 0, idleSamples: 0, isCatchingUp: false, lead: 0 };
+      this.#members.set(id, member);
+      const applied = needsSnapshot ? 0 : match - unapplied;
+      // The step from 0 is a snapshot or a first response, and says nothing about a rate.
+      const advanced = member.applied === 0 ? 0 : applied - member.applied;
+      const isCurrent = applied > 0 && applied >= (this.#commits[0] ?? commitIndex);
+      member.idleSamples = isCurrent || applied > member.applied ? 0 : member.idleSamples + 1;
+      member.applied = applied;
+      if (isCurrent) Object.assign(member, { isCatchingUp: false, lead: 0 });
+      if (advanced <= 0) continue;
+      member.isCatchingUp ||= applied < (this.#commits[BEHIND_SAMPLES - 1] ?? 0);
+      if (!member.isCatchingUp) continue;
+      member.lead += WRITERS_SHARE * advanced - written;
+      if (member.lead < 0 && advanced >= HOPELESS_SHARE * written) slow.push(id);
+    }
+    this.#commits = [commitIndex, ...this.#commits.slice(0, BEHIND_SAMPLES - 1)];
+    return slow;
+  }
+}
