@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import type { KeyValue, OperationResult, Txn, TxnResult } from '../kv';
 import { World } from '../test-support/wire-world';
+import { hasDeleted } from './lock';
 import { StoreClient } from './store-client';
 import type { OperationInput, TxnInput } from './txn';
 
@@ -150,4 +151,15 @@ withStore('a variable takes the results of different transactions', async (t, st
 
   const [counted] = await Promise.all([store.txn({ success: [{ kind: 'range', key: 'a' }] })]);
   t.equal(counted.results[0].count, 1);
+});
+
+t.test("a delete that finds a lock's key gone does not count as the holder's own", (t) => {
+  const key = Buffer.from('job/1');
+  const txn = { compare: [], success: [{ kind: 'deleteRange', range: { key } }], failure: [] };
+  const ended = (deleted: number): boolean => {
+    const result = { succeeded: true, results: [{ kind: 'deleteRange', deleted }] };
+    return hasDeleted(txn as never, result as never, key);
+  };
+  t.strictSame([ended(0), ended(1)], [false, true]);
+  t.end();
 });
