@@ -56,14 +56,15 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = [
     'R113',
     'a lost response costs a second snapshot',
     'raft/core/snapshot.ts',
-    `hintIndex > 0 && hintIndex >= state.retainedIndex()`,
+    `hintIndex > progress.triedIndex && hintIndex >= state.retainedIndex()`,
     `false`,
   ),
-  mutant('R112', 'writes never pause', LAGGARDS, `member.lead < 0 &&`, `false &&`),
+  mutant('R112', 'writes never pause', LAGGARDS, `member.lead >= 0 ||`, `true ||`),
   mutant(
     'R112',
     'a hopeless member slows the writers',
     LAGGARDS,
-    ` && advanced >= HOPELESS_SHARE * written`,
+    ` || advanced < HOPELESS_SHARE * written`,
   ),
+  mutant('R112', 'pauses go on although they fail', LAGGARDS, `lag < trial.lag`, `true`),
 ];

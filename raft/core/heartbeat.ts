@@ -79,9 +79,9 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
   }
   noteReadAcknowledged(state, message);
   noteLeaseConfirmed(state);
-  if (progress.match < state.log.lastIndex || progress.flow.kind !== 'replicate') {
-    sendProbe(state, message.from);
-  }
+  // The response also says how far the member has applied by now.
+  const isBehind = progress.match < state.log.lastIndex || progress.unapplied > 0;
+  if (isBehind || progress.flow.kind !== 'replicate') sendProbe(state, message.from);
 }
 
 /** Steps down unless a quorum (of both halves if joint, R53) responded since the last check. */

@@ -65,6 +65,8 @@ export interface Progress {
   isPassive: boolean;
   /** Committed entries that it had not applied at that response; 0 unless they were many. */
   unapplied: number;
+  /** The end of its log at which appends were last tried in place of a snapshot. */
+  triedIndex: number;
   /** The part of the retained log that its appends are cut from (`retained.ts`). */
   retained: AppendSource | 'reading' | undefined;
   flow: Probe | Replicate | Snapshotting;
@@ -82,6 +84,7 @@ export function newProgress(next: Index): Progress {
     wasRecentlyActive: false,
     isPassive: false,
     unapplied: 0,
+    triedIndex: 0,
     retained: undefined,
     flow: { kind: 'probe', isPaused: false },
   };

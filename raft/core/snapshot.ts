@@ -94,8 +94,8 @@ export function needSnapshot(state: RaftState, id: MemberId, progress: Progress)
 
 /**
  * Handles a rejected probe from a member that awaits a snapshot. That is normal during the
- * transfer; after `snapshotRetryTicks` another snapshot is requested, unless the member's log ends
- * in the retained one. Then it has installed the snapshot, and its response was lost.
+ * transfer; after `snapshotRetryTicks` another snapshot is requested. But if its log ends in the
+ * retained one, it has rebuilt its state or its response was lost, and appends are tried once.
  */
 export function noteStillBehind(
   state: RaftState,
@@ -105,13 +105,16 @@ export function noteStillBehind(
 ): void {
   const { flow } = progress;
   if (flow.kind !== 'snapshotting') return;
-  if (state.tickCount - flow.sinceTick < state.config.snapshotRetryTicks) return;
-  mark('snapshot report lost');
-  if (hintIndex > 0 && hintIndex >= state.retainedIndex()) {
+  if (hintIndex > progress.triedIndex && hintIndex >= state.retainedIndex()) {
+    progress.triedIndex = hintIndex;
     // The probe at `next` is rejected as well, and that leads to the member's position.
     progress.flow = { kind: 'probe', isPaused: false };
     state.isAppendDue = true;
-  } else needSnapshot(state, id, progress);
+    return;
+  }
+  if (state.tickCount - flow.sinceTick < state.config.snapshotRetryTicks) return;
+  mark('snapshot report lost');
+  needSnapshot(state, id, progress);
 }
 
 /** Takes the members for `Ready.snapshotsDue`, except those that have caught up since. */

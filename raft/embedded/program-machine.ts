@@ -105,7 +105,7 @@ export class ProgramMachine implements StateMachine {
     return this.snapshots.durable.meta.index;
   }
 
-  sizeBytes(): number {
+  stateSizeOnDisk(): number {
     return this.snapshots.durable.bytes;
   }
 

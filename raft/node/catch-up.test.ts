@@ -4,6 +4,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { MemberId } from '../core';
 import { RaftCluster, type MemberLife } from '../test-support/raft-cluster';
+import { Laggards } from './laggards';
 import { budgetOf, DEFAULT_LOG_RETENTION } from './retention';
 import { WritePause } from './write-pause';
 
@@ -160,7 +161,7 @@ async function withSlowMember(workMs: number, seconds: number) {
 }
 
 t.test('writers slow down for a member that is too slow, by half at most (R112)', async (t) => {
-  const { rates, lags } = await withSlowMember(28, 45);
+  const { rates, lags } = await withSlowMember(28, 40);
   const best = rates[1]!;
   t.ok(Math.min(...rates) >= 0.45 * best, rates.join());
   t.ok(Math.max(...lags) < 5 * best, lags.join());
@@ -174,20 +175,52 @@ t.test('a stuck or far slower member does not slow them', async (t) => {
   }
 });
 
+t.test('pauses that do not help are suspended', (t) => {
+  const laggards = new Laggards();
+  let [commitIndex, match, pausedSamples, warnings] = [1, 1, 0, 0];
+  for (let sample = 0, isPaused = false; sample < 700; sample++) {
+    commitIndex += isPaused ? 50 : 100;
+    match += 40;
+    const progress = { id: 'a', match, unapplied: 0, needsSnapshot: false };
+    const { slow, tooSlow } = laggards.sample(commitIndex, [progress as never]);
+    isPaused = slow.length > 0;
+    pausedSamples += slow.length;
+    warnings += tooSlow.length;
+  }
+  t.strictSame([pausedSamples, warnings], [60, 2]);
+  t.end();
+});
+
+t.test('a leader learns that a member has applied its backlog, without a write', async (t) => {
+  const cluster = new RaftCluster('backlog', 3);
+  await cluster.startAll();
+  const leader = await cluster.untilLeader();
+  const slow = [...cluster.lives.values()].find((life) => life !== leader)!;
+  const unapplied = () => Math.max(...leader.node.status().progress.map((each) => each.unapplied));
+  slow.machine.workMs = 200;
+  for (let i = 0; i < 1_500; i++) void leader.node.propose(utf8('x'));
+  await cluster.simulator.runFor(100);
+  await cluster.put(leader, 'last');
+  await cluster.simulator.runUntil('it reports', () => unapplied() > 1_000);
+  await cluster.untilEqual();
+  await cluster.simulator.runFor(500);
+  t.equal(unapplied(), 0);
+});
+
 t.test('a pause ends after 400 ms, and a leader that is mostly idle has none', (t) => {
   const pause = new WritePause();
   const pattern = (isBusy: (tick: number) => boolean): string =>
-    Array.from({ length: 12 }, (_, tick) => {
+    Array.from({ length: 20 }, (_, tick) => {
       pause.pass(50, isBusy(tick));
       return pause.isOn ? '-' : 'w';
     }).join('');
   t.equal(
     pattern((tick) => tick % 2 === 0),
-    'wwwwwwwwwwww',
+    'w'.repeat(20),
   );
   t.equal(
     pattern(() => true),
-    'w--------ww-',
+    'w--------wwwwwwww---',
   );
   t.end();
 });

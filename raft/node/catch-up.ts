@@ -5,8 +5,7 @@
  */
 import { mark } from '../../base/mark';
 import type { Cancel } from '../../base/ports/clock';
-import { membersOf } from '../core';
-import type { Index, MemberId, ProgressStatus, RawNode, Ready } from '../core';
+import { membersOf, type MemberId, type ProgressStatus, type RawNode, type Ready } from '../core';
 import { Laggards, SAMPLE_MS } from './laggards';
 import type { RaftNodeOptions } from './options';
 import { budgetOf, DEFAULT_LOG_RETENTION, releasableIndex, type LogRetention } from './retention';
@@ -44,6 +43,7 @@ export class CatchUp {
   #sinceSampleMs = 0;
   #samples = 0;
   #isTrimming = false;
+  #stateBytes = 0;
 
   constructor(parts: CatchUpOptions) {
     this.#parts = parts;
@@ -52,15 +52,14 @@ export class CatchUp {
     this.#giveUp(parts.options.wal.log.firstIndex() - 1);
   }
 
-  /** The oldest entry in memory or on disk that is still served. */
-  get firstIndex(): Index {
-    const { log, retained } = this.#parts.options.wal;
-    return Math.min(log.firstIndex(), retained.index + 1) as Index;
-  }
-
   /** Whether new writes must wait for a slow member. */
   get isPausing(): boolean {
     return this.#pause.isOn;
+  }
+
+  /** Lets the writes that wait go on, as before a transfer of leadership. */
+  endPause(): void {
+    this.#pause.end();
   }
 
   /** Keeps the entries after `index`, as for a snapshot's receiver, until it is cancelled. */
@@ -115,14 +114,18 @@ export class CatchUp {
   }
 
   #sample(): void {
-    const { core, sender } = this.#parts;
+    const { options, core, sender } = this.#parts;
     const others = this.#others();
     if (others.length === 0) this.#laggards.reset();
     // A member that takes appends again would only be set back by a snapshot.
     const needed = others.filter(({ state }) => state !== 'replicate').map(({ id }) => id);
     sender.keepOnly((id) => needed.includes(id));
     for (const id of sender.sending) this.#laggards.noteSnapshot(id);
-    this.#slowFor(this.#laggards.sample(core.status().commitIndex, others));
+    const { slow, tooSlow } = this.#laggards.sample(core.status().commitIndex, others);
+    this.#slowFor(slow);
+    for (const peer of tooSlow) {
+      options.logger.warn('a member is too slow to catch up, even with slowed writes', { peer });
+    }
     for (const id of this.#delivered.keys()) {
       if (!this.#laggards.isCatchingUp(id)) this.#delivered.delete(id);
     }
@@ -200,11 +203,13 @@ export class CatchUp {
     if (this.#isTrimming || wal.retained.bytes === 0) return;
     this.#isTrimming = true;
     const trim = async (): Promise<void> => {
-      // A state that is being replaced or closed has no size. The next attempt gets one.
-      const [size] = await Promise.allSettled([stateMachine.sizeBytes?.() ?? 0]);
-      if (size.status === 'rejected') return;
-      const [budgetBytes, awaitedIndex] = [this.#budget(size.value), this.#awaitedIndex()];
-      await wal.retained.trim({ budgetBytes, awaitedIndex, reservedBytes: size.value });
+      try {
+        this.#stateBytes = (await stateMachine.stateSizeOnDisk?.()) ?? 0;
+      } catch {
+        // A state that is being replaced or closed has no size, so the last one counts.
+      }
+      const [budgetBytes, awaitedIndex] = [this.#budget(this.#stateBytes), this.#awaitedIndex()];
+      await wal.retained.trim({ budgetBytes, awaitedIndex, reservedBytes: this.#stateBytes });
     };
     trim().then(() => (this.#isTrimming = false), onFailure);
   }

@@ -12,7 +12,8 @@ function scripted() {
   const status = { commitIndex: 10, appliedIndex: 0 };
   const apply = { isBehind: true, confState: simpleConfState([from]) };
   const log = { dataBytes: 0, firstIndex: () => 1, lastIndex: () => 20 };
-  const core = { status: () => status, step: ({ name }: { name: string }) => stepped.push(name) };
+  const step = ({ name }: { name: string }) => stepped.push(name);
+  const core = { status: () => status, step, reportDisconnected: (name: string) => step({ name }) };
   const disk = { admits: () => true };
   const catchUp = { isPausing: false };
   const inbox = new Inbox({ core, log, apply, disk, catchUp, holdTicksMax: 2 } as never);
@@ -81,6 +82,19 @@ t.test('appends wait in order while too much is committed and not applied', (t) 
   send('of the new leader', 'appendEntries', 0, 2);
   inbox.applied((status.appliedIndex = 20));
   t.strictSame(stepped, ['of the new leader']);
+  t.end();
+});
+
+t.test('appends that wait are dropped once their leader seems lost', (t) => {
+  const { inbox, stepped, status, log, send } = scripted();
+  log.dataBytes = 200 * MIB;
+  for (const lose of [() => send('vote', 'preVote'), () => inbox.disconnected(from)]) {
+    status.appliedIndex = 0;
+    send('waits', 'appendEntries');
+    lose();
+    inbox.applied((status.appliedIndex = 10));
+  }
+  t.strictSame(stepped, ['vote', from]);
   t.end();
 });
 

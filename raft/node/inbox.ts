@@ -8,7 +8,7 @@
  * - On a follower whose apply is far behind, appends wait, since its log is in memory. That fills
  *   the leader's window. Dropping them would make the leader send a whole window again and again.
  */
-import type { AppendEntries, Message, RawNode } from '../core';
+import type { AppendEntries, MemberId, Message, RawNode } from '../core';
 import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
 import type { CatchUp } from './catch-up';
@@ -25,7 +25,7 @@ const APPEND_OVERHEAD_BYTES = 4096;
 
 /** What an {@link Inbox} consults, and the core that it feeds. */
 export interface InboxOptions {
-  readonly core: Pick<RawNode, 'step' | 'status'>;
+  readonly core: Pick<RawNode, 'step' | 'status' | 'reportDisconnected'>;
   readonly log: Pick<Wal['log'], 'dataBytes' | 'firstIndex' | 'lastIndex'>;
   readonly disk: Pick<DiskHealth, 'admits'>;
   readonly apply: Pick<ApplyPipeline, 'confState' | 'isBehind'>;
@@ -60,6 +60,7 @@ export class Inbox {
   receive(messages: readonly Message[]): void {
     const { apply, catchUp } = this.#options;
     for (const message of messages) {
+      if (message.kind === 'preVote' || message.kind === 'requestVote') this.#dropAppends();
       if (message.kind === 'appendEntries') this.#receiveAppend(message);
       else if (message.kind !== 'propose') this.#deliver(message);
       else if (this.#held.length > 0 || apply.isBehind || catchUp.isPausing) this.#hold(message);
@@ -85,12 +86,21 @@ export class Inbox {
     if (isWaiting) this.applied(this.#options.core.status().appliedIndex);
   }
 
+  /** The connection from a member is lost (R14). */
+  disconnected(id: MemberId): void {
+    if (this.#appends[0]?.from === id) this.#dropAppends();
+    this.#options.core.reportDisconnected(id);
+  }
+
+  /** The appends of a lost leader would make it look alive, and so delay the election. */
+  #dropAppends(): void {
+    this.#appends = [];
+    this.#appendBytes = 0;
+  }
+
   #receiveAppend(message: AppendEntries): void {
-    if (message.term > (this.#appends[0]?.term ?? Infinity)) {
-      // A new leader's first entry must not wait behind those of the old one.
-      this.#appends = [];
-      this.#appendBytes = 0;
-    }
+    // A new leader's first entry must not wait behind those of the old one.
+    if (message.term > (this.#appends[0]?.term ?? Infinity)) this.#dropAppends();
     if (this.#appends.length === 0 && !this.#isSurplus(message)) this.#deliver(message);
     else if (this.#appendBytes < HELD_BYTES_MAX) {
       this.#appends.push(message);

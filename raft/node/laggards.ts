@@ -18,6 +18,17 @@ const STUCK_SAMPLES = 60;
 const WRITERS_SHARE = 3 / 4;
 /** Pauses halve the rate of writes at most, so they cannot help a member that is far slower. */
 const HOPELESS_SHARE = 1 / 4;
+/** Pauses that have not reduced a member's lag after this many samples are suspended. */
+const TRIAL_SAMPLES = 30;
+const SUSPENDED_SAMPLES = 600;
+
+/** The verdicts of one sample. */
+interface Verdicts {
+  /** Writes must pause for these members until the next sample. */
+  readonly slow: MemberId[];
+  /** The pauses for these have failed, and are now suspended. */
+  readonly tooSlow: MemberId[];
+}
 
 interface Member {
   applied: number;
@@ -25,6 +36,10 @@ interface Member {
   isCatchingUp: boolean;
   /** The entries that it could have spared the writers since it began to catch up. */
   lead: number;
+  /** Its lag when the current series of pauses began, and their number of samples. */
+  trial?: { readonly lag: number; samples: number } | undefined;
+  /** The sample from which on it may cause pauses again. */
+  suspendedUntil?: number;
 }
 
 /** A leader's view of the others. */
@@ -32,6 +47,7 @@ export class Laggards {
   #members = new Map<MemberId, Member>();
   /** The commitIndex at the last samples, newest first. */
   #commits: number[] = [];
+  #samples = 0;
 
   /** Forgets everything, as when a term ends. */
   reset(): void {
@@ -58,11 +74,11 @@ export class Laggards {
     this.#members.set(id, { applied: 0, idleSamples: 0, isCatchingUp: true, lead: 0 });
   }
 
-  /** Takes a sample; returns the members that writes must wait for until the next one. */
-  sample(commitIndex: number, others: readonly ProgressStatus[]): MemberId[] {
+  sample(commitIndex: number, others: readonly ProgressStatus[]): Verdicts {
     const before = this.#members;
     const written = commitIndex - (this.#commits[0] ?? commitIndex);
-    const slow: MemberId[] = [];
+    const verdicts: Verdicts = { slow: [], tooSlow: [] };
+    this.#samples += 1;
     this.#members = new Map();
     for (const { id, match, unapplied, needsSnapshot } of others) {
       const member = before.get(id) ?? { applied: 0, idleSamples: 0, isCatchingUp: false, lead: 0 };
@@ -73,14 +89,26 @@ export class Laggards {
       const isCurrent = applied > 0 && applied >= (this.#commits[0] ?? commitIndex);
       member.idleSamples = isCurrent || applied > member.applied ? 0 : member.idleSamples + 1;
       member.applied = applied;
-      if (isCurrent) Object.assign(member, { isCatchingUp: false, lead: 0 });
+      if (isCurrent) Object.assign(member, { isCatchingUp: false, lead: 0, trial: undefined });
       if (advanced <= 0) continue;
       member.isCatchingUp ||= applied < (this.#commits[BEHIND_SAMPLES - 1] ?? 0);
-      if (!member.isCatchingUp) continue;
+      if (!member.isCatchingUp || this.#samples < (member.suspendedUntil ?? 0)) continue;
       member.lead += WRITERS_SHARE * advanced - written;
-      if (member.lead < 0 && advanced >= HOPELESS_SHARE * written) slow.push(id);
+      if (member.lead >= 0 || advanced < HOPELESS_SHARE * written) continue;
+      verdicts[this.#judge(member, commitIndex - applied)].push(id);
     }
     this.#commits = [commitIndex, ...this.#commits.slice(0, BEHIND_SAMPLES - 1)];
-    return slow;
+    return verdicts;
+  }
+
+  /** Counts a sample with pauses for the member, unless those before it have not helped. */
+  #judge(member: Member, lag: number): keyof Verdicts {
+    const trial = (member.trial ??= { lag, samples: 0 });
+    if (trial.samples++ < TRIAL_SAMPLES) return 'slow';
+    member.trial = undefined;
+    if (lag < trial.lag) return 'slow';
+    member.lead = 0;
+    member.suspendedUntil = this.#samples + SUSPENDED_SAMPLES;
+    return 'tooSlow';
   }
 }

@@ -48,7 +48,7 @@ export interface RaftNodeOptions {
 
 /** The core's status, plus the state of the WAL and of snapshot transfers. */
 export interface RaftNodeStatus extends RaftStatus {
-  /** The oldest entry that a lagging member can still get, from memory or from disk. */
+  /** The oldest entry in memory. Lagging members may get older ones from disk. */
   readonly firstIndex: Index;
   /** The WAL disk's health. If it is full or stuck, a leader steps aside (R67, R68). */
   readonly disk: DiskState;

@@ -128,7 +128,7 @@ export class RaftNode {
       await transport.start({
         receive: (messages) => this.#feed(() => this.#inbox.receive(messages)),
         reportUnreachable: (id) => this.#feed(() => this.#core.reportUnreachable(id)),
-        reportDisconnected: (id) => this.#feed(() => this.#core.reportDisconnected(id)),
+        reportDisconnected: (id) => this.#feed(() => this.#inbox.disconnected(id)),
         snapshots: this.#snapshots.receiver,
         ...(onFirstContact && { onFirstContact }),
       });
@@ -198,6 +198,7 @@ export class RaftNode {
     if (this.#state !== 'running') return Promise.resolve({ kind: 'aborted', reason: 'stopped' });
     try {
       // Earlier proposals go ahead of the transfer.
+      this.#catchUp.endPause();
       this.#flushProposals();
       const outcome = this.#transfers.add(this.#core.transferLeadership(targetId));
       this.#scheduleTurn();
@@ -255,7 +256,7 @@ export class RaftNode {
 
   status(): RaftNodeStatus {
     return {
-      firstIndex: this.#catchUp.firstIndex,
+      firstIndex: this.#options.wal.log.firstIndex(),
       disk: this.#disk.state,
       sendingSnapshotTo: this.#snapshots.sender.sending,
       ...this.#core.status(),

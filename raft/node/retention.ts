@@ -18,8 +18,8 @@ export interface LogRetention {
   readonly releaseEveryBytes: number;
   /**
    * Bytes of released entries to keep on disk, within a quarter of the free space. `auto` is twice
-   * the state's `sizeBytes`, and at least 64 MiB. Without it, they stay only while a member is
-   * catching up.
+   * the state's size, and at least 64 MiB. Without it, they stay only while a member is catching
+   * up.
    */
   readonly retainedBytes?: number | 'auto';
 }

@@ -33,7 +33,7 @@ function follower(cluster: Cluster): MemberId {
 async function leaveBehind(cluster: Cluster, id: MemberId, prefix: string): Promise<void> {
   const leader = cluster.leader()!;
   const reached = cluster.list(id).index;
-  for (let i = 0; leader.node.status().firstIndex <= reached + 2; i++) {
+  for (let i = 0; leader.wal.retained.index <= reached + 1; i++) {
     for (let k = 0; k < 5; k++) void leader.node.propose(utf8(`${prefix}-${i}-${k}`));
     await cluster.simulator.runFor(20);
   }

@@ -22,8 +22,8 @@ export interface StateMachine {
   apply(entries: readonly Entry[], confState: ConfState): Promise<void>;
   /** The highest applied index that survives a power loss; the log is kept above it (R40). */
   durableAppliedIndex(): Index;
-  /** The state's size on disk, which decides how much log is retained. A rejection is not fatal. */
-  sizeBytes?(): number | Promise<number>;
+  /** The state's size in bytes, which decides how much log is retained. A failure is not fatal. */
+  stateSizeOnDisk?(): number | Promise<number>;
   /**
    * A view of the state for the member `to`, as of the durable applied index or later. Applies
    * continue meanwhile; a rejection is not fatal.

@@ -20,13 +20,20 @@ export class WritePause {
 
   /** Counts `ms`, in which the leader had unapplied entries at some time, or at none. */
   pass(ms: number, isBusy: boolean): void {
-    this.#owedMs = Math.max(0, this.#owedMs + (isBusy ? ms : -ms));
+    this.#owedMs = isBusy
+      ? this.#owedMs + ms
+      : Math.max(Math.min(0, this.#owedMs), this.#owedMs - ms);
     if (this.#pausedMs === undefined) {
       if (this.#owedMs >= WORK_MS) this.#pausedMs = 0;
       return;
     }
     this.#pausedMs += ms;
-    if (this.#owedMs === 0 || this.#pausedMs >= PAUSE_MS_MAX) this.end();
+    if (this.#owedMs === 0) this.end();
+    else if (this.#pausedMs >= PAUSE_MS_MAX) {
+      // Other work keeps the leader busy, and writes still get half of the time.
+      this.#owedMs = WORK_MS - this.#pausedMs;
+      this.#pausedMs = undefined;
+    }
   }
 
   end(): void {

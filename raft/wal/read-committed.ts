@@ -40,7 +40,10 @@ export interface CommittedSource {
   readonly signal: AbortSignal;
 }
 
-/** The committed entries of about one segment, from before `index` to after it. Throws if none. */
+/**
+ * The committed entries of about one segment, from before `index` to after it. If an installed
+ * snapshot has replaced those, the part begins after the snapshot instead. Throws at any damage.
+ */
 export async function readCommitted(index: Index, source: CommittedSource): Promise<LogReader> {
   const { segments, known, clock, signal } = source;
   // Search from the end: after a truncation (R22, R41), nextIndex is not monotonic.
@@ -70,8 +73,8 @@ export async function readCommitted(index: Index, source: CommittedSource): Prom
     if (committed() >= wanted || (count > 0 && committed() > index)) break;
   }
   log.truncateFrom((committed() + 1) as Index);
-  if (log.termAt(index) !== undefined && index < log.lastIndex()) return log;
-  throw new Error(`it has a gap after index ${index}`);
+  if (index < log.lastIndex()) return log;
+  throw new Error(`it ends before index ${index + 1}`);
 }
 
 /** `chain` is that at the end of the segment before, if that was read. */

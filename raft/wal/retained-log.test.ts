@@ -118,8 +118,8 @@ t.test('nothing before an installed snapshot is read, also after a restart', asy
   await machine.simulator.runUntilSettled(before.installSnapshot(meta));
   t.equal(before.retained.index, 500);
   const wal = await reopen(machine, 500);
-  t.equal(await machine.simulator.runUntilSettled(wal.retained.read(130 as Index)), undefined);
-  t.equal((await readAfter(machine, wal, 0)).at(-1), 'unreadable');
+  t.strictSame((await readAfter(machine, wal, 0)).slice(-1), ['unreadable']);
+  t.equal(wal.retained.index, 500);
 });
 
 t.test('awaited entries outlast the budget, but not half of the free space', async (t) => {
@@ -133,13 +133,19 @@ t.test('awaited entries outlast the budget, but not half of the free space', asy
   await trim(0, 30);
   t.ok(wal.retained.index > 15 && wal.retained.index <= 30, `${wal.retained.index}`);
   t.equal(wal.retained.causeOfLoss(30), undefined);
-  machine.disk.conditions.capacityBytes = machine.disk.usedBytes() + 1_000_000;
   const space = wal.retained.bytes;
-  await trim(0, 30, 1_000_000);
+  machine.disk.conditions.capacityBytes = machine.disk.usedBytes() + 1_000_000;
+  await trim(Infinity, 30, 2_000_000);
+  t.equal(wal.retained.bytes, space, 'however large the state is');
+  machine.disk.conditions.capacityBytes = machine.disk.usedBytes();
+  await trim(0, 30);
   t.ok(wal.retained.bytes <= space / 2 && wal.retained.bytes > space / 4);
   t.match(wal.retained.causeOfLoss(30), /too little space/);
+  machine.disk.conditions.capacityBytes = machine.disk.usedBytes() + 1_000_000;
   await trim(20_000, Infinity);
   t.equal(retainedPaths(machine).length, 1);
+  await trim(20_000, Infinity, 2_000_000);
+  t.equal(wal.retained.bytes, 0, 'the budget leaves room for a copy of the state');
 });
 
 t.test('a full disk takes the retained log, and writes go on', async (t) => {

@@ -38,7 +38,7 @@ export interface RetainedLimits {
   readonly budgetBytes: number;
   /** Entries after this are kept beyond the budget; Infinity for none. */
   readonly awaitedIndex: number;
-  /** Free space that is not available to the log. */
+  /** Free space that the budget leaves for a second copy of the state. */
   readonly reservedBytes: number;
 }
 
@@ -112,12 +112,12 @@ export class RetainedLog {
     const { disk, directory } = this.#options;
     const free = await disk.freeBytes(directory).catch(() => 0);
     let { bytes } = this;
-    const space = free + bytes - reservedBytes;
+    const budget = Math.min(budgetBytes, SPACE_SHARE.budget * (free + bytes - reservedBytes));
+    const awaitedMax = SPACE_SHARE.awaited * (free + bytes);
     const awaited = this.#countUpTo(awaitedIndex);
     let count = 0;
     for (const { end } of this.#segments) {
-      const budget = Math.min(budgetBytes, SPACE_SHARE.budget * space);
-      if (bytes <= (count < awaited ? budget : SPACE_SHARE.awaited * space)) break;
+      if (bytes <= (count < awaited ? budget : awaitedMax)) break;
       bytes -= end;
       count += 1;
     }
@@ -144,7 +144,7 @@ export class RetainedLog {
     const { log, live, clock, logger, logId } = this.#options;
     const base = (log.firstIndex() - 1) as Index;
     try {
-      return await readCommitted(index, {
+      const part = await readCommitted(index, {
         segments: [...this.#segments, ...placesOf(live())],
         known: { index: base, term: log.termAt(base) },
         load: (sequence) => this.#load(sequence),
@@ -152,6 +152,9 @@ export class RetainedLog {
         clock,
         logId,
       });
+      if (part.termAt(index) !== undefined) return part;
+      this.giveUpTo(part.firstIndex() - 1);
+      return undefined;
     } catch (error) {
       // Its segment may have been removed meanwhile.
       if (index < this.index || this.#closing.signal.aborted) return undefined;

@@ -23,7 +23,7 @@ export async function withMemberSnapshot<T>(
     // Not the lock file: closing any descriptor of it may release the lock.
     for (const name of ['state', 'wal', 'never-started']) {
       const source = join(directory, name);
-      if (existsSync(source)) await copyToScratch(source, join(copy, name));
+      if (existsSync(source)) await copyToScratch(source, join(copy, name), /\.retained$/);
     }
     const salvaged = await withMemberStorage(copy, requireMemberFile(directory), (member) =>
       salvageMember({ ...member, location: directory }, path, onProgress),

@@ -70,7 +70,7 @@ export class Applier implements AnyStateMachine {
     return this.#state.current.durableAppliedIndex() as Index;
   }
 
-  sizeBytes(): Promise<number> {
+  stateSizeOnDisk(): Promise<number> {
     return this.#state.current.sizeBytes();
   }
 

@@ -5,6 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
+import { RaftNode } from '../../../raft';
 import { MemoryEngineSet } from '../../engine';
 import { isStoreError } from '../../errors';
 import type { MemberStatus, Revision } from '../../kv';
@@ -152,6 +153,23 @@ t.test('a peer behind the start of the local log is not used as a source (R44)',
   await cluster.start(leader);
   await cluster.start(member!);
   t.ok(await areEqual(cluster));
+});
+
+t.test('the leader is the source, and holds its log meanwhile (R113)', async (t) => {
+  const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
+  const cluster = await withKeys('from the leader', 3, 30, { retention });
+  const [member, , last] = cluster.members as [SimMember, SimMember, SimMember];
+  await cluster.stop(member);
+  const leader = await cluster.leader();
+  const holds = t.capture(RaftNode.prototype, 'holdLog', function (this: RaftNode) {
+    t.ok(this.leadership().isLeader, 'the leader holds the log');
+    return () => undefined;
+  });
+  if (leader !== last)
+    await cluster.simulator.runUntilSettled(leader.replica!.kv.transferLeadership(last.memberId));
+  rot(member);
+  await cluster.start(member);
+  t.equal(holds().length, 1);
 });
 
 t.test('a state whose reading ends the process is replaced after some starts (S7)', async (t) => {

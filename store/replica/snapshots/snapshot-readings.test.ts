@@ -123,3 +123,24 @@ t.test('pieces are read one at a time, and only from an open snapshot', async (t
   snapshot.close();
   t.equal(await codeOf(snapshot.read()), 'STORE_STOPPED');
 });
+
+t.test('a rebuild holds the log until the member can have rejoined (R113)', async (t) => {
+  const simulator = new Simulator('hold');
+  const source = {
+    meta: () => Promise.resolve({ applied: { revision: NONE }, header: new Uint8Array() }),
+    next: () => Promise.resolve(undefined),
+    close: () => undefined,
+  };
+  let holds = 0;
+  const readings = new SnapshotReadings({
+    clock: simulator.process('a').clock,
+    exportState: () => source,
+    holdLog: () => (holds++, () => void holds--),
+    onDamage: () => undefined,
+  });
+  await readings.open('backup');
+  await (await readings.open('whole')).next();
+  t.equal(holds, 1);
+  await simulator.runUntil('the hold ends', () => holds === 0, 2 * READING_LIMITS.rejoinMs);
+  t.ok(simulator.nowMs >= READING_LIMITS.rejoinMs);
+});
