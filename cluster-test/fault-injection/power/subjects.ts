@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { RealClock, systemRandom } from '../../../base/node';
-import { builtPath } from '../../../base/node/package-info';
+import { builtPath, packageRoot } from '../../../base/node/package-info';
 import type { Network } from '../../../base/ports/network';
 import { openStoreAccess } from '../../../runtime/client/store-access';
 import { StoreClient } from '../../../store/client';
@@ -52,6 +52,11 @@ function memberList({ members }: Placement, scheme = ''): string {
     .join();
 }
 
+/** Makes a stopped member soon need a snapshot. Older releases have no such flag. */
+function noRetainedLog({ build }: Placement): readonly string[] {
+  return build === packageRoot() ? ['--retained-log-bytes=0'] : [];
+}
+
 /** `connectStore` would discover the other members, and fail over to them. */
 function pinnedConnection(network: Network, address: string): Connection {
   const clock = new RealClock();
@@ -80,6 +85,7 @@ const REPLICA: Subject = {
       '--cluster-id=00000000000000aa',
       '--insecure-plaintext',
       '--profile=up',
+      ...noRetainedLog(place),
     ),
   connect: ({ address, directory: dataDir }) => [
     pinnedConnection(
@@ -133,6 +139,7 @@ const ETCD: Subject = {
       `--advertise-client-urls=http://${place.clientAddress}`,
       '--heartbeat-interval=50',
       '--election-timeout=500',
+      ...noRetainedLog(place),
     ),
   connect: ({ clientAddress }) => [etcdConnection(`http://${clientAddress}`)],
   backupFlags: (place) => ({

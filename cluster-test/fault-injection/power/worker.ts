@@ -22,9 +22,10 @@ const SNAPSHOT_EVERY_ENTRIES = 50;
 
 const { library, build, ...place } = JSON.parse(process.argv[2] ?? '') as WorkerStart;
 const entry: unknown = createRequire(__filename)(join(build, `dist/runtime/${library}-entry.js`));
-// Any start may be the first that completes. Releases up to 0.4.0 reject the option.
-const founding = build === packageRoot() && { bootstrap: true };
-const options = { ...place, ...founding, profile: 'up', logger: console } as const;
+// Any start may be the first that completes. A stopped member must soon need a snapshot.
+// Older releases reject these options.
+const current = build === packageRoot() && { bootstrap: true, retainedLogBytes: 0 };
+const options = { ...place, ...current, profile: 'up', logger: console } as const;
 
 async function startStore({ openStore }: typeof StoreLibrary): Promise<Requests> {
   const { directory, members, logger } = options;

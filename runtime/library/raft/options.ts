@@ -57,6 +57,11 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
    * happens after 16 MiB of commands, once they outweigh the state.
    */
   readonly snapshotEveryEntries?: number | undefined;
+  /**
+   * Disk space for the log that lagging members catch up from. Default: twice the state, at least
+   * 64 MiB.
+   */
+  readonly retainedLogBytes?: number | undefined;
   /** Writes nothing that keelson 0.3.0 cannot open, so that an upgrade can be undone. */
   readonly holdFormat?: boolean | undefined;
   /** By default, warnings and errors go to stderr, each message at most once a minute. */
@@ -101,6 +106,10 @@ export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = 
   profile: oneOf('default', 'up', 'fast'),
   requestTimeoutMs: POSITIVE_INTEGER,
   snapshotEveryEntries: POSITIVE_INTEGER,
+  retainedLogBytes: {
+    expected: 'a non-negative integer',
+    accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+  },
   holdFormat: BOOLEAN,
   logger: {
     expected: 'an object with the methods info, warn and error',

@@ -125,6 +125,7 @@ function settingsOf(
     },
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
     snapshotEveryEntries: options.snapshotEveryEntries ?? SNAPSHOT_EVERY_ENTRIES,
+    retainedLogBytes: options.retainedLogBytes ?? 'auto',
     holdFormat: options.holdFormat === true,
     isMutuallyAuthenticated: options.tls !== undefined,
     clock,

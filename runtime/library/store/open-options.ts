@@ -50,6 +50,11 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly profile?: 'default' | 'up' | 'fast' | undefined;
   /** Above this size, writes that add data are rejected. Default 2 GiB. */
   readonly quotaBytes?: number | undefined;
+  /**
+   * Disk space for the log that lagging members catch up from. Default: twice the state, at least
+   * 64 MiB.
+   */
+  readonly retainedLogBytes?: number | undefined;
   /** Keeps the cluster in its current storage format, so that an upgrade can be undone. */
   readonly holdFormat?: boolean | undefined;
   /** By default, warnings and errors go to stderr. */

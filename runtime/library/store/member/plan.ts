@@ -12,7 +12,12 @@ import {
 import type { ConnectionLimit } from '../../../../base/node';
 import { unusableLink } from '../../../../base/node/unusable-link';
 import type { Network } from '../../../../base/ports/network';
-import { RAFT_PROFILES, raftError, type RaftSettings } from '../../../../raft';
+import {
+  DEFAULT_LOG_RETENTION,
+  RAFT_PROFILES,
+  raftError,
+  type RaftSettings,
+} from '../../../../raft';
 import type { ReplicaConfig } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
@@ -59,6 +64,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   signal: SIGNAL,
   profile: MEMBER_RULES.profile,
   quotaBytes: POSITIVE,
+  retainedLogBytes: MEMBER_RULES.retainedLogBytes,
   holdFormat: BOOLEAN,
   logger: MEMBER_RULES.logger,
 };
@@ -110,6 +116,7 @@ export async function planMember(
       // Progress keeps an idle watch within the history.
       watchProgressMs: 5_000,
       holdFormat: options.holdFormat,
+      retention: { ...DEFAULT_LOG_RETENTION, retainedBytes: options.retainedLogBytes ?? 'auto' },
       ...(quotaBytes !== undefined && { quotaBytes }),
     },
     network: peerOptionsOf(options),
