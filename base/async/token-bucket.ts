@@ -34,10 +34,13 @@ export class TokenBucket {
     this.#tokens -= tokens;
   }
 
-  /** The time until the debt is paid; 0 if there is none. */
+  /**
+   * The time until the debt is paid; 0 if there is none. It is rounded up, since a rounding error's
+   * worth of debt would give a wait too short to advance the clock.
+   */
   waitMs(): number {
     this.#refill();
-    return this.#tokens >= 0 ? 0 : -this.#tokens / (this.#rate.perSecond / 1_000);
+    return this.#tokens >= 0 ? 0 : Math.ceil(-this.#tokens / (this.#rate.perSecond / 1_000));
   }
 
   #refill(): void {
