@@ -35,7 +35,7 @@ export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** Exports the current state. */
   readonly exportState: (content: ExportContent) => StateSource;
-  /** Keeps the log after the current state, for a member that rebuilds its own (R113). */
+  /** Keeps the log for a member that rebuilds its state (R113). */
   readonly holdLog?: () => Cancel | undefined;
   /** Called when a download finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
