@@ -27,7 +27,7 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'newest append dropped from queue': NO_SUCH_LOAD,
   'read dropped by a full queue': NO_SUCH_LOAD,
   'writes slowed for a member': NO_SUCH_LOAD,
-  'retained log unreadable': 'rot rarely meets a read; raft/wal/retained-log.test.ts reaches it',
+  'retained log unreadable': 'rot rarely meets a read, except in the seeds `retained.N`',
   'suspect tail refused': NO_ROT,
   'wrong cluster id refused': SAME_IDS,
   'late storage acknowledgement ignored': ONE_WRITE,

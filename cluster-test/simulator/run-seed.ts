@@ -2,22 +2,25 @@
  * Runs one seed in two phases. Safety: the swarm's faults are injected while clients work and the
  * observers check every event. Liveness: only a majority is healed, and within 20 election timeouts
  * it must have one leader, serve requests and converge. Finally the whole history is checked.
+ * A seed of catching up heals all members instead, and they must first catch up with a writer.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { mark, observeMarks } from '../../base/mark';
 import { isStoreError } from '../../store/errors';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { judgeRevisionOrder } from '../fault-injection/check';
+import { CatchUpCheck } from '../fault-injection/check/catch-up-check';
 import type { Violation } from '../fault-injection/check/complaints';
 import type { Invariant } from '../fault-injection/check/invariants';
 import type { KeyState } from '../fault-injection/check/revision-order';
 import { withoutAmbient } from './ambient-guard';
 import { isLockKey } from '../fault-injection/load/lock-workers';
+import { drawCatchUpSwarm, lastFaults, STEADY_PAUSE_MS } from './faults/catch-up-swarm';
 import type { Fault } from './faults/fault';
 import { FaultPlan, type Healing } from './faults/fault-plan';
 import { LEASE_PROCESSES, LeaseRun } from './lease-run';
 import { ObservedCluster } from './observers/observed-cluster';
-import type { ObservedMember } from './observers/observed-member';
+import { positionOf, type ObservedMember } from './observers/observed-member';
 import type { Schedule } from './faults/schedule';
 import { drawLeaseSwarm } from './faults/lease-swarm';
 import { MemberChurn } from './faults/member-churn';
@@ -44,6 +47,8 @@ export interface SeedReport {
   readonly refused: number;
   readonly batches: number;
   readonly leasesExpired: number;
+  /** The snapshots and rebuilds that members began to receive. */
+  readonly snapshots: number;
   /** Time from healing until the core has converged. */
   readonly recoveryMs: number;
   /** Empty if nothing is wrong. */
@@ -78,6 +83,8 @@ const LINK_NOTICE_MS = 5_000;
 const CHURN_END_MS = 20_000;
 /** A lock holder may still wait, block and close its client, and then the last leases expire. */
 const LEASE_RUN_END_MS = 120_000;
+/** Time to notice the healing and elect a leader, and for several snapshots' worth of transfer. */
+const CATCH_UP = { withinMs: 45_000, lagMs: 500, snapshotsMax: 1 };
 const LOOK_EVERY_EVENTS = 25;
 const LEASE_TTL_MS_MAX = 5_000;
 /** After this long without a leader, no traffic from the last one is still in flight. */
@@ -110,6 +117,7 @@ class SeedRun {
   readonly cluster: ObservedCluster;
   readonly #calls = new Calls();
   readonly #clients: WorkloadClient[] = [];
+  readonly #writer: WorkloadClient | undefined;
   readonly #watchers: WatchObserver[] = [];
   readonly #leaseRun: LeaseRun | undefined;
   readonly #plan: FaultPlan;
@@ -123,7 +131,7 @@ class SeedRun {
   constructor(seed: string, { schedule, untilEvent, onTrace }: RunOptions) {
     this.seed = seed;
     this.#untilEvent = untilEvent ?? Infinity;
-    this.swarm = schedule?.swarm ?? drawLeaseSwarm(seed) ?? drawSwarm(seed);
+    this.swarm = schedule?.swarm ?? swarmOf(seed);
     this.cluster = new ObservedCluster(seed, this.swarm);
     this.cluster.trace.onLine = onTrace;
     onTrace?.(this.cluster.trace.head());
@@ -139,6 +147,10 @@ class SeedRun {
     if (this.swarm.leases !== undefined) {
       names.push(...LEASE_PROCESSES);
       this.#leaseRun = new LeaseRun(this.cluster, this.swarm.leases);
+    }
+    if (this.swarm.catchUp !== undefined) {
+      names.push('writer');
+      this.#writer = new WorkloadClient(this.cluster, this.#calls, 'writer');
     }
     this.#plan = new FaultPlan(this.cluster, names);
     this.#churn = new MemberChurn(this.cluster);
@@ -158,8 +170,9 @@ class SeedRun {
       each.run().catch((error: unknown) => this.stray(error));
     }
     this.#leaseRun?.run().catch((error: unknown) => this.stray(error));
+    this.#writer?.writeSteadily(STEADY_PAUSE_MS).catch((error: unknown) => this.stray(error));
     if (this.#schedule === undefined) this.#plan.start();
-    else this.#plan.follow(this.#schedule.faults);
+    this.#plan.follow(this.#schedule?.faults ?? lastFaults(swarm));
     if (swarm.churnEveryMs > 0) this.#churn.run().catch((error: unknown) => this.stray(error));
     await this.#until('', swarm.safetyMs, () => false);
     await this.#liveness();
@@ -229,6 +242,7 @@ class SeedRun {
     const busyUntilMs = Math.max(...core.map(({ disk }) => disk.busyUntilMs));
     const busyMs = Math.max(0, busyUntilMs - healedMs);
     const boundMs = 20 * electionMs + LINK_NOTICE_MS + busyMs;
+    await this.#catchUp(busyMs);
     await this.#until('a healed majority has one leader', boundMs, () => hasOneLeader(core));
     const ids = core.map(({ address }) => address);
     const answered = { isDone: false };
@@ -254,6 +268,19 @@ class SeedRun {
     await this.#until('every watch catches up', watchedMs, () =>
       this.#watchers.every(({ next }) => next > cluster.truth.revision),
     );
+  }
+
+  async #catchUp(busyMs: number): Promise<void> {
+    if (this.#writer === undefined) return;
+    const { members, simulator, complaints } = this.cluster;
+    const bounds = { ...CATCH_UP, withinMs: CATCH_UP.withinMs + busyMs };
+    const check = new CatchUpCheck(bounds, simulator.nowMs, members.map(positionOf));
+    await this.#until('', Infinity, () => {
+      const verdict = check.see(simulator.nowMs, members.map(positionOf));
+      if (verdict?.kind === 'violated') complaints.add(verdict.rule, { what: verdict.what });
+      return verdict !== undefined;
+    });
+    this.#writer.isStopped = true;
   }
 
   async #finishLeases(): Promise<void> {
@@ -350,11 +377,16 @@ class SeedRun {
       refused: this.#calls.refused,
       batches: this.#watchers.reduce((sum, { batches }) => sum + batches, 0),
       leasesExpired: cluster.leases.expired,
+      snapshots: cluster.members.reduce((sum, { snapshots }) => sum + snapshots, 0),
       recoveryMs: this.#recoveryMs,
       violations: cluster.complaints.found,
       ...(!this.#isClean && { failure: this.#failure() }),
     };
   }
+}
+
+function swarmOf(seed: string): Swarm {
+  return drawLeaseSwarm(seed) ?? drawCatchUpSwarm(seed) ?? drawSwarm(seed);
 }
 
 function hasOneLeader(core: readonly ObservedMember[]): boolean {

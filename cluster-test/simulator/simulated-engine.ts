@@ -32,6 +32,11 @@ export function engineOptions(name: string, around: EngineSurroundings): MemoryE
         member.sinkFailures -= 1;
         return Promise.reject(noSpace(location));
       }
+      if (isOfSnapshot && member.sinkDelayMs > 0) {
+        const { sinkDelayMs } = member;
+        member.sinkDelayMs = 0;
+        return new Promise((resolve) => void process.schedule(sinkDelayMs, resolve));
+      }
       if (member.engineLatencyMaxMs === 0) return undefined;
       const ms = around.random.unit() * member.engineLatencyMaxMs;
       const { disk } = member;

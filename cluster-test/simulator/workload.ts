@@ -51,11 +51,22 @@ export class WorkloadClient {
   }
 
   /** Makes requests until stopped. */
-  async run(): Promise<void> {
+  run(): Promise<void> {
+    return this.#repeat(this.#cluster.swarm.thinkMs, () => this.#call());
+  }
+
+  /** Only puts, until stopped. Compactions keep the size of the state level. */
+  writeSteadily(pauseMs: number): Promise<void> {
+    return this.#repeat(pauseMs, () =>
+      this.#random.below(25) > 0 ? this.#put() : this.#compact(),
+    );
+  }
+
+  async #repeat(pauseMs: number, call: () => Promise<void>): Promise<void> {
     while (!this.isStopped) {
-      await this.#sleep(this.#random.unit() * 2 * this.#cluster.swarm.thinkMs);
+      await this.#sleep(this.#random.unit() * 2 * pauseMs);
       try {
-        await this.#call();
+        await call();
         this.#calls.answered += 1;
       } catch (error) {
         this.#failed(error);

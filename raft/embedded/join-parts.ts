@@ -167,6 +167,7 @@ function createTransport(
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
     storeSchemaMax: ownVersion(options),
+    snapshotStream: options.snapshotStream ?? {},
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,
     random: random.fork('transport'),
@@ -192,9 +193,9 @@ function createNode(
     transport,
     stateMachine: machine,
     retention: {
-      ...DEFAULT_LOG_RETENTION,
       catchUpEntries: half,
       releaseEveryEntries: half,
+      releaseEveryBytes: options.memoryLogBytes ?? DEFAULT_LOG_RETENTION.releaseEveryBytes,
       retainedBytes,
     },
     isRemovedMember: (id) => machine.table.removed.has(id),

@@ -5,6 +5,7 @@ import type { Logger } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import type { MemberId, RaftSettings } from '../core';
+import type { SnapshotStreamSettings } from '../transport';
 import type { RaftStateMachine } from './contract';
 
 /** The caller has validated all values, and holds the lock of the directory. */
@@ -33,6 +34,9 @@ export interface EmbeddedOptions {
   readonly walSegmentBytes?: number;
   /** Default: that of `DEFAULT_LOG_RETENTION`. */
   readonly retainedLogBytes?: number | 'auto';
+  /** Default: `releaseEveryBytes` of `DEFAULT_LOG_RETENTION`. */
+  readonly memoryLogBytes?: number;
+  readonly snapshotStream?: Partial<SnapshotStreamSettings>;
   readonly isMutuallyAuthenticated: boolean;
   /** Names the root of `disk` in messages. */
   readonly directory: string;

@@ -13,6 +13,8 @@ export const INVARIANTS = {
   'a healed majority has one leader': 0,
   'a healed majority responds': 0,
   'a healed majority agrees': 0,
+  'every member catches up while writes go on': 0,
+  'no needless snapshot': 0,
   'every watch catches up': 0,
   'final states': 0,
   // 1: elections

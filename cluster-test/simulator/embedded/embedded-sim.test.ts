@@ -1,6 +1,7 @@
 /** `startRaftNode` over a range of seeds; `KEELSON_SEEDS=from..to` chooses another one. */
 import t from 'tap';
 import { isLongRun } from '../../../base/test-support/run-size';
+import { runCatchUpSeed } from './catch-up-seed';
 import { runEmbeddedSeed } from './run-embedded-seed';
 
 const chosen = process.env['KEELSON_SEEDS']?.split('..').map(Number);
@@ -19,6 +20,17 @@ t.test('no caller sees a state that the majority does not have (R96)', async (t)
   }
   t.comment(JSON.stringify(totals));
   if (chosen === undefined) t.ok(totals.served > 1_000 && totals.diverged > 2 && totals.ties > 0);
+});
+
+t.test('every member catches up under writes, with at most one snapshot (R113)', async (t) => {
+  let snapshots = 0;
+  // These seeds are costlier.
+  for (let seed = from; seed < (from + to) / 2; seed++) {
+    const report = await runCatchUpSeed(`catch-up ${seed}`);
+    t.equal(report.kind, 'caughtUp', `seed ${seed}`, report);
+    snapshots += report.snapshots;
+  }
+  if (chosen === undefined) t.ok(snapshots > 0);
 });
 
 t.test('a seed is deterministic', async (t) => {

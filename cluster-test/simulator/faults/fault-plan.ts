@@ -103,6 +103,7 @@ export class FaultPlan {
   /** Draws at least a majority to heal, from the members whose storage is never damaged. */
   drawHealing(): Healing {
     const { simulator, swarm, members } = this.#cluster;
+    if (swarm.catchUp !== undefined) return { core: members.map(({ name }) => name), mute: [] };
     const random = simulator.random.fork('core');
     const core = members.map(({ name }) => name).filter((name) => !isIn(swarm.damageable, name));
     const majority = Math.floor(members.length / 2) + 1;

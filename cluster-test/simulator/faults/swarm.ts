@@ -88,9 +88,14 @@ const PACES = ['busy', 'busy', 'calm', 'calm', 'idle'] as const;
  * under faults, membership changes during leader changes, or rot on a minority's disks.
  */
 const FOCUSES = ['none', 'none', 'snapshots', 'snapshots', 'members', 'rot'] as const;
+/** A focus that only a seed's prefix chooses: appends from the log on disk, amid disk faults. */
+const RETAINED = 'retained';
+
+/** Budgets of the log on disk: none, about one segment, several, and one that is never reached. */
+export const RETAINED_BYTES = [0, 20_000, 200_000, 'auto'] as const;
 
 /** The name of a focus. */
-export type Focus = (typeof FOCUSES)[number];
+export type Focus = (typeof FOCUSES)[number] | typeof RETAINED;
 
 /** Everything that a seed decides before the first event. */
 export interface Swarm {
@@ -135,6 +140,14 @@ export interface Swarm {
   readonly requestTimeoutMs: number;
   /** Set if the clients of leases and locks run. */
   readonly leases?: Omit<LeaseScale, 'replicas'>;
+  /** Set if a steady writer runs, and all members must catch up with it after the faults. */
+  readonly catchUp?: {
+    /** The member that the last faults hit. */
+    readonly victim: string;
+    readonly isCorrupt: boolean;
+    /** The least time that the rebuild of a corrupt state takes. */
+    readonly rebuildMs: number;
+  };
 }
 
 /**
@@ -142,11 +155,15 @@ export interface Swarm {
  */
 export function drawSwarm(seed: string): Swarm {
   const random = new SeededRandom(`${seed}/swarm`);
-  const wanted = FOCUSES.find((each) => seed.startsWith(`${each}.`));
+  const wanted = ([...FOCUSES, RETAINED] as const).find((each) => seed.startsWith(`${each}.`));
   const swarm = drawEverything(random, wanted === undefined ? undefined : 'busy');
   const focus = random.fork('focus');
   const drawn = focus.pick(FOCUSES);
-  return swarm.pace === 'busy' ? focused(swarm, wanted ?? drawn, focus) : swarm;
+  const chosen = swarm.pace === 'busy' ? focused(swarm, wanted ?? drawn, focus) : swarm;
+  // Snapshots stay frequent only if little of the log is retained.
+  const budgets = chosen.focus === 'snapshots' ? ([0, 0, 0, 20_000] as const) : RETAINED_BYTES;
+  const retainedBytes = random.fork('retained log').pick(budgets);
+  return { ...chosen, retention: { ...chosen.retention, retainedBytes } };
 }
 
 function drawEverything(random: Random, wanted: Swarm['pace'] | undefined): Swarm {
@@ -248,6 +265,8 @@ function focused(swarm: Swarm, focus: Focus, random: Random): Swarm {
           'slowEngine',
         ]),
       };
+    case 'retained':
+      return { ...retaining(swarm, random), ...often, focus, weights: more(RETAINED_KINDS) };
     case 'rot':
       return {
         ...swarm,
@@ -261,6 +280,22 @@ function focused(swarm: Swarm, focus: Focus, random: Random): Swarm {
       };
   }
 }
+
+function retaining(swarm: Swarm, random: Random): Swarm {
+  return {
+    ...swarm,
+    size: 3,
+    damageable: swarm.churnEveryMs > 0 ? [] : [random.pick(['r1', 'r2', 'r3'])],
+    retention: { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 },
+    walSegmentBytes: 16 * 1024,
+    flushEveryEntries: 1,
+    safetyMs: 20_000,
+    valueBytes: 3_000,
+    thinkMs: 5,
+  };
+}
+
+const RETAINED_KINDS = ['kill', 'powerCut', 'isolate', 'transfer', 'logRot', 'noSpace'] as const;
 
 const SNAPSHOT_KINDS = [
   'oneWay',

@@ -16,7 +16,6 @@ import { RaftObserver } from '../../fault-injection/check/raft-observer';
 import { Timeline } from '../../fault-injection/check/timeline';
 import { TrueHistory } from '../../fault-injection/check/true-history';
 import { judgeEnding } from './endings';
-import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
 import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import { observeLog } from './observed-disk';
 import {
@@ -25,6 +24,7 @@ import {
   hasty,
   MEMBERS_MAX,
   newMember,
+  observeTransfers,
   peersOf,
   type ObservedMember,
 } from './observed-member';
@@ -181,7 +181,8 @@ export class ObservedCluster implements TapSink {
       ),
       network: network.of(process),
       engines: member.engines,
-      logger: observeRebuilds((damage) => {
+      logger: observeTransfers(member, (damage) => {
+        member.sinkDelayMs = swarm.catchUp?.rebuildMs ?? 0;
         if (member.injuries.isStateDamaged) return;
         this.complaints.add('only a damaged state is rebuilt', { member: member.name, damage });
       }),

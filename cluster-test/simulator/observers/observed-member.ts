@@ -1,9 +1,12 @@
 /** The per-member state and settings of a simulated run. */
+import type { Logger } from '../../../base/ports/logger';
 import type { RaftNode, RaftSettings } from '../../../raft';
 import { decodeBatch } from '../../../raft/transport/codec';
 import type { MemoryEngineSet } from '../../../store/engine';
 import type { Replica } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
+import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
+import { SNAPSHOT_BEGUN, type MemberPosition } from '../../fault-injection/check/catch-up-check';
 import type { Injuries } from './endings';
 import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import type { SimDisk } from '../../../base/test-support/simulator/sim-disk';
@@ -40,6 +43,10 @@ export interface ObservedMember {
   engineLatencyMaxMs: number;
   /** The number of incoming snapshot writes still to fail. */
   sinkFailures: number;
+  /** The extra latency of its next write of an incoming state. */
+  sinkDelayMs: number;
+  /** How many snapshots and rebuilds it has begun to receive. */
+  snapshots: number;
   /** Its last status line in the trace. */
   said: string;
   readonly injuries: Injuries;
@@ -73,6 +80,8 @@ export function newMember(
     crashInEngineWrites: 0,
     engineLatencyMaxMs: 0,
     sinkFailures: 0,
+    sinkDelayMs: 0,
+    snapshots: 0,
     said: '',
     injuries: {
       isDamaged: false,
@@ -83,6 +92,29 @@ export function newMember(
     },
     hasDied: false,
   };
+}
+
+/** A replica's logger that counts the member's snapshots and rebuilds, and reports each rebuild. */
+export function observeTransfers(
+  member: ObservedMember,
+  onRebuild: (damage: string) => void,
+): Logger {
+  const logger = observeRebuilds((damage) => {
+    member.snapshots += 1;
+    onRebuild(damage);
+  });
+  return {
+    ...logger,
+    info: (message) => {
+      if (message === SNAPSHOT_BEGUN) member.snapshots += 1;
+    },
+  };
+}
+
+/** The member as the check of catching up sees it. */
+export function positionOf({ name, node, state, snapshots }: ObservedMember): MemberPosition {
+  const term = node?.leadership().term ?? 0;
+  return { name, term, appliedIndex: state?.applied().index ?? 0, snapshots };
 }
 
 /** Where a member listens. */
