@@ -76,6 +76,14 @@ const PROTOCOLS = new Map(
   Object.entries(SUBPROTOCOLS).map(([protocol, name]) => [name, protocol as Protocol]),
 );
 
+/**
+ * With a key of zeros, ws skips its masking at both ends, which is a third of the CPU time of a
+ * snapshot. Masks protect caching HTTP proxies (RFC 6455, 10.3), which members do not dial through.
+ */
+function leaveUnmasked(key: Buffer): void {
+  key.fill(0);
+}
+
 /** A network of WebSockets. */
 export class WsNetwork implements Network {
   #security: WsNetworkOptions['security'];
@@ -223,6 +231,7 @@ export class WsNetwork implements Network {
         request.end();
       },
       followRedirects: false,
+      ...(protocol !== 'kv' && { generateMask: leaveUnmasked }),
       ...(this.#connections && { headers: { [PEER_HEADER]: '1' } }),
       // The types of ws misdescribe `checkServerIdentity`, which it passes on to Node.
       ...(this.#clientTls() as Omit<ConnectionOptions, 'checkServerIdentity'>),
