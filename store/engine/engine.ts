@@ -61,8 +61,11 @@ export interface EngineBatch {
   /** The engine may keep the bytes of a change for a while, so they must never be modified. */
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
-  /** `sync`: resolve only when this and everything before it survives a power cut. */
-  write(options?: { readonly sync?: boolean }): Promise<void>;
+  /**
+   * `sync`: resolve only when this and everything before it survives a power cut. `isBulk`: the
+   * engine is not in use yet, so it need not sync now and then to keep its flushes short.
+   */
+  write(options?: { readonly sync?: boolean; readonly isBulk?: boolean }): Promise<void>;
   /** An unsynced write that ends within this call. False if it takes {@link write} instead. */
   tryWrite?(): boolean;
 }

@@ -255,10 +255,10 @@ class LevelEngine implements OpenedLevel {
         batch.del(key);
         bytes += key.length + CHANGE_OVERHEAD_BYTES;
       },
-      write: async ({ sync = false } = {}) => {
+      write: async ({ sync = false, isBulk = false } = {}) => {
         this.#unflushedBytes += bytes;
         this.#unsyncedBytes += bytes;
-        const isSynced = sync || this.#unsyncedBytes >= UNSYNCED_BYTES_MAX;
+        const isSynced = sync || (!isBulk && this.#unsyncedBytes >= UNSYNCED_BYTES_MAX);
         if (isSynced) this.#unsyncedBytes = 0;
         this.#writesInFlight += 1;
         const { length } = batch;

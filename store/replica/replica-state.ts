@@ -140,7 +140,6 @@ export class ReplicaState implements ServedState {
       engines,
       clusterId: store.clusterId,
       header,
-      flushBytes: store.flushBytes,
       onFinished: (each) => {
         this.#receiving = undefined;
         this.#received = [...this.#received.filter(({ isDiscarded }) => !isDiscarded), each];

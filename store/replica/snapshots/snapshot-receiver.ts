@@ -14,7 +14,6 @@ export interface SnapshotReceiverOptions {
   readonly engines: EngineSet;
   readonly clusterId: string;
   readonly header: Uint8Array;
-  readonly flushBytes?: number | undefined;
   /** Called once the state is complete and durable. */
   readonly onFinished: (receiver: SnapshotReceiver) => void;
 }
@@ -43,12 +42,11 @@ export class SnapshotReceiver implements SnapshotSink {
   }
 
   private constructor(options: SnapshotReceiverOptions, engine: KvEngine) {
-    const { engines, clusterId, header, flushBytes, onFinished } = options;
+    const { engines, clusterId, header, onFinished } = options;
     this.engine = engine;
     this.#engines = engines;
     this.#onFinished = onFinished;
-    const flush = flushBytes === undefined ? {} : { flushBytes };
-    this.#import = new StateImport({ engine, clusterId, header, ...flush });
+    this.#import = new StateImport({ engine, clusterId, header });
   }
 
   /** What the header says. */
@@ -98,6 +96,7 @@ export class SnapshotReceiver implements SnapshotSink {
   async #discard(): Promise<void> {
     // Wait for the write in flight. Its outcome no longer matters.
     await this.#serial.idle().catch(() => undefined);
+    await this.#import.idle();
     await this.#engines.discard(this.engine);
   }
 

@@ -93,7 +93,7 @@ async function received(source: Bench): Promise<Bench> {
   const exported = source.store.export();
   const engine = new MemoryEngine();
   const { header } = await exported.meta();
-  const sink = new StateImport({ engine, clusterId: CLUSTER, header, flushBytes: 1_000_000 });
+  const sink = new StateImport({ engine, clusterId: CLUSTER, header });
   for (;;) {
     const piece = await exported.next(100_000);
     if (piece === undefined) break;

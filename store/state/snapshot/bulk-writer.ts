@@ -1,26 +1,21 @@
 /**
- * Fills an engine that is not yet in use. It writes large batches, and flushes before the engine
- * would switch its log (S4).
+ * Fills an engine that is not yet in use. A crash discards it, so nothing is synced or flushed
+ * before the end. A flush adds a key above all others, which makes LevelDB merge every new table.
  */
 import type { EngineBatch, KvEngine } from '../../engine';
 
-const FLUSH_BYTES = 16 * 1024 * 1024;
 /** A batch is written once it has so many bytes. */
 const BATCH_BYTES = 1024 * 1024;
 
-/** Writes many records. */
+/** Writes many records. One call at a time. */
 export class BulkWriter {
   readonly #engine: KvEngine;
-  readonly #flushBytes: number;
-  readonly #batchBytesMax: number;
   #batch: EngineBatch;
   #batchBytes = 0;
+  #writing = Promise.resolve();
 
-  /** `flushBytes` is at most half of the engine's write buffer. */
-  constructor(engine: KvEngine, flushBytes = FLUSH_BYTES) {
+  constructor(engine: KvEngine) {
     this.#engine = engine;
-    this.#flushBytes = flushBytes;
-    this.#batchBytesMax = Math.min(BATCH_BYTES, flushBytes);
     this.#batch = engine.batch();
   }
 
@@ -38,20 +33,35 @@ export class BulkWriter {
 
   /** Whether the batch is full. */
   get isDue(): boolean {
-    return this.#batchBytes >= this.#batchBytesMax;
+    return this.#batchBytes >= BATCH_BYTES;
   }
 
   /** Writes what was added. */
   async write(): Promise<void> {
-    if (this.#batch.length > 0) await this.#batch.write();
+    await this.startWrite();
+    await this.#writing;
+  }
+
+  /** Like {@link write}, but waits only for the batch before. The next call reports a failure. */
+  async startWrite(): Promise<void> {
+    await this.#writing;
+    if (this.#batch.length === 0) return;
+    this.#writing = this.#batch.write({ isBulk: true });
+    void this.idle();
     this.#batch = this.#engine.batch();
     this.#batchBytes = 0;
-    if (this.#engine.unflushedBytes >= this.#flushBytes) await this.#engine.flush();
+  }
+
+  /** Resolves when no write is in flight. Never rejects. */
+  idle(): Promise<void> {
+    return this.#writing.catch(() => undefined);
   }
 
   /** Writes the final records, which make the state valid, and makes everything durable. */
   async finish(complete: (batch: EngineBatch) => void): Promise<void> {
     await this.write();
+    // The final records sort first, so their table overlaps all others, and must be small.
+    await this.#engine.flush();
     complete(this.#batch);
     await this.#batch.write({ sync: true });
     await this.#engine.flush();

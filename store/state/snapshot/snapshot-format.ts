@@ -74,12 +74,14 @@ export function decodeSnapshotHeader(location: string, bytes: Uint8Array): Snaps
   });
 }
 
+/** The size of a record in a stream. */
+export function encodedBytes({ key, value }: EngineEntry): number {
+  return varintLength(key.length) + key.length + varintLength(value.length) + value.length;
+}
+
 /** The records as one byte string. */
 export function encodeRecords(records: readonly EngineEntry[]): Uint8Array {
-  let length = 0;
-  for (const { key, value } of records) {
-    length += varintLength(key.length) + key.length + varintLength(value.length) + value.length;
-  }
+  const length = records.reduce((sum, record) => sum + encodedBytes(record), 0);
   const bytes = new Uint8Array(length);
   let at = 0;
   for (const { key, value } of records) {
@@ -126,9 +128,9 @@ export class SnapshotStreamParser {
     return this.#isAtEnd && this.#rest.length === 0;
   }
 
-  /** Yields the items that this piece completes, as views on a copy, which an engine may keep. */
+  /** Yields the items that this piece completes, as views. The piece must never change. */
   *take(piece: Uint8Array): Generator<StreamItem> {
-    const bytes = Buffer.concat([this.#rest, piece]);
+    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
     const reader = new VarintReader(bytes);
     let start = 0;
     for (;;) {

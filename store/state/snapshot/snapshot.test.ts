@@ -90,11 +90,25 @@ async function receive(
   parts: readonly Uint8Array[],
   engine = new MemoryEngine(),
 ): Promise<MemoryEngine> {
-  const sink = new StateImport({ engine, clusterId: CLUSTER, header, flushBytes: 4000 });
+  const sink = new StateImport({ engine, clusterId: CLUSTER, header });
   for (const part of parts) await sink.write(part);
   await sink.finish();
   return engine;
 }
+
+t.test('a write that fails in the background fails the import', async (t) => {
+  const { store } = await randomState(new SeededRandom('full disk'));
+  const parts = await pieces(store, new SeededRandom('pieces'));
+  for (const sent of [parts, [Buffer.concat(parts)]]) {
+    const engine = new MemoryEngine();
+    const batch = engine.batch.bind(engine);
+    engine.batch = () => {
+      engine.batch = batch;
+      return Object.assign(batch(), { write: () => Promise.reject(new Error('disk is full')) });
+    };
+    await t.rejects(receive(await headerOf(store), sent, engine), /disk is full/);
+  }
+});
 
 async function contents(engine: MemoryEngine, namespace: number): Promise<string[]> {
   const entries = await readAll(engine, namespaceBounds(namespace));

@@ -3,20 +3,25 @@
  * verified on the way, so corruption at the source does not spread.
  */
 import { assert } from '../../../base/assert';
+import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import { checkedBody, NAMESPACE, snapshotParts, type SnapshotPart } from '../../mvcc';
 import type { ReadView } from '../read/read-view';
 import { SweptView } from '../sweep/swept-view';
 import { readExportMeta, type ExportLayout, type ExportMeta } from './export-meta';
-import { encodeEnd, encodeRecords } from './snapshot-format';
+import { encodedBytes, encodeEnd, encodeRecords } from './snapshot-format';
 
 /** `whole` is for members of the cluster. A `backup` lacks the client sessions. */
 export type ExportContent = 'whole' | 'backup';
 
+const ESTIMATE_INTERVAL_BYTES = 16 * 1024 * 1024;
+
 /** A single-use stream of one state. One call at a time. */
 export class StateExport {
   readonly view: ReadView;
+  /** About how long the whole stream is; 0 until that can be told. It improves as it is read. */
+  estimatedBytes = 0;
   readonly #engine: KvEngine;
   readonly #layout: ExportLayout;
   readonly #onClosed: () => void;
@@ -32,6 +37,8 @@ export class StateExport {
   /** Encoded, and not handed out yet. */
   #encoded: Uint8Array = new Uint8Array(0);
   #pieceBytes = 0;
+  #streamedBytes = 0;
+  #estimatedAtBytes = 0;
   #isReading = false;
   #isClosed = false;
 
@@ -103,24 +110,40 @@ export class StateExport {
     return this.#meta;
   }
 
-  /** Whole records of about a piece at a time, and then the end marker. */
+  /**
+   * The state's size on disk says little, since it is compressed and includes garbage. So this
+   * extrapolates from the share of it that lies before `nextKey`.
+   */
+  async #estimate(nextKey: Uint8Array): Promise<void> {
+    const bytes = (this.#estimatedAtBytes = this.#streamedBytes);
+    const before = await this.#engine.sizeBytes({ start: EMPTY_BYTES, end: nextKey });
+    const after = await this.#engine.sizeBytes({ start: nextKey });
+    if (before > 0) this.estimatedBytes = Math.round(bytes * (1 + after / before));
+  }
+
+  /** As many whole records at a time as fit into a piece, and then the end marker. */
   async *#encode(): AsyncGenerator<Uint8Array, undefined> {
     const records: EngineEntry[] = [...(await this.#readMeta()).records];
     const counts = new Map<number, number>([[NAMESPACE.meta, records.length]]);
-    let bytes = 0;
+    let bytes = records.reduce((sum, record) => sum + encodedBytes(record), 0);
     for (const [part, iterator] of this.#parts) {
       if (part.namespace === NAMESPACE.session && 'omittedSessions' in this.#layout) continue;
       this.#checkOpen();
       let count = 0;
-      for await (const chunk of this.#swept.records(part.namespace, iterator)) {
+      for await (const chunk of this.#swept.records(part.namespace, iterator, this.#pieceBytes)) {
         count += chunk.length;
         for (const entry of chunk) {
           checkedBody(this.#engine.location, entry.key, entry.value);
+          const size = encodedBytes(entry);
+          if (bytes + size > this.#pieceBytes) {
+            this.#streamedBytes += bytes;
+            const isDue = this.#streamedBytes - this.#estimatedAtBytes >= ESTIMATE_INTERVAL_BYTES;
+            if (isDue) await this.#estimate(entry.key);
+            yield encodeRecords(records.splice(0));
+            bytes = 0;
+          }
           records.push(entry);
-          bytes += entry.key.length + entry.value.length;
-          if (bytes < this.#pieceBytes) continue;
-          bytes = 0;
-          yield encodeRecords(records.splice(0));
+          bytes += size;
         }
       }
       if (count > 0 || !part.isOptional) counts.set(part.namespace, count);

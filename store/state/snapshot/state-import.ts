@@ -25,8 +25,6 @@ export interface StateImportOptions {
   readonly clusterId: string;
   /** From the source's {@link StateExport}. */
   readonly header: Uint8Array;
-  /** At most half of the engine's write buffer (S4). */
-  readonly flushBytes?: number | undefined;
 }
 
 /** Verifies and writes a snapshot, piece by piece. */
@@ -37,7 +35,7 @@ export class StateImport {
   readonly #meta = new Map<string, { readonly key: Uint8Array; readonly value: Uint8Array }>();
 
   /** Throws `STORE_INVALID` for another cluster or layout, `STORE_CORRUPT` for a bad header. */
-  constructor({ engine, clusterId, header, flushBytes }: StateImportOptions) {
+  constructor({ engine, clusterId, header }: StateImportOptions) {
     this.#check = new SnapshotCheck(header);
     const found = this.#check.header;
     if (found.clusterId !== clusterId || !isKnownSchema(found.schema)) {
@@ -47,7 +45,7 @@ export class StateImport {
           `cluster ${found.clusterId} with layout ${found.schema}`,
       );
     }
-    this.#writer = new BulkWriter(engine, flushBytes);
+    this.#writer = new BulkWriter(engine);
   }
 
   /** The decoded header. */
@@ -55,13 +53,19 @@ export class StateImport {
     return this.#check.header;
   }
 
-  /** Writes the next piece. Pieces may be split anywhere. One call at a time. */
+  /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (key[0] === NAMESPACE.meta) {
         this.#meta.set(bytesId(key), { key: copyBytes(key), value: copyBytes(value) });
-      } else if (this.#writer.put(key, value)) await this.#writer.write();
+      } else this.#writer.put(key, value);
     }
+    await this.#writer.startWrite();
+  }
+
+  /** Resolves when the engine may be discarded. */
+  idle(): Promise<void> {
+    return this.#writer.idle();
   }
 
   /** Runs the final checks and makes the state durable. The engine can then be opened. */

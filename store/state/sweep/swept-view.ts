@@ -59,14 +59,18 @@ export class SweptView {
     return updater.position.logCrc;
   }
 
-  /** A namespace's records, given its stored ones. The log needs {@link logCrcThrough} first. */
+  /**
+   * A namespace's records, given its stored ones. The log needs {@link logCrcThrough} first. A
+   * reader that takes `pieceBytes` at a time gets chunks of at least that size.
+   */
   async *records(
     namespace: number,
     iterator: EngineIterator,
+    pieceBytes = 0,
   ): AsyncGenerator<readonly EngineEntry[]> {
     const engine = this.#engine;
     const { sweeps, snapshot, revision } = this.#view;
-    const stored = this.#chunks(iterator);
+    const stored = this.#chunks(iterator, Math.max(pieceBytes, CHUNK.bytes));
     if (sweeps.staleCrcs === undefined) yield* stored;
     else if (namespace === NAMESPACE.current) {
       const all = { start: EMPTY_BYTES, end: undefined };
