@@ -126,8 +126,8 @@ export class SnapshotKeeper {
   async open(to: MemberId): Promise<StateSnapshot> {
     await this.#hearFromPeers();
     const { disk, random } = this.#options;
-    const { file, meta } = await this.#inTurn(async () => ({
-      meta: this.#durable.meta,
+    const { file, meta, bytes } = await this.#inTurn(async () => ({
+      ...this.#durable,
       file: await disk.open(SNAPSHOT_FILE, { create: false }).catch(this.#rewrite),
     }));
     // An open file keeps its content when a newer snapshot replaces it.
@@ -150,6 +150,7 @@ export class SnapshotKeeper {
         id: randomHexId(random),
         meta: meta.index > 0 ? meta : this.#afterFirstEntry(meta),
         header: encodeJson(header),
+        estimateBytes: () => bytes,
         next: (bytesMax) => (reading = next(bytesMax).catch(this.#rewrite)),
         close,
       };

@@ -12,8 +12,10 @@
  * ticking and reading messages meanwhile; only storage, and the messages that depend on it, wait.
  */
 import { assert } from '../../base/assert';
+import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
+import { logSnapshotProgress, type SnapshotProgress } from '../../base/snapshot-progress';
 import type { MemberId, RawNode, Ready, SnapshotMeta } from '../core';
 import type { SnapshotOffer, SnapshotReceiver, SnapshotSink, SnapshotVerdict } from '../transport';
 import type { Wal } from '../wal';
@@ -27,6 +29,7 @@ export interface SnapshotInstallerOptions {
   readonly wal: Wal;
   readonly stateMachine: AnyStateMachine;
   readonly apply: ApplyPipeline;
+  readonly clock: Clock;
   readonly logger: Logger;
   /** Carries out a Ready whose snapshot, if it had one, is installed. */
   readonly carryOut: (ready: Ready) => void;
@@ -45,6 +48,8 @@ interface Received {
 
 /** Receives snapshots and installs them. */
 export class SnapshotInstaller implements SnapshotReceiver {
+  /** Logs the progress of the snapshot that was opened last. */
+  progress: SnapshotProgress = () => undefined;
   readonly #options: SnapshotInstallerOptions;
   /** Fully received, but not yet returned by the core in a Ready. */
   #received: Received | undefined;
@@ -80,8 +85,9 @@ export class SnapshotInstaller implements SnapshotReceiver {
   }
 
   open(offer: SnapshotOffer): Promise<SnapshotSink> {
-    const { stateMachine, logger } = this.#options;
+    const { stateMachine, clock, logger } = this.#options;
     logger.info('receiving a snapshot', { peer: offer.from, index: offer.meta.index });
+    this.progress = logSnapshotProgress(clock, logger);
     return stateMachine.receive(offer.id, offer.meta, offer.header);
   }
 

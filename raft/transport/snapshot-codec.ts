@@ -4,6 +4,7 @@
  * `RangeError`, upon which the link closes (R93).
  */
 import { copyBytes, utf8 } from '../../base/encoding/bytes';
+import { MessageBuffer } from '../../base/protobuf';
 import type { SnapshotMeta, Term } from '../core';
 import { openFrame, plainText, sealFrame } from './codec';
 import * as proto from './generated/raft';
@@ -29,6 +30,8 @@ export interface SnapshotChunk {
   /** The checksum of all payloads up to and including this one; detects reordering and loss. */
   readonly hash: number;
   readonly payload: Uint8Array;
+  /** About how long all payloads are together. Releases up to 0.6.0 leave it out. */
+  readonly estimatedBytes?: number;
 }
 
 /** All chunks were sent. */
@@ -58,8 +61,14 @@ export interface SnapshotEnd {
 export type SnapshotFrame =
   SnapshotHeader | SnapshotChunk | SnapshotTrailer | SnapshotAck | SnapshotEnd;
 
+/** More than a chunk's frame takes beside its payload. */
+const CHUNK_OVERHEAD_BYTES = 128;
+
 export function encodeSnapshotFrame(frame: SnapshotFrame): Uint8Array {
-  return sealFrame(proto.SnapshotFrame.encode({ crc: 0, body: bodyToProto(frame) }));
+  const buffer = new MessageBuffer();
+  if (frame.kind === 'chunk') buffer.reserve(frame.payload.length + CHUNK_OVERHEAD_BYTES);
+  proto.SnapshotFrame.write(buffer, { crc: 0, body: bodyToProto(frame) });
+  return sealFrame(buffer.take());
 }
 
 /** Decodes a frame; payloads are views on it. */

@@ -37,6 +37,7 @@ interface Incoming {
   /** Chunks received from the link, and how many of them the sink has written. */
   accepted: number;
   written: number;
+  writtenBytes: number;
   hash: number;
   /** The sink's chain of jobs; never rejects. */
   work: Promise<void>;
@@ -146,6 +147,7 @@ export class SnapshotInbox {
       link,
       accepted: 0,
       written: 0,
+      writtenBytes: 0,
       hash: 0,
       work: Promise.resolve(),
       isFinishing: false,
@@ -177,7 +179,7 @@ export class SnapshotInbox {
 
   #onChunk(incoming: Incoming, chunk: SnapshotChunk): void {
     const { chunkBytesMax, chunksInFlight } = this.#settings;
-    const { sequence, payload } = chunk;
+    const { sequence, payload, estimatedBytes = 0 } = chunk;
     if (sequence !== incoming.accepted) {
       const expected = `${String(incoming.accepted)}, got ${String(sequence)}`;
       throw new RangeError(`Snapshot chunk out of order: expected ${expected}`);
@@ -190,13 +192,16 @@ export class SnapshotInbox {
     }
     const hash = crc32(payload, incoming.hash);
     if (hash !== chunk.hash) throw new RangeError('Snapshot chunk hash mismatch');
-    const owned = copyBytes(payload);
+    const [owned, bytes] = [copyBytes(payload), payload.length];
     incoming.accepted += 1;
     incoming.hash = hash;
     this.#work(incoming, async () => {
       await incoming.sink.write(owned);
       incoming.written += 1;
-      if (!incoming.isOver) this.#acknowledge(incoming);
+      incoming.writtenBytes += bytes;
+      if (incoming.isOver) return;
+      this.#acknowledge(incoming);
+      this.#receiver.progress?.(incoming.writtenBytes, estimatedBytes);
     });
   }
 

@@ -41,6 +41,8 @@ interface KeptChunk {
 }
 
 const RECONNECT_MIN_MS = 50;
+/** A receiver whose disk hangs still sends keepalives. It gets this multiple of `resumeMs`. */
+const STUCK_FACTOR = 5;
 
 /** Streams one snapshot to one member. */
 export class SnapshotSource {
@@ -61,7 +63,9 @@ export class SnapshotSource {
   #isReadToEnd = false;
   #isTrailerSent = false;
   #attempts = 0;
+  /** The last acknowledgement, and the last one of a further chunk. */
   #progressMs: number;
+  #advancedMs: number;
   #heardMs: number;
   #cancelRedial: Cancel | undefined;
   #cancelWatch: Cancel | undefined;
@@ -70,6 +74,7 @@ export class SnapshotSource {
   constructor(options: SnapshotSourceOptions) {
     this.#options = options;
     this.#progressMs = options.clock.monotonicMs();
+    this.#advancedMs = this.#progressMs;
     this.#heardMs = this.#progressMs;
     let resolve: (result: SnapshotSendResult) => void = () => undefined;
     this.result = new Promise((onResolve) => {
@@ -190,6 +195,7 @@ export class SnapshotSource {
     this.#acknowledged = next;
     this.#attempts = 0;
     this.#progressMs = this.#options.clock.monotonicMs();
+    this.#advancedMs = this.#progressMs;
   }
 
   #onEnd({ result, reason }: SnapshotEnd): void {
@@ -199,7 +205,7 @@ export class SnapshotSource {
 
   /** Sends what may be sent, and reads ahead. */
   #pump(): void {
-    const { settings, bucket, clock } = this.#options;
+    const { settings, bucket, clock, snapshot } = this.#options;
     const link = this.#link;
     if (this.#isOver || link === undefined || this.#phase !== 'streaming') return;
     for (;;) {
@@ -207,7 +213,7 @@ export class SnapshotSource {
       if (chunk === undefined) break;
       // Wait until the link has flushed its buffer; `onDrain` calls this again.
       if (link.bufferedBytes >= settings.chunkBytesMax) return;
-      const waitMs = bucket?.waitMs() ?? 0;
+      const waitMs = Math.ceil(bucket?.waitMs() ?? 0);
       if (waitMs > 0) {
         this.#cancelThrottle?.();
         this.#cancelThrottle = clock.after(waitMs, () => this.#pump());
@@ -218,7 +224,9 @@ export class SnapshotSource {
       // No response was outstanding until now, so the stall timer starts here.
       if (sequence === this.#acknowledged) this.#heard();
       this.#unsent += 1;
-      if (!link.send(encodeSnapshotFrame({ kind: 'chunk', sequence, ...chunk }))) return;
+      const estimatedBytes = snapshot.estimateBytes?.() ?? 0;
+      if (!link.send(encodeSnapshotFrame({ kind: 'chunk', sequence, ...chunk, estimatedBytes })))
+        return;
     }
     if (!this.#isReadToEnd) {
       if (!this.#isReading && this.#kept.length < settings.chunksInFlight) void this.#readOne();
@@ -280,6 +288,10 @@ export class SnapshotSource {
       if (now - this.#progressMs >= resumeMs) {
         mark('snapshot stream given up');
         this.abort('snapshot transfer timed out');
+        return;
+      }
+      if (now - this.#advancedMs >= STUCK_FACTOR * resumeMs) {
+        this.abort('the receiver responds, but makes no progress');
         return;
       }
       const isAsked = this.#phase !== 'streaming' || this.#isTrailerSent;

@@ -3,187 +3,13 @@
  * that disappear (N7, N11; R45, R46, R93).
  */
 import t from 'tap';
-import { concatBytes, copyBytes } from '../../base/encoding/bytes';
-import { nullLogger } from '../../base/ports/logger';
+import { copyBytes } from '../../base/encoding/bytes';
 import { observeMarks } from '../../base/mark';
-import type { Link, Network } from '../../base/ports/network';
+import type { Link } from '../../base/ports/network';
 import { SeededRandom } from '../../base/ports/random';
-import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/simulator';
-import { simpleConfState, type Index, type MemberId, type SnapshotMeta, type Term } from '../core';
-import { PeerTransport } from './peer-transport';
+import type { Term } from '../core';
+import { A, B, CHUNK, meta, Net } from '../test-support/snapshot-net';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './snapshot-codec';
-import type {
-  SnapshotOffer,
-  SnapshotSendResult,
-  SnapshotSink,
-  SnapshotStreamSettings,
-  SnapshotVerdict,
-  StateSnapshot,
-} from './snapshot-types';
-
-const A = '00000000000000a1' as MemberId;
-const B = '00000000000000b1' as MemberId;
-const CLUSTER = '00000000000000c1';
-const CHUNK = 100;
-
-function meta(index: number): SnapshotMeta {
-  return { index: index as Index, term: 3 as Term, confState: simpleConfState([A, B]) };
-}
-
-interface Kept {
-  readonly offer: SnapshotOffer;
-  readonly pieces: Uint8Array[];
-  state: 'open' | 'finished' | 'aborted';
-}
-
-/** One end, which records the snapshots that it receives and their outcomes. */
-class End {
-  readonly transport: PeerTransport;
-  readonly process: SimProcess;
-  readonly kept: Kept[] = [];
-  readonly complete: SnapshotOffer[] = [];
-  verdict: SnapshotVerdict = { kind: 'wanted' };
-  writeMs = 0.1;
-  writeFailure: Error | undefined;
-  unwrittenMax = 0;
-  openMax = 0;
-
-  constructor(net: Net, id: MemberId, wrap: (network: Network) => Network) {
-    this.process = net.simulator.process(id);
-    this.transport = new PeerTransport({
-      network: wrap(net.network.of(this.process)),
-      listenAddress: `${id}:1`,
-      identity: {
-        clusterId: CLUSTER,
-        memberId: id,
-        logId: '0000000000000001',
-        incarnation: 1,
-      },
-      peers: [A, B].map((each) => ({ id: each, address: `${each}:1`, name: each })),
-      isMutuallyAuthenticated: false,
-      storeSchema: 1,
-      reconnectMaxMs: 200,
-      snapshotStream: {
-        chunkBytesMax: CHUNK,
-        chunksInFlight: 4,
-        stallMs: 400,
-        resumeMs: 5_000,
-        ...net.settings,
-      },
-      clock: this.process.clock,
-      random: net.simulator.random.fork(id),
-      logger: nullLogger,
-    });
-  }
-
-  start(): Promise<void> {
-    return this.transport.start({
-      receive: () => undefined,
-      reportUnreachable: () => undefined,
-      snapshots: {
-        judge: () => Promise.resolve(this.verdict),
-        open: (offer) => Promise.resolve(this.#open(offer)),
-        complete: (offer) => this.complete.push(offer),
-      },
-    });
-  }
-
-  bytes(at = -1): Uint8Array {
-    return concatBytes(...(this.kept.at(at)?.pieces ?? []));
-  }
-
-  #open(offer: SnapshotOffer): SnapshotSink {
-    const kept: Kept = { offer, pieces: [], state: 'open' };
-    this.kept.push(kept);
-    this.openMax = Math.max(this.openMax, this.kept.filter(({ state }) => state === 'open').length);
-    let writing = 0;
-    return {
-      write: async (chunk) => {
-        writing += 1;
-        this.unwrittenMax = Math.max(this.unwrittenMax, writing);
-        await new Promise<void>((resolve) => this.process.schedule(this.writeMs, resolve));
-        writing -= 1;
-        if (this.writeFailure !== undefined) throw this.writeFailure;
-        kept.pieces.push(chunk);
-      },
-      finish: async () => {
-        await new Promise<void>((resolve) => this.process.schedule(this.writeMs, resolve));
-        kept.state = 'finished';
-      },
-      abort: () => {
-        if (kept.state === 'open') kept.state = 'aborted';
-        return Promise.resolve();
-      },
-    };
-  }
-}
-
-class Net {
-  readonly simulator: Simulator;
-  readonly network: SimNetwork;
-  settings: Partial<SnapshotStreamSettings> = {};
-  /** May change a frame of a snapshot's link, or drop it with undefined. */
-  meddle: (frame: Uint8Array, link: Link) => Uint8Array | undefined = (frame) => frame;
-  /** Full chunks that left A. */
-  sent = 0;
-  /** The last one dialled. */
-  link: Link | undefined;
-
-  constructor(seed: string) {
-    this.simulator = new Simulator(seed);
-    this.network = new SimNetwork(this.simulator);
-  }
-
-  async start(): Promise<{ a: End; b: End }> {
-    const a = new End(this, A, (network) => this.#wrap(network));
-    const b = new End(this, B, (network) => network);
-    await a.start();
-    await b.start();
-    return { a, b };
-  }
-
-  snapshot(bytes: Uint8Array, index = 10): StateSnapshot & { reads: number; isClosed: boolean } {
-    let at = 0;
-    return {
-      id: index.toString(16).padStart(16, '0'),
-      meta: meta(index),
-      header: Uint8Array.of(7),
-      reads: 0,
-      isClosed: false,
-      next(bytesMax) {
-        this.reads += 1;
-        const piece = bytes.slice(at, at + bytesMax);
-        at += piece.length;
-        return Promise.resolve(piece.length === 0 ? undefined : piece);
-      },
-      close() {
-        this.isClosed = true;
-      },
-    };
-  }
-
-  send(a: End, snapshot: StateSnapshot): Promise<SnapshotSendResult> {
-    return a.transport.sendSnapshot(B, 5 as Term, snapshot, new AbortController().signal);
-  }
-
-  #wrap(network: Network): Network {
-    return {
-      listen: (address, accept) => network.listen(address, accept),
-      dial: (address, protocol, handler) => {
-        const link = network.dial(address, protocol, handler);
-        if (protocol !== 'snapshot') return link;
-        this.link = link;
-        const send = link.send.bind(link);
-        link.send = (frame) => {
-          const changed = this.meddle(frame, link);
-          if (frame.length > CHUNK) this.sent += 1;
-          return changed === undefined || send(changed);
-        };
-        return link;
-      },
-    };
-  }
-}
 
 function equal(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
@@ -388,4 +214,20 @@ t.test('a busy sink does not look like a dead link, and the rate limit holds (N7
   await net.simulator.runUntilSettled(limited);
   const tookMs = net.simulator.nowMs - beganMs;
   t.ok(tookMs > 4_000 && tookMs < 6_000, `${tookMs} ms for 5,000 bytes at 1,000 bytes/s`);
+});
+
+t.test('a slow receiver is waited for, and a stuck one is given up (R45)', async (t) => {
+  const [slowMs, stuckMs] = [20_000, 1_000_000];
+  for (const [writeMs, finishMs, kind] of [
+    [slowMs, slowMs, 'delivered'],
+    [stuckMs, 0.1, 'failed'],
+    [0.1, stuckMs, 'failed'],
+  ] as const) {
+    const net = new Net('stuck');
+    const { a, b } = await net.start();
+    Object.assign(b, { writeMs, finishMs });
+    const result = net.send(a, net.snapshot(new Uint8Array(CHUNK)));
+    t.match(await net.simulator.runUntilSettled(result), { kind }, `${writeMs}, ${finishMs} ms`);
+    if (kind === 'failed') t.ok(net.simulator.nowMs < 26_000, 'after five times `resumeMs`');
+  }
 });

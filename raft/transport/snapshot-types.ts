@@ -12,6 +12,8 @@ export interface StateSnapshot {
   readonly meta: SnapshotMeta;
   /** What the receiving state machine must know before the first piece; its own format. */
   readonly header: Uint8Array;
+  /** About how long all pieces are together, for the receiver's log; 0 while that is unknown. */
+  estimateBytes?(): number;
   /**
    * The next piece of at most `bytesMax`; undefined at the end. Called again only after the promise
    * has settled; the bytes belong to the caller.
@@ -44,7 +46,10 @@ export interface SnapshotStreamSettings {
   readonly chunksInFlight: number;
   /** Rate limit across all of this member's streams; undefined for none. */
   readonly bytesPerSecond: number | undefined;
-  /** A stream fails after this long without progress; a partial snapshot is kept as long. */
+  /**
+   * A stream fails after this long without a response, and a partial snapshot is kept as long. A
+   * receiver that responds may take five times as long for one chunk, or for its final checks.
+   */
   readonly resumeMs: number;
   /** A link that is silent for this long is reconnected. */
   readonly stallMs: number;
@@ -84,6 +89,8 @@ export interface SnapshotReceiver {
   judge(offer: SnapshotOffer): Promise<SnapshotVerdict>;
   /** Opens a sink for a wanted snapshot; no earlier sink is still open. */
   open(offer: SnapshotOffer): Promise<SnapshotSink>;
+  /** Called after each write to the sink. `estimatedBytes` is the sender's, or 0 without one. */
+  progress?(bytes: number, estimatedBytes: number): void;
   /** Called when the snapshot is fully received and its sink has finished. */
   complete(offer: SnapshotOffer, sink: SnapshotSink): void;
 }

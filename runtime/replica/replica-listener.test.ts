@@ -20,6 +20,7 @@ const HEALTHY: ReplicaFigures = {
   hasLeader: true,
   isLeader: false,
   isLearner: false,
+  isReceivingSnapshot: false,
   leaderChanges: 2,
   commitIndex: 41,
   uncommittedMs: 0,

@@ -42,6 +42,7 @@ export interface ReplicaFigures {
   readonly answers: readonly RequestCount[];
   /** Whether there is a state: a member that joins waits for its first snapshot. */
   readonly hasState: boolean;
+  readonly isReceivingSnapshot: boolean;
   /** The state of the log's disk. */
   readonly disk: DiskState;
   /** How long that disk has been working on one batch; 0 while it is idle. */
@@ -102,6 +103,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       changedKeys: { ...applier.changedKeys },
       quotaBytes,
       hasState: voters.length > 0,
+      isReceivingSnapshot: state.isReceiving,
       disk,
       syncStuckMs: parts.wal.syncStuckMs,
       retainedLogBytes: parts.wal.retained.bytes,

@@ -83,6 +83,10 @@ export class ReplicaState implements ServedState {
     return this.#current;
   }
 
+  get isReceiving(): boolean {
+    return this.#receiving?.isDiscarded === false;
+  }
+
   apply(
     entries: readonly StateEntry[],
     confState: Configuration,
@@ -128,6 +132,7 @@ export class ReplicaState implements ServedState {
       id: randomHexId(this.#options.random),
       meta: { index, term, confState: configuration } as unknown as SnapshotMeta,
       header,
+      estimateBytes: () => source.estimatedBytes,
       next: (bytesMax) => source.next(bytesMax).catch((error: unknown) => this.#rethrow(error)),
       close,
     };

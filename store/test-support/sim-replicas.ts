@@ -4,6 +4,7 @@
  */
 import type { Credentials } from '../../base/ports/credentials';
 import type { FaultPoint } from '../../base/ports/fault-point';
+import type { Logger } from '../../base/ports/logger';
 import {
   FaultyProcess,
   Simulator,
@@ -31,6 +32,8 @@ export interface SimMember {
   lives: number;
   /** Can stall the running replica at a named step. */
   faults?: FaultPoint;
+  /** Sees its log lines of that level. */
+  onInfo?: Logger['info'];
 }
 
 /** A cluster whose members come and go. */
@@ -108,9 +111,12 @@ export class SimReplicas {
       ...(this.credentials && { credentials: this.credentials }),
       faults: (step) => member.faults?.(step),
       hasDirectClients: () => this.hasDirectClients,
-      logger: observeRebuilds((damage) => {
-        if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
-      }),
+      logger: {
+        ...observeRebuilds((damage) => {
+          if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
+        }),
+        info: (message, fields) => member.onInfo?.(message, fields),
+      },
     });
     const replica = await simulator.runUntilSettled(opening);
     member.replica = replica;

@@ -213,7 +213,12 @@ export type ServerBody =
   /** Also sent unprompted, with id 0, when the members change. */
   | { readonly kind: 'members'; readonly list: MemberList; readonly ticket?: string }
   /** Its header, then piece after piece; an empty one is the end. */
-  | { readonly kind: 'snapshot'; readonly revision: Revision; readonly bytes: Uint8Array }
+  | {
+      readonly kind: 'snapshot';
+      readonly revision: Revision;
+      readonly bytes: Uint8Array;
+      readonly estimatedBytes?: number;
+    }
   /** The replica is stopping. New requests go elsewhere, and pending responses still arrive. */
   | { readonly kind: 'goodbye' };
 

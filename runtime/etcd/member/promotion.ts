@@ -29,7 +29,9 @@ export async function enterService(
       return;
     } catch (error) {
       if (!isStoreError(error)) throw error;
-      if (clock.monotonicMs() - loggedMs >= LOG_INTERVAL_MS) {
+      // A transfer logs its own progress.
+      if (replica.figures().isReceivingSnapshot) loggedMs = clock.monotonicMs();
+      else if (clock.monotonicMs() - loggedMs >= LOG_INTERVAL_MS) {
         loggedMs = clock.monotonicMs();
         logger.info('still joining the cluster', { reason: error.message });
       }

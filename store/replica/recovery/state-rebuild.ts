@@ -14,6 +14,7 @@ import { delay } from '../../../base/ports/clock';
 import { hasCode } from '../../../base/error';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { mark } from '../../../base/mark';
+import { logSnapshotProgress, type SnapshotProgress } from '../../../base/snapshot-progress';
 import { readLogExtent, type LogExtent } from '../../../raft';
 import type { KvEngine } from '../../engine';
 import { isStoreError, storeError, type StoreError } from '../../errors';
@@ -142,7 +143,7 @@ async function receiveFrom(
   log: LogExtent,
   peer: { readonly address: string; readonly requiresLeader: boolean },
 ): Promise<KvEngine> {
-  const { network, clock, config, engines } = options;
+  const { network, clock, config, engines, logger = nullLogger } = options;
   const { clusterId } = config;
   // A serializable snapshot suffices: without this member there may be no quorum to confirm one.
   const source = { network, clock, ...peer, serializable: true, silenceMs: SILENCE_MS };
@@ -152,7 +153,7 @@ async function receiveFrom(
     try {
       const sink = new StateImport({ engine, clusterId, header: reading.header });
       checkPosition(sink, log);
-      await receive(reading, sink);
+      await receive(reading, sink, logSnapshotProgress(clock, logger)).finally(() => sink.idle());
       return engine;
     } catch (error) {
       await engines.discard(engine);
@@ -163,11 +164,17 @@ async function receiveFrom(
   }
 }
 
-async function receive(reading: SnapshotReading, sink: StateImport): Promise<void> {
-  for (;;) {
+async function receive(
+  reading: SnapshotReading,
+  sink: StateImport,
+  progress: SnapshotProgress,
+): Promise<void> {
+  for (let bytes = 0; ;) {
     const piece = await reading.next();
     if (piece === undefined) break;
     await sink.write(piece);
+    bytes += piece.length;
+    progress(bytes, reading.estimatedBytes ?? 0);
   }
   await sink.finish();
 }

@@ -26,6 +26,7 @@ interface StateMeta {
 
 /** The part of `StateExport` that a download uses. */
 export interface StateSource {
+  readonly estimatedBytes?: number;
   meta(): Promise<StateMeta>;
   next(bytesMax: number): Promise<Uint8Array | undefined>;
   close(): void;
@@ -129,6 +130,10 @@ class TimedReading implements SnapshotReading {
       this.#end(`timed out after ${durationMs} ms`),
     );
     this.#cancelSilence = this.#expectReader();
+  }
+
+  get estimatedBytes(): number {
+    return this.#source.estimatedBytes ?? 0;
   }
 
   async next(): Promise<Uint8Array | undefined> {

@@ -42,6 +42,7 @@ export async function openRemoteSnapshot(options: RemoteSnapshotOptions): Promis
 class RemoteSnapshot implements SnapshotReading {
   readonly revision: Revision;
   readonly header: Uint8Array;
+  estimatedBytes = 0;
   readonly #questions: Questions;
 
   constructor(questions: Questions, revision: Revision, header: Uint8Array) {
@@ -51,7 +52,8 @@ class RemoteSnapshot implements SnapshotReading {
   }
 
   async next(): Promise<Uint8Array | undefined> {
-    const { bytes } = await this.#questions.ask({ kind: 'readSnapshot' });
+    const { bytes, estimatedBytes = 0 } = await this.#questions.ask({ kind: 'readSnapshot' });
+    this.estimatedBytes = estimatedBytes;
     return bytes.length === 0 ? undefined : bytes;
   }
 

@@ -12,6 +12,8 @@ export interface SnapshotReading {
   readonly revision: Revision;
   /** What a receiver needs before the first piece. */
   readonly header: Uint8Array;
+  /** About how long all pieces are together; 0 or absent while that is unknown. */
+  readonly estimatedBytes?: number;
   /** The next piece; undefined at the end. One call at a time. */
   next(): Promise<Uint8Array | undefined>;
   /** Releases the state. Idempotent, and safe at any time. */
@@ -57,7 +59,8 @@ export class ServedSnapshot {
       const reading = this.#reading;
       if (reading === undefined) throw refusal('no snapshot is open on this connection');
       const bytes = await reading.next();
-      return { kind: 'snapshot', revision: reading.revision, bytes: bytes ?? EMPTY_BYTES };
+      const { revision, estimatedBytes = 0 } = reading;
+      return { kind: 'snapshot', revision, bytes: bytes ?? EMPTY_BYTES, estimatedBytes };
     });
   }
 
