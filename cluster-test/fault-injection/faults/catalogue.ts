@@ -1,4 +1,5 @@
 /** The catalogue of faults, and their selection by name on the command line. */
+import { CATCH_UP_FAULTS } from './catch-up-faults';
 import { CLOCK_FAULTS } from './clock-faults';
 import { DISK_FAULTS } from './disk-faults';
 import type { Fault } from './fault';
@@ -11,9 +12,11 @@ import { PROCESS_FAULTS } from './process-faults';
 /** In the order in which `--help` lists them. */
 export const CATALOGUE: readonly Fault[] = [
   ...PROCESS_FAULTS,
+  CATCH_UP_FAULTS.fallBehind,
   ...POWER_FAULTS,
   ...LINK_FAULTS,
   ...DISK_FAULTS,
+  CATCH_UP_FAULTS.rebuildState,
   ...CLOCK_FAULTS,
   ...MEMBER_FAULTS,
   ...PRESSURE_FAULTS,

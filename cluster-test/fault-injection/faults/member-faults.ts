@@ -8,13 +8,18 @@ import { described, followerOf, someOf } from './victims';
 
 const group = 'members';
 
-/** Adds a replica and promotes it to voter. */
-async function add(cluster: TestCluster): Promise<string> {
+/** Adds a replica as a learner, and returns its name. */
+export async function addReplica(cluster: TestCluster): Promise<string> {
   const { name, address } = await cluster.prepareReplica();
   const directory = ['--data-dir', cluster.dataDir];
   await insistOnKeelson(['member', 'add', name, '--address', address, ...directory]);
-  await insistOnKeelson(['member', 'promote', name, '--wait', ...directory]);
   return name;
+}
+
+/** Adds a replica and promotes it to voter. */
+async function add(cluster: TestCluster): Promise<void> {
+  const name = await addReplica(cluster);
+  await insistOnKeelson(['member', 'promote', name, '--wait', '--data-dir', cluster.dataDir]);
 }
 
 async function remove(cluster: TestCluster, name: string): Promise<void> {

@@ -1,0 +1,42 @@
+/** Applies the check of catching up to real processes. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { dataPaths } from '../../../runtime/data-dir/data-directory';
+import { CatchUpCheck, SNAPSHOT_BEGUN, type MemberPosition } from '../check/catch-up-check';
+import type { Observer } from './observer';
+import type { TestCluster } from './test-cluster';
+
+const REBUILD_BEGUN = 'the state is corrupt: rebuilding it';
+const LOOK_MS = 250;
+const LAG_MS = 2_000;
+
+/** How many snapshots and rebuilds a replica has begun, according to its log. */
+export function snapshotsOf({ dataDir }: TestCluster, name: string): number {
+  const path = join(dataPaths(dataDir).logs, `${name}.log`);
+  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
+  return lines.filter((line) => line.includes(SNAPSHOT_BEGUN) || line.includes(REBUILD_BEGUN))
+    .length;
+}
+
+/**
+ * Brings a member back, and resolves when all have caught up. Rejects if that is not within
+ * `withinMs` from the call, or if a member begins a second snapshot. The caller keeps writing.
+ */
+export async function catchUp(
+  { cluster, observer }: { readonly cluster: TestCluster; readonly observer: Observer },
+  withinMs: number,
+  bringBack: () => unknown,
+): Promise<void> {
+  const sample = (): MemberPosition[] =>
+    observer.now.members.map((each) => ({ ...each, snapshots: snapshotsOf(cluster, each.name) }));
+  const bounds = { withinMs, lagMs: LAG_MS, snapshotsMax: 1 };
+  const check = new CatchUpCheck(bounds, performance.now(), sample());
+  await bringBack();
+  for (;;) {
+    await pause(LOOK_MS);
+    const verdict = check.see(performance.now(), sample());
+    if (verdict?.kind === 'caughtUp') return;
+    if (verdict !== undefined) throw new Error(`${verdict.rule}: ${verdict.what}`);
+  }
+}
