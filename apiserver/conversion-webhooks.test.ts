@@ -61,6 +61,39 @@ function batches() {
   return server.takeRequests().map(({ json }) => objectsAt(json, 'request', 'objects').length);
 }
 
+t.test('K6: a watch misses no write that follows its 200, whatever serves it', async (t) => {
+  const { v2, widget } = await install();
+  const metadata = { name: 'watched' };
+  const event = { metadata, involvedObject: { namespace: 'default' } };
+  const collections = [
+    [MAPS, { metadata }],
+    ['/api/v1/namespaces/default/events', event],
+    [v2, widget('v2', 'watched')],
+  ] as const;
+  const match = 'resourceVersionMatch=NotOlderThan';
+  const forms = [
+    ['', 'ADDED,DELETED'],
+    ['resourceVersion=0', 'ADDED,DELETED'],
+    [`${match}&sendInitialEvents=true&allowWatchBookmarks=true`, 'ADDED,BOOKMARK,DELETED'],
+    [`${match}&sendInitialEvents=false`, 'DELETED'],
+    [`${match}&sendInitialEvents=false&resourceVersion=0`, 'DELETED'],
+  ] as const;
+  for (const [url, object] of collections) {
+    for (const [query, types] of forms) {
+      await api.post(url, object);
+      // A consistent read brings the cache up to date for `resourceVersion=0`.
+      await api.get(url);
+      const watch = await api.watch(`${url}?watch=1&fieldSelector=metadata.name=watched&${query}`);
+      await api.delete(`${url}/watched`);
+      await api.get(url);
+      const seen: string[] = [];
+      while (seen.length < types.split(',').length) seen.push((await watch.next()).type);
+      t.equal(seen.join(), types, `${url}?${query}`);
+      await watch.close();
+    }
+  }
+});
+
 t.test('every write is validated in its own version and stored converted', async (t) => {
   const { v1, v2, widget } = await install();
   const invalid = await api.post(v2, widget('v2', 'a', { replicas: 1001 }));

@@ -10,6 +10,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { expired, timeout, type ApiError } from '../machinery/status';
 import {
+  endedWatch,
   flowOf,
   isInScope,
   resourceVersionOf,
@@ -40,6 +41,14 @@ interface Beginning {
 }
 
 type Events = AsyncIterator<StorageWatchEvent, undefined>;
+
+/** A watcher that has joined, and the cache's revision at that time. */
+interface Opened {
+  readonly watcher: CacheWatcher;
+  readonly queue: Events;
+  readonly openedMs: number;
+  readonly snapshotAt: Revision;
+}
 
 /** The watchers of one cache. */
 export class WatchStreams {
@@ -79,28 +88,37 @@ export class WatchStreams {
     for (const watcher of this.#dispatcher.clear()) watcher.end();
   }
 
-  /** Opens a stream. A start of "now" refers to the time of this call. */
-  open(request: WatchRequest): AsyncIterable<StorageWatchEvent> {
-    return continued(this.#begun(request, this.#parts.cache.revision));
+  /**
+   * Resolves once the stream has its position, so that it delivers every write that starts later.
+   * A failure is reported by the stream (K10).
+   */
+  async open(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
+    const { cache, clock, readiness } = this.#parts;
+    const openedMs = clock.monotonicMs();
+    try {
+      await this.#waitFor(request);
+      // A watcher that joined after `endAll` would live through a relist, and miss its changes.
+      if (request.signal.aborted || !readiness.isReady) return endedWatch();
+      const beginning = this.#begin(request);
+      const watcher = this.#join(request, beginning.after);
+      const queue = watcher.queue[Symbol.asyncIterator]();
+      const opened = { watcher, queue, openedMs, snapshotAt: cache.revision };
+      return continued(this.#begun(beginning, opened), queue);
+    } catch (error) {
+      return endedWatch(error as Error);
+    }
   }
 
-  /** Yields a stream's initial events, then returns the queue of later ones, if there is one. */
+  /** Yields a stream's initial events, then returns the queue of later ones, unless it aborted. */
   async *#begun(
-    request: WatchRequest,
-    openedAt: Revision,
+    beginning: Beginning,
+    { watcher, queue, openedMs, snapshotAt }: Opened,
   ): AsyncGenerator<StorageWatchEvent, Events | undefined, undefined> {
+    const { request } = watcher;
     const { signal } = request;
-    const { cache, clock, readiness } = this.#parts;
+    const { clock } = this.#parts;
     const { metrics, resource } = this.#parts.resource;
     const flow = flowOf(this.#parts.resource, request);
-    const openedMs = clock.monotonicMs();
-    await this.#waitFor(request);
-    // A watcher that joined after `endAll` would live through a relist, and miss its changes.
-    if (signal.aborted || !readiness.isReady) return undefined;
-    const beginning = this.#begin(request, openedAt);
-    const snapshotAt = cache.revision;
-    const watcher = this.#join(request, beginning.after);
-    const queue = watcher.queue[Symbol.asyncIterator]();
     let isBegun = false;
     try {
       const found = beginning.initial && (await startNow(flow, beginning.initial));
@@ -137,19 +155,18 @@ export class WatchStreams {
     }
   }
 
-  /** Registers a watcher for dispatch, until its consumer stops reading. */
+  /** Registers a watcher for dispatch, until its signal aborts or its consumer stops reading. */
   #join(request: WatchRequest, after: Revision): CacheWatcher {
     const { signal } = request;
     const { cache, clock, limits, freshness } = this.#parts;
     const leave = (): void => {
       stopBookmarks();
-      signal.removeEventListener('abort', end);
+      signal.removeEventListener('abort', leave);
       this.#dispatcher.remove(watcher);
       watcher.end();
     };
     const watcher = this.#watcher(request, after, leave);
-    const end = (): void => watcher.end();
-    signal.addEventListener('abort', end, { once: true });
+    signal.addEventListener('abort', leave, { once: true });
     this.#dispatcher.add(watcher);
     const stopBookmarks = startBookmarks({
       watcher,
@@ -184,7 +201,7 @@ export class WatchStreams {
     }
   }
 
-  #begin(request: WatchRequest, openedAt: Revision): Beginning {
+  #begin(request: WatchRequest): Beginning {
     const { start, scope, predicate } = request;
     const { cache } = this.#parts;
     cache.checkDecodable(scope);
@@ -194,17 +211,15 @@ export class WatchStreams {
         return { after: cache.revision, initial, backlog: [] };
       }
       case 'from':
-        return this.#resume(request, revisionOf(start.resourceVersion), start.resourceVersion);
+        return this.#resume(request, start.resourceVersion);
       case 'now':
-        if (start.freshness.kind !== 'any') {
-          return { after: cache.revision, backlog: [] };
-        }
-        return this.#resume(request, openedAt, resourceVersionOf(openedAt));
+        return { after: cache.revision, backlog: [] };
     }
   }
 
   /** Resumes after a revision. Throws 410 if the history does not reach back to it (K14). */
-  #resume(request: WatchRequest, after: Revision, resourceVersion: string): Beginning {
+  #resume(request: WatchRequest, resourceVersion: string): Beginning {
+    const after = revisionOf(resourceVersion);
     const { history, terms } = this.#parts.cache;
     const backlog = history.since(after, terms.ofWatch(request));
     if (backlog === undefined) {
@@ -246,6 +261,7 @@ export class WatchStreams {
  */
 function continued(
   beginning: AsyncGenerator<StorageWatchEvent, Events | undefined, undefined>,
+  queue: Events,
 ): AsyncIterable<StorageWatchEvent> {
   let rest: Events | undefined;
   const begin = async (): Promise<IteratorResult<StorageWatchEvent, undefined>> => {
@@ -258,7 +274,9 @@ function continued(
     [Symbol.asyncIterator]: () => ({
       next: () => rest?.next() ?? begin(),
       return: async () => {
-        await (rest ?? beginning).return?.(undefined);
+        if (rest === undefined) await beginning.return(undefined);
+        // A generator that was never started runs no `finally`.
+        await queue.return?.();
         return { value: undefined, done: true };
       },
     }),

@@ -5,6 +5,7 @@ import { assert } from '../../base/assert';
 import { expired } from '../machinery/status';
 import {
   changeKind,
+  endedWatch,
   everything,
   objectAtRevision,
   revisionOf,
@@ -34,9 +35,7 @@ export interface ConvertedWatch {
 export async function convertedWatch(storage: Storage, watch: ConvertedWatch): Promise<Events> {
   const { request, reader } = watch;
   const failure = outdatedSelection(request, reader().conversion.defaultsSince);
-  if (failure !== undefined) {
-    return { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(failure) }) };
-  }
+  if (failure !== undefined) return endedWatch(failure);
   if (reader().conversion.webhook === undefined) {
     return convertedLocally(await storage.watch(request), reader);
   }

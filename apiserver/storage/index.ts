@@ -20,7 +20,7 @@ export {
   isDecryptFailure,
   type KvResource,
 } from './kv-resource';
-export { changeKind, LAST_BOOKMARK_MS } from './kv-watch';
+export { changeKind, endedWatch, LAST_BOOKMARK_MS } from './kv-watch';
 export { storageMetrics, type StorageMetrics } from './metrics';
 export {
   decodeStored,

@@ -123,6 +123,6 @@ export class KvStorage implements Storage {
 
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
     if (request.trace !== undefined) request.trace.servedFrom = 'store';
-    return Promise.resolve(watchStore(this.parts, request));
+    return watchStore(this.parts, request);
   }
 }

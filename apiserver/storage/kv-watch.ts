@@ -16,7 +16,7 @@ import { decodePair, flowOf, type KvResource } from './kv-resource';
 import type { Decoded } from './object-codec';
 import { isInScope } from './object-key';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
-import type { StorageWatchEvent, WatchRequest } from './storage';
+import type { StorageWatchEvent, StoredList, WatchRequest } from './storage';
 
 /** The event type for a selection, from whether the old and new states match it (K17). */
 export function changeKind(
@@ -32,27 +32,49 @@ export const BOOKMARK_PERIOD_MS = 60_000;
 /** A final bookmark is sent this long before the watch times out. */
 export const LAST_BOOKMARK_MS = 2_000;
 
-/** Streams events of one resource from the store. */
-export async function* watchStore(
+/** A watch without events. With an error, its first read fails (K10). */
+export async function* endedWatch(error?: Error): AsyncGenerator<never, void, undefined> {
+  if (error !== undefined) throw error;
+  yield* [];
+}
+
+/** The revision after which a watch delivers changes, and the objects that precede them. */
+type Position = Pick<StoredList, 'resourceVersion' | 'items'>;
+
+/** Streams events of one resource from the store. Resolves once the watch has its position. */
+export function watchStore(
   resource: KvResource,
   request: WatchRequest,
-): AsyncGenerator<StorageWatchEvent, void, undefined> {
-  const { start, scope, predicate, signal } = request;
-  let after: Revision;
-  if (start.kind === 'from') {
-    after = revisionOf(start.resourceVersion);
-  } else if (start.kind === 'initialState') {
-    const { freshness } = start;
-    const page = { limit: 0, continueToken: undefined, flow: request.flow };
-    const list = await listFromStore(resource, { scope, predicate, freshness, signal, ...page });
-    for (const object of list.items) yield { kind: 'added', object };
-    const { resourceVersion } = list;
-    if (request.initialEventsEnd && request.bookmarks) {
-      yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
+): Promise<AsyncIterable<StorageWatchEvent>> {
+  return positionOf(resource, request).then((at) => streamFrom(resource, request, at), endedWatch);
+}
+
+async function positionOf(resource: KvResource, request: WatchRequest): Promise<Position> {
+  const { start, scope, predicate, signal, flow } = request;
+  switch (start.kind) {
+    case 'from':
+      return { resourceVersion: start.resourceVersion, items: [] };
+    case 'now': {
+      const revision = await translated(resource.kv.currentRevision());
+      return { resourceVersion: resourceVersionOf(revision), items: [] };
     }
-    after = revisionOf(resourceVersion);
-  } else {
-    after = await translated(resource.kv.currentRevision());
+    case 'initialState': {
+      const page = { limit: 0, continueToken: undefined, freshness: start.freshness };
+      return listFromStore(resource, { scope, predicate, signal, flow, ...page });
+    }
+  }
+}
+
+async function* streamFrom(
+  resource: KvResource,
+  request: WatchRequest,
+  { resourceVersion, items }: Position,
+): AsyncGenerator<StorageWatchEvent, void, undefined> {
+  const { start, scope, signal } = request;
+  const after = revisionOf(resourceVersion);
+  for (const object of items) yield { kind: 'added', object };
+  if (start.kind === 'initialState' && request.initialEventsEnd && request.bookmarks) {
+    yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
   }
   if (signal.aborted) return;
   const range = resource.keys.rangeOf(scope);

@@ -187,8 +187,9 @@ export interface Storage {
     options?: WriteOptions,
   ): Promise<StoredObject>;
   /**
-   * Resolves when the options are accepted. The iteration fails with an `ApiError` that becomes
-   * the ERROR event (K10); it ends by itself when the signal aborts.
+   * Resolves when the watch has its position: it delivers every write that starts later, however
+   * late it is first read (K6). The iteration fails with an `ApiError` that becomes the ERROR event
+   * (K10); it ends by itself when the signal aborts.
    */
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>>;
 }

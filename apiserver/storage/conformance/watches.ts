@@ -2,6 +2,7 @@
 import type { Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import {
+  at,
   CONSISTENT,
   createPods,
   deletePod,
@@ -22,7 +23,28 @@ const BOOKMARKS = { bookmarks: true, initialEventsEnd: true };
 /** The suite of watches. */
 export function conformWatches(t: Test, make: SubjectFactory): void {
   conformStarts(t, make);
+  conformPositions(t, make);
   conformEvents(t, make);
+}
+
+function conformPositions(t: Test, make: SubjectFactory): void {
+  const wanted = [CONSISTENT, { kind: 'any' }, at('notOlderThan', '2')] as const;
+  for (const kind of ['initialState', 'now'] as const) {
+    for (const freshness of wanted) {
+      t.test(`K6: an unread watch misses no write: ${kind}, ${freshness.kind}`, async (t) => {
+        const { storage, close } = await make();
+        await createPods(storage, 'ns/a');
+        await settled();
+        const watch = await WatchReader.open(storage, { start: { kind, freshness } });
+        await deletePod(storage, 'ns/a');
+        await settled();
+        const initial = kind === 'now' ? [] : ['added ns/a 2'];
+        t.strictSame(await watch.arrived(), [...initial, 'deleted ns/a 3']);
+        await watch.close();
+        await close();
+      });
+    }
+  }
 }
 
 function conformStarts(t: Test, make: SubjectFactory): void {
