@@ -110,6 +110,20 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     killers: [test('apiserver/cacher/freshness'), cluster('isolate-apiserver,pause-follower')],
   },
   {
+    name: 'a watch responds before it has its position',
+    rule: 'K6',
+    patches: [
+      {
+        file: 'apiserver/cacher/cacher.ts',
+        old: `    return this.#streams.open(request);`,
+        new:
+          `    const streams = this.#streams;\n` +
+          `    return (async function* () { yield* await streams.open(request); })();`,
+      },
+    ],
+    killers: [test('apiserver/cacher/cacher'), cluster('pause-follower,kill-leader')],
+  },
+  {
     name: 'a deletion has the revision of the object that is gone',
     rule: 'K17',
     patches: [

@@ -55,6 +55,7 @@ export const INVARIANTS = {
   'a revision is the same everywhere, for ever': 8,
   'a revision rises by one': 8,
   'a watch is complete, in order, each event once': 8,
+  'an open watch delivers every later write': 8,
   'watch progress never goes backwards': 8,
   'only compacted revisions are rejected': 8,
   'transactions are atomic': 8,
@@ -72,6 +73,7 @@ export const INVARIANTS = {
   'no spurious conflicts': 10,
   'one client leads at a time': 10,
   'a read matches its revision': 10,
+  'a read is as fresh as requested': 10,
   'reads are monotonic per client': 10,
   // 11: requests
   'a request is applied at most once': 11,

@@ -10,6 +10,7 @@ import { Breaches, eventOf } from './breaches';
 import { checkLeads } from './lead-check';
 import { LeaseCheck, type LeaseBounds } from './lease-check';
 import { checkLocks } from './lock-check';
+import { checkOpening } from './opening-check';
 import { ReadCheck } from './read-check';
 import { RealTimeOrder } from './real-time-order';
 import { checkSections } from './section-check';
@@ -26,6 +27,7 @@ const COUNTED: Readonly<Record<HistoryRecord['kind'], string>> = {
   event: 'watch events',
   watch: 'watches',
   progress: 'progress notifications',
+  opening: 'watches without a position',
   watchEnd: 'ended watches',
   lease: 'lease requests',
   pulse: 'writes that time expiries',
@@ -66,6 +68,7 @@ export function judge(history: History): Verdict {
     else if (record.kind === 'section') sections.push(record);
     else if (record.kind === 'lock') locks.push(record);
     else if (record.kind === 'lead') leads.push(record);
+    else if (record.kind === 'opening') checkOpening(record, timeline, order, breaches);
     else watches.see(record);
   };
   for (const record of history) see(record);

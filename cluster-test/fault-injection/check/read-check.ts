@@ -3,12 +3,17 @@
  * be older than a revision that any client had seen before or, for a session read, that the same
  * client had seen (S1, S50).
  */
-import { coversValue, type Found, type ReadRecord } from '../history/record';
+import { coversValue, type Found, type HistoryRecord, type ReadRecord } from '../history/record';
 import { eventOf, shown, type Breaches } from './breaches';
-import type { Nothing, RealTimeOrder, Sight } from './real-time-order';
+import type { Invariant } from './invariants';
+import type { RealTimeOrder } from './real-time-order';
 import type { Step, Timeline } from './timeline';
 
-const NOTHING_EXPECTED: Nothing = { revision: 0, record: undefined };
+/** The oldest revision that a read may return, and the record that shows it. */
+interface Bound {
+  readonly revision: number;
+  readonly record?: HistoryRecord | undefined;
+}
 
 /** Checks each read, in history order. */
 export class ReadCheck {
@@ -34,13 +39,14 @@ export class ReadCheck {
     else this.#single(record, known);
   }
 
-  #expected({ freshness, client, startMs }: ReadRecord): Sight | Nothing {
-    if (freshness === 'past') return NOTHING_EXPECTED;
+  #expected({ freshness, client, startMs }: ReadRecord): Bound {
+    if (freshness === 'past') return { revision: 0 };
+    if (typeof freshness === 'number') return { revision: freshness };
     return freshness === 'session' ? this.#order.ownBefore(client) : this.#order.before(startMs);
   }
 
   /** Checks a response that includes its revision. */
-  #whole(record: ReadRecord, revision: number, known: Sight | Nothing): void {
+  #whole(record: ReadRecord, revision: number, known: Bound): void {
     if (revision < known.revision) this.#stale(record, revision, known);
     this.#compare(record, revision);
     this.#order.saw(record.endMs, revision, record);
@@ -49,7 +55,7 @@ export class ReadCheck {
   /**
    * Checks a single-object read without a revision. It may match any revision it could have seen.
    */
-  #single(record: ReadRecord, known: Sight | Nothing): void {
+  #single(record: ReadRecord, known: Bound): void {
     const { range: key, found } = record;
     const timeline = this.#timeline;
     const [first] = found;
@@ -103,13 +109,13 @@ export class ReadCheck {
     );
   }
 
-  #stale(record: ReadRecord, revision: number, known: Sight | Nothing): void {
+  #stale(record: ReadRecord, revision: number, known: Bound): void {
     const { client, range, freshness } = record;
     const next = this.#timeline.after(range, revision);
     const missed = next !== undefined && next.revision <= known.revision ? next : undefined;
-    const who = freshness === 'session' ? 'it had itself seen' : 'a client had seen';
+    const [rule, who] = staleRule(freshness);
     this.#breaches.add(
-      freshness === 'session' ? 'reads are monotonic per client' : 'linearizable by revision',
+      rule,
       `${client} read ${range} after ${who} revision ${known.revision}, and got the state of ` +
         `revision ${revision}`,
       [known.record, eventOf(missed), { ...record, found: record.found.slice(0, 3) }],
@@ -123,6 +129,13 @@ export class ReadCheck {
       [record],
     );
   }
+}
+
+function staleRule(freshness: ReadRecord['freshness']): readonly [rule: Invariant, who: string] {
+  if (typeof freshness === 'number') return ['a read is as fresh as requested', 'it had named'];
+  return freshness === 'session'
+    ? ['reads are monotonic per client', 'it had itself seen']
+    : ['linearizable by revision', 'a client had seen'];
 }
 
 function isSame(found: Found | undefined, step: Step | undefined): boolean {

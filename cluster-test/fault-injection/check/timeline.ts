@@ -19,6 +19,8 @@ export interface Step {
   readonly before: Step | undefined;
   /** Whether a request has been matched to this change. */
   isExplained: boolean;
+  /** When the acknowledged request for this change started; 0 if none is known. */
+  requestedMs: number;
 }
 
 /** All steps, by key and by revision. */
@@ -37,7 +39,7 @@ export class Timeline {
     this.revision = revision;
     for (const [key, value, modRevision, createRevision, version] of found) {
       const state = { key, value, revision: modRevision, createRevision, version };
-      this.#append({ ...state, atMs, before: undefined, isExplained: true });
+      this.#append({ ...state, atMs, before: undefined, isExplained: true, requestedMs: 0 });
     }
   }
 
@@ -56,6 +58,7 @@ export class Timeline {
       atMs,
       before,
       isExplained: false,
+      requestedMs: 0,
     };
     this.revision = revision;
     this.steps.push(step);

@@ -147,7 +147,7 @@ export class WatchCheck {
 }
 
 /** The event type of a change for a selection; undefined if the selection is not affected. */
-function typeFor(selection: Selection, step: Step): EventRecord['type'] | undefined {
+export function typeFor(selection: Selection, step: Step): EventRecord['type'] | undefined {
   if (!coversKey(selection, step.key)) return undefined;
   const was = step.before !== undefined && coversValue(selection, step.before.value);
   if (coversValue(selection, step.value)) return was ? 'modified' : 'added';

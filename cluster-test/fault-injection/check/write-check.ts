@@ -77,6 +77,7 @@ export class WriteCheck {
       }
       if (step.isExplained) this.#unexplained(step, record);
       step.isExplained = true;
+      step.requestedMs = record.startMs;
       this.#checkCondition(record, change, step);
       revision = step.revision;
     }

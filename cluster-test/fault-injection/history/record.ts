@@ -68,9 +68,9 @@ export interface ReadRecord extends Call, Selection {
   /**
    * `linearizable`: includes every write acknowledged before it started. `session`: no older than
    * what this client has seen. `past`: any historical state. `final`: the state after the last
-   * write; it must succeed.
+   * write; it must succeed. A number: no older than that revision, which the request named.
    */
-  readonly freshness: 'linearizable' | 'session' | 'past' | 'final';
+  readonly freshness: 'linearizable' | 'session' | 'past' | 'final' | number;
   /** The revision that was read; 0 if not reported. */
   readonly revision: number;
   /** In any order; empty after an error. */
@@ -117,6 +117,22 @@ export interface ProgressRecord {
   readonly client: string;
   readonly atMs: number;
   readonly revision: number;
+}
+
+/** The whole life of a Kubernetes watch whose position the server chose. */
+export interface OpeningRecord extends Selection {
+  readonly kind: 'opening';
+  readonly client: string;
+  readonly startMs: number;
+  /** When the response's headers arrived. */
+  readonly openedMs: number;
+  /** When the watch ended. */
+  readonly atMs: number;
+  /** Of its position. */
+  readonly freshness: 'linearizable' | 'past' | number;
+  /** Whether it begins with the state at its position, and whether a bookmark ends that. */
+  readonly initial: 'none' | 'unmarked' | 'marked';
+  readonly events: readonly (EventRecord | ProgressRecord)[];
 }
 
 /** The end of a watch. The client's next watch must deliver the remaining events. */
@@ -194,6 +210,7 @@ export type HistoryRecord =
   | WatchRecord
   | EventRecord
   | ProgressRecord
+  | OpeningRecord
   | WatchEndRecord
   | LeaseRecord
   | PulseRecord

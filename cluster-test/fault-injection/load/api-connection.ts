@@ -2,6 +2,7 @@
  * One client's connection to the API servers. It sticks to one server and fails over to another,
  * like a client behind a load balancer. Every request has a deadline.
  */
+import type { IncomingMessage } from 'node:http';
 import { Agent } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
 import { linesOf, sendRequest } from '../../../base/node/http-request';
@@ -20,6 +21,8 @@ export interface ApiAnswer {
 
 /** A streaming response. */
 export interface Followed {
+  /** Resolves with true when the headers of a 200 arrive, or with false at an earlier end. */
+  readonly isOpened: Promise<boolean>;
   /** Resolves with the error that ended it; empty for a clean end. */
   readonly ended: Promise<string>;
   readonly close: () => void;
@@ -61,8 +64,16 @@ export class ApiConnection {
   follow(path: string, onLine: (line: string) => void, forMs: number): Followed {
     const stop = new AbortController();
     const late = setTimeout(() => stop.abort(failure(SILENCE)), forMs);
-    const ended = this.#readLines(path, onLine, stop.signal).finally(() => clearTimeout(late));
-    return { ended, close: () => stop.abort(failure('ECONNRESET')) };
+    const url = this.#url + path;
+    const sent = sendRequest({ ...this.#cluster.admin, url, signal: stop.signal, agent: false });
+    return {
+      isOpened: sent.then(
+        ({ statusCode }) => statusCode === 200,
+        () => false,
+      ),
+      ended: this.#readLines(sent, onLine).finally(() => clearTimeout(late)),
+      close: () => stop.abort(failure('ECONNRESET')),
+    };
   }
 
   close(): void {
@@ -93,13 +104,11 @@ export class ApiConnection {
   }
 
   async #readLines(
-    path: string,
+    sent: Promise<IncomingMessage>,
     onLine: (line: string) => void,
-    signal: AbortSignal,
   ): Promise<string> {
     try {
-      const url = this.#url + path;
-      const response = await sendRequest({ ...this.#cluster.admin, url, signal, agent: false });
+      const response = await sent;
       if (response.statusCode !== 200) return `HTTP ${String(response.destroy().statusCode)}`;
       for await (const line of linesOf(response)) onLine(line);
       return '';

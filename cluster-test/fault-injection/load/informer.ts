@@ -1,21 +1,14 @@
 /**
- * A client that caches a selection of objects, as controllers do. It lists once, then watches,
- * resumes from the last revision when its watch ends, and lists again only if that revision is
- * too old (410). At the end its cache must match the stored state.
+ * A client that caches a selection of objects, as controllers do. It lists once, or asks
+ * its watch for initial events. It resumes from the last revision when its watch ends, and lists
+ * again if that revision is too old (410). At the end its cache must match the stored state.
  */
 import type { Random } from '../../../base/ports/random';
-import type { Found } from '../history/record';
+import type { EventRecord, Found, ProgressRecord } from '../history/record';
 import type { Followed } from './api-connection';
-import type { ApiObject } from './api-resources';
 import { nowMs, pause, type Notebook } from './notebook';
 import type { NotedApi } from './noted-api';
 
-interface WatchLine {
-  readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK' | 'ERROR';
-  readonly object: ApiObject;
-}
-
-const TYPES = { ADDED: 'added', MODIFIED: 'modified', DELETED: 'deleted' } as const;
 const RETRY_MS = 100;
 
 /** An informer that starts on construction. */
@@ -77,8 +70,11 @@ export class Informer {
 
   async #run(): Promise<void> {
     while (this.#isRunning) {
-      if (this.#reached === 0) await this.#list();
-      if (this.#reached > 0) await this.#watch();
+      // Occasional relists let a short run see both ways of listing, also under faults.
+      if (this.#random.unit() < 0.25) this.#reached = 0;
+      const isStreaming = this.#random.unit() < 0.5;
+      if (this.#reached === 0 && !isStreaming) await this.#list();
+      if (this.#reached > 0 || isStreaming) await this.#watch();
       await pause(RETRY_MS);
     }
   }
@@ -88,71 +84,72 @@ export class Informer {
     const freshness = this.#random.unit() < 0.5 ? 'past' : 'linearizable';
     const listed = await this.api.list({ freshness, label: this.label });
     if (listed === undefined) return;
-    this.#copy.clear();
-    for (const found of listed.found) this.#copy.set(found[0], found);
-    this.#reached = listed.revision;
+    this.#replace(listed.found, listed.revision);
   }
 
+  #replace(objects: readonly Found[], revision: number): void {
+    this.#copy.clear();
+    for (const found of objects) this.#copy.set(found[0], found);
+    this.#reached = revision;
+  }
+
+  /** Resumes, or else asks for initial events, as client-go does by default. */
   async #watch(): Promise<void> {
-    const { client, resource, connection } = this.api;
-    const { label } = this;
-    const after = this.#reached;
-    this.#notebook.add({
-      kind: 'watch',
-      client,
-      atMs: nowMs(),
-      range: resource.folder,
-      label,
-      after,
-    });
+    const { client, connection } = this.api;
+    const { path, query, ...selection } = this.api.select(this, this.#reached || 'linearizable');
+    const begin = (): void => {
+      this.#notebook.add({
+        kind: 'watch',
+        client,
+        atMs: nowMs(),
+        ...selection,
+        after: this.#reached,
+      });
+    };
     // Short watches, so that many of them resume in the middle of activity.
     const seconds = 3 + this.#random.below(20);
-    const query = new URLSearchParams({
-      watch: '1',
-      allowWatchBookmarks: 'true',
-      resourceVersion: String(after),
-      timeoutSeconds: String(seconds),
-    });
-    if (label !== '') query.set('labelSelector', `colour=${label}`);
-    const path = `${resource.path}?${query.toString()}`;
+    query.set('watch', '1');
+    query.set('allowWatchBookmarks', 'true');
+    query.set('timeoutSeconds', String(seconds));
+    let initial: Found[] | undefined;
+    if (this.#reached > 0) begin();
+    else {
+      initial = [];
+      query.set('sendInitialEvents', 'true');
+      query.set('resourceVersionMatch', 'NotOlderThan');
+    }
+    const startMs = nowMs();
     const take = (line: string): void => {
-      if (this.#isRunning && this.#reached > 0) this.#take(JSON.parse(line) as WatchLine);
+      if (!this.#isRunning) return;
+      const event = this.api.eventOf(line);
+      // Recover from any error event by listing again.
+      if (event === undefined) this.#reached = 0;
+      else if (initial === undefined) this.#take(event);
+      else if (event.kind === 'event') initial.push(foundOf(event));
+      else {
+        const { atMs: endMs, revision } = event;
+        const call = { client, startMs, endMs, error: '', ...selection, revision, found: initial };
+        this.#notebook.add({ kind: 'read', ...call, freshness: 'linearizable' });
+        this.#replace(initial, revision);
+        initial = undefined;
+        begin();
+      }
     };
-    this.#followed = connection.follow(path, take, (seconds + 3) * 1_000);
+    this.#followed = connection.follow(`${path}?${query.toString()}`, take, (seconds + 3) * 1_000);
     const error = await this.#followed.ended;
     if (error === 'HTTP 410') this.#reached = 0;
     this.#notebook.add({ kind: 'watchEnd', client, atMs: nowMs(), error });
   }
 
-  #take({ type, object }: WatchLine): void {
-    const { client } = this.api;
-    const atMs = nowMs();
-    if (type === 'ERROR') {
-      // Recover from any error event by listing again.
-      this.#reached = 0;
-      return;
-    }
-    if (type === 'BOOKMARK') {
-      this.#reached = Number(object.metadata.resourceVersion);
-      this.#notebook.add({ kind: 'progress', client, atMs, revision: this.#reached });
-      return;
-    }
-    const found = this.api.foundOf(object);
-    const [key, text, revision] = found;
-    const isGone = type === 'DELETED';
-    if (isGone) this.#copy.delete(key);
-    else this.#copy.set(key, found);
-    this.#reached = revision;
-    this.#notebook.add({
-      kind: 'event',
-      client,
-      atMs,
-      type: TYPES[type],
-      key,
-      revision,
-      version: 0,
-      value: isGone ? '' : text,
-      previous: isGone ? text : null,
-    });
+  #take(event: EventRecord | ProgressRecord): void {
+    this.#reached = event.revision;
+    this.#notebook.add(event);
+    if (event.kind === 'progress') return;
+    if (event.type === 'deleted') this.#copy.delete(event.key);
+    else this.#copy.set(event.key, foundOf(event));
   }
+}
+
+function foundOf({ key, value, revision }: EventRecord): Found {
+  return [key, value, revision, 0, 0];
 }

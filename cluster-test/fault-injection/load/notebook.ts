@@ -28,6 +28,11 @@ export class Notebook {
     this.#writer = writer;
   }
 
+  /** The revision of the write that was acknowledged last; 0 before the first. */
+  get newestRevision(): number {
+    return this.acknowledged.at(-1)?.revision ?? 0;
+  }
+
   /** Must be called at the record's own time, because a history is in time order. */
   add(record: HistoryRecord): void {
     this.#writer.add(record);

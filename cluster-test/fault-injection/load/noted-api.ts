@@ -1,18 +1,42 @@
 /** An API client for one resource that records every request. */
-import type { Change, Found, ReadRecord } from '../history/record';
+import type {
+  Change,
+  EventRecord,
+  Found,
+  ProgressRecord,
+  ReadRecord,
+  Selection,
+} from '../history/record';
 import type { ApiAnswer, ApiConnection } from './api-connection';
-import type { ApiObject, ApiResource } from './api-resources';
+import { NAMESPACE, type ApiObject, type ApiResource } from './api-resources';
 import { nowMs, type Notebook } from './notebook';
 import type { ReadAnswer, Written } from './noted-store';
 
-/** The consistency, selector and page size of a list. */
-export interface ApiList {
-  /** `past`: `resourceVersion=0`. `session`: not older than what this client has seen. */
-  readonly freshness?: ReadRecord['freshness'];
+/** Which objects a list or watch asks for. */
+interface ApiSelection {
   /** Only objects with this label `colour`. */
   readonly label?: string;
+  /** Only this object, by a field selector. */
+  readonly name?: string;
+  /** Names the namespace in a field selector instead of the path. */
+  readonly isClusterWide?: boolean;
+}
+
+/** The consistency, selector and page size of a list. */
+export interface ApiList extends ApiSelection {
+  /** `past`: `resourceVersion=0`. `session`: not older than what this client has seen. */
+  readonly freshness?: ReadRecord['freshness'];
+  /** Asks for the state at exactly this revision, with the freshness `past`. */
+  readonly exactly?: number;
   readonly pageSize?: number;
 }
+
+interface WatchLine {
+  readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK' | 'ERROR';
+  readonly object: ApiObject;
+}
+
+const TYPES = { ADDED: 'added', MODIFIED: 'modified', DELETED: 'deleted' } as const;
 
 interface ObjectList {
   readonly metadata: { readonly resourceVersion: string; readonly continue?: string };
@@ -61,9 +85,13 @@ export class NotedApi {
   }
 
   /** Resolves with zero or one object; undefined if the request failed. */
-  async get(name: string): Promise<readonly Found[] | undefined> {
+  async get(
+    name: string,
+    freshness: 'linearizable' | 'past' | number = 'linearizable',
+  ): Promise<readonly Found[] | undefined> {
     const startMs = nowMs();
-    const answer = await this.connection.send('GET', `${this.resource.path}/${name}`);
+    const { path, query } = this.select({}, freshness);
+    const answer = await this.connection.send('GET', `${path}/${name}?${query.toString()}`);
     const isAnswered = answer.status === 200 || answer.status === 404;
     const found = answer.status === 200 ? [this.#see(answer.body as ApiObject)] : [];
     this.#notebook.add({
@@ -74,7 +102,7 @@ export class NotedApi {
       error: isAnswered ? '' : answer.error,
       range: this.#keyOf(name),
       label: '',
-      freshness: 'linearizable',
+      freshness,
       revision: 0,
       found,
     });
@@ -83,7 +111,8 @@ export class NotedApi {
 
   /** Lists the objects; undefined if the request failed. */
   async list(options: ApiList = {}): Promise<ReadAnswer | undefined> {
-    const { freshness = 'linearizable', label = '' } = options;
+    const { freshness = 'linearizable' } = options;
+    const { range, label } = this.select(options, freshness);
     const startMs = nowMs();
     const { error, revision, found } = await this.#pages(options);
     this.#notebook.add({
@@ -92,13 +121,49 @@ export class NotedApi {
       startMs,
       endMs: nowMs(),
       error,
-      range: this.resource.folder,
+      range,
       label,
       freshness,
-      revision,
+      revision: error === '' ? (options.exactly ?? revision) : 0,
       found,
     });
     return error === '' ? { revision, found } : undefined;
+  }
+
+  /** The URL of a read, and its selection in the history. */
+  select(
+    { label = '', name, isClusterWide = false }: ApiSelection,
+    freshness: ReadRecord['freshness'],
+  ): Selection & { readonly path: string; readonly query: URLSearchParams } {
+    const { path, folder } = this.resource;
+    const query = new URLSearchParams();
+    if (label !== '') query.set('labelSelector', `colour=${label}`);
+    const fields = [
+      ...(name === undefined ? [] : [`metadata.name=${name}`]),
+      ...(isClusterWide ? [`metadata.namespace=${NAMESPACE}`] : []),
+    ];
+    if (fields.length > 0) query.set('fieldSelector', fields.join());
+    const named = freshness === 'past' ? 0 : freshness === 'session' ? this.#seen : freshness;
+    if (typeof named === 'number') query.set('resourceVersion', String(named));
+    return {
+      path: isClusterWide ? path.replace(`/namespaces/${NAMESPACE}`, '') : path,
+      query,
+      range: folder + (name ?? ''),
+      label,
+    };
+  }
+
+  /** Converts a line of a watch to its form in the history; undefined for an ERROR event. */
+  eventOf(line: string): EventRecord | ProgressRecord | undefined {
+    const { type, object } = JSON.parse(line) as WatchLine;
+    if (type === 'ERROR') return undefined;
+    const seen = { client: this.client, atMs: nowMs() };
+    const revision = Number(object.metadata.resourceVersion);
+    if (type === 'BOOKMARK') return { kind: 'progress', ...seen, revision };
+    const [key, text] = this.foundOf(object);
+    const values =
+      type === 'DELETED' ? { value: '', previous: text } : { value: text, previous: null };
+    return { kind: 'event', ...seen, type: TYPES[type], key, revision, version: 0, ...values };
   }
 
   /** Converts an object to its form in the history. */
@@ -129,22 +194,21 @@ export class NotedApi {
     return written;
   }
 
-  async #pages({
-    freshness,
-    label = '',
-    pageSize = 0,
-  }: ApiList): Promise<ReadAnswer & { readonly error: string }> {
+  async #pages(options: ApiList): Promise<ReadAnswer & { readonly error: string }> {
+    const { freshness = 'linearizable', exactly, pageSize = 0 } = options;
     const found: Found[] = [];
     let revision = 0;
     let token = '';
     do {
-      const query = new URLSearchParams({ limit: String(pageSize) });
-      if (label !== '') query.set('labelSelector', `colour=${label}`);
+      const { path, query } = this.select(
+        options,
+        token === '' ? (exactly ?? freshness) : 'linearizable',
+      );
+      query.set('limit', String(pageSize));
       if (token !== '') query.set('continue', token);
-      else if (freshness === 'past') query.set('resourceVersion', '0');
-      else if (freshness === 'session') query.set('resourceVersion', String(this.#seen));
-      const path = `${this.resource.path}?${query.toString()}`;
-      const { error, body } = await this.connection.send('GET', path);
+      else if (exactly !== undefined) query.set('resourceVersionMatch', 'Exact');
+      else if (typeof freshness === 'number') query.set('resourceVersionMatch', 'NotOlderThan');
+      const { error, body } = await this.connection.send('GET', `${path}?${query.toString()}`);
       if (error !== '') return { error, revision: 0, found: [] };
       const { metadata, items } = body as ObjectList;
       revision = Number(metadata.resourceVersion);

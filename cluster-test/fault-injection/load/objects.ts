@@ -44,3 +44,26 @@ export const objectLists: Workload = ({ random, api }) =>
     };
     return { pauseMs: 60, next };
   });
+
+/** GETs and lists that name the revision of another client's write, with field selectors. */
+export const objectReadsAtRevisions: Workload = ({ random, api, notebook, startRevision }) =>
+  several(1, (number) => {
+    const client = api(`object-revisions-${number}`, CONFIG_MAPS);
+    const own = random.fork(client.client);
+    const next = async (): Promise<void> => {
+      const revision = notebook.newestRevision;
+      if (revision === 0) return;
+      const name = `object-${own.below(OBJECTS)}`;
+      const label = own.pick(COLOURS);
+      const selection = own.pick([{}, { name }, { name, label }, { label, isClusterWide: true }]);
+      const list = { ...selection, pageSize: own.pick([0, 5]) };
+      const exactly = Math.max(startRevision, revision - own.below(100));
+      await own.pick([
+        () => client.get(name, 'past'),
+        () => client.get(name, revision),
+        () => client.list({ ...list, freshness: revision }),
+        () => client.list({ ...list, freshness: 'past', exactly }),
+      ])();
+    };
+    return { pauseMs: 60, next };
+  });

@@ -8,8 +8,9 @@ import { LeaseLoad } from './lease-load';
 import { leases } from './leases';
 import { Notebook, pause } from './notebook';
 import { objectLocks } from './object-locks';
-import { objectLists, objects } from './objects';
+import { objectLists, objectReadsAtRevisions, objects } from './objects';
 import { observers } from './observers';
+import { openedWatches } from './opened-watches';
 import { Overload } from './overload';
 import { Place } from './place';
 import { registerLists, registers, steadyReads } from './registers';
@@ -30,7 +31,9 @@ const WORKLOADS: readonly Workload[] = [
   etcdObservers,
   objects,
   objectLists,
+  objectReadsAtRevisions,
   objectLocks,
+  openedWatches,
   elections,
   controllers,
 ];

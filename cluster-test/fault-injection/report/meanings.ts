@@ -30,6 +30,8 @@ const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
   'a watch is complete, in order, each event once':
     'Controllers and caches learn of changes by watches alone. One that misses a change stays ' +
     'wrong indefinitely.',
+  'an open watch delivers every later write':
+    'Clients open a watch, write, and wait for the event. One that misses it waits indefinitely.',
   'transactions are atomic': 'A transfer takes from one account and gives to another in one step.',
   'a lease never expires early':
     'Locks and leader election rely on a lease being exclusive for its whole TTL.',

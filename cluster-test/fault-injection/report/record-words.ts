@@ -22,6 +22,10 @@ export function wordsFor(record: HistoryRecord): string {
     }
     case 'watch':
       return `began to watch ${record.range || 'everything'} after revision ${record.after}`;
+    case 'opening': {
+      const events = record.events.map((event) => wordsFor(event)).join('; ') || 'nothing';
+      return `watched ${record.range} from a position that the server chose: ${events}`;
+    }
     case 'progress':
       return `received a progress notification for revision ${record.revision}`;
     case 'watchEnd':

@@ -15,6 +15,7 @@ import {
   type WriteRecord,
 } from '../../fault-injection/history/record';
 import { LEASE_BREACHES } from './planted-leases';
+import { OPENING_BREACHES } from './planted-openings';
 
 /** A change to a legal history, and the rule that it breaks. */
 export interface Planted {
@@ -380,4 +381,5 @@ export const PLANTED: readonly Planted[] = [
   ...WATCHES,
   ...PURPOSES,
   ...LEASE_BREACHES,
+  ...OPENING_BREACHES,
 ];

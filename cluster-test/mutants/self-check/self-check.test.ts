@@ -9,6 +9,7 @@ import { judge } from '../../fault-injection/check/judge';
 import { HistoryWriter, readHistory } from '../../fault-injection/history/history-file';
 import type { HistoryRecord, WriteRecord } from '../../fault-injection/history/record';
 import { PLANTED } from './planted';
+import { withOpening } from './planted-openings';
 import { soundHistory } from './sound-history';
 
 const sound = soundHistory(6_000, new SeededRandom('sound'));
@@ -42,6 +43,20 @@ t.test('of two requests for the same change, the one that started in time is its
     'endMs' in record ? record.endMs : record.atMs;
   history.sort((a, b) => timeOf(a) - timeOf(b));
   t.strictSame(judge(history).breaches, []);
+  t.end();
+});
+
+t.test('a new watch may begin anywhere from its freshness up to its response', (t) => {
+  const legal = [
+    withOpening(sound, 'unmarked', [0, 1, 2, 3]),
+    withOpening(sound, 'unmarked', [0]),
+    withOpening(sound, 'marked', [0, { bookmark: 0 }, 1, 2]),
+    withOpening(sound, 'marked', [{ bookmark: -1 }, 0, 1, 2, 3], 'past'),
+    withOpening(sound, 'none', [1, 2, { bookmark: 2 }, 3]),
+    withOpening(sound, 'none', [0, 1], 'past'),
+    withOpening(sound, 'none', []),
+  ];
+  for (const history of legal) t.strictSame(judge(history).breaches, []);
   t.end();
 });
 
