@@ -9,7 +9,7 @@ import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { AccessOptions } from '../options';
-import { systemAuthorities } from '../pki/system-authorities';
+import { systemAuthorities } from '../../base/node/system-authorities';
 import { checkExternalAuth, openExternalAuth } from './external-auth';
 import { oidcIssuerOf } from './oidc-flags';
 

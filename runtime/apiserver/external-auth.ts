@@ -14,7 +14,7 @@ import { onAbort } from '../../base/async/abortable';
 import { CommandError } from '../../base/failure';
 import type { HttpsClient } from '../../base/ports/https-client';
 import type { AccessOptions } from '../options';
-import { systemAuthorities } from '../pki/system-authorities';
+import { systemAuthorities } from '../../base/node/system-authorities';
 import type { ServiceContext } from '../service';
 import { SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import { followConfigFile, loadConfigFile } from './config-file';

@@ -9,7 +9,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { openSslProblems } from '../pki/openssl-problems';
 import { checkShownChain, RevocationFile } from '../pki/revocation-file';
-import { systemAuthorities } from '../pki/system-authorities';
+import { systemAuthorities } from '../../base/node/system-authorities';
 import { USAGE_OIDS, type TlsSource } from '../pki/tls-files';
 import type { PortTls } from './ports';
 

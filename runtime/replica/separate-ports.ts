@@ -13,7 +13,7 @@ import type { Acceptor, Link, Listener, Network } from '../../base/ports/network
 import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
-import { systemAuthorities } from '../pki/system-authorities';
+import { systemAuthorities } from '../../base/node/system-authorities';
 import type { ServiceContext } from '../service';
 import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { certificatesIn } from '../../base/tls';
+import { certificatesIn } from '../tls';
 
 const BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt',
