@@ -82,6 +82,10 @@ export class Http2Stream {
     return this.#isClosed;
   }
 
+  get id(): number {
+    return this.#native.id ?? 0;
+  }
+
   get hasResponded(): boolean {
     return this.#native.headersSent;
   }

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/ports/clock';
 import type { CommonDeadline } from '../../../base/async/common-deadline';
 import {
   Http2Connection,
+  ImpersonationCounter,
   wrapSocket,
   type Http2Headers,
   type Http2Stream,
@@ -11,6 +12,8 @@ import {
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
+import { badRequest } from '../../machinery/status';
+import { errorResponse } from '../encoding/respond';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
 import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
 import { ResponseBudget } from './response-budget';
@@ -30,6 +33,11 @@ export interface Http2ConnectionsOptions {
 const WINDOW_BYTES = 64 * 1024;
 /** A request runs up to flow control before it can wait for the scheduler. These take a few ms. */
 const REQUESTS_PER_TURN_MAX = 32;
+
+const rejectImpersonation: ApiHandler = (request) => {
+  const text = 'an impersonation header has a control character, or starts or ends with a space';
+  return Promise.resolve(errorResponse({ request }, badRequest(text)));
+};
 
 /** The HTTP/2 connections of one server. */
 export class Http2Connections {
@@ -54,7 +62,12 @@ export class Http2Connections {
     const budget = new ResponseBudget();
     const shared = { handle, unread, budget, resetConnection };
     const peerAt = peerOf(socket);
-    const relay = wrapSocket(socket, { requestsPerTurnMax: REQUESTS_PER_TURN_MAX });
+    const impersonation = new ImpersonationCounter();
+    const transform = (chunk: Buffer): Buffer => {
+      impersonation.see(chunk);
+      return chunk;
+    };
+    const relay = wrapSocket(socket, { transform, requestsPerTurnMax: REQUESTS_PER_TURN_MAX });
     const connection: Http2Connection = new Http2Connection(relay, {
       clock,
       streamsMax: limits.http2StreamsMax,
@@ -65,7 +78,9 @@ export class Http2Connections {
       onStream: (stream, headers) => {
         if (!budget.admitsRequest()) stream.reset('refusedStream');
         if (limited !== undefined) clock.after(0, () => connection.close());
-        return this.#serve(connection, stream, headers, peerAt(clock.wallMs()), shared);
+        const isDamaged = impersonation.hasDropped(stream.id, headers);
+        const options = isDamaged ? { ...shared, handle: rejectImpersonation } : shared;
+        return this.#serve(connection, stream, headers, peerAt(clock.wallMs()), options);
       },
       onQueued: (bytes) => budget.addQueued(bytes),
       onClose: () => this.#connections.delete(connection),

@@ -9,11 +9,14 @@ import { connect as connectTls } from 'node:tls';
 import t from 'tap';
 import { destroyLater } from '../../../base/test-support/destroy-later';
 import {
+  field,
   FLAG,
   frame,
   FRAME,
+  frameParser,
   PREFACE,
   requestFields,
+  type Frame,
 } from '../../../base/test-support/http2-frames';
 import { echo, startServer, Stream } from '../../test-support/test-server';
 import { get1, open1, open2, session2, textOf } from '../../test-support/tls-client';
@@ -168,15 +171,65 @@ t.test('AbortSignal.any sees a client disconnect', async (t) => {
 });
 
 const keepsSpaces = Number.parseInt(process.versions.node) >= 24;
-const needsNode24 = {
-  skip: keepsSpaces ? false : 'older Node.js drops the header (docs/limits.md)',
-};
 
-t.test('an impersonation header that ends in a space is kept', needsNode24, async (t) => {
+t.test('an impersonation header that ends in a space is kept, or fails the request', async (t) => {
   const session = await session2(await startServer(t, echo));
   t.teardown(() => destroyLater(session));
-  const text = await textOf(session.request({ ':path': '/', 'impersonate-group': 'dev ' }));
-  t.match(JSON.parse(text), { groups: 'dev ' });
+  const ask = async (group: string | string[]) =>
+    JSON.parse(
+      await textOf(session.request({ ':path': '/', 'impersonate-group': group })),
+    ) as object;
+  // From the second round on, the client refers to its dynamic table.
+  for (let round = 0; round < 3; round++) {
+    t.match(await ask(['a', 'dev ']), keepsSpaces ? { groups: 'a\ndev ' } : { code: 400 });
+    t.match(await ask(['a', `b${round}`]), { groups: `a\nb${round}` });
+  }
+});
+
+t.test('a request never runs without an impersonation header that it has (K69)', async (t) => {
+  const { port, authority: ca } = await startServer(t, echo);
+  const get = requestFields('GET');
+  const bad = field('impersonate-user', 'bob\x01');
+  const blocks: readonly (readonly [string, boolean])[] = [
+    [bad, false],
+    [field('impersonate-user', 'bob') + field('impersonate-group', 'a\x7f'), false],
+    [field('impersonate-user', 'bob') + field('impersonate-extra-a b', 'c'), false],
+    [field('impersonate-user', 'bob') + field('user-agent', 'a\x01'), true],
+    // Added to the dynamic table, then sent as an index, and as an indexed name.
+    [`40${bad.slice(2)}40${field('a', 'b').slice(2)}`, false],
+    ['bf', false],
+    ['be', true],
+    ['0f300101', false],
+    ['0f300161', true],
+  ];
+  const frames = blocks.map(([block], i) =>
+    frame(FRAME.headers, FLAG.endBoth, 2 * i + 1, get + block),
+  );
+  // With padding and priority, and continued in the middle of the name.
+  const flags = FLAG.endStream | FLAG.padded | 0x20;
+  frames.push(
+    frame(FRAME.headers, flags, 99, `020000000010${get}${bad.slice(0, 10)}0000`),
+    frame(FRAME.continuation, FLAG.endHeaders, 99, bad.slice(10)),
+  );
+  const expected = [...blocks.map(([, isServed]) => isServed), false];
+  const sent = Buffer.concat([PREFACE, ...frames]);
+  for (const size of [7, sent.length]) {
+    const socket = connectTls({ host: '127.0.0.1', port, ca, ALPNProtocols: ['h2'] });
+    const bodies = new Map<number, string>();
+    const onFrame = ({ type, streamId, payload }: Frame): void => {
+      if (type === FRAME.data && payload.length > 0) bodies.set(streamId, String(payload));
+    };
+    socket.on('data', frameParser(onFrame));
+    for (let at = 0; at < sent.length; at += size) {
+      await new Promise((resolve) => socket.write(sent.subarray(at, at + size), resolve));
+    }
+    while (bodies.size < expected.length) await once(socket, 'data');
+    socket.destroy();
+    const served = [...bodies]
+      .sort(([a], [b]) => a - b)
+      .map(([, body]) => !body.includes('"code":400'));
+    t.strictSame(served, expected, `chunks of ${size}`);
+  }
 });
 
 // A client's disconnect must not leak its requests.
