@@ -68,21 +68,28 @@ t.test('orphaned dependents stay and lose their owner reference (K47, K87)', asy
   t.notOk('ownerReferences' in left.json.metadata);
 });
 
-t.test('foreground deletion waits for blocking dependents (K87)', async (t) => {
-  const api = await startControllers(t);
-  const a = await create(api, 'a');
-  await create(api, 'free', { ownerReferences: [ownedBy(a)], finalizers: ['a.b/c'] });
-  await create(api, 'held', { ownerReferences: [ownedBy(a, BLOCKING)], finalizers: ['a.b/c'] });
-  const { json } = await api.delete(`${CM}/a`, { propagationPolicy: 'Foreground' });
-  t.match(json.metadata, { finalizers: ['foregroundDeletion'] });
-  const isMarked = async (): Promise<boolean> =>
-    JSON.stringify((await api.get(`${CM}/held`)).json).includes('deletionTimestamp');
-  await api.until(isMarked);
-  t.equal((await api.get(`${CM}/a`)).status, 200, 'the owner is still there');
-  await api.patch(`${CM}/held`, 'merge', { metadata: { finalizers: null } });
-  await api.untilGone(`${CM}/a`);
-  t.equal((await api.get(`${CM}/held`)).status, 404);
-});
+t.test(
+  'foreground deletion deletes all dependents, and waits for blocking ones (K87)',
+  async (t) => {
+    const api = await startControllers(t);
+    const a = await create(api, 'a');
+    await create(api, 'free', { ownerReferences: [ownedBy(a)], finalizers: ['a.b/c'] });
+    await create(api, 'held', { ownerReferences: [ownedBy(a, BLOCKING)], finalizers: ['a.b/c'] });
+    const { json } = await api.delete(`${CM}/a`, { propagationPolicy: 'Foreground' });
+    t.match(json.metadata, { finalizers: ['foregroundDeletion'] });
+    const untilMarked = (name: string): Promise<void> =>
+      api.until(async () => (await api.get(`${CM}/${name}`)).text.includes('deletionTimestamp'));
+    await untilMarked('held');
+    await untilMarked('free');
+    await create(api, 'late', { ownerReferences: [ownedBy(a)] });
+    await api.untilGone(`${CM}/late`);
+    t.equal((await api.get(`${CM}/a`)).status, 200, 'the owner is still there');
+    await api.patch(`${CM}/held`, 'merge', { metadata: { finalizers: null } });
+    await api.untilGone(`${CM}/a`);
+    t.equal((await api.get(`${CM}/held`)).status, 404);
+    t.equal((await api.get(`${CM}/free`)).status, 200, 'it was not waited for');
+  },
+);
 
 t.test('objects deleted while no watch is running are not waited for (K87, K89)', async (t) => {
   let isUnwatched = false;

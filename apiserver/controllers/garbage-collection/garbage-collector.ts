@@ -4,7 +4,8 @@
  * records the policy as a finalizer, so no work is lost if this server dies.
  *
  *   owner marked, `orphan`              ─► references removed ────────► finalizer removed
- *   owner marked, `foregroundDeletion`  ─► blocking dependents go ────► finalizer removed
+ *   owner marked, `foregroundDeletion`  ─► all dependents are deleted ► finalizer removed
+ *                                          (it waits only for those with `blockOwnerDeletion`)
  *   owner gone, or never there          ─► each dependent is checked ─► deleted if no owner is left
  *
  * An owner counts as absent only after a read from the store or its deletion event. Each write has
@@ -73,7 +74,7 @@ export class GarbageCollector implements Controller, Observer {
     const owners = deletionTimestamp === undefined ? node.owners : [];
     this.#passOnChecks(previous, owners);
     const ownersToCheck = owners.filter((each) => this.#graph.mustCheck(each, namespace));
-    const isAwaited = owners.some(({ uid }) => blocks(node, uid) && this.#isInForeground(uid));
+    const isAwaited = owners.some(({ uid }) => this.#isInForeground(uid));
     if (ownersToCheck.length > 0 || isAwaited || deletionTimestamp !== undefined)
       this.#queue.add(node.uid);
   }
@@ -184,7 +185,10 @@ export class GarbageCollector implements Controller, Observer {
     await this.#removeFinalizer(owner, 'orphan');
   }
 
-  /** Foreground deletion: queues the blocking dependents, or removes the finalizer if none. */
+  /**
+   * Foreground deletion: removes the finalizer if no dependent blocks, or else queues them all. A
+   * blocking one may wait for one that is not, as a claim does for the Pod that uses it.
+   */
   async #precede(owner: GraphNode): Promise<void> {
     const dependents = this.#graph.dependentsOf(owner.uid);
     if (!isBlocked(owner, dependents)) return this.#removeFinalizer(owner, 'foregroundDeletion');
@@ -192,8 +196,7 @@ export class GarbageCollector implements Controller, Observer {
     if (this.#preceded.has(owner)) return;
     this.#preceded.add(owner);
     const visit = (each: GraphNode): void => {
-      if (each.metadata.deletionTimestamp === undefined && blocks(each, owner.uid))
-        this.#queue.add(each.uid);
+      if (each.metadata.deletionTimestamp === undefined) this.#queue.add(each.uid);
     };
     await this.#context.flow.each([...dependents], visit, this.#context.signal);
   }
