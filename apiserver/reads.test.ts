@@ -338,3 +338,20 @@ t.test('what only Kubernetes rejects is served with a warning by default', async
   const correct = await api.get('/api/v1/namespaces//configmaps/');
   t.same([correct.status, correct.headers['warning']], [200, undefined]);
 });
+
+t.test('a JSON response ends with one newline, as in Kubernetes', async (t) => {
+  const api = await startTestApi(t);
+  const discovery = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+  const answers = [
+    await api.get(CM),
+    await api.post(CM, configMap('a')),
+    await api.post(CM, configMap('a')),
+    await api.get(CM),
+    await api.get(CM, { accept: TABLE }),
+    await api.get(`${CM}/a?pretty=true`),
+    await api.get('/api/v1'),
+    await api.get('/apis', { accept: discovery }),
+    await api.delete(`${CM}/a`),
+  ];
+  for (const { text } of answers) t.equal(text.slice(-2), '}\n', text.slice(0, 40));
+});

@@ -13,6 +13,7 @@ import type { JsonObject } from '../../machinery/object';
 import { stringifyYamlList } from '../../machinery/yaml';
 import type { ResourceDefinition } from '../../registry';
 import { aggregatedContentType, aggregatedDocument, aggregatedFormOf } from './aggregated';
+import { withNewline } from '../encoding/respond';
 import type { Registration } from './groups';
 import { coreVersions, groupDocument, groupList, resourceList } from './legacy';
 
@@ -109,7 +110,9 @@ export class DiscoveryEndpoint {
     if (document === undefined || isMatch(request.ifNoneMatch, document.etag)) {
       return { status: 304, headers, body: new Uint8Array(0) };
     }
-    if (mediaType === 'application/json') return { status: 200, headers, body: document.bytes };
+    if (mediaType === 'application/json') {
+      return { status: 200, headers, body: withNewline(document.bytes) };
+    }
     document.yaml ??= utf8(yield* stringifyYamlList(objectAt(parseTrustedJson(document.bytes))));
     return { status: 200, headers, body: document.yaml };
   }

@@ -48,7 +48,7 @@ export function jsonList(list: ListDocument): EncodedList {
     start: utf8(items.length === 0 ? start : start + itemPrefix),
     separator: utf8(`,${itemPrefix}`),
     item: list.itemJson,
-    end: utf8(']}'),
+    end: utf8(']}\n'),
   };
 }
 

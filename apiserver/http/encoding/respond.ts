@@ -19,6 +19,7 @@ import {
 import type { RequestContext } from '../request-context';
 
 const encoder = new TextEncoder();
+const NEWLINE = encoder.encode('\n');
 
 /** Negotiates the response's representation. Throws 406 if the client accepts none. */
 export function representationFor(context: RequestContext, servable: Servable): Representation {
@@ -78,9 +79,14 @@ export function bytesResponse(
       encoder.encode(stringifyYaml(parseTrustedJson(json), 'kubernetes')),
     );
   }
-  if (!pretty) return respond(status, 'application/json', json);
+  if (!pretty) return respond(status, 'application/json', withNewline(json));
   const text = stringifyJson(parseTrustedJson(json), 2);
   return respond(status, 'application/json', encoder.encode(`${text}\n`));
+}
+
+/** Kubernetes ends a JSON response with a newline, and some clients' tests compare the bytes. */
+export function withNewline(json: Uint8Array): Uint8Array {
+  return Buffer.concat([json, NEWLINE]);
 }
 
 /** A document given as a value. */
