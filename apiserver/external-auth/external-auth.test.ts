@@ -41,6 +41,8 @@ function world(rest = USERNAME) {
     keys: [0],
     discovery: { issuer: ISSUER, jwks_uri: `${ISSUER}/keys` },
     isDown: false,
+    /** Further members of each key, and of each review's response. */
+    members: {} as JsonObject,
     calls: [] as string[],
     lastBody: undefined as unknown,
     review: (): Promise<Json> => Promise.resolve({}),
@@ -48,9 +50,12 @@ function world(rest = USERNAME) {
   const send: CallParts['client']['send'] = async ({ path }, { body }) => {
     remote.calls.push(path);
     remote.lastBody = body;
-    if (path === '/review') return { status: await remote.review() };
+    if (path === '/review') return { ...remote.members, status: await remote.review() };
     if (remote.isDown) throw new WebhookError('connection refused');
-    const jwkOf = (i: number) => KEYS[i]?.publicKey.export({ format: 'jwk' }) as JsonObject;
+    const jwkOf = (i: number) => ({
+      ...(KEYS[i]?.publicKey.export({ format: 'jwk' }) as JsonObject),
+      ...remote.members,
+    });
     return path === '/keys' ? { keys: remote.keys.map(jwkOf) } : remote.discovery;
   };
   const parts = { clock, logger: nullLogger, client: { send } };
@@ -59,9 +64,9 @@ function world(rest = USERNAME) {
   const webhook = new TokenWebhook(hook, 1_000);
   const authenticator = new ExternalAuthenticator({ ...parts, webhook, audiences: ['api'] });
   authenticator.use(configOf(rest));
-  const sign = (claims: object = {}, key = 0) =>
+  const sign = (claims: object = {}, key = 0, header: object = {}) =>
     new SignJWT({ iss: ISSUER, aud: 'k', sub: 'a', exp: clock.wallMs() / 1000 + 5, ...claims })
-      .setProtectedHeader({ alg: 'ES256' })
+      .setProtectedHeader({ alg: 'ES256', ...header })
       .sign(KEYS[key]?.privateKey ?? new Uint8Array());
   const ask = (token: string) =>
     authenticator.authenticate({
@@ -127,6 +132,49 @@ t.test('known keys outlast an outage and a reload, and a failure denies the rest
   t.match(await who(sign({}, 1)), /names the issuer "https:\/\/id.test\/"/);
   remote.discovery = { issuer: ISSUER, jwks_uri: 'http://id.test/keys' };
   t.match(await who(sign({}, 1)), /no https URL in jwks_uri/);
+});
+
+t.test(
+  'a key counts in every form that Kubernetes accepts, but not if it is private',
+  async (t) => {
+    const whoWith = (members: JsonObject, header?: object) => {
+      const { remote, sign, who } = world();
+      remote.members = members;
+      return who(sign({}, 0, header));
+    };
+    const forms = [
+      { key_ops: ['sign', 'verify'] },
+      { key_ops: [] },
+      { alg: null, use: '', d: null, kid: null },
+      { alg: 'ES512', use: 'enc', ext: 'x' },
+    ];
+    for (const form of forms) t.equal(await whoWith(form), 'id:a', JSON.stringify(form));
+    for (const kid of ['', null, 'k']) t.equal(await whoWith({ kid: 'k' }, { kid }), 'id:a');
+    t.match(await whoWith({ kid: 'k' }, { kid: 'other' }), /no key of the issuer/);
+    const { d } = KEYS[0]?.privateKey.export({ format: 'jwk' }) ?? {};
+    t.match(await whoWith({ d }), /no key of the issuer/);
+  },
+);
+
+t.test('a review has an empty status, and its response no other kind or version', async (t) => {
+  const { clock, remote, hook, who } = world();
+  const authorizer = webhookAuthorizer(hook, TTL, new SlowCalls(clock));
+  const user = { name: 'a', uid: '', groups: [], extra: {} };
+  const authorize = () =>
+    authorizer.authorize({ user, verb: 'get', target: { kind: 'nonResource', path: '/' } });
+  const sent = () => JSON.stringify(remote.lastBody);
+  remote.review = () =>
+    Promise.resolve({ allowed: true, authenticated: true, user: { username: 'w' } });
+  for (const members of [{ kind: 'Status' }, { kind: 1 }, { apiVersion: 'v1' }]) {
+    remote.members = members;
+    t.match(await who('t'), /kind|apiVersion/);
+    t.match(await authorize(), { isAllowed: false, failure: /kind|apiVersion/ });
+  }
+  remote.members = { kind: '', apiVersion: null };
+  t.equal(await who('t'), 'w');
+  t.match(sent(), /"metadata":\{\},"spec":.*,"status":\{"user":\{\}\}\}$/);
+  t.has(await authorize(), { isAllowed: true });
+  t.match(sent(), /"metadata":\{\},"spec":.*,"status":\{"allowed":false\}\}$/);
 });
 
 t.test('forged tokens cause one fetch a second', async (t) => {

@@ -6,7 +6,7 @@ export {
   type JwtIssuer,
 } from './authentication-config';
 export { ExternalAuthenticator } from './external-authenticator';
-export { SIGNING_ALGORITHMS } from './issuer-keys';
+export { IssuerKeys, SIGNING_ALGORITHMS } from './issuer-keys';
 export type { ReviewWebhookOptions } from './review-webhook';
 export { TokenWebhook } from './token-webhook';
 export { webhookAuthorizer } from './webhook-authorizer';

@@ -6,6 +6,7 @@
 import { compactVerify, createLocalJWKSet, errors, type JSONWebKeySet } from '../../base/esm/jose';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
+import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { urlTarget, type WebhookClient } from '../webhook';
 import { TokenError } from './expressions';
@@ -35,10 +36,16 @@ const REFRESH_MS = 5 * 60_000;
 const RETRY_MS = 10_000;
 /** Anyone can send tokens with an unknown key, and must not flood the provider that way. */
 const FETCH_INTERVAL_MS_MIN = 1_000;
+/** Kubernetes ignores `use`, `alg` and `key_ops`, for which jose would reject a key. */
+const KEY_MEMBERS = ['kty', 'kid', 'n', 'e', 'crv', 'x', 'y'];
 const LIMITS = { timeoutSeconds: 30, responseBytesMax: 1024 * 1024 };
+
+type KeySet = ReturnType<typeof createLocalJWKSet>;
 
 /** Verifies the signatures of one issuer. */
 export class IssuerKeys {
+  /** Resolves when the first fetch ends: with the reason if it fails. */
+  readonly firstFetch: Promise<string | undefined>;
   readonly #source: KeySource;
   readonly #parts: CallParts;
   readonly #closed = new AbortController();
@@ -53,8 +60,7 @@ export class IssuerKeys {
   constructor(source: KeySource, parts: CallParts) {
     this.#source = source;
     this.#parts = parts;
-    // It never rejects, and `verify` waits for it.
-    void this.#refresh();
+    this.firstFetch = this.#refresh();
   }
 
   /** Rejects with a `TokenError` unless a key of the issuer signed the token. */
@@ -74,8 +80,11 @@ export class IssuerKeys {
   /** Returns a problem that other keys could solve, and throws any other. */
   async #problemOf(token: string, algorithms: readonly string[]): Promise<string | undefined> {
     const options = { algorithms: [...algorithms] };
+    // An empty or null key id counts as none.
+    const keyFor = ({ alg, kid }: { alg: string; kid?: string }): ReturnType<KeySet> =>
+      this.#keys({ alg, ...(kid && { kid }) });
     try {
-      await compactVerify(token, this.#keys, options);
+      await compactVerify(token, keyFor, options);
       return undefined;
     } catch (error) {
       if (error instanceof errors.JOSEAlgNotAllowed) {
@@ -120,7 +129,7 @@ export class IssuerKeys {
     const url = this.#keysUrl ?? (await this.#discover());
     // After a failure, discovery runs again: the keys may have moved.
     this.#keysUrl = undefined;
-    this.#keys = createLocalJWKSet((await this.#get(url)) as unknown as JSONWebKeySet);
+    this.#keys = createLocalJWKSet(publicKeysOf(await this.#get(url)));
     this.#keysUrl = url;
   }
 
@@ -138,4 +147,16 @@ export class IssuerKeys {
     const target = urlTarget(new URL(url), { caBundle: this.#source.caBundle });
     return this.#parts.client.send(target, { ...LIMITS, signal: this.#closed.signal });
   }
+}
+
+/** Leaves out a key that was published with its private part, because anyone can sign with it. */
+function publicKeysOf({ keys: given }: JsonObject): JSONWebKeySet {
+  if (!isJsonArray(given)) throw new Error('the key set has no list of keys');
+  const keys = given
+    .filter(isJsonObject)
+    .filter((key) => !key['d'])
+    .map((key) =>
+      Object.entries(key).filter(([name, value]) => value && KEY_MEMBERS.includes(name)),
+    );
+  return { keys: keys.map((members) => Object.fromEntries(members)) };
 }

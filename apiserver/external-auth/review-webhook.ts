@@ -23,6 +23,8 @@ export interface ReviewWebhookOptions extends CallParts {
 export interface ReviewKind<T> {
   readonly group: string;
   readonly kind: string;
+  /** Sent with the request, for a webhook that fills it in and returns the review. */
+  readonly emptyStatus: JsonObject;
   /** Throws a `ConfigError` for a field of the wrong type. */
   readonly read: (status: ConfigField) => T;
   readonly ttlMs: (result: T) => number;
@@ -73,9 +75,11 @@ export class ReviewWebhook<T> {
 
   async #call(key: string, spec: JsonObject): Promise<ReviewOutcome<T>> {
     const { clock, signal, version } = this.#options;
-    const { group, kind, read, ttlMs } = this.#kind;
+    const { group, kind, emptyStatus, read, ttlMs } = this.#kind;
     try {
-      const response = await this.#post({ kind, apiVersion: `${group}/${version}`, spec });
+      const type = { kind, apiVersion: `${group}/${version}` };
+      const response = await this.#post({ ...type, metadata: {}, spec, status: emptyStatus });
+      checkType(response, type);
       const result = read(new ConfigField('status', response['status']));
       this.#cache.set(key, { result, untilMs: clock.monotonicMs() + ttlMs(result) });
       return { result };
@@ -97,6 +101,15 @@ export class ReviewWebhook<T> {
         await delay(clock, delayMs, signal);
       }
     }
+  }
+}
+
+/** As in Kubernetes, a response may leave out its kind and version, but not name others. */
+function checkType(response: JsonObject, type: Readonly<Record<string, string>>): void {
+  for (const [name, wanted] of Object.entries(type)) {
+    const given = new ConfigField(name, response[name]).optionalText();
+    if (given === '' || given === wanted) continue;
+    throw new WebhookError(`the webhook responded with ${name} "${given}" instead of "${wanted}"`);
   }
 }
 

@@ -11,6 +11,7 @@ export class TokenWebhook {
     this.#webhook = new ReviewWebhook(options, {
       group: 'authentication.k8s.io',
       kind: 'TokenReview',
+      emptyStatus: { user: {} },
       read: resultOf,
       // As in Kubernetes, an error of the webhook may pass, and so is not cached.
       ttlMs: ({ kind }) => (kind === 'rejected' ? 0 : ttlMs),

@@ -19,6 +19,7 @@ export function webhookAuthorizer(
   const webhook = new ReviewWebhook(options, {
     group: 'authorization.k8s.io',
     kind: 'SubjectAccessReview',
+    emptyStatus: { allowed: false },
     read: decisionOf,
     ttlMs: ({ isAllowed }) => (isAllowed ? ttl.allowedMs : ttl.otherMs),
   });

@@ -3,6 +3,8 @@
  * `Retry-After`. Unlike client-go it bounds the response, and follows no redirect to another
  * origin, which would let a webhook point the API server at any address (CVE-2020-8561).
  */
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
 import { onAbort } from '../../base/async/abortable';
 import type { Flow } from '../../base/async/scheduler';
 import { ABORTED } from '../../base/async/shared-abort';
@@ -201,13 +203,24 @@ export class WebhookClient {
       });
       hasResponse = true;
       const { status, headers } = response;
-      return { status, headers, body: await response.readBody(attempt.responseBytesMax) };
+      const bytes = await response.readBody(attempt.responseBytesMax);
+      const isGzip = headers['content-encoding']?.[0]?.toLowerCase() === 'gzip' && bytes.length > 0;
+      return { status, headers, body: isGzip ? await gunzipped(bytes, attempt) : bytes };
     } catch (error) {
       const context = hasResponse
         ? 'unexpected error when reading response body. Please retry. Original error'
         : `${body === undefined ? 'Get' : 'Post'} ${quoted(urlOf(attempt))}`;
       throw callError(error, context, signal);
     }
+  }
+}
+
+/** Go accepts gzip, so some servers send it although this client does not ask for it. */
+async function gunzipped(bytes: Uint8Array, { responseBytesMax }: Attempt): Promise<Uint8Array> {
+  try {
+    return await promisify(gunzip)(bytes, { maxOutputLength: responseBytesMax });
+  } catch (cause) {
+    throw new HttpsError('transport', `gzip: ${(cause as Error).message}`, { cause });
   }
 }
 

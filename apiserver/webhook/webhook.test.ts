@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { createAuthority, issueCertificate, NodeHttpsClient } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
@@ -71,6 +73,28 @@ t.test('calls over loopback', async (t) => {
     }
     await t.rejects(post({ ...echo, caBundle: 'Cg==' }), /^unable to load root certificates/);
   });
+
+  await t.test("without a caBundle, the system's CAs are trusted", async (t) => {
+    const SSL_CERT_FILE = join(t.testdir({ ca: atob(server.caBundle) }), 'ca');
+    t.intercept(process, 'env', { value: { SSL_CERT_FILE } });
+    const fresh = new WebhookClient({ https: new NodeHttpsClient(), services, clock });
+    const limits = { timeoutSeconds: 5, responseBytesMax: 100 };
+    t.same(await fresh.post({ clientConfig: { url: echo.url }, body, ...limits }), body);
+  });
+
+  await t.test(
+    'a response may have large headers, and be compressed within the limit',
+    async (t) => {
+      const headers = { 'content-encoding': 'gzip', 'set-cookie': 'a'.repeat(20_000) };
+      const zipped = (text: string) =>
+        post(server.handle('/zip', (_, r) => r.writeHead(200, headers).end(gzipSync(text))));
+      t.same(await zipped('{"n":1}'), body);
+      await t.rejects(zipped(`${' '.repeat(100_000)}{}`), {
+        name: 'WebhookError',
+        message: /gzip: /,
+      });
+    },
+  );
 
   await t.test('misbehaving webhooks', async (t) => {
     const endless = function* () {

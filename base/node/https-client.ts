@@ -16,11 +16,14 @@ import { systemCode } from './errors';
 import { closeIdle, sendRequest, type SendOptions } from './http-request';
 import { isCertificateError, serverNameError, transportError } from './https-errors';
 import { fetchSelfIssued } from './self-issued';
+import { CERTIFICATE_BLOCK, systemAuthorities } from './system-authorities';
 import { openTunnel, TunnelAgent } from './https-tunnels';
 
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;
 const IDLE_TIMEOUT_MS = 90_000;
+/** Of a response. Node's 16 KiB are too few for the cookies and policies of some providers. */
+const HEADER_BYTES_MAX = 1024 * 1024;
 
 /** The production {@link HttpsClient}. Idle connections do not keep the process alive. */
 export class NodeHttpsClient implements HttpsClient {
@@ -28,6 +31,7 @@ export class NodeHttpsClient implements HttpsClient {
   readonly #pools = new Map<string, Agent>();
   /** Server certificates that a pool's CA has signed, although OpenSSL cannot tell. */
   readonly #selfIssued = new WeakMap<Agent, string>();
+  #systemAuthorities: string[] | undefined;
 
   async request(request: HttpsRequest): Promise<HttpsResponse> {
     try {
@@ -63,13 +67,20 @@ export class NodeHttpsClient implements HttpsClient {
     try {
       return await send(request, pool);
     } catch (error) {
-      const { caBundle = '' } = request.trust;
-      if (caBundle === '' || systemCode(error) !== 'DEPTH_ZERO_SELF_SIGNED_CERT') throw error;
-      const leaf = await fetchSelfIssued(request, certificatesOf(caBundle));
+      if (systemCode(error) !== 'DEPTH_ZERO_SELF_SIGNED_CERT') throw error;
+      const leaf = await fetchSelfIssued(request, this.#authoritiesOf(request.trust));
       if (leaf === undefined) throw error;
       this.#selfIssued.set(pool, leaf);
       return send(request, trusting(leaf));
     }
+  }
+
+  /** Without a CA, Node.js would trust its own list, which lacks a company's CA. */
+  #authoritiesOf({ caBundle = '', insecureSkipVerify }: HttpsTrust): string[] {
+    if (caBundle !== '') return certificatesOf(caBundle);
+    if (insecureSkipVerify === true) return [];
+    return (this.#systemAuthorities ??=
+      systemAuthorities(process.env).match(CERTIFICATE_BLOCK) ?? []);
   }
 
   #poolFor({ trust, host, serverName = host, connect }: HttpsRequest): Agent {
@@ -77,7 +88,8 @@ export class NodeHttpsClient implements HttpsClient {
     const kind = connect === undefined ? Agent : TunnelAgent;
     const identity = clientCertificate?.certificate;
     const key = [kind.name, serverName, insecureSkipVerify, identity, caBundle].join();
-    const pool = this.#pools.get(key) ?? new kind(poolOptions(trust, serverName));
+    const pool =
+      this.#pools.get(key) ?? new kind(poolOptions(trust, this.#authoritiesOf(trust), serverName));
     this.#pools.delete(key);
     this.#pools.set(key, pool);
     for (const [oldestKey, oldest] of this.#pools) {
@@ -91,23 +103,23 @@ export class NodeHttpsClient implements HttpsClient {
   }
 }
 
-function poolOptions(trust: HttpsTrust, serverName: string): AgentOptions {
+function poolOptions(trust: HttpsTrust, ca: string[], serverName: string): AgentOptions {
   return {
     keepAlive: true,
     maxFreeSockets: IDLE_CONNECTIONS_MAX,
     timeout: IDLE_TIMEOUT_MS,
     // A resumed session skips certificate verification.
     maxCachedSessions: 0,
-    secureContext: secureContextOf(trust),
+    secureContext: secureContextOf(trust, ca),
     rejectUnauthorized: trust.insecureSkipVerify !== true,
     servername: isIP(serverName) === 0 ? serverName : '',
     checkServerIdentity: (_host, certificate) => serverNameError(certificate.raw, serverName),
   };
 }
 
-function secureContextOf({ caBundle = '', clientCertificate }: HttpsTrust): SecureContext {
+function secureContextOf({ clientCertificate }: HttpsTrust, ca: string[]): SecureContext {
   return createSecureContext({
-    ca: caBundle === '' ? undefined : certificatesOf(caBundle),
+    ca,
     // Go trusts every certificate of a bundle, and envtest's holds only the webhook's own.
     allowPartialTrustChain: true,
     cert: clientCertificate?.certificate,
@@ -117,7 +129,7 @@ function secureContextOf({ caBundle = '', clientCertificate }: HttpsTrust): Secu
 
 /** Skips invalid blocks as Go does. OpenSSL would silently stop at the first. */
 function certificatesOf(bundle: string): string[] {
-  const blocks = bundle.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  const blocks = bundle.match(CERTIFICATE_BLOCK) ?? [];
   const certificates = blocks.filter((block) => {
     try {
       return new X509Certificate(block).raw.length > 0;
@@ -153,7 +165,17 @@ function sendOptions(request: HttpsRequest): SendOptions {
   const { method, host, port, path, body, signal, isIdempotent } = request;
   const length = body && { 'content-length': body.length };
   const headers = { ...request.headers, ...length } as OutgoingHttpHeaders;
-  return { method, host, port, path, headers, body, signal, isIdempotent };
+  return {
+    method,
+    host,
+    port,
+    path,
+    headers,
+    body,
+    signal,
+    isIdempotent,
+    maxHeaderSize: HEADER_BYTES_MAX,
+  };
 }
 
 function failureOf(error: unknown, request: HttpsRequest): HttpsError {

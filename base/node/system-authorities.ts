@@ -11,7 +11,8 @@ const BUNDLES = [
   '/etc/ssl/cert.pem',
 ];
 const DIRECTORIES = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
-const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+/** Finds the certificates in PEM text. */
+export const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** As PEM, with those of `NODE_EXTRA_CA_CERTS`. Node's list stands in where the system has none. */
 export function systemAuthorities(environment: NodeJS.ProcessEnv): string {

@@ -9,7 +9,6 @@ import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { AccessOptions } from '../options';
-import { systemAuthorities } from '../../base/node/system-authorities';
 import { checkExternalAuth, openExternalAuth } from './external-auth';
 import { oidcIssuerOf } from './oidc-flags';
 
@@ -141,7 +140,7 @@ t.test("a provider is verified by its CA, or else by the system's", async (t) =>
     return sent[0]?.trust.caBundle?.trim();
   };
   t.equal(await trusted({ oidcCaFile: CA }), rootCertificates[0]?.trim());
-  t.equal(await trusted({}), systemAuthorities(process.env).trim());
+  t.equal(await trusted({}), '');
 });
 
 t.test('a webhook gets renewed credentials, and none in plain text', async (t) => {
@@ -163,4 +162,14 @@ t.test('a webhook gets renewed credentials, and none in plain text', async (t) =
   await plain.ask('/', bearer);
   t.has(plain.sent[0], { port: 80, isPlain: true });
   t.equal(plain.sent[0]?.headers['authorization'], undefined);
+});
+
+t.test("a webhook's URL gives a clean path, and basic authentication", async (t) => {
+  for (const scheme of ['https', 'http']) {
+    const server = `server: "${scheme}://m%40e:p%3Aw@hook.test/a//b/"`;
+    const { ask, sent } = open(kubeconfig(server, 'token: unused'));
+    await ask('/', { authorization: 'Bearer t' });
+    const headers = { host: 'hook.test', authorization: `Basic ${btoa('m@e:p:w')}` };
+    t.has(sent[0], { path: '/a/b?timeout=30s', headers });
+  }
 });

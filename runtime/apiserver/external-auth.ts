@@ -2,6 +2,7 @@
 import type { Authenticator, Authorizer } from '../../apiserver/auth';
 import {
   ExternalAuthenticator,
+  IssuerKeys,
   parseAuthenticationConfig,
   TokenWebhook,
   webhookAuthorizer,
@@ -12,9 +13,10 @@ import { WebhookClient } from '../../apiserver/webhook';
 import { InvariantError } from '../../base/assert';
 import { onAbort } from '../../base/async/abortable';
 import { CommandError } from '../../base/failure';
+import { NodeHttpsClient, RealClock } from '../../base/node';
 import type { HttpsClient } from '../../base/ports/https-client';
+import { nullLogger } from '../../base/ports/logger';
 import type { AccessOptions } from '../options';
-import { systemAuthorities } from '../../base/node/system-authorities';
 import type { ServiceContext } from '../service';
 import { SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import { followConfigFile, loadConfigFile } from './config-file';
@@ -46,6 +48,8 @@ interface ExternalAuth {
 }
 
 const WHAT = 'authentication configuration';
+/** A provider that is down delays the start of `keelson up` by this much at most. */
+const PROBE_MS = 5_000;
 
 /** Throws a `CommandError` for a flag or file that {@link openExternalAuth} would reject. */
 export function checkExternalAuth(options: Options): void {
@@ -60,14 +64,7 @@ export function checkExternalAuth(options: Options): void {
 /** Starts to fetch the providers' keys, and to follow the files. */
 export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
   // Not the server's own client: a login must not depend on the store, or be ended by a reset.
-  const client = new WebhookClient({
-    clock: parts.clock,
-    https: trustingSystem(parts.https),
-    services: {
-      verify: (endpoint) => Promise.resolve(endpoint),
-      resolve: () => Promise.reject(new InvariantError('a URL names no Service')),
-    },
-  });
+  const client = urlClient(parts);
   const connect = ({ file, version }: Webhook): ReviewWebhookOptions => ({
     ...parts,
     client,
@@ -97,18 +94,37 @@ export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
   };
 }
 
-/** Without a CA, Node.js would trust its own list, which lacks a company's CA. */
-function trustingSystem(https: HttpsClient): HttpsClient {
-  let system: string | undefined;
-  return {
-    request(request) {
-      const { trust, isPlain } = request;
-      if (isPlain === true || trust.caBundle) return https.request(request);
-      system ??= systemAuthorities(process.env);
-      return https.request({ ...request, trust: { ...trust, caBundle: system } });
+/** The providers whose keys cannot be fetched because of their certificate. Slow ones are left out. */
+export async function untrustedProviders(
+  options: Options,
+): Promise<readonly { readonly url: string; readonly reason: string }[]> {
+  const { issuers: ofFlags, configOf } = readFlags(options);
+  const file = options.authenticationConfig;
+  const issuers = file === undefined ? ofFlags : loadConfigFile(WHAT, file, configOf).issuers;
+  const [clock, https] = [new RealClock(), new NodeHttpsClient()];
+  const client = urlClient({ clock, https });
+  const cancel = clock.after(PROBE_MS, () => client.close());
+  const probes = issuers.map(async ({ source }) => {
+    const keys = new IssuerKeys(source, { client, clock, logger: nullLogger });
+    const reason = (await keys.firstFetch) ?? '';
+    keys.close();
+    return reason.includes('x509: ') ? [{ url: source.url, reason }] : [];
+  });
+  const untrusted = (await Promise.all(probes)).flat();
+  cancel();
+  https.close();
+  return untrusted;
+}
+
+function urlClient({ clock, https }: Pick<Parts, 'clock' | 'https'>): WebhookClient {
+  return new WebhookClient({
+    clock,
+    https,
+    services: {
+      verify: (endpoint) => Promise.resolve(endpoint),
+      resolve: () => Promise.reject(new InvariantError('a URL names no Service')),
     },
-    close: () => https.close(),
-  };
+  });
 }
 
 /** The issuer of the flags, and the reader of a file, which must not contradict them. */

@@ -1,5 +1,6 @@
 /** Reads the kubeconfig that names an authentication or authorization webhook. */
-import { dirname } from 'node:path';
+import { dirname, posix } from 'node:path';
+import { unescape } from 'node:querystring';
 import { hasCertificate, keyPairProblem } from '../../apiserver/auth';
 import { urlTarget, type Target } from '../../apiserver/webhook';
 import {
@@ -58,8 +59,11 @@ function targetOf(entries: ContextEntries): Target {
   }
   if (cluster.text('proxy-url') !== '') throw cluster.error('proxy-url', 'is not supported');
   const url = new URL(server);
-  // As in client-go, credentials are never sent in plain text.
-  if (url.protocol === 'http:') return urlTarget(url, {});
+  // client-go cleans the path, which removes a final slash.
+  url.pathname = posix.resolve('/', url.pathname);
+  const basic = basicAuthorizationOf(url);
+  // As in client-go, the user's credentials are never sent in plain text.
+  if (url.protocol === 'http:') return { ...urlTarget(url, {}), headers: basic };
   const credentials = ownCredentials(entries);
   if (credentials === undefined && user.value('exec') !== undefined) {
     throw user.error('exec', 'is not supported for a webhook; use a client certificate or a token');
@@ -83,6 +87,18 @@ function targetOf(entries: ContextEntries): Target {
   return {
     ...target,
     serverName: cluster.text('tls-server-name') || target.serverName,
-    headers: { ...impersonationHeaders(user), ...(token && { authorization: `Bearer ${token}` }) },
+    headers: {
+      ...impersonationHeaders(user),
+      ...(token && { authorization: `Bearer ${token}` }),
+      ...basic,
+    },
+  };
+}
+
+/** The header for a URL's user and password. As in Go, it takes precedence over a token. */
+function basicAuthorizationOf({ username, password }: URL): { readonly authorization?: string } {
+  if (username + password === '') return {};
+  return {
+    authorization: `Basic ${Buffer.from(unescape(`${username}:${password}`)).toString('base64')}`,
   };
 }

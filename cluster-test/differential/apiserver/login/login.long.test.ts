@@ -94,6 +94,7 @@ const STATUSES: Readonly<Record<string, object>> = {
   elsewhere: { authenticated: true, user: USER, audiences: ['vault'] },
   revoked: { authenticated: false, user: USER, error: 'revoked' },
   malformed: { authenticated: 'true', user: USER, allowed: 'true' },
+  versioned: { authenticated: true, user: USER, allowed: true },
   allowed: { allowed: true, reason: 'on duty' },
   denied: { denied: true, reason: 'off duty' },
   contradicted: { allowed: true, denied: true },
@@ -105,7 +106,8 @@ async function startWebhook(): Promise<WebhookServer> {
     const spec = objectAt(json, 'spec');
     const key = textAt(spec, 'token') || textAt(spec, 'resourceAttributes', 'namespace');
     if (key === 'failing') return response.writeHead(503).end();
-    return { apiVersion: json['apiVersion'], kind: json['kind'], status: STATUSES[key] ?? {} };
+    const apiVersion = key === 'versioned' ? 'example.com/v1' : json['apiVersion'];
+    return { apiVersion, kind: json['kind'], status: STATUSES[key] ?? {} };
   });
   return webhook;
 }
@@ -124,7 +126,7 @@ t.test('logins', { skip }, async (t) => {
     renameSync(`${path}.new`, path);
     return path;
   };
-  const { url: server, caBundle } = webhook.clientConfig('/review');
+  const { url: server, caBundle } = webhook.clientConfig('/review/');
   const kubeconfig = JSON.stringify({
     'current-context': 'a',
     clusters: [{ name: 'a', cluster: { server, 'certificate-authority-data': caBundle } }],
@@ -224,18 +226,15 @@ t.test('logins', { skip }, async (t) => {
 
   await t.test('the webhooks get the same reviews, with the same effect', async (t) => {
     const reviews = (): unknown[] =>
-      webhook.takeRequests().map(({ url, headers, json: { apiVersion, kind, spec } }) => ({
-        url,
-        apiVersion,
-        kind,
-        spec,
-        authorization: headers.authorization,
-      }));
+      webhook
+        .takeRequests()
+        .map(({ url, headers, json }) => ({ url, json, authorization: headers.authorization }));
     const tokens = {
       good: 201,
       elsewhere: 401,
       revoked: 401,
       malformed: 401,
+      versioned: 401,
       failing: 401,
       x: 401,
     };
@@ -245,6 +244,7 @@ t.test('logins', { skip }, async (t) => {
       x: 403,
       contradicted: 500,
       malformed: 500,
+      versioned: 500,
       failing: 500,
     };
     const query = 'labelSelector=a%3Db,!c,d%3E1&fieldSelector=metadata.name!%3De';
