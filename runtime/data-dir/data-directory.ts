@@ -59,6 +59,8 @@ export interface ClusterFile {
   readonly storage?: 'etcd' | undefined;
   /** A copy of the store's record, as an API server last read it; absent for the default. */
   readonly kubernetesVersion?: string;
+  /** The names of the login flags at the last start of `keelson up`, without their values. */
+  readonly loginFlags?: readonly string[];
   /** Set for a cluster on several machines, in its admin directory and its bundles. */
   readonly machines?: MachineSettings;
   /** In a bundle: the name of the member that it runs. */
@@ -260,6 +262,7 @@ function parseClusterFile(text: string): ClusterFile | Error {
       typeof (value.directory ?? '') === 'string' &&
       (value.copyId === undefined || isHexId(value.copyId)) &&
       (value.machines === undefined || Array.isArray(value.machines.tlsSan)) &&
+      Array.isArray(value.loginFlags ?? []) &&
       Array.isArray(value.members) &&
       (value.members.length > 0 || value.storage === 'etcd') &&
       [undefined, 'etcd'].includes(value.storage) &&

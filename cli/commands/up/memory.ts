@@ -4,6 +4,7 @@ import { decodeTextFile } from '../../../base/encoding/text-file';
 import { CommandError } from '../../../base/failure';
 import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
+import { providerWarnings } from '../../../runtime/cluster/login-warnings';
 import { ManifestText } from '../../../runtime/memory/manifests/manifest';
 import type { ManifestSource } from '../../../runtime/memory/manifests/read-manifests';
 import { throttleWarnings } from '../../../runtime/apiserver/throttled-logger';
@@ -44,9 +45,11 @@ export async function serveFromMemory(
     throw error;
   });
   try {
+    const warnings = await providerWarnings(flags);
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
       `Ready in ${process.uptime().toFixed(1)} s. Kubernetes API: ${server.url}`,
+      ...warnings,
       images === undefined ? workloadsLine(flags) : imagesLine(images),
       `${stopHint(flags.dataDir)} to stop; data is not kept. For kubectl:`,
       `export KUBECONFIG=${quoteForShell(server.kubeconfig)}`,

@@ -3,6 +3,7 @@ import { CommandError, describeFailure } from '../../../base/failure';
 import { LineWriter } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
+import { droppedLoginWarnings, providerWarnings } from '../../../runtime/cluster/login-warnings';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
 import { checkProcessOptions } from '../../../runtime/cluster/preparation';
 import { prepareCluster } from '../../../runtime/cluster/start-cluster';
@@ -94,8 +95,15 @@ async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
 
 async function warningsOf({ api, dataDir }: ClusterInfo, flags: ClusterOptions): Promise<string[]> {
   if (api === undefined) return [];
-  const failures = await undecodableObjects({ dataDir, kubeconfig: api.kubeconfig });
-  return [...undecodableLines(failures, { dataDir, isEtcd: flags.etcdServers !== undefined })];
+  const [failures, ofProviders] = await Promise.all([
+    undecodableObjects({ dataDir, kubeconfig: api.kubeconfig }),
+    providerWarnings(flags),
+  ]);
+  return [
+    ...undecodableLines(failures, { dataDir, isEtcd: flags.etcdServers !== undefined }),
+    ...ofProviders,
+    ...droppedLoginWarnings(dataDir, flags),
+  ];
 }
 
 function* banner(

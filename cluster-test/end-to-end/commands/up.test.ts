@@ -15,8 +15,11 @@ import {
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import t from 'tap';
+import { WebhookServer } from '../../../apiserver/test-support/webhook-server';
 import { packageRoot } from '../../../base/node/package-info';
+import { droppedLoginWarnings } from '../../../runtime/cluster/login-warnings';
 import { findKubectl, run } from '../../launch/kubectl';
 import {
   eventually,
@@ -339,4 +342,20 @@ t.test('bad input gets a one-sentence error that names it', async (t) => {
   const help = await keelson(['up', '--help']);
   t.equal(help.exitCode, 0);
   for (const flag of ['--replicas', '--data-dir', '--tls-san']) t.match(help.stdout, flag);
+});
+
+t.test('it warns of an untrusted provider, and once of dropped login flags', async (t) => {
+  const provider = await WebhookServer.start();
+  t.teardown(() => provider.close());
+  const { url } = provider.clientConfig('/id');
+  const otherCa = join(t.testdir({ ca: rootCertificates[0] ?? '' }), 'ca');
+  const login = [`--oidc-issuer-url=${url}`, '--oidc-client-id=k', `--oidc-ca-file=${otherCa}`];
+  const cluster = await ProcessCluster.start(['--replicas=1', ...login]);
+  t.teardown(() => cluster.destroy());
+  t.match(cluster.output, `WARNING: the identity provider ${url} is not trusted`);
+  t.match(cluster.output, 'x509: certificate signed by unknown authority');
+  await cluster.stop();
+  await cluster.up();
+  t.match(cluster.output, 'WARNING: the previous start had --oidc-issuer-url, --oidc-client-id,');
+  t.same(droppedLoginWarnings(cluster.dataDir, {}), [], 'the next start does not warn');
 });
