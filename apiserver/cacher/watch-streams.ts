@@ -183,9 +183,11 @@ export class WatchStreams {
   }
 
   /** Waits until the cache is as fresh as the request wants (K6). */
-  async #waitFor({ start, signal }: WatchRequest): Promise<void> {
+  async #waitFor({ start, signal, flow }: WatchRequest): Promise<void> {
     if (start.kind === 'from') return;
     await this.#waitForFreshness(start.freshness, signal);
+    // One response of the store may release thousands of watches, which all respond next.
+    await flow?.shortTurn();
   }
 
   async #waitForFreshness(wanted: Freshness, signal: AbortSignal): Promise<void> {
