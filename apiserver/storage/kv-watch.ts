@@ -2,6 +2,7 @@
  * WATCH straight from the store, for a server without a watch cache, and the rule by which a
  * change of a key becomes an event for a selection (K17), which the watch cache shares.
  */
+import { BoundedQueue } from '../../base/async/bounded-queue';
 import type { Cancel } from '../../base/ports/clock';
 import {
   isStoreError,
@@ -33,9 +34,10 @@ export const BOOKMARK_PERIOD_MS = 60_000;
 export const LAST_BOOKMARK_MS = 2_000;
 
 /** A watch without events. With an error, its first read fails (K10). */
-export async function* endedWatch(error?: Error): AsyncGenerator<never, void, undefined> {
-  if (error !== undefined) throw error;
-  yield* [];
+export function endedWatch(error?: Error): AsyncIterable<StorageWatchEvent> {
+  const events = new BoundedQueue<StorageWatchEvent>({ capacity: 1 });
+  events.end(error);
+  return events;
 }
 
 /** The revision after which a watch delivers changes, and the objects that precede them. */

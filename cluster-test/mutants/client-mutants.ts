@@ -121,7 +121,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
           `    return (async function* () { yield* await streams.open(request); })();`,
       },
     ],
-    killers: [test('apiserver/cacher/cacher'), cluster('pause-follower,kill-leader')],
+    killers: [test('apiserver/cacher/cacher'), cluster('pause-follower')],
   },
   {
     name: 'a deletion has the revision of the object that is gone',

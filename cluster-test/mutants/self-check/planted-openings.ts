@@ -28,7 +28,12 @@ export function withOpening(
   const revisionOf = (index: number): number => last.revision + 1 + index;
   const timeOf = (index: number): number => last.atMs + 1_000 + 10 * index;
   const eventOf = (index: number, client: string): EventRecord => ({
-    ...{ kind: 'event', client, atMs: timeOf(index) + 1, key: KEY, version: 0, previous: null },
+    kind: 'event',
+    client,
+    atMs: timeOf(index) + 1,
+    key: KEY,
+    version: 0,
+    previous: null,
     type: (['added', 'deleted', 'added', 'modified'] as const)[index] ?? 'added',
     revision: revisionOf(index),
     value: VALUES[index] ?? '',
