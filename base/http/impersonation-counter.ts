@@ -16,7 +16,7 @@ const [END_HEADERS, PADDED, PRIORITY] = [0x04, 0x08, 0x20];
 const STATIC_ENTRIES = 61;
 /** The dynamic table has 4,096 bytes, and an entry takes at least 32. */
 const DYNAMIC_ENTRIES_MAX = 128;
-/** nghttp2 ends the connection long before a block, or the requests that it ignores, reach these. */
+/** nghttp2 ends the connection long before a block or the ignored requests reach these limits. */
 const [BLOCK_BYTES_MAX, PENDING_MAX] = [1024 * 1024, 65_536];
 const NO_BYTES = Buffer.alloc(0);
 

@@ -94,7 +94,7 @@ export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
   };
 }
 
-/** The providers whose keys cannot be fetched because of their certificate. Slow ones are left out. */
+/** The providers whose certificate cannot be verified. Slow ones are left out. */
 export async function untrustedProviders(
   options: Options,
 ): Promise<readonly { readonly url: string; readonly reason: string }[]> {

@@ -38,6 +38,7 @@ export function checkOpening(
   const plausible = readings.filter((reading) => passes(reading, checkContent));
   if (plausible.some((reading) => passes(reading, checkTiming))) return;
   const reported = plausible[0] ?? readings.at(-1);
+  if (reported === undefined) return;
   checkContent(reported, breaches);
   checkTiming(reported, breaches);
 }

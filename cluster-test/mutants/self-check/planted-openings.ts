@@ -1,4 +1,5 @@
 /** Watches that choose their own position, added to a legal history: right ones and wrong ones. */
+import type { Invariant } from '../../fault-injection/check/invariants';
 import {
   TIMELINE,
   type EventRecord,
@@ -6,7 +7,6 @@ import {
   type OpeningRecord,
   type WriteRecord,
 } from '../../fault-injection/history/record';
-import type { Planted } from './planted';
 
 const KEY = '/load/opened/a';
 const CLIENT = 'opened-1';
@@ -60,21 +60,24 @@ const MISSED = 'an open watch delivers every later write';
 const STALE = 'a read is as fresh as requested';
 const INCOMPLETE = 'a watch is complete, in order, each event once';
 
-const WRONG: readonly (readonly [string, Planted['rule'], OpeningRecord['initial'], Delivered])[] =
-  [
-    ['misses a deletion', MISSED, 'unmarked', [2, 3]],
-    ['shows later writes only as its initial state', MISSED, 'unmarked', [{ initial: 3 }]],
-    ['ends its initial events after a later write', MISSED, 'marked', [{ bookmark: 1 }, 2, 3]],
-    ['begins late without initial events', MISSED, 'none', [3]],
-    ['begins before an acknowledged write', STALE, 'marked', [{ bookmark: -1 }, 0, 1, 2, 3]],
-    ['repeats an acknowledged write', STALE, 'none', [0, 1, 2, 3]],
-    ['lacks an initial event', 'a read matches its revision', 'unmarked', [1, 2, 3]],
-    ['lacks the end of its initial events', INCOMPLETE, 'marked', [0, 1, 2, 3]],
-    ['skips an event', INCOMPLETE, 'unmarked', [0, 1, 3]],
-  ];
+const WRONG: readonly (readonly [string, Invariant, OpeningRecord['initial'], Delivered])[] = [
+  ['misses a deletion', MISSED, 'unmarked', [2, 3]],
+  ['shows later writes only as its initial state', MISSED, 'unmarked', [{ initial: 3 }]],
+  ['ends its initial events after a later write', MISSED, 'marked', [{ bookmark: 1 }, 2, 3]],
+  ['begins late without initial events', MISSED, 'none', [3]],
+  ['begins before an acknowledged write', STALE, 'marked', [{ bookmark: -1 }, 0, 1, 2, 3]],
+  ['repeats an acknowledged write', STALE, 'none', [0, 1, 2, 3]],
+  ['lacks an initial event', 'a read matches its revision', 'unmarked', [1, 2, 3]],
+  ['lacks the end of its initial events', INCOMPLETE, 'marked', [0, 1, 2, 3]],
+  ['skips an event', INCOMPLETE, 'unmarked', [0, 1, 3]],
+];
 
 /** Breaches of K6, and of reads that name a resourceVersion. */
-export const OPENING_BREACHES: readonly Planted[] = [
+export const OPENING_BREACHES: readonly {
+  readonly name: string;
+  readonly rule: Invariant;
+  readonly plant: (history: readonly HistoryRecord[]) => readonly HistoryRecord[];
+}[] = [
   ...WRONG.map(([name, rule, initial, delivered]) => ({
     name: `a new watch ${name}`,
     rule,
