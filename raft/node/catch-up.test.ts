@@ -102,7 +102,11 @@ t.test('a hold keeps the log without a budget, until it is cancelled', async (t)
   const cancel = leader.node.holdLog(1);
   await write(cluster, leader, 60);
   t.ok(leader.wal.retained.index <= 1);
+  const cancelNext = leader.node.holdLog(30);
   cancel();
+  await cluster.simulator.runFor(2_000);
+  t.equal(leader.wal.retained.index, 30, 'overlapping holds move on');
+  cancelNext();
   await cluster.simulator.runFor(11_000);
   t.equal(leader.wal.retained.bytes, 0);
 });

@@ -213,7 +213,7 @@ export class SnapshotSource {
       if (chunk === undefined) break;
       // Wait until the link has flushed its buffer; `onDrain` calls this again.
       if (link.bufferedBytes >= settings.chunkBytesMax) return;
-      const waitMs = Math.ceil(bucket?.waitMs() ?? 0);
+      const waitMs = bucket?.waitMs() ?? 0;
       if (waitMs > 0) {
         this.#cancelThrottle?.();
         this.#cancelThrottle = clock.after(waitMs, () => this.#pump());
@@ -224,7 +224,8 @@ export class SnapshotSource {
       // No response was outstanding until now, so the stall timer starts here.
       if (sequence === this.#acknowledged) this.#heard();
       this.#unsent += 1;
-      const estimatedBytes = snapshot.estimateBytes?.() ?? 0;
+      const estimate = Math.ceil(snapshot.estimateBytes?.() ?? 0);
+      const estimatedBytes = Number.isSafeInteger(estimate) ? Math.max(0, estimate) : 0;
       if (!link.send(encodeSnapshotFrame({ kind: 'chunk', sequence, ...chunk, estimatedBytes })))
         return;
     }

@@ -132,8 +132,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const readings = new SnapshotReadings({
     clock,
     exportState: (content) => state.current.export(content),
-    // All of the log: a leader resumes at the member's old position, or else sends a snapshot.
-    holdLog: () => options.holdLog?.(0),
+    holdLog: () => options.holdLog?.(state.current.applied().index),
     onDamage: (error) => options.onDamage?.(error),
   });
   const store = new ReplicatedStore({
