@@ -57,8 +57,9 @@ export class Updates {
   /** Writes at a fixed rate, which does not yield to a slow cluster, until {@link stop}. */
   async run(putsPerSecond: number): Promise<void> {
     for (let dueMs = performance.now(); !this.#isStopped;) {
-      void this.#write();
-      dueMs += (1000 * PUTS_PER_TXN) / putsPerSecond;
+      for (; dueMs <= performance.now(); dueMs += (1000 * PUTS_PER_TXN) / putsPerSecond) {
+        void this.#write();
+      }
       await sleep(Math.max(0, dueMs - performance.now()));
     }
   }
