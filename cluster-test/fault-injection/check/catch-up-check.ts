@@ -8,6 +8,14 @@ import type { Invariant } from './invariants';
 /** What a member logs when it begins to receive a snapshot. */
 export const SNAPSHOT_BEGUN = 'receiving a snapshot';
 
+/**
+ * Identifies a snapshot by the fields of that message. A leader offers an interrupted one again,
+ * only to learn that the restarted receiver has lost it, and that is no further transfer.
+ */
+export function snapshotKey(fields: Readonly<Record<string, unknown>> = {}): string {
+  return JSON.stringify([fields['peer'], fields['index']]);
+}
+
 /** One member in a sample. */
 export interface MemberPosition {
   readonly name: string;

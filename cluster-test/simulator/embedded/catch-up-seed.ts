@@ -4,11 +4,12 @@
  * are scaled down, so that a snapshot takes several times as long as the log in memory lasts.
  */
 import { isRaftError } from '../../../raft/errors';
-import { nullLogger } from '../../../base/ports/logger';
+import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { EmbeddedCluster } from '../../../raft/test-support/embedded-cluster';
 import {
   CatchUpCheck,
   SNAPSHOT_BEGUN,
+  snapshotKey,
   type CatchUpVerdict,
   type MemberPosition,
 } from '../../fault-injection/check/catch-up-check';
@@ -35,10 +36,13 @@ export async function runCatchUpSeed(
   const random = simulator.random.fork('run');
   const retainedLogBytes = random.pick([0, 0, 30_000, 'auto'] as const);
   const received: string[] = [];
+  const lastSnapshots = new Map<string, string>();
   const machine = { apply: () => undefined, snapshot: () => STATE, restore: () => undefined };
   const start = async (name: string): Promise<void> => {
-    const info = (message: string): void => {
-      if (message === SNAPSHOT_BEGUN) received.push(name);
+    const info: Logger['info'] = (message, fields) => {
+      if (message !== SNAPSHOT_BEGUN || lastSnapshots.get(name) === snapshotKey(fields)) return;
+      lastSnapshots.set(name, snapshotKey(fields));
+      received.push(name);
     };
     const logger = { ...nullLogger, info };
     await cluster.start(name, { ...LIMITS, retainedLogBytes, machine, logger });

@@ -6,7 +6,11 @@ import type { MemoryEngineSet } from '../../../store/engine';
 import type { Replica } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
-import { SNAPSHOT_BEGUN, type MemberPosition } from '../../fault-injection/check/catch-up-check';
+import {
+  SNAPSHOT_BEGUN,
+  snapshotKey,
+  type MemberPosition,
+} from '../../fault-injection/check/catch-up-check';
 import type { Injuries } from './endings';
 import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import type { SimDisk } from '../../../base/test-support/simulator/sim-disk';
@@ -47,6 +51,7 @@ export interface ObservedMember {
   sinkDelayMs: number;
   /** How many snapshots and rebuilds it has begun to receive. */
   snapshots: number;
+  lastSnapshot: string;
   /** Its last status line in the trace. */
   said: string;
   readonly injuries: Injuries;
@@ -82,6 +87,7 @@ export function newMember(
     sinkFailures: 0,
     sinkDelayMs: 0,
     snapshots: 0,
+    lastSnapshot: '',
     said: '',
     injuries: {
       isDamaged: false,
@@ -105,8 +111,10 @@ export function observeTransfers(
   });
   return {
     ...logger,
-    info: (message) => {
-      if (message === SNAPSHOT_BEGUN) member.snapshots += 1;
+    info: (message, fields) => {
+      if (message !== SNAPSHOT_BEGUN || member.lastSnapshot === snapshotKey(fields)) return;
+      member.lastSnapshot = snapshotKey(fields);
+      member.snapshots += 1;
     },
   };
 }
