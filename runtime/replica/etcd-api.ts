@@ -32,8 +32,6 @@ export interface EtcdFaceOptions extends DownloadParts {
 export class EtcdFace implements WebHandler {
   #options: EtcdFaceOptions | undefined;
   #server: EtcdServer | undefined;
-  /** HTTP/2 connections that wait for {@link holdUntil}. */
-  #held: Set<Socket> | undefined;
   readonly #meterCall: MeterCall | undefined;
 
   constructor(meterCall?: MeterCall) {
@@ -45,28 +43,12 @@ export class EtcdFace implements WebHandler {
     this.#options = options;
   }
 
-  /** Leaves new HTTP/2 connections without a response until `ready`, so that clients use others. */
-  holdUntil(ready: Promise<void>): void {
-    const held = (this.#held = new Set<Socket>());
-    // A rejection is a bug, and ends the process.
-    void ready.then(() => {
-      this.#held = undefined;
-      for (const socket of held) this.onHttp2(socket);
-    });
-  }
-
   /** Whether a client has ever connected. */
   get isUsed(): boolean {
     return this.#server !== undefined;
   }
 
   onHttp2(socket: Socket): void {
-    const held = this.#held;
-    if (held !== undefined) {
-      held.add(socket);
-      socket.on('error', () => socket.destroy()).once('close', () => held.delete(socket));
-      return;
-    }
     const server = this.#serving();
     if (server === undefined) socket.destroy();
     else server.onHttp2(socket);
@@ -81,7 +63,6 @@ export class EtcdFace implements WebHandler {
   /** Rejects new calls, and lets those in flight finish. */
   async close(): Promise<void> {
     this.#options = undefined;
-    for (const socket of this.#held ?? []) socket.destroy();
     await this.#server?.close();
   }
 

@@ -35,7 +35,6 @@ import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-setting
 import { BackupReport } from './backup-report';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
-import { firstCatchUp } from './first-catch-up';
 import { historyOf } from './history';
 import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
@@ -153,9 +152,9 @@ async function assemble(
   const isEtcdMember = options.ports !== undefined;
   const { onHealth } = metrics;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember, onHealth };
-  const served = { replica, scheme, peerUrlsOf, holderOf, login, pages: replicaPages(shown), disk };
+  const pages = replicaPages(shown);
+  const served = { replica, scheme, peerUrlsOf, holderOf, login, pages, disk };
   etcd.begin({ ...served, config: { ...config, ...tuning }, ...context });
-  if (isEtcdMember) etcd.holdUntil(firstCatchUp(replica, clock));
   const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
   return {
     replica,
