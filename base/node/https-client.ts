@@ -31,6 +31,8 @@ export class NodeHttpsClient implements HttpsClient {
   readonly #pools = new Map<string, Agent>();
   /** Server certificates that a pool's CA has signed, although OpenSSL cannot tell. */
   readonly #selfIssued = new WeakMap<Agent, string>();
+  /** Parsing the system's CAs takes 100 ms, and a server may fail at every call. */
+  readonly #parsedAuthorities = new WeakMap<Agent, X509Certificate[]>();
   #systemAuthorities: string[] | undefined;
 
   async request(request: HttpsRequest): Promise<HttpsResponse> {
@@ -68,7 +70,10 @@ export class NodeHttpsClient implements HttpsClient {
       return await send(request, pool);
     } catch (error) {
       if (systemCode(error) !== 'DEPTH_ZERO_SELF_SIGNED_CERT') throw error;
-      const leaf = await fetchSelfIssued(request, this.#authoritiesOf(request.trust));
+      const cas =
+        this.#parsedAuthorities.get(pool) ?? this.#authoritiesOf(request.trust).flatMap(parsed);
+      this.#parsedAuthorities.set(pool, cas);
+      const leaf = await fetchSelfIssued(request, cas);
       if (leaf === undefined) throw error;
       this.#selfIssued.set(pool, leaf);
       return send(request, trusting(leaf));
@@ -127,16 +132,19 @@ function secureContextOf({ clientCertificate }: HttpsTrust, ca: string[]): Secur
   });
 }
 
+/** Empty for an invalid block. */
+function parsed(block: string): X509Certificate[] {
+  try {
+    return [new X509Certificate(block)];
+  } catch {
+    return [];
+  }
+}
+
 /** Skips invalid blocks as Go does. OpenSSL would silently stop at the first. */
 function certificatesOf(bundle: string): string[] {
   const blocks = bundle.match(CERTIFICATE_BLOCK) ?? [];
-  const certificates = blocks.filter((block) => {
-    try {
-      return new X509Certificate(block).raw.length > 0;
-    } catch {
-      return false;
-    }
-  });
+  const certificates = blocks.filter((block) => parsed(block).length > 0);
   if (certificates.length > 0) return certificates;
   const problem = bundle.includes('-----BEGIN ')
     ? 'no valid certificate authority data seen'

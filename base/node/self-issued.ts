@@ -3,7 +3,7 @@
  * identifiers, OpenSSL takes it for self-signed and never looks for the CA, whereas Go checks the
  * signature. pepr generates such certificates, as do scripts that reuse one `-subj`.
  */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
@@ -19,7 +19,7 @@ const NAME_CONSTRAINTS = Buffer.from('0603551d1e', 'hex');
  */
 export async function fetchSelfIssued(
   request: HttpsRequest,
-  cas: readonly string[],
+  cas: readonly X509Certificate[],
 ): Promise<string | undefined> {
   const { host, port, serverName = host, signal } = request;
   const tunnel = await openTunnel(request);
@@ -28,8 +28,7 @@ export async function fetchSelfIssued(
   try {
     await once(socket, 'secureConnect', { signal });
     const leaf = socket.getPeerX509Certificate();
-    const isTrusted =
-      leaf !== undefined && cas.some((ca) => hasSigned(new X509Certificate(ca), leaf));
+    const isTrusted = leaf !== undefined && cas.some((ca) => hasSigned(ca, leaf));
     return isTrusted ? leaf.toString() : undefined;
   } finally {
     socket.on('error', () => undefined).destroy();
@@ -39,11 +38,11 @@ export async function fetchSelfIssued(
 function hasSigned(ca: X509Certificate, leaf: X509Certificate): boolean {
   const nowMs = Date.now();
   return (
+    leaf.checkIssued(ca) &&
     ca.ca &&
     Date.parse(ca.validFrom) <= nowMs &&
     nowMs <= Date.parse(ca.validTo) &&
     !ca.raw.includes(NAME_CONSTRAINTS) &&
-    leaf.checkIssued(ca) &&
     leaf.verify(ca.publicKey)
   );
 }

@@ -195,6 +195,17 @@ t.test('pauses that do not help are suspended', (t) => {
   t.end();
 });
 
+t.test('a member that advances in bursts is judged by its mean rate', (t) => {
+  const laggards = new Laggards();
+  const verdicts = Array.from({ length: 20 }, (_, sample) => {
+    const match = 1 + 160 * Math.floor(sample / 2);
+    const progress = { id: 'a', match, unapplied: 0, needsSnapshot: false };
+    return laggards.sample(1_000 + 100 * sample, [progress as never]).slow.length;
+  });
+  t.equal(verdicts[18], 1);
+  t.end();
+});
+
 t.test('a leader learns that a member has applied its backlog, without a write', async (t) => {
   const cluster = new RaftCluster('backlog', 3);
   await cluster.startAll();

@@ -85,15 +85,18 @@ export class Laggards {
       this.#members.set(id, member);
       const applied = needsSnapshot ? 0 : match - unapplied;
       // The step from 0 is a snapshot or a first response, and says nothing about a rate.
-      const advanced = member.applied === 0 ? 0 : applied - member.applied;
+      const isMeasured = member.applied > 0 && applied > 0;
+      const advanced = isMeasured ? applied - member.applied : 0;
       const isCurrent = applied > 0 && applied >= (this.#commits[0] ?? commitIndex);
       member.idleSamples = isCurrent || applied > member.applied ? 0 : member.idleSamples + 1;
       member.applied = applied;
       if (isCurrent) Object.assign(member, { isCatchingUp: false, lead: 0, trial: undefined });
-      if (advanced <= 0) continue;
-      member.isCatchingUp ||= applied < (this.#commits[BEHIND_SAMPLES - 1] ?? 0);
-      if (!member.isCatchingUp || this.#samples < (member.suspendedUntil ?? 0)) continue;
+      member.isCatchingUp ||= advanced > 0 && applied < (this.#commits[BEHIND_SAMPLES - 1] ?? 0);
+      const isSuspended = this.#samples < (member.suspendedUntil ?? 0);
+      if (!member.isCatchingUp || !isMeasured || isSuspended) continue;
+      // A sample without progress counts too, or a member that advances in bursts would seem fast.
       member.lead += WRITERS_SHARE * advanced - written;
+      if (advanced <= 0) continue;
       if (member.lead >= 0 || advanced < HOPELESS_SHARE * written) continue;
       verdicts[this.#judge(member, commitIndex - applied)].push(id);
     }

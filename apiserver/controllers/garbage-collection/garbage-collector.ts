@@ -5,7 +5,7 @@
  *
  *   owner marked, `orphan`              ─► references removed ────────► finalizer removed
  *   owner marked, `foregroundDeletion`  ─► all dependents are deleted ► finalizer removed
- *                                          (it waits only for those with `blockOwnerDeletion`)
+ *                                          (at once, if none has `blockOwnerDeletion`)
  *   owner gone, or never there          ─► each dependent is checked ─► deleted if no owner is left
  *
  * An owner counts as absent only after a read from the store or its deletion event. Each write has

@@ -110,7 +110,11 @@ export class CustomResources {
       initialEventsEnd: false,
       signal,
     });
-    await this.#refresh();
+    await this.#refresh().catch(async (error: unknown) => {
+      // The watch has joined the cache already.
+      await events[Symbol.asyncIterator]().return?.();
+      throw error;
+    });
     this.#loaded();
     for await (const event of events) if (event.kind !== 'bookmark') await this.#refresh();
   }

@@ -170,8 +170,6 @@ t.test('AbortSignal.any sees a client disconnect', async (t) => {
   );
 });
 
-const keepsSpaces = Number.parseInt(process.versions.node) >= 24;
-
 t.test('an impersonation header that ends in a space is kept, or fails the request', async (t) => {
   const session = await session2(await startServer(t, echo));
   t.teardown(() => destroyLater(session));
@@ -181,7 +179,9 @@ t.test('an impersonation header that ends in a space is kept, or fails the reque
     ) as object;
   // From the second round on, the client refers to its dynamic table.
   for (let round = 0; round < 3; round++) {
-    t.match(await ask(['a', 'dev ']), keepsSpaces ? { groups: 'a\ndev ' } : { code: 400 });
+    // Whether Node.js drops it depends on its minor version.
+    const response = await ask(['a', 'dev ']);
+    t.match(response, 'code' in response ? { code: 400 } : { groups: 'a\ndev ' });
     t.match(await ask(['a', `b${round}`]), { groups: `a\nb${round}` });
   }
 });
