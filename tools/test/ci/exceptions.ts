@@ -51,11 +51,6 @@ export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
     why: 'Reaching the limit of 500 clock steps takes longer than the rest of the file.',
   },
   {
-    path: 'apiserver/http/server/protocol.test.ts',
-    says: 'older Node.js drops the header',
-    why: 'The file also runs on the new Node.js.',
-  },
-  {
     path: 'apiserver/schema/protobuf/protobuf.test.ts',
     says: 'set KEELSON_API_FIXTURES',
     why: "The fixtures are in Kubernetes' source, which CI does not have.",
