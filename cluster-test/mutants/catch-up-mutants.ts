@@ -59,6 +59,14 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = [
     `hintIndex > progress.triedIndex && hintIndex >= state.retainedIndex()`,
     `false`,
   ),
+  {
+    name: 'catch-up: a rebuilt member gets a snapshot too',
+    rule: 'R113',
+    patches: [
+      { file: 'raft/core/retained.ts', old: `state.retainedIndex() === Infinity`, new: `true` },
+    ],
+    killers: [test('store/replica/recovery/state-rebuild')],
+  },
   mutant('R112', 'writes never pause', LAGGARDS, `member.lead >= 0 ||`, `true ||`),
   mutant(
     'R112',

@@ -11,7 +11,7 @@
 import { mark } from '../../base/mark';
 import type { LogReader } from './log-reader';
 import type { AppendSource, Progress } from './progress';
-import { needSnapshot } from './snapshot';
+import { needSnapshot, probeBeforeSnapshot } from './snapshot';
 import type { RaftState } from './state';
 import type { Index, MemberId, Term } from './types';
 
@@ -31,7 +31,8 @@ export function sourceFor(
   progress.retained = undefined;
   if (state.log.termAt(index) !== undefined) return state.log;
   if (index < state.retainedIndex()) {
-    needSnapshot(state, id, progress);
+    if (state.retainedIndex() === Infinity) needSnapshot(state, id, progress);
+    else probeBeforeSnapshot(state, progress);
     return undefined;
   }
   mark('retained log read for a follower');

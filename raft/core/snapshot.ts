@@ -19,6 +19,9 @@ import { becomeSnapshotting, failSnapshot, finishSnapshot, type Progress } from 
 import { send, type RaftState } from './state';
 import type { Index, MemberId } from './types';
 
+/** The `sinceTick` of a snapshot that is not requested yet. */
+const NOT_REQUESTED = -Infinity;
+
 /** The driver's report on a snapshot transfer. The receiving member reports success. */
 export type SnapshotOutcome = 'failed';
 
@@ -86,10 +89,20 @@ export function handleSnapshotReport(
 /** Requests a snapshot for the member. One taken now covers everything applied here. */
 export function needSnapshot(state: RaftState, id: MemberId, progress: Progress): void {
   mark('follower needs a snapshot');
-  const { firstIndex, appliedIndex } = state.log;
-  const pendingIndex = Math.max(firstIndex - 1, appliedIndex, progress.match) as Index;
-  becomeSnapshotting(progress, pendingIndex, state.tickCount);
+  becomeSnapshotting(progress, pendingIndexOf(state, progress), state.tickCount);
   noteDue(state, id);
+}
+
+/**
+ * Leaves the request to the member's next rejection. Its position may be outdated: one that has
+ * rebuilt its state from a peer is further on, and needs only the retained log (R113).
+ */
+export function probeBeforeSnapshot(state: RaftState, progress: Progress): void {
+  becomeSnapshotting(progress, pendingIndexOf(state, progress), NOT_REQUESTED);
+}
+
+function pendingIndexOf({ log }: RaftState, { match }: Progress): Index {
+  return Math.max(log.firstIndex - 1, log.appliedIndex, match) as Index;
 }
 
 /**
@@ -113,7 +126,7 @@ export function noteStillBehind(
     return;
   }
   if (state.tickCount - flow.sinceTick < state.config.snapshotRetryTicks) return;
-  mark('snapshot report lost');
+  if (flow.sinceTick !== NOT_REQUESTED) mark('snapshot report lost');
   needSnapshot(state, id, progress);
 }
 

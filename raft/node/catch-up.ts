@@ -62,13 +62,9 @@ export class CatchUp {
     this.#pause.end();
   }
 
-  /**
-   * Keeps the entries after `index` until it is cancelled. The first hold keeps older ones too: a
-   * leader resumes at a member's old position, or begins a snapshot. Later holds do not, or a
-   * rebuild that fails again and again would keep the whole log for ever.
-   */
+  /** Keeps the entries after `index`, as for a snapshot's receiver, until it is cancelled. */
   hold(index: number): Cancel {
-    const hold = { index: this.#holds.size === 0 ? 0 : index };
+    const hold = { index };
     this.#holds.add(hold);
     return () => void this.#holds.delete(hold);
   }

@@ -24,9 +24,7 @@ export function drawCatchUpSwarm(seed: string): Swarm | undefined {
   const swarm = drawSwarm(`none.${seed}`);
   const random = new SeededRandom(`${seed}/swarm`);
   const isCorrupt = random.below(3) === 0;
-  const retainedBytes = random.pick(isCorrupt ? (['auto', 20_000] as const) : RETAINED_BYTES);
-  // A member that was beyond the budget before its rebuild is offered a snapshot after it.
-  const isQuiet = isCorrupt && retainedBytes !== 'auto';
+  const retainedBytes = random.pick(RETAINED_BYTES);
   const { maxUncommittedBytes } = RAFT_DEFAULTS;
   return {
     ...swarm,
@@ -45,7 +43,7 @@ export function drawCatchUpSwarm(seed: string): Swarm | undefined {
     snapshotStream: { chunkBytesMax: 4_000, bytesPerSecond: SNAPSHOT_BYTES_PER_SECOND },
     flushEveryEntries: 10,
     safetyMs: SAFETY_MS,
-    faultEveryMs: isQuiet ? 1e9 : random.pick([1_000, 3_000]),
+    faultEveryMs: random.pick([1_000, 3_000]),
     weights: { ...swarm.weights, blackout: 0 },
     clients: 1,
     watchers: 1,

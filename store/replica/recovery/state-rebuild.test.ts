@@ -5,6 +5,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
+import { observeMarks } from '../../../base/mark';
 import { RaftNode } from '../../../raft';
 import { MemoryEngineSet } from '../../engine';
 import { isStoreError } from '../../errors';
@@ -170,6 +171,23 @@ t.test('the leader is the source, and holds its log meanwhile (R113)', async (t)
   rot(member);
   await cluster.start(member);
   t.equal(holds().length, 1);
+});
+
+t.test('a member that was far behind needs no snapshot after its rebuild (R113)', async (t) => {
+  const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
+  const cluster = await withKeys('far behind', 3, 30, { retention });
+  const member = await follower(cluster);
+  await cluster.stop(member);
+  await cluster.simulator.runFor(3_000);
+  await write(cluster, 'missed', 60);
+  rot(member);
+  const marks: string[] = [];
+  const before = observeMarks((name) => marks.push(name));
+  t.teardown(() => void observeMarks(before));
+  await cluster.start(member);
+  t.ok(await areEqual(cluster));
+  t.ok(marks.includes('state rebuilt from a peer'));
+  t.notOk(marks.includes('follower needs a snapshot'));
 });
 
 t.test('a state whose reading ends the process is replaced after some starts (S7)', async (t) => {

@@ -135,7 +135,10 @@ t.test('a rebuild holds the log until the member can have rejoined (R113)', asyn
   const readings = new SnapshotReadings({
     clock: simulator.process('a').clock,
     exportState: () => source,
-    holdLog: () => (holds++, () => void holds--),
+    holdLog: () => {
+      holds += 1;
+      return () => (holds -= 1);
+    },
     onDamage: () => undefined,
   });
   await readings.open('backup');
