@@ -7,7 +7,8 @@ import { CatchUpCheck, SNAPSHOT_BEGUN, type MemberPosition } from '../check/catc
 import type { Observer } from './observer';
 import type { TestCluster } from './test-cluster';
 
-const REBUILD_BEGUN = 'the state is corrupt: rebuilding it';
+/** A transfer's progress is logged as "still receiving a snapshot", which begins nothing. */
+const BEGUN = new RegExp(`(?<!still )${SNAPSHOT_BEGUN}|the state is corrupt: rebuilding it`);
 const LOOK_MS = 250;
 const LAG_MS = 2_000;
 
@@ -15,8 +16,7 @@ const LAG_MS = 2_000;
 export function snapshotsOf({ dataDir }: TestCluster, name: string): number {
   const path = join(dataPaths(dataDir).logs, `${name}.log`);
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
-  return lines.filter((line) => line.includes(SNAPSHOT_BEGUN) || line.includes(REBUILD_BEGUN))
-    .length;
+  return lines.filter((line) => BEGUN.test(line)).length;
 }
 
 /**
