@@ -32,7 +32,7 @@ export type ReadState =
   /** The leader changed; retry with a new key (R83). */
   | { readonly kind: 'leaderChanged'; readonly key: ReadKey };
 
-/** @internal A request for a part of the retained log, with at least one entry after `index`. */
+/** A request for a part of the retained log, with at least one entry after `index`. */
 export interface RetainedRead {
   readonly id: MemberId;
   readonly index: Index;
