@@ -206,6 +206,18 @@ t.test('a member that advances in bursts is judged by its mean rate', (t) => {
   t.end();
 });
 
+t.test('an outage does not make a fast member seem slow', (t) => {
+  const laggards = new Laggards();
+  let match = 1;
+  const verdicts = Array.from({ length: 120 }, (_, sample) => {
+    if (sample < 5 || sample >= 100) match += 400;
+    const progress = { id: 'a', match, unapplied: 0, needsSnapshot: false };
+    return laggards.sample(10_000 + 100 * sample, [progress as never]).slow;
+  });
+  t.strictSame(verdicts.flat(), []);
+  t.end();
+});
+
 t.test('a leader learns that a member has applied its backlog, without a write', async (t) => {
   const cluster = new RaftCluster('backlog', 3);
   await cluster.startAll();

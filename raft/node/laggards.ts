@@ -94,8 +94,8 @@ export class Laggards {
       member.isCatchingUp ||= advanced > 0 && applied < (this.#commits[BEHIND_SAMPLES - 1] ?? 0);
       const isSuspended = this.#samples < (member.suspendedUntil ?? 0);
       if (!member.isCatchingUp || !isMeasured || isSuspended) continue;
-      // A sample without progress counts too, or a member that advances in bursts would seem fast.
-      member.lead += WRITERS_SHARE * advanced - written;
+      // Short gaps count, or a member that advances in bursts would seem fast. Outages do not.
+      if (member.idleSamples <= BEHIND_SAMPLES) member.lead += WRITERS_SHARE * advanced - written;
       if (advanced <= 0) continue;
       if (member.lead >= 0 || advanced < HOPELESS_SHARE * written) continue;
       verdicts[this.#judge(member, commitIndex - applied)].push(id);
