@@ -161,7 +161,7 @@ async function withSlowMember(workMs: number, seconds: number) {
     rates.push(commitIndex - before);
     lags.push((before = commitIndex) - slow!.node.status().appliedIndex);
   }
-  return { rates, lags };
+  return { cluster, leader, rates, lags };
 }
 
 t.test('writers slow down for a member that is too slow, by half at most (R112)', async (t) => {
@@ -170,6 +170,18 @@ t.test('writers slow down for a member that is too slow, by half at most (R112)'
   t.ok(Math.min(...rates) >= 0.45 * best, rates.join());
   t.ok(Math.max(...lags) < 5 * best, lags.join());
   t.ok(Math.min(...lags.slice(20)) < 1.5 * best, `caught up: ${lags.join()} at ${rates.join()}`);
+});
+
+t.test('proposals that wait in a pause go ahead of a transfer of leadership', async (t) => {
+  const { cluster, leader } = await withSlowMember(28, 13);
+  const lastIndex = (): number => leader.node.status().lastIndex;
+  let [seen, sinceMs] = [0, 0];
+  await cluster.simulator.runUntil('the writer waits', () => {
+    if (lastIndex() > seen) [seen, sinceMs] = [lastIndex(), cluster.simulator.nowMs];
+    return cluster.simulator.nowMs - sinceMs > 50;
+  });
+  void leader.node.transferLeadership();
+  t.equal(lastIndex(), seen + 1);
 });
 
 t.test('a stuck or far slower member does not slow them', async (t) => {
