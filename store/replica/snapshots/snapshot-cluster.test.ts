@@ -38,12 +38,16 @@ async function putMany(kv: TxnKv, name: string, count: number): Promise<void> {
   }
 }
 
-async function whenEqual(cluster: SimReplicas): Promise<boolean> {
+async function eventually({ simulator }: SimReplicas, isTrue: () => boolean): Promise<boolean> {
   for (let i = 0; i < 200; i++) {
-    if (new Set(cluster.members.map(position)).size === 1) return true;
-    await cluster.simulator.runFor(50);
+    if (isTrue()) return true;
+    await simulator.runFor(50);
   }
   return false;
+}
+
+function whenEqual(cluster: SimReplicas): Promise<boolean> {
+  return eventually(cluster, () => new Set(cluster.members.map(position)).size === 1);
 }
 
 /** One that follows, and the others. */
@@ -167,7 +171,10 @@ async function endAt(step: number, isPowerCut: boolean): Promise<boolean> {
   if (!(await whenEqual(cluster))) {
     throw new Error(`after step ${step}: ${cluster.members.map(position).join(', ')}`);
   }
-  if (away.engines.count !== 1) throw new Error(`${away.engines.count} states after ${step}`);
+  // The old state is dropped after the switch to the new one.
+  if (!(await eventually(cluster, () => away.engines.count === 1))) {
+    throw new Error(`${away.engines.count} states after ${step}`);
+  }
   if (cluster.failures.length > 0) throw cluster.failures[0];
   return hasEnded;
 }
