@@ -5,9 +5,11 @@ import { benchCatchUp } from './catch-up/catch-up';
 import { CATCH_UP_PARTS } from './catch-up/scenarios';
 import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
+import { findBuilds } from './harness/builds';
 import { runtimeOf } from './harness/comparison';
 import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
+import { benchBuilds, BUILD_PARTS } from './kubernetes/builds';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchExpiry } from './maintenance/expiry';
 import { benchBackup } from './maintenance/backup';
@@ -33,9 +35,10 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
                                  [--beside BUILD]... [--node PATH]...
        npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
+       npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
                               [--interval N] [--events N] [--failover] [--faults N]
-                              [--node PATH]...
+                              [--beside BUILD]... [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- testing [--node PATH]...
@@ -62,8 +65,10 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           beside etcd (from PATH)
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
-  nodes   the same two under the Lease renewals, Pod watches and status changes of many
-          kubelets; parts: ${Object.keys(NODES_PARTS).join(', ')}
+  builds  keelson up beside other builds of it, driven by h2load (from PATH);
+          parts: ${Object.keys(BUILD_PARTS).join(', ')}
+  nodes   keelson up and kube-apiserver under the Lease renewals, Pod watches and status changes
+          of many kubelets; parts: ${Object.keys(NODES_PARTS).join(', ')}
   failover  what API clients of the same two see when the store's leader fails;
           parts: ${Object.keys(FAILOVER_PARTS).join(', ')}
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
@@ -77,7 +82,9 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --only PART   these parts (default: all)
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
-  --beside BUILD  also measure a release from 0.4.0 on, or the folder of a built checkout
+  --beside BUILD  also measure a release from 0.4.0 on, a later git revision, or the folder of
+                a built checkout
+  --rounds N    how often each build is measured (default 5)
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes);
@@ -108,6 +115,7 @@ const BENCHMARKS = [
   'catch-up',
   'expiry',
   'kubernetes',
+  'builds',
   'nodes',
   'failover',
   'operators',
@@ -120,6 +128,7 @@ const NUMBERS = [
   'seconds',
   'versions',
   'tries',
+  'rounds',
   'gib',
   'members',
   'minutes',
@@ -146,6 +155,7 @@ const FLAGS = {
   seconds: { type: 'string' },
   versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
+  rounds: { type: 'string', default: '5' },
   gib: { type: 'string' },
   members: { type: 'string' },
   minutes: { type: 'string', default: '10' },
@@ -184,14 +194,16 @@ async function run(name: string, values: Values): Promise<number> {
   if (name === 'testing') return benchTestKit(runtimes);
   if (name === 'kind') return benchKind();
   if (name === 'backup') return benchBackup(Number(values.gib), runtimes);
+  const beside = findBuilds(values.beside ?? []);
+  if (beside === undefined) return 2;
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
-  if (name === 'expiry') return benchExpiry(number('leases'), number('members'), values.beside);
+  if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);
   if (name === 'catch-up') {
     const parts = partsOf(CATCH_UP_PARTS, only);
     const putsPerSecond = values.puts === undefined ? undefined : number('puts');
-    const options = { gib: number('gib'), seconds, putsPerSecond, beside: values.beside ?? [] };
+    const options = { gib: number('gib'), seconds, putsPerSecond, beside };
     return parts === undefined ? 2 : benchCatchUp({ ...options, parts }, runtimes);
   } else if (name === 'store') {
     const parts = partsOf(STORE_PARTS, only);
@@ -207,8 +219,7 @@ async function run(name: string, values: Values): Promise<number> {
     return parts === undefined ? 2 : benchOverload(parts, size, runtimes);
   } else if (name === 'work') {
     const parts = partsOf(WORK_PARTS, only);
-    const { beside = [], functions: listsFunctions } = values;
-    const options = { beside, listsFunctions, inFlight: number('in-flight') };
+    const options = { beside, listsFunctions: values.functions, inFlight: number('in-flight') };
     return parts === undefined ? 2 : benchWork(parts, options);
   } else if (name === 'maintenance') {
     const size = { gib: number('gib'), members: number('members'), minutes: number('minutes') };
@@ -216,6 +227,10 @@ async function run(name: string, values: Values): Promise<number> {
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);
+  } else if (name === 'builds') {
+    const parts = partsOf(BUILD_PARTS, only);
+    const options = { beside, rounds: number('rounds') };
+    return parts === undefined ? 2 : benchBuilds(parts, options, runtimes);
   } else if (name === 'nodes') {
     const parts = partsOf(NODES_PARTS, only);
     const options = {
@@ -226,7 +241,7 @@ async function run(name: string, values: Values): Promise<number> {
       events: Math.ceil(Number(values.events ?? 0)),
     };
     if (values.failover) return benchNodesFailover(options, number('faults'), runtimes);
-    return parts === undefined ? 2 : benchNodes(parts, options, runtimes);
+    return parts === undefined ? 2 : benchNodes(parts, options, runtimes, beside);
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);
     return parts === undefined ? 2 : benchFailover(parts, number('tries'));

@@ -9,7 +9,7 @@ import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { planEtcdCluster, startMember } from '../../cluster-test/launch/etcd-process';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { EtcdClient } from '../clients/etcd-client';
-import { commandOf } from '../harness/builds';
+import type { Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
 import { fill, VALUE_BYTES } from '../maintenance/data';
 import { planMembers, type Member, type Subject } from './member';
@@ -24,7 +24,7 @@ export interface CatchUpOptions {
   readonly seconds: number;
   /** Replaces half of keelson's best rate. */
   readonly putsPerSecond: number | undefined;
-  readonly beside: readonly string[];
+  readonly beside: readonly Build[];
 }
 
 interface Run extends CatchUpOptions {
@@ -83,7 +83,7 @@ export async function benchCatchUp(
 function subjectsOf(
   etcd: string,
   runtimes: readonly Runtime[],
-  beside: readonly string[],
+  beside: readonly Build[],
 ): readonly Subject[] {
   const keelson = (name: string, execPath: string, script: string): Subject => ({
     name: `keelson${name}`,
@@ -95,7 +95,7 @@ function subjectsOf(
   const first = runtimes[0]?.execPath ?? process.execPath;
   return [
     ...runtimes.map(({ version, execPath }) => keelson(`, Node.js ${version}`, execPath, KEELSON)),
-    ...beside.map((build) => keelson(` ${build}`, first, commandOf(build))),
+    ...beside.map(({ name, command }) => keelson(` ${name}`, first, command)),
     { name: `etcd ${etcd}`, server: ['etcd'], tool: [restorer] },
   ];
 }

@@ -1,9 +1,44 @@
 /** Other builds of keelson, for `--beside`. */
-import { resolve } from 'node:path';
-import { ALL_RELEASES, releasedCommand } from '../../cluster-test/upgrade/release';
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { packageRoot } from '../../base/node/package-info';
+import { KEELSON } from '../../cluster-test/launch/process-cluster';
+import { ALL_RELEASES, commitFolder, releasedCommand } from '../../cluster-test/upgrade/release';
 
-/** The `keelson` command of a release, or of the built checkout in a folder. */
-export function commandOf(name: string): string {
+/** A build of keelson, and the path of its `keelson` command. */
+export interface Build {
+  readonly name: string;
+  readonly command: string;
+}
+
+/** The build that runs the benchmark. */
+export const THIS_BUILD: Build = { name: 'this build', command: KEELSON };
+
+const COMMAND = 'dist/bin/keelson.js';
+
+/**
+ * Finds releases, folders of built checkouts, and git revisions. Releases and revisions are built
+ * on first use. Prints the first name that is none of these, and then returns undefined.
+ */
+export function findBuilds(names: readonly string[]): readonly Build[] | undefined {
+  const builds: Build[] = [];
+  for (const name of names) {
+    const command = findCommand(name);
+    if (command === undefined) {
+      console.error(`Invalid --beside ${name}: not a release, a git revision or a built checkout`);
+      return undefined;
+    }
+    builds.push({ name, command });
+  }
+  return builds;
+}
+
+function findCommand(name: string): string | undefined {
   const release = ALL_RELEASES.find((each) => each === name);
-  return release === undefined ? resolve(name, 'dist/bin/keelson.js') : releasedCommand(release);
+  if (release !== undefined) return releasedCommand(release);
+  if (existsSync(resolve(name, COMMAND))) return resolve(name, COMMAND);
+  const args = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`];
+  const { status, stdout } = spawnSync('git', args, { cwd: packageRoot(), encoding: 'utf8' });
+  return status === 0 ? join(commitFolder(stdout.trim()), COMMAND) : undefined;
 }

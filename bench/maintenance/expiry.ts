@@ -3,7 +3,6 @@
  * Events do after a restore. One client puts meanwhile, and ten short leases are renewed.
  */
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { abortable } from '../../base/async/abortable';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
@@ -12,9 +11,8 @@ import {
   startMember,
   type EtcdOptions,
 } from '../../cluster-test/launch/etcd-process';
-import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { EtcdClient } from '../clients/etcd-client';
-import { commandOf } from '../harness/builds';
+import { THIS_BUILD, type Build } from '../harness/builds';
 import { formatValue, printMachine, runtimeOf } from '../harness/comparison';
 
 const KEYS_PER_LEASE = 1_000;
@@ -37,12 +35,11 @@ interface Figures {
 export async function benchExpiry(
   leases: number,
   members: number,
-  beside: readonly string[] = [],
+  beside: readonly Build[],
 ): Promise<number> {
   const version = etcdVersion('etcd');
-  const builds = [...beside.map((name) => [name, commandOf(name)]), ['this build', KEELSON]];
-  if (version === undefined || !builds.every(([, command = '']) => existsSync(command))) {
-    console.error('This benchmark needs etcd on PATH, and a release or a build for each --beside');
+  if (version === undefined) {
+    console.error('This benchmark needs etcd on PATH');
     return 2;
   }
   printMachine([runtimeOf(process.execPath)]);
@@ -52,7 +49,7 @@ export async function benchExpiry(
   );
   const peer = await runSide({ command: 'etcd' }, leases, members);
   printRow(`etcd ${version}`, peer, peer);
-  for (const [name = '', command = ''] of builds) {
+  for (const { name, command } of [...beside, THIS_BUILD]) {
     const launch = { command: process.execPath, leadingArgs: [command, 'etcd'] };
     printRow(name, await runSide(launch, leases, members), peer);
   }

@@ -1,15 +1,12 @@
 /** `npm run bench -- work`: what a request costs each process, in counts instead of time. */
-import { existsSync } from 'node:fs';
-import { KEELSON } from '../../cluster-test/launch/process-cluster';
-import { commandOf } from '../harness/builds';
+import { THIS_BUILD, type Build } from '../harness/builds';
 import { functionsOf, isOwn, listCalls, sumCalls } from './function-calls';
 import { measureWork, type ProcessWork, type RoleWork } from './measure';
 import { WORK_PARTS } from './subjects';
 
 /** What to run beside today's build, and what to print. */
 export interface WorkOptions {
-  /** Releases, or folders of built checkouts. */
-  readonly beside: readonly string[];
+  readonly beside: readonly Build[];
   readonly inFlight: number;
   /** Only traces, and lists the calls of each function. */
   readonly listsFunctions: boolean;
@@ -34,14 +31,8 @@ export async function benchWork(
   parts: readonly (keyof typeof WORK_PARTS)[],
   { beside, inFlight, listsFunctions }: WorkOptions,
 ): Promise<number> {
-  const builds = beside.map((name) => ({ name, command: commandOf(name) }));
-  const missing = builds.find(({ command }) => !existsSync(command));
-  if (missing !== undefined) {
-    console.error(`Invalid --beside ${missing.name}: neither a release nor a built checkout`);
-    return 2;
-  }
   for (const part of parts) {
-    for (const { name, command } of [...builds, { name: 'this build', command: KEELSON }]) {
+    for (const { name, command } of [...beside, THIS_BUILD]) {
       const run = (isTraced: boolean): Promise<RoleWork[]> =>
         measureWork(WORK_PARTS[part], { command, node: [process.execPath], inFlight, isTraced });
       const traced = await run(true);

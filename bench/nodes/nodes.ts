@@ -3,6 +3,7 @@
  * members and then on `keelson up`.
  */
 import { startApiCluster, type ApiCluster } from '../harness/api-cluster';
+import type { Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
 import { printControlPlaneVersions } from '../harness/control-plane';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
@@ -60,12 +61,18 @@ export async function benchNodes(
   parts: readonly (keyof typeof NODES_PARTS)[],
   options: NodesOptions,
   runtimes: readonly Runtime[],
+  beside: readonly Build[],
 ): Promise<number> {
   const hasPeer = parts.includes('kube-apiserver');
   if (hasPeer && !printControlPlaneVersions()) return 2;
   printMachine(runtimes);
+  const node = [runtimes[0]?.execPath ?? process.execPath];
   const sides = [
     ...(hasPeer ? NODES_PARTS['kube-apiserver']() : []),
+    ...beside.map(({ name, command }) => ({
+      name: `keelson ${name}`,
+      start: () => startApiCluster(LOAD_USERS, { node, command }),
+    })),
     ...(parts.includes('keelson') ? NODES_PARTS.keelson(runtimes) : []),
   ];
   const results: NodesResult[] = [];

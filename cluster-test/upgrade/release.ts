@@ -35,7 +35,11 @@ export function whyUnavailable(release: Release): string | false {
 
 /** A built checkout of a release. It comes from git, so the clone must not be shallow. */
 export function releaseFolder(release: Release): string {
-  const commit = RELEASES[release];
+  return commitFolder(RELEASES[release]);
+}
+
+/** A built checkout of a commit, which is given by its hash because the build is cached. */
+export function commitFolder(commit: string): string {
   const sharesPackages = usesCurrentPackages(commit);
   return cachedFolder(`release-${commit}${sharesPackages ? '-linked' : ''}`, (folder) => {
     unpack(commit, folder, '.', ':!*.test.ts');
@@ -45,7 +49,7 @@ export function releaseFolder(release: Release): string {
       npm(folder, 'ci', '--ignore-scripts', '--prefer-offline');
     }
     // 0.1.0 cannot skip its declarations, which take most of a build.
-    const flags = release === '0.1.0' ? [] : ['--no-declarations'];
+    const flags = commit === RELEASES['0.1.0'] ? [] : ['--no-declarations'];
     execFileSync('npm', ['run', 'build', '--', ...flags], { cwd: folder });
   });
 }
