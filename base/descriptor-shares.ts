@@ -9,7 +9,7 @@ export interface DescriptorShares {
   readonly cachedTables: number;
   /** Connections beyond the clients' share that may yet turn out to be a peer or a health check. */
   readonly undecided: number;
-  /** Those that have turned out to be peers. */
+  /** Connections that have turned out to be peers. */
   readonly peers: number;
   /** The rest, which clients share with whatever else is open. */
   readonly clients: number;

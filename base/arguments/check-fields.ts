@@ -18,7 +18,7 @@ export const STRING: Rule = {
   accepts: (value) => typeof value === 'string' && value !== '',
 };
 
-/** An array of such strings. */
+/** An array of strings that are not empty. */
 export const STRINGS: Rule = {
   expected: 'an array of non-empty strings',
   accepts: (value) => Array.isArray(value) && value.every(STRING.accepts),
@@ -50,12 +50,12 @@ export const SIGNAL: Rule = {
   accepts: (value) => isRecord(value) && 'aborted' in value && 'addEventListener' in value,
 };
 
-/** The same rule, for an option that must be present. */
+/** Makes a rule's option mandatory. */
 export function required(rule: Rule): Rule {
   return { ...rule, isRequired: true };
 }
 
-/** One of a few values. */
+/** A rule that accepts only the given values. */
 export function oneOf(...values: readonly unknown[]): Rule {
   return {
     expected: values.map((value) => inspect(value)).join(' or '),

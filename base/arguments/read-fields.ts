@@ -49,13 +49,13 @@ export function essential(rule: LenientRule, ...aliases: readonly string[]): Len
   return { ...rule, aliases };
 }
 
-/** The same rule, which also takes a number as a string of digits. */
+/** Extends a rule to take a number as a string of digits. */
 export function orDigits(rule: Rule): LenientRule {
   const isDigits = (value: unknown): boolean => typeof value === 'string' && /^\d+$/.test(value);
   return { ...rule, convert: (value) => (isDigits(value) ? Number(value) : value) };
 }
 
-/** The same rule, for which a falsy value, as from `condition && value`, counts as absent. */
+/** Extends a rule so that a falsy value, as from `condition && value`, counts as absent. */
 export function orFalsy(rule: Rule): LenientRule {
   return { ...rule, convert: (value) => value || undefined };
 }

@@ -48,16 +48,16 @@ export interface Setting {
   /** The bounds of a number, inclusive. */
   readonly min?: number;
   readonly max?: number;
-  /** Another setting, without which this one is an error. */
+  /** The name of a setting without which this one is an error. */
   readonly requires?: string;
-  /** The other interfaces that offer it, for {@link offeredBy}. */
+  /** The additional interfaces that offer this setting, for {@link offeredBy}. */
   readonly also?: readonly string[];
 }
 
 /** Settings by name. */
 export type Settings = Readonly<Record<string, Setting>>;
 
-/** One of the setting's choices if it has any, else any value of its kind. */
+/** The type of a setting's value: one of its choices if it has any, else any value of its kind. */
 type ValueOf<S extends Setting> = S extends { readonly choices: readonly (infer Choice)[] }
   ? Choice
   : Values[S['kind']];
@@ -114,7 +114,7 @@ export function defaultsOf<Table extends Settings>(table: Table): Defaults<Table
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as Defaults<Table>;
 }
 
-/** Those of `options` that the table describes and that are set. */
+/** Picks the options that the table describes and that are set. */
 export function valuesOf<Table extends Settings>(
   table: Table,
   options: NoInfer<GivenOptions<Table>>,

@@ -9,14 +9,14 @@
 import { FRAME_HEAD_BYTES, HEADERS_FRAME, PREFACE_BYTES } from './frames';
 
 const PREFIX = Buffer.from('impersonate-');
-/** Its Huffman code has 65 bits: these, and a 0. */
+/** The first 64 bits of the Huffman code of `PREFIX`. The 65th and last is a 0. */
 const HUFFMAN_PREFIX = Buffer.from('353596c41ea1a4ab', 'hex');
 const CONTINUATION_FRAME = 9;
 const [END_HEADERS, PADDED, PRIORITY] = [0x04, 0x08, 0x20];
 const STATIC_ENTRIES = 61;
 /** The dynamic table has 4,096 bytes, and an entry takes at least 32. */
 const DYNAMIC_ENTRIES_MAX = 128;
-/** nghttp2 ends the connection long before a block or the ignored requests reach these limits. */
+/** Limits on a header block and on pending requests. nghttp2 ends the connection long before. */
 const [BLOCK_BYTES_MAX, PENDING_MAX] = [1024 * 1024, 65_536];
 const NO_BYTES = Buffer.alloc(0);
 
@@ -86,7 +86,7 @@ export class ImpersonationCounter {
     if (count > 0) this.#counts.set(streamId, count);
   }
 
-  /** The result for a malformed block does not matter, because that ends the connection. */
+  /** Counts the prefixed fields of a header block. A malformed block ends the connection anyway. */
   #countIn(block: Buffer): number {
     let [at, count] = [0, 0];
     const integer = (mask: number): number => {

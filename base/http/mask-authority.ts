@@ -13,7 +13,7 @@ import type { ReadGate } from './read-pacer';
 import { wrapSocket } from './wrap-socket';
 
 const PAYLOAD_BYTES_MAX = 16_384;
-/** Go sets neither flag. */
+/** The PADDED and PRIORITY flags of a HEADERS frame. Go sets neither. */
 const PADDED_OR_PRIORITY = 0x28;
 /** The index of `:authority` in HPACK's static table. */
 const AUTHORITY = 1;

@@ -13,9 +13,12 @@ import type { Clock } from '../ports/clock';
 const SLICE_MS = 5;
 /** How long a rejection marks its connection. */
 const MARK_MS = 1_000;
-/** Marked connections read for one part in this many. Responding takes about half as long again. */
+/**
+ * Marked connections may read for one part of the time in this many. Responding takes about half as
+ * long again.
+ */
 const MARKED_SHARE = 8;
-/** Their pings and renewals wait for a pause too. */
+/** The longest pause of a marked connection, whose pings and renewals have to wait too. */
 const PAUSE_MS_MAX = 500;
 
 const SETTLED = Promise.resolve();
@@ -25,8 +28,8 @@ export interface ReadGate {
   /** Whether a chunk may be handled now, which it then must be. If not, `retry` is called later. */
   mayRead(retry: () => void): boolean;
   /**
-   * One of its requests was rejected for overload. If that one arrived late, its reading must speed
-   * up instead: otherwise every request would arrive too late to be served.
+   * Reports a request that was rejected for overload. If it arrived late, the connection's reading
+   * must speed up instead: otherwise every request would arrive too late to be served.
    */
   rejected(wasOld: boolean): void;
 }
@@ -75,7 +78,10 @@ export class ReadPacer {
     return false;
   }
 
-  /** Node.js hands requests over in ticks, and all ticks run before a promise's callback. */
+  /**
+   * Measures how long a read takes, and pauses a marked reader. Node.js hands requests over in
+   * ticks, and all ticks run before a promise's callback.
+   */
   #time(reader: Reader, startMs: number): void {
     if (this.#isTiming) return;
     this.#isTiming = true;

@@ -47,7 +47,7 @@ const SEPARATE_CHUNKS_MAX = 32;
  * (RFC 9113 8.1). curl loses a response that arrives together with the reset.
  */
 const DISCARD_MS = 1_000;
-/** Node.js would add a missing `endStream` to its copy, which is slow before version 22. */
+/** Options of `respond`. Node.js would add a missing `endStream` to a copy, slowly before v22. */
 const WITH_TRAILERS = { waitForTrailers: true, sendDate: false, endStream: false };
 const WITHOUT_TRAILERS = { waitForTrailers: false, sendDate: true, endStream: false };
 
@@ -235,7 +235,7 @@ export class Http2Stream {
     } else native.uncork();
   }
 
-  /** Not for the last chunk of a batch, which may be of any size. */
+  /** Joins many chunks into one. Not for the last chunk of a batch, which may be of any size. */
   #joined(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
     if (chunks.length < SEPARATE_CHUNKS_MAX) return chunks;
     const joined = Buffer.concat(chunks);
@@ -295,7 +295,7 @@ function destroyLater(native: ServerHttp2Stream): void {
   if (!native.destroyed) setImmediate(() => native.destroy());
 }
 
-/** Each chunk that a paused stream buffers, even of one byte, would retain a 64 KiB read buffer. */
+/** Pushes a copy: each chunk that a paused stream buffers would retain a 64 KiB read buffer. */
 function pushCopy(this: Readable, chunk: Uint8Array | null): boolean {
   return Readable.prototype.push.call(this, chunk === null ? null : new Uint8Array(chunk));
 }

@@ -13,9 +13,12 @@ import { RequestBursts } from './request-bursts';
 
 /** Chunks that are smaller on average are cheaper to copy into one than to write one by one. */
 const SMALL_CHUNK_BYTES = 2 * 1024;
-/** Only smaller writes are held. */
+/** Only writes below this size are held back for their trailers. */
 const SMALL_WRITE_BYTES = 64 * 1024;
-/** Node needs three. Flow control or a reset can keep the trailers from coming at all. */
+/**
+ * The most turns that a write waits for its trailers. Node needs three, but flow control or a reset
+ * can keep them from coming at all.
+ */
 const HOLD_TURNS_MAX = 5;
 /**
  * Acknowledges the PING by which grpc-go sizes its windows. It sends one for every response unless

@@ -73,7 +73,7 @@ export class Counter {
     return [...this.texts()].join('');
   }
 
-  /** The same, one series at a time. */
+  /** The text of `expose`, one series at a time. */
   texts(): Iterable<string> {
     return readTexts(this.#metric);
   }
@@ -112,7 +112,7 @@ export class Gauge {
     return [...this.texts()].join('');
   }
 
-  /** The same, one series at a time. */
+  /** The text of `expose`, one series at a time. */
   texts(): Iterable<string> {
     this.#collect?.(this);
     return readTexts(this.#metric);
@@ -168,7 +168,7 @@ export class Histogram {
     return [...this.texts()].join('');
   }
 
-  /** The same, one series at a time. */
+  /** The text of `expose`, one series at a time. */
   texts(): Iterable<string> {
     return readTexts(this.#metric);
   }

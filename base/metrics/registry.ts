@@ -43,7 +43,7 @@ export class MetricsRegistry {
     return [...this.texts()].join('');
   }
 
-  /** The same, one series at a time, for a reader that must not hold the thread. */
+  /** The text of `expose`, one series at a time, for a reader that must not hold the thread. */
   *texts(): Generator<string> {
     for (const collect of this.#collectors) collect();
     for (const metric of this.#metrics) yield* metric.texts();

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeError } from './errors';
 
-/** Seen from `dist/base/node`, and from `base/node` of a checkout. */
+/** The folders with the generated files, as seen from `dist/base/node` and from a checkout. */
 const candidates = [['api'], ['dist', 'api']].map((parts) => join(__dirname, '..', '..', ...parts));
 
 /** The text of a generated file: `resources.json`, `schemas.json`, `openapi/….json`. */

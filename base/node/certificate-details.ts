@@ -5,7 +5,7 @@ import * as x509 from '@peculiar/asn1-x509';
 const NETSCAPE_TYPE = '2.16.840.1.113730.1.1';
 const CRL_BLOCK = /-----BEGIN X509 CRL-----([^-]*)/g;
 
-/** A missing extension is undefined, and restricts nothing. */
+/** The parsed extensions of a certificate. A missing one is undefined, and restricts nothing. */
 export interface CertificateDetails {
   readonly keyUsages: readonly string[] | undefined;
   readonly netscapeType: { readonly client: boolean; readonly server: boolean } | undefined;
@@ -21,7 +21,7 @@ export interface RevocationList {
   readonly serials: ReadonlySet<bigint>;
 }
 
-/** Throws if the certificate is malformed. */
+/** Reads the extensions and the issuer of a DER certificate. Throws if it is malformed. */
 export function detailsOf(der: Buffer): CertificateDetails {
   const { extensions, issuer } = AsnConvert.parse(der, x509.Certificate).tbsCertificate;
   const read = <T>(oid: string, type: new () => T): T | undefined => {

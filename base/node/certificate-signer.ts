@@ -125,7 +125,7 @@ export function signSpec(
   });
 }
 
-/** Strict verifiers require it, and OpenSSL does if the subject equals the issuer. */
+/** The authority key id. Strict verifiers require it, as OpenSSL does if subject equals issuer. */
 function authorityKeyOf(issuer: x509.TBSCertificate | undefined): x509.Extension[] {
   const own = issuer?.extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier);
   if (own === undefined) return [];

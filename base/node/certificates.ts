@@ -26,7 +26,7 @@ export async function createAuthority(request: AuthorityRequest): Promise<Certif
   return { certificate: signer().signAuthority(request, keys), key: pemOf(keys.privateKey) };
 }
 
-/** The same CA, by name and key, with a new validity. Without a certificate, `request` names it. */
+/** Renews a CA's validity, keeping name and key. Without a certificate, `request` names the CA. */
 export function renewAuthority(
   { key, certificate }: { readonly key: string; readonly certificate: string | undefined },
   request: AuthorityRequest,
@@ -57,9 +57,9 @@ export interface CertificateDemand {
   readonly authority: string;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
-  /** It must already be valid at this time. */
+  /** The certificate must already be valid at this time. */
   readonly validFromMs?: number;
-  /** It must last at least until then. */
+  /** The certificate must stay valid at least until this time. */
   readonly validUntilMs: number;
 }
 

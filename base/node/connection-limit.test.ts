@@ -15,7 +15,7 @@ import { WsNetwork, type WsNetworkOptions } from './ws-network';
 type Security = WsNetworkOptions['security'];
 const PLAIN = { kind: 'plaintext' } as const;
 
-/** It leaves room for two undecided connections and two peers. */
+/** A limit that leaves room for two undecided connections and two peers. */
 const limitOf = (clock = new ManualClock()): ConnectionLimit =>
   new ConnectionLimit({ clock, logger: nullLogger, openFilesLimit: 24 });
 

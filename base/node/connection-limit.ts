@@ -35,7 +35,7 @@ interface Reserved {
 export interface ConnectionLimitOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'warn'>;
-  /** In place of the process's. */
+  /** Overrides the process's limit on open files. */
   readonly openFilesLimit?: number;
 }
 
@@ -167,7 +167,9 @@ export class ConnectionLimit {
   }
 }
 
-/** So a flood from other hosts, or at another port, does not end a peer's handshake. */
+/**
+ * The connection to evict, chosen so that a flood from elsewhere does not end a peer's handshake.
+ */
 function oldestOfBusiestSource(connections: readonly Reserved[]): Reserved | undefined {
   const counts = new Map<string, number>();
   for (const { source } of connections) counts.set(source, (counts.get(source) ?? 0) + 1);
@@ -180,7 +182,7 @@ function descriptorOf(socket: Socket): number {
   return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
 }
 
-/** The same for a TLS socket and the TCP socket below it. */
+/** Identifies a connection. A TLS socket and the TCP socket below it have the same key. */
 function keyOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
   return [localAddress, localPort, remoteAddress, remotePort].join();
 }

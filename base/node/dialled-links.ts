@@ -19,7 +19,7 @@ type Closable = Pick<Link, 'close'>;
 interface Dialled {
   readonly link: Closable;
   readonly handler: Pick<LinkHandler, 'onStale'>;
-  /** As of the dial. */
+  /** The certificates that were in use when the link was dialled. */
   readonly identity: Partial<TlsIdentity>;
 }
 

@@ -45,7 +45,9 @@ export async function lockDirectory(
   return { release: () => file.release().finally(() => socket.release()) };
 }
 
-/** Changes no file, so it does not keep out a process that starts in another network namespace. */
+/**
+ * Locks without changing a file, so it does not keep out a process in another network namespace.
+ */
 export async function lockForReading(directory: string): ReturnType<typeof lockDirectory> {
   const isFree = !isLocked(join(directory, HOLDER_FILE));
   const socket = isFree ? await lockName(await nameOf(directory)) : undefined;

@@ -17,7 +17,7 @@ export interface SystemClocks {
   uptimeMs(): number;
 }
 
-/** Those of this machine. */
+/** The real clocks of this machine. */
 export const SYSTEM_CLOCKS: SystemClocks = {
   awakeMs: () => performance.now(),
   wallMs: () => Date.now(),

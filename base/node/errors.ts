@@ -4,7 +4,7 @@ import { isError } from '../is-error';
 
 /** What each code means for a caller that could try again. */
 export const NODE_ERRORS = {
-  /** Another socket listens there. */
+  /** A different socket already listens on the address. */
   NETWORK_ADDRESS_IN_USE: { retriable: true },
   /** This machine has no such address, or the process may not listen there. */
   NETWORK_ADDRESS_UNUSABLE: { retriable: false },

@@ -43,7 +43,7 @@ export function withFileLock<T>(path: string, run: () => T): T {
   }
 }
 
-/** Changes no file. Where every lock is granted, any file that exists may be locked. */
+/** Whether a file may be locked; changes nothing. Where every lock is granted, any file may be. */
 export function mayBeLocked(path: string): boolean {
   let fd: number;
   try {

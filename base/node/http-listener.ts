@@ -120,7 +120,7 @@ function withinLimit(web: WebHandler, limit: ConnectionLimit): WebHandler {
   };
 }
 
-/** Responds with 503 if not. A connection beyond the limit gets one response either way. */
+/** Whether to serve a request; else responds 503. A connection beyond the limit then closes. */
 function admits(
   limit: ConnectionLimit | undefined,
   { socket, method, url }: IncomingMessage,

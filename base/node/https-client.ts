@@ -22,7 +22,10 @@ import { openTunnel, TunnelAgent } from './https-tunnels';
 const POOLS_MAX = 200;
 const IDLE_CONNECTIONS_MAX = 64;
 const IDLE_TIMEOUT_MS = 90_000;
-/** Of a response. Node's 16 KiB are too few for the cookies and policies of some providers. */
+/**
+ * The limit on response headers. Node's 16 KiB are too few for some providers' cookies and
+ * policies.
+ */
 const HEADER_BYTES_MAX = 1024 * 1024;
 
 /** The production {@link HttpsClient}. Idle connections do not keep the process alive. */
@@ -80,7 +83,7 @@ export class NodeHttpsClient implements HttpsClient {
     }
   }
 
-  /** Without a CA, Node.js would trust its own list, which lacks a company's CA. */
+  /** The CAs to trust. Node's own list, which it would use without any, lacks a company's CA. */
   #authoritiesOf({ caBundle = '', insecureSkipVerify }: HttpsTrust): string[] {
     if (caBundle !== '') return certificatesOf(caBundle);
     if (insecureSkipVerify === true) return [];
@@ -132,7 +135,7 @@ function secureContextOf({ clientCertificate }: HttpsTrust, ca: string[]): Secur
   });
 }
 
-/** Empty for an invalid block. */
+/** Parses a PEM block; empty if it is invalid. */
 function parsed(block: string): X509Certificate[] {
   try {
     return [new X509Certificate(block)];

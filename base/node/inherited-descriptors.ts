@@ -6,7 +6,7 @@ import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
 
 const O_CLOEXEC = 0o2000000;
 
-/** They are as old as the process, so it looks only once. */
+/** The inherited descriptors. They are as old as the process, so they are looked up only once. */
 let inherited: readonly number[] | undefined;
 
 /** Calls `start` with a `stdio` for `spawn` that has /dev/null in their place, except for `kept`. */
@@ -28,7 +28,7 @@ export function withoutInherited<Stream, Child>(
   }
 }
 
-/** None without Linux's /proc. On macOS, no child inherits any. */
+/** Finds the descriptors that a child would inherit. Needs Linux's /proc; macOS passes none on. */
 function findInherited(): readonly number[] {
   const read = <T>(action: () => T): T | undefined => {
     try {

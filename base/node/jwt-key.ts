@@ -61,7 +61,7 @@ function secretOf({ privateKey }: KeyFiles): Keys {
   return { signing: secret, verifying: secret };
 }
 
-/** As in etcd, the public key counts only without a private one. */
+/** Parses the keys. As in etcd, the given public key is used only without a private one. */
 function pairOf({ privateKey, publicKey }: KeyFiles): Keys {
   const signing = parse(privateKey, 'private', createPrivateKey);
   const given = parse(publicKey, 'public', createPublicKey);

@@ -51,7 +51,7 @@ export function keepOwner(directory: string): () => void {
   return giveBack;
 }
 
-/** Those from before this process, which may have written some files before it took the lock. */
+/** Root's entries that predate this process, which may itself have written some before the lock. */
 function olderEntriesOfRoot(directory: string): ReadonlySet<string> {
   const ids = new Set<string>();
   walk(directory, ({ id, stats }) => {
@@ -70,7 +70,7 @@ function walk(directory: string, visit: (entry: Entry) => boolean): void {
   }
 }
 
-/** The user can replace any entry, so no link is followed: it could lead to a system file. */
+/** Opens an entry for `use`, following no link: the user could point one at a system file. */
 function withEntry<T>(path: string, use: (entry: Entry) => T): T | undefined {
   let fd: number | undefined;
   try {

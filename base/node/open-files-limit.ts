@@ -10,7 +10,9 @@ export function openFilesLimit(fallback = FALLBACK): number {
   return currentOpenFilesLimit() ?? limitOfShell() ?? fallback;
 }
 
-/** Cheap enough to repeat, since `prlimit` can change the limit. Only Linux tells. */
+/**
+ * The current limit, on Linux only. `prlimit` can change it, and this is cheap enough to repeat.
+ */
 export function currentOpenFilesLimit(): number | undefined {
   try {
     return parse(/^Max open files +(\S+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1]);
@@ -19,7 +21,7 @@ export function currentOpenFilesLimit(): number | undefined {
   }
 }
 
-/** A shell inherits the limit. */
+/** Asks a shell for the limit, which it inherits from this process. */
 function limitOfShell(): number | undefined {
   try {
     return parse(spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).stdout.trim());

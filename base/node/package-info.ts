@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** Of a built package, and of a checkout. */
+/** Files that identify keelson's root: one for a built package, one for a checkout. */
 const OWN_FILES = ['dist/runtime/store-entry.js', 'runtime/store-entry.ts'];
 
 export function packageVersion(): string {

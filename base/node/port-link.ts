@@ -29,7 +29,7 @@ export function acceptPort(
 class PortLink implements Link {
   readonly peerNames = [];
   readonly remoteAddress = 'this process';
-  /** A port does not tell what its other end has yet to read. */
+  /** Always 0: a port does not tell what its other end has yet to read. */
   readonly bufferedBytes = 0;
   readonly #port: MessagePort;
   readonly #frames: Uint8Array[] = [];

@@ -42,7 +42,7 @@ function virtualBytes(): number {
   return 1024 * Number(/^VmSize:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1]);
 }
 
-/** A scrape must work without `/proc`, and when no descriptor is free. */
+/** Undefined if `read` fails: a scrape must work without `/proc` or a free descriptor. */
 function ifReadable(read: () => number): number | undefined {
   try {
     return read() || undefined;

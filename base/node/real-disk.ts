@@ -118,7 +118,7 @@ export class RealDisk implements Disk {
     await withDescriptors(this.#wait, () => syncDirectory(this.#resolve(path)));
   }
 
-  /** Precedes every write of the state. Reading the counters costs less than using the pool. */
+  /** Synchronous inside, which is cheaper than the thread pool: it precedes every state write. */
   freeBytes(path: string): Promise<number> {
     return new Promise((resolve) => resolve(freeBytesAt(this.#resolve(path))));
   }

@@ -67,7 +67,7 @@ export class WsLink implements Link {
   readonly #limits: WsNetworkLimits;
   readonly #trafficOf: (link: Link) => Traffic;
   #socket: Socket | undefined;
-  /** Its byte counters, set once it is open. */
+  /** The link's byte counters, set once it is open. */
   #traffic: Traffic | undefined;
   #names: CertifiedNames | undefined;
   #handler: LinkHandler | undefined;
@@ -248,7 +248,10 @@ export class WsLink implements Link {
   }
 }
 
-/** Never below what small frames can leave buffered, since they have no send callback. */
+/**
+ * The buffered amount at which `onDrain` fires. It is never below what small frames can leave
+ * buffered, since they have no send callback.
+ */
 function drainMark(unsentBytes: number): number {
   return Math.max(unsentBytes / 2, DRAIN_MARK_BYTES);
 }

@@ -16,10 +16,10 @@ export interface Upgrade {
 
 /** How the server accepts it. */
 export interface WebSocketTerms {
-  /** One that the client offered, or empty. */
+  /** The subprotocol: one that the client offered, or empty. */
   readonly protocol: string;
   readonly headerLines: readonly string[];
-  /** Of the messages that the server sends. */
+  /** Whether the server sends binary messages rather than text. */
   readonly isBinary: boolean;
   readonly incomingBytesMax: number;
 }
@@ -74,7 +74,7 @@ function messagesOf(webSocket: WebSocket, binary: boolean): Duplex {
   return messages;
 }
 
-/** Of the pings that arrive while a pong is unsent, the last gets one (RFC 6455, 5.5.3). */
+/** Responds to pings. While a pong is unsent, only the last ping gets one (RFC 6455, 5.5.3). */
 function respondToPings(webSocket: WebSocket): void {
   let latest: Buffer | undefined;
   const send = (ping: Buffer): void =>

@@ -205,7 +205,7 @@ export class WsNetwork implements Network {
     this.#dialled.replaceIdentity(identity);
   }
 
-  /** For owners that load their certificates once, as the libraries do. */
+  /** Stops trusting expired CAs, for owners that load their certificates once, as libraries do. */
   #dropExpired(): void {
     const identity = this.#tls()?.identity;
     if (identity?.authority === undefined) return;
@@ -298,7 +298,7 @@ export class WsNetwork implements Network {
     return link;
   }
 
-  /** For the share of descriptors only. Without TLS, a link's own claim decides. */
+  /** Whether a link uses the peers' share of descriptors. Without TLS, its own claim decides. */
   #isPeer({ peerNames }: WsLink, claimsSo: boolean): boolean {
     if (this.#side !== undefined) return this.#side === 'peer';
     const peerName = this.#security.kind === 'tls' ? this.#security.peerName : undefined;

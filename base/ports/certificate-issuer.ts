@@ -11,7 +11,7 @@ export interface KeySpec {
   readonly algorithm: 'RSA' | 'ECDSA' | 'Ed25519';
   /** In bits; Ed25519 ignores it. */
   readonly size: number;
-  /** Otherwise the algorithm's own format, if it has one. */
+  /** Whether the key is encoded as PKCS #8. Otherwise in the algorithm's own format, if any. */
   readonly isPkcs8: boolean;
 }
 

@@ -10,7 +10,7 @@ export interface Random {
   below(limit: number): number;
   /** A number in [0, 1). */
   unit(): number;
-  /** One of `items`, which must not be empty. */
+  /** Draws one of `items`, which must not be empty. */
   pick<T>(items: readonly T[]): T;
   /** `length` fresh bytes that the caller owns. */
   bytes(length: number): Uint8Array;

@@ -59,7 +59,7 @@ export class ClientTrust {
   }
 }
 
-/** The same for a TLS socket and the TCP socket below it. */
+/** Identifies a connection. A TLS socket and the TCP socket below it have the same key. */
 function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
   return [localAddress, remoteAddress, remotePort].join();
 }

@@ -11,7 +11,9 @@ export function peerChainOf(socket: TLSSocket): PeerChain {
   return chainOf(socket.getPeerCertificate(true));
 }
 
-/** `shown` is null once the socket is destroyed, and empty without a certificate. */
+/**
+ * Follows a certificate's issuers. `shown` is null on a destroyed socket, and empty without one.
+ */
 export function chainOf(shown: Partial<DetailedPeerCertificate> | null | undefined): PeerChain {
   const chain: Buffer[] = [];
   let link = shown;

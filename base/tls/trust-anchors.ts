@@ -35,7 +35,7 @@ export function certificatesIn(pem: string): readonly X509Certificate[] {
   return blocks.flatMap((block) => parse(block) ?? []);
 }
 
-/** Explicit trust overrides a certificate's extended key usage, so it must not exceed that. */
+/** A TRUSTED CERTIFICATE block, limited to the extended key usage, which it would override. */
 function trustedBlock(certificate: X509Certificate): string | undefined {
   // Undefined without the extension, which permits every usage.
   const permitted = (certificate.keyUsage as readonly string[] | undefined) ?? [ANY_USAGE];

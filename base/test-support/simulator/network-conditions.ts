@@ -7,7 +7,7 @@ export interface SimNetworkConditions {
   /** Rate of frames with an extra delay, exponentially distributed with mean `tailMeanMs`. */
   tailRate: number;
   tailMeanMs: number;
-  /** This and the following rates apply only to lossy links. */
+  /** `dropRate` and the following rates apply only to lossy links. */
   dropRate: number;
   /** Rate of duplicates. The copy arrives up to `doubleLateMs` later, on the link open by then. */
   doubleRate: number;
