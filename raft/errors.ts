@@ -5,7 +5,7 @@ import { KeelsonError, type KeelsonErrorOptions, type Outcome } from '../base/er
 export const RAFT_ERRORS = {
   /** No leader is known: nothing was appended or asked. */
   RAFT_NO_LEADER: { retriable: true, outcome: 'none' },
-  /** Another member leads and forwarding is off. */
+  /** The leader is another member, and forwarding is off. */
   RAFT_NOT_LEADER: { retriable: true, outcome: 'none' },
   /** Dropped before it reached a log: an overload (R30, R110), or a transfer. */
   RAFT_PROPOSAL_DROPPED: { retriable: true, outcome: 'none' },

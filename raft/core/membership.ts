@@ -146,7 +146,7 @@ function forwardedRefusal(
   }
 }
 
-/** Counting future voters would let one permanent learner block every replacement of a voter. */
+/** Counts permanent learners. With future voters, one learner could block every replacement. */
 function learnersOf(state: RaftState, { learners, learnersNext }: ConfState): number {
   return [...learners, ...learnersNext].filter((id) => !state.isMeantToVote(id)).length;
 }

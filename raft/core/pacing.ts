@@ -89,7 +89,7 @@ function isKeptAliveByAppends(state: RaftState, id: MemberId): boolean {
   return lastIndex !== undefined && replicatedIndexOf(state, id) > lastIndex;
 }
 
-/** 0 for a member that is being probed or needs a snapshot. */
+/** A member's match index; 0 while it is being probed or needs a snapshot. */
 function replicatedIndexOf({ tracker }: RaftState, id: MemberId): number {
   const progress = tracker.progressOf(id);
   return progress?.flow.kind === 'replicate' ? progress.match : 0;

@@ -65,7 +65,7 @@ export function newPacing(): Pacing {
 /** This member's pending reads. All were sent to `leaderId`. */
 export interface AskedReads {
   lastCounter: number;
-  /** Their counters, ascending. */
+  /** The counters of the pending reads, ascending. */
   open: number[];
 }
 
@@ -74,7 +74,7 @@ export interface Transfer {
   readonly targetId: MemberId;
   /** Ticks since it began. It is aborted after one election timeout. */
   ticks: number;
-  /** The target needs entries; it was sent `timeoutNow`; it confirmed that it campaigns. */
+  /** Whether the target still needs entries, was sent `timeoutNow`, or has confirmed that. */
   stage: 'catchingUp' | 'told' | 'accepted';
   /** Forwarded proposals that came in the meantime. */
   readonly held: Proposal[];

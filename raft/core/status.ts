@@ -15,7 +15,7 @@ export interface ProgressStatus {
   readonly isLearner: boolean;
   /** Responded since the last quorum check but one: within one to two election timeouts. */
   readonly isRecentlyActive: boolean;
-  /** It needs entries that the log no longer has, so only a snapshot can help it. */
+  /** The member needs entries that the log no longer has, so only a snapshot can help it. */
   readonly needsSnapshot: boolean;
 }
 

@@ -42,7 +42,7 @@ interface PeerView {
   report: OutcomeReport;
   /** The peer's outcomes equal this member's up to here. */
   matched: number;
-  /** They differ at `matched + 1`. */
+  /** Whether the peer's outcome differs from this member's at `matched + 1`. */
   differs: boolean;
 }
 

@@ -168,7 +168,9 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       );
   }
 
-  /** The request's timeout begins after the wait, which may be longer. */
+  /**
+   * Runs a request after the peers' verdict. Its timeout begins only then, as that can take long.
+   */
   async #admit<Value>(request: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
     this.#requireRunning();
     if (signal?.aborted === true) throw signal.reason;
@@ -231,12 +233,12 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     }
   }
 
-  /** Makes `status` show a change. The change has succeeded even if this fails. */
+  /** Waits until `status` shows a membership change, which has succeeded even if this fails. */
   async #catchUp(): Promise<void> {
     await Promise.allSettled([this.#parts.reads.confirm()]);
   }
 
-  /** A joining member learns of the leader before it has a table. */
+  /** A member's name, from the table or the options: a joining member has no table at first. */
   #nameOf(memberId: string): string | undefined {
     const { members, idOf } = this.#options;
     const known = this.#parts.machine.table.members.get(memberId);

@@ -49,7 +49,7 @@ export interface Endings {
   readonly onDismissed: () => void;
 }
 
-/** Nothing runs before `node.run`. */
+/** Creates and connects the parts. Nothing runs before `node.run`. */
 export function joinParts(
   options: EmbeddedOptions,
   opened: OpenDirectory,
@@ -119,7 +119,7 @@ export function joinParts(
   return { ...state, node, transport, proposals, reads, changes, peers, read };
 }
 
-/** A malformed message must not end the process (R93); its sender times out. */
+/** Dispatches a peer's message. A malformed one is dropped (R93), and its sender times out. */
 function route(
   { agreement, gate, comparison, changes }: StateParts & Pick<Parts, 'changes'>,
   from: MemberId,
@@ -217,7 +217,7 @@ function withConfiguredAddresses(
   return peers.map((peer) => ({ ...peer, address: members.get(peer.name) ?? peer.address }));
 }
 
-/** `propose` and `readIndex` reject only if they changed nothing, whatever the code says. */
+/** Adapts the node. Whatever its code, a rejection of `propose` or `readIndex` changed nothing. */
 function proposerOf(node: RaftNode, explain: (message: string) => string): Proposer {
   const rethrow = (error: unknown): never => {
     if (!isRaftError(error)) throw error;

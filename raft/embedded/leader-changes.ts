@@ -27,7 +27,7 @@ export type MemberRequest =
       readonly name: string;
     };
 
-/** For what a peer sent, which may run a later version. */
+/** Validates a request from a peer, which may run a later version. */
 export function isMemberRequest(value: unknown): value is MemberRequest {
   if (!isRecord(value) || !isHexId(value['memberId'])) return false;
   const { kind, name, address } = value;
@@ -98,8 +98,9 @@ export async function transferAtLeader(
 }
 
 /**
- * Raft promotes a learner that has the log. As a voter, one that is still replaying it would not
- * respond, and one with other outcomes could tie the vote and stop the cluster (R96).
+ * Waits until a learner has applied as far as this member, with the same outcomes. Raft promotes a
+ * learner that has the log. As a voter, one that is still replaying it would not respond, and one
+ * with other outcomes could tie the vote and stop the cluster (R96).
  */
 async function reachesOwnState(parts: LeaderParts, id: MemberId): Promise<boolean> {
   const { agreement, clock, attemptMs } = parts;

@@ -125,7 +125,7 @@ export class MemberChanges {
   }
 }
 
-/** An unreachable quorum may be transient: a new leader has not had all voters respond yet. */
+/** Whether a retry is pointless. An unreachable quorum may only mean that the leader is new. */
 function isFinal({ code, details }: RaftError): boolean {
   if (code === 'RAFT_TRANSFER_FAILED') return details['reason'] !== 'busy';
   return code === 'RAFT_CONF_CHANGE_REFUSED' && details['reason'] !== 'quorumUnreachable';

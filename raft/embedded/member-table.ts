@@ -41,12 +41,12 @@ export function foundingTable(founders: readonly PeerAddress[]): StoredTable {
   return storeTable({ ...initialMemberTable(founders), founders: names });
 }
 
-/** For a snapshot. */
+/** Converts the table to its form in a snapshot. */
 export function storeTable({ members, removed, founders, sharedPart }: FoundedTable): StoredTable {
   return { members: [...members.values()], removed: [...removed.keys()], founders, sharedPart };
 }
 
-/** From a snapshot, which does not keep the names of removed members. */
+/** Rebuilds the table from a snapshot, which does not keep the names of removed members. */
 export function loadTable({ members, removed, founders, sharedPart }: StoredTable): FoundedTable {
   const byId = new Map(members.map((member) => [member.memberId, member]));
   const gone = new Map(removed.map((memberId) => [memberId, { memberId, name: memberId }]));

@@ -92,7 +92,7 @@ function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
   return { clusterId, name, meta, isInstalled: false, table: { ...table, sharedPart }, state };
 }
 
-/** A joining member gets the leader's state, so its own may be inexact. */
+/** Encodes the initial state. A joining member's may be inexact, since it gets the leader's. */
 function firstState(state: unknown, { holdFormat, isJoining }: EmbeddedOptions): Uint8Array {
   try {
     return encodeState(state, holdFormat ? HELD_BY_OPTION : undefined);

@@ -26,7 +26,7 @@ export interface OutcomeReport extends Outcomes {
   readonly wantsReply: boolean;
 }
 
-/** For what a peer sent (R93). */
+/** Validates a report from a peer (R93). */
 export function isOutcomeReport(value: unknown): value is OutcomeReport {
   if (!isRecord(value) || value['kind'] !== 'outcomes') return false;
   const { since, from, upTo, matched, agreed, throws } = value;

@@ -185,7 +185,7 @@ export class ProgramMachine implements StateMachine {
     }
   }
 
-  /** A throw is no failure by itself: if it happens on every member, they still agree. */
+  /** Calls the program's `apply`. A throw is no failure if it happens on every member. */
   #applyCommand(command: unknown, index: number): PromiseSettledResult<unknown> {
     const { machine, logger, passIndex } = this.#options;
     let value: unknown;
@@ -254,7 +254,7 @@ export class ProgramMachine implements StateMachine {
   };
 }
 
-/** For a snapshot of an older release, only its state tells of sharing. JSON has none. */
+/** A snapshot's member table. For an older release, shared parts are looked for in the state. */
 function tableOf(snapshot: StoredSnapshot, state: unknown): FoundedTable {
   const sharedPart =
     snapshot.table.sharedPart ?? (formatOf(snapshot.state) === 2 ? sharedPartOf(state) : '');

@@ -221,8 +221,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * The file was agreed when it was written, but the others may have replayed their logs since. The
-   * wait is limited: the receiver may be needed for a majority, and cannot agree without the file.
+   * Waits for agreement again: since the file was written, the others may have replayed their logs
+   * since. The wait is limited: the receiver may be needed for a majority, and cannot agree without
+   * the file.
    */
   async #hearFromPeers(): Promise<void> {
     const { clock, settings } = this.#options;
@@ -242,7 +243,7 @@ export class SnapshotKeeper {
     void Promise.allSettled([saved]).then(() => (this.#isSaving = false));
   }
 
-  /** Raft cannot send index 0. Entry 1 changes nothing, so the first state stands for it too. */
+  /** Labels the initial state as index 1, whose entry is empty: Raft cannot send index 0. */
   #afterFirstEntry({ confState }: SnapshotMeta): SnapshotMeta {
     assert(this.#firstTerm !== undefined, 'a log begins with the empty entry of a leader');
     return { index: 1 as Index, term: this.#firstTerm, confState };

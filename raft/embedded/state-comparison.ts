@@ -21,7 +21,7 @@ import { digestState, type StateDigest } from './state-digest';
 
 /** A digest blocks the event loop, so the pause after it is this many times as long. */
 const PAUSE_FACTOR = 100;
-/** For this many times as long, a member also ignores the entries of others. */
+/** After a digest, other members' requests to compare are ignored for this multiple of its time. */
 const REST_FACTOR = 10;
 /** A peer has this many rounds to answer, before a warning names it. */
 const SILENT_ROUNDS_MAX = 3;
@@ -36,7 +36,7 @@ export interface DigestReport extends IndexedDigest {
   readonly wantsReply: boolean;
 }
 
-/** For what a peer sent (R93). */
+/** Validates a report from a peer (R93). */
 export function isDigestReport(value: unknown): value is DigestReport {
   if (!isRecord(value) || value['kind'] !== 'digest') return false;
   return [value['index'], value['hash'], value['objects']].every(Number.isSafeInteger);

@@ -4,7 +4,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import { isJsonLike } from './value-codec';
 
 export interface StateDigest {
-  /** Of the JSON values, with keys in any order: `restore` may build objects differently. */
+  /** A hash of the JSON values that ignores key order: `restore` may build objects differently. */
   readonly hash: number;
   /** A state with copies has more objects than an equal one with shared references. */
   readonly objects: number;

@@ -176,13 +176,13 @@ class Walk implements Survey {
   }
 }
 
-/** Such as "snapshot().jobs[0] is a Proxy". */
+/** Describes a part of the state for a message, such as "snapshot().jobs[0] is a Proxy". */
 export function describePart(path: readonly string[], found: string): string {
   const steps = path.map((key) => (/^\d+$/.test(key) ? `[${key}]` : `.${key}`));
   return `snapshot()${steps.join('')} is ${found}`;
 }
 
-/** Not by comparing prototypes: under jest, a state mixes the classes of two realms. */
+/** The name of a built-in class. Prototypes cannot be compared: jest mixes two realms. */
 function builtInName(prototype: object): string | undefined {
   if (prototype === Buffer.prototype) return 'Buffer';
   const maker: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value;

@@ -23,7 +23,7 @@ export function encodeValue(value: unknown, name: string): Uint8Array {
   return encodeJson(value);
 }
 
-/** The same for a value that is known to be JSON. */
+/** Like {@link encodeValue}, without the check, for a value that is known to be JSON. */
 export function encodeJson(value: unknown): Uint8Array {
   return concatBytes(Uint8Array.of(JSON_TAG), utf8(JSON.stringify(value)));
 }
@@ -64,7 +64,9 @@ function findFault(value: unknown, seen: Map<unknown, 'ancestor' | 'valid'>): Fa
   return undefined;
 }
 
-/** Not an instance of a class, whose methods would be lost. Works across realms. */
+/**
+ * Whether a value is a plain object, in any realm. An instance of a class would lose its methods.
+ */
 function isPlainObject(value: unknown): value is object {
   if (!isOptions(value)) return false;
   const prototype: unknown = Object.getPrototypeOf(value);

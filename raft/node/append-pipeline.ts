@@ -89,7 +89,10 @@ export class AppendPipeline {
   }
 }
 
-/** A vote request also claims a log, but its durable term rules out a rerun with a shorter one. */
+/**
+ * Whether a message may overtake queued entries. A vote request also claims a log, but its durable
+ * term rules out a rerun with a shorter one.
+ */
 function isVote({ kind }: Message): boolean {
   return kind === 'requestVote' || kind === 'requestVoteResponse' || kind === 'preVoteResponse';
 }

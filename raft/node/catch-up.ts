@@ -185,13 +185,13 @@ export class CatchUp {
     return Math.min(...owed, ...[...this.#holds].map(({ index }) => index));
   }
 
-  /** Without a budget, only awaited entries outlast their release from memory. */
+  /** Without a retention budget, drops the released entries that no member is waiting for. */
   #giveUp(releasedIndex: number): void {
     if (this.#budget(0) > 0) return;
     this.#parts.options.wal.retained.giveUpTo(Math.min(releasedIndex, this.#awaitedIndex()));
   }
 
-  /** A member without peers keeps no log for them. */
+  /** The bytes of released log to keep on disk; 0 for a member without peers. */
   #budget(stateBytes: number): number {
     const isAlone = membersOf(this.#parts.core.status().confState).length === 1;
     return isAlone ? 0 : budgetOf(this.#retention, stateBytes);

@@ -15,9 +15,12 @@ import type { CatchUp } from './catch-up';
 import type { DiskHealth } from './disk-health';
 import { MemberFilter } from './member-filter';
 
-/** Of committed entries that are not applied. */
+/** Appends are held back while committed entries of more than this size wait to be applied. */
 const UNAPPLIED_BYTES_MAX = 64 * 1024 * 1024;
-/** Twice what a member's window can send. Earlier releases have none, and are then not delayed. */
+/**
+ * The limit on held messages: twice a member's window. Earlier releases have no window, and are not
+ * delayed beyond this.
+ */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Counted for each append that waits, so that empty ones are bounded too. */
@@ -30,7 +33,7 @@ export interface InboxOptions {
   readonly disk: Pick<DiskHealth, 'admits'>;
   readonly apply: Pick<ApplyPipeline, 'confState' | 'isBehind'>;
   readonly catchUp: Pick<CatchUp, 'isPausing'>;
-  /** A leader whose apply is stuck still replicates for the others, this much later. */
+  /** The longest that a forwarded proposal is held, so a leader with a stuck apply replicates. */
   readonly holdTicksMax: number;
 }
 
@@ -48,7 +51,7 @@ export class Inbox {
   /** In the order of arrival, which they keep. */
   readonly #held: Held[] = [];
   #heldBytes = 0;
-  /** Of one term, in the order of arrival. */
+  /** The appends that are held back, all of one term, in the order of arrival. */
   #appends: AppendEntries[] = [];
   #appendBytes = 0;
   #ticks = 0;
@@ -92,7 +95,9 @@ export class Inbox {
     this.#options.core.reportDisconnected(id);
   }
 
-  /** The appends of a lost leader would make it look alive, and so delay the election. */
+  /**
+   * Drops the held appends. Those of a lost leader would make it look alive, and delay an election.
+   */
   #dropAppends(): void {
     this.#appends = [];
     this.#appendBytes = 0;

@@ -16,7 +16,7 @@ const BEHIND_SAMPLES = 3;
 const STUCK_SAMPLES = 60;
 /** Writers get this share of a member's rate, and it catches up with the rest. */
 const WRITERS_SHARE = 3 / 4;
-/** Pauses halve the rate of writes at most, so they cannot help a member that is far slower. */
+/** No pauses for a member slower than this share of the write rate: they halve the rate at most. */
 const HOPELESS_SHARE = 1 / 4;
 /** Pauses that have not reduced a member's lag after this many samples are suspended. */
 const TRIAL_SAMPLES = 30;
@@ -36,7 +36,7 @@ interface Member {
   isCatchingUp: boolean;
   /** The entries that it could have spared the writers since it began to catch up. */
   lead: number;
-  /** Its lag when the current series of pauses began, and their number of samples. */
+  /** The member's lag when the current series of pauses began, and the samples taken since. */
   trial?: { readonly lag: number; samples: number } | undefined;
   /** The sample from which on it may cause pauses again. */
   suspendedUntil?: number;
@@ -64,7 +64,7 @@ export class Laggards {
     return (this.#members.get(id)?.idleSamples ?? 0) >= STUCK_SAMPLES;
   }
 
-  /** A member that is catching up may be silent for a while, as when it installs a snapshot. */
+  /** Whether to keep entries for a member. It may be silent while it installs a snapshot. */
   isOwedEntries({ id, isRecentlyActive }: ProgressStatus): boolean {
     return !this.isStuck(id) && (isRecentlyActive || this.isCatchingUp(id));
   }

@@ -3,7 +3,9 @@ import type { RawNode } from '../core';
 import type { LeaderLog } from '../service';
 import type { DiskHealth } from './disk-health';
 
-/** `whileRunning` runs its function in a running node only, and schedules a turn. */
+/**
+ * Creates a `LeaderLog`. `whileRunning` runs its function if the node runs, and schedules a turn.
+ */
 export function leaderLogOf(
   core: RawNode,
   disk: Pick<DiskHealth, 'refusal'>,

@@ -175,7 +175,9 @@ export class RaftNode {
     return this.#disk.reachable(index);
   }
 
-  /** @internal The same index at once on a leading sole voter (R86); it may not be applied yet. */
+  /**
+   * @internal The read index, at once, on a leading sole voter (R86); it may not be applied yet.
+   */
   soleReadIndex(): Index | undefined {
     return this.#state === 'running' ? this.#core.soleReadIndex : undefined;
   }
@@ -295,7 +297,7 @@ export class RaftNode {
     void SETTLED.then(() => this.#turn());
   }
 
-  /** Most ticks, syncs and applies leave nothing to do. */
+  /** Schedules a turn only if there is work: most ticks, syncs and applies leave none. */
   #scheduleTurnIfNeeded(): void {
     const isIdle = this.#outbox.length === 0 && this.#proposals.isEmpty && this.#transfers.isEmpty;
     if (!isIdle || this.#core.hasReady) this.#scheduleTurn();

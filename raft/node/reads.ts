@@ -29,7 +29,7 @@ interface Round {
   ticks: number;
 }
 
-/** More would not make reads faster, only messages smaller. */
+/** The most ReadIndex rounds in flight. More would not make reads faster, only messages smaller. */
 const ROUNDS_MAX = 4;
 /** The retry timeout doubles up to this factor, since a busy cluster may need longer. */
 const RETRY_GROWTH_MAX = 8;

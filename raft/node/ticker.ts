@@ -24,7 +24,7 @@ export interface TickerOptions {
   readonly core?: Pick<RawNode, 'tickStride' | 'ticksUntilDue'>;
   /** A tick has passed, and pending input has been read. */
   readonly onTick: () => void;
-  /** This many ticks passed and will not be delivered. */
+  /** Reports ticks that have passed and will not be delivered. */
   readonly onMissed: (ticks: number) => void;
 }
 

@@ -4,7 +4,7 @@ import type { Leadership } from './leadership';
 
 /** How a transfer ended. Returned rather than thrown, since every case is expected. */
 export type TransferOutcome =
-  /** Another member leads: the target, or a different winner of the election. */
+  /** Leadership has moved: to the target, or to a different winner of the election. */
   | { readonly kind: 'done'; readonly leaderId: MemberId; readonly term: number }
   /** Nothing was begun. */
   | { readonly kind: 'refused'; readonly reason: TransferRefusal }

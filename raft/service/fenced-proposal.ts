@@ -18,7 +18,7 @@ export interface FencedProposal {
   readonly start: number;
 }
 
-/** The same command with the fence of another term. */
+/** Re-encodes a fenced command with `term` as its fence. */
 export function withFence(data: Uint8Array, term: number): Uint8Array {
   return encodeFencedProposal(term, data.subarray(decodeFencedProposal(data).start));
 }

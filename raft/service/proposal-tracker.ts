@@ -38,9 +38,9 @@ export interface ProposalTrackerOptions {
 
 /** Options for one tracked proposal. */
 export interface TrackOptions {
-  /** Its client can safely send it again, and would rather do so than wait for the deadline. */
+  /** The client can safely send the command again, and prefers that to waiting for the deadline. */
   readonly isRepeatable?: boolean;
-  /** Of a client's command. The member's own have none, and never wait for admission. */
+  /** Set for a client's command. The member's own commands never wait for admission. */
   readonly demand?: Demand | undefined;
 }
 
@@ -70,7 +70,7 @@ interface Attempt<Result> {
 const NO_LEADER = 'Proposal rejected: no leader';
 const STALLED = 'Write rejected: earlier writes through this member are not being applied';
 const NOT_OFFERED = -1;
-/** Later than any term, so that nothing offers it again. */
+/** The `term` of an applied proposal: later than any real one, so it is not proposed again. */
 const APPLIED = Infinity;
 
 /** Proposes commands, retries them when safe, and matches them with their results. */
@@ -83,7 +83,7 @@ export class ProposalTracker<Result> {
   readonly #admission: Admission<Pending<Result>>;
   /** Where in the window the commands are that may be applied although no caller waits. */
   readonly #abandoned = new Map<number, { readonly position: number }>();
-  /** The rejections between two sweeps share it, since a stack trace is costly. */
+  /** The overload error, shared by all rejections between two sweeps: a stack trace is costly. */
   #overloaded: KeelsonError | undefined;
   #lastCounter = 0;
   #failed = 0;
@@ -156,7 +156,7 @@ export class ProposalTracker<Result> {
     this.#take(counter)?.resolve(result);
   }
 
-  /** The same, if the state machine rejected the command. */
+  /** The state machine rejected the entry with request `counter` of this member. */
   reject(counter: number, error: KeelsonError): void {
     this.#makeRoom(counter);
     this.#take(counter)?.reject(error);
@@ -250,7 +250,9 @@ export class ProposalTracker<Result> {
     this.#hearRefusal(proposer.propose(pending.data), pending, term);
   }
 
-  /** Never below what is applied: such an entry would be fenced out for sure. */
+  /**
+   * The term to fence a proposal with. Below the applied term, it would certainly be fenced out.
+   */
   #fence(): number {
     return Math.max(this.#options.proposer.leadership().term, this.#appliedTerm);
   }
@@ -322,9 +324,7 @@ export class ProposalTracker<Result> {
     }
   }
 
-  /**
-   * If earlier commands cannot be proposed, as without a leader, that is the cause.
-   */
+  /** The error for a command that was not admitted. What blocks earlier ones takes precedence. */
   #notAdmitted(): KeelsonError {
     const { proposer, createError } = this.#options;
     const [blocked] = this.#waiting;
@@ -342,7 +342,7 @@ export class ProposalTracker<Result> {
     pending.reject(reason);
   }
 
-  /** Undefined if its deadline has passed. */
+  /** Removes and returns a pending command; undefined if its deadline has passed. */
   #take(counter: number): Pending<Result> | undefined {
     const pending = this.#pending.get(counter);
     if (pending !== undefined) this.#remove(pending);

@@ -28,7 +28,7 @@ export interface Proposer {
    * `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER`, which can be retried.
    */
   readIndex(): Promise<number>;
-  /** The same at once, if this member leads as the only voter (R86). */
+  /** The read index without a round trip, if this member leads as the only voter (R86). */
   soleReadIndex?(): number | undefined;
   /** Absent if lease reads are not supported. */
   leaseUse?(): LeaseUse;

@@ -77,7 +77,7 @@ export class Churn {
     return turned.slice(0, count).map((id): Change => ['remove', id]);
   }
 
-  /** It starts from the initial configuration, or without any: then it needs a snapshot. */
+  /** Adds a learner, with the initial configuration or with none: then it needs a snapshot. */
   #newLearner(): readonly Change[] {
     const { members } = this.#network;
     if (members.size >= MEMBERS_MAX) return [];

@@ -21,7 +21,7 @@ export interface EmbeddedLife {
 
 /** How a member differs from the default. */
 export interface EmbeddedVariant extends Partial<Omit<EmbeddedOptions, 'machine'>> {
-  /** Its `apply` throws for items that start with this, as well as for "bad". */
+  /** The machine's `apply` throws for items that start with this, as well as for "bad". */
   readonly rejects?: string | undefined;
   readonly machine?: Partial<EmbeddedOptions['machine']>;
 }

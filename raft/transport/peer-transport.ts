@@ -38,7 +38,7 @@ export interface PeerTransportOptions
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;
   readonly identity: WalIdentity;
-  /** The other members. This member is ignored if listed. */
+  /** The members to connect to. This member is ignored if listed. */
   readonly peers: readonly PeerOptions[];
   /** Whether peers prove their names by certificates (N1). */
   readonly isMutuallyAuthenticated: boolean;

@@ -135,7 +135,7 @@ export function forgottenMembers({ run, runs }: Assessment, applied: SnapshotMet
   return [...membersAfter([run, ...runs], applied)].filter((id) => !kept.has(id));
 }
 
-/** Not by `nextConfState`, which may reject a change if a hole hides the one before. */
+/** The members after all readable changes. `nextConfState` may reject one that follows a hole. */
 function membersAfter(runs: readonly Run[], applied: SnapshotMeta): Set<MemberId> {
   const members = new Set(membersOf(applied.confState));
   const entries = runs

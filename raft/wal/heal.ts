@@ -18,9 +18,9 @@ import { openWal, type Wal, type WalOptions } from './wal';
 
 /** The member whose log it is. */
 interface LogOwner {
-  /** Its directory, for the commands in messages. */
+  /** The member's directory, for the commands that messages suggest. */
   readonly location: string;
-  /** Its state machine's position and configuration. */
+  /** The position and configuration of the member's state machine. */
   readonly applied: SnapshotMeta;
   /** Makes the state durable up to `applied`, if it is not yet. */
   readonly flush?: () => Promise<unknown>;

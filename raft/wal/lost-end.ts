@@ -6,7 +6,7 @@ import type { Index, Term } from '../core';
 import { raftError } from '../errors';
 import { REPLACE_MEMBER } from './remedy';
 
-/** Its name in the log's directory. */
+/** The file's name in the log's directory. */
 export const LOST_END = 'lost-end';
 
 /** The content of the file. */
@@ -29,7 +29,7 @@ export async function readLostEnd(disk: Disk, directory: string): Promise<LostEn
   throw raftError('RAFT_LOG_DAMAGED', `The file ${path} is corrupt. ${REPLACE_MEMBER}`);
 }
 
-/** It is durable when this resolves. */
+/** Replaces the file, and resolves once it is durable. */
 export function writeLostEnd(disk: Disk, directory: string, lostEnd: LostEnd): Promise<void> {
   return disk.replaceFile(`${directory}/${LOST_END}`, utf8(encode(lostEnd)));
 }

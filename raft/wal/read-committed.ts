@@ -77,7 +77,9 @@ export async function readCommitted(index: Index, source: CommittedSource): Prom
   throw new Error(`it ends before index ${index + 1}`);
 }
 
-/** `chain` is that at the end of the segment before, if that was read. */
+/**
+ * Loads and checks a segment. `chain` is the chain value after its predecessor, if that was read.
+ */
 async function loadSegment(
   { name, sequence }: SegmentPlace,
   chain: number | undefined,

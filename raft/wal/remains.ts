@@ -24,7 +24,7 @@ import { StableLog } from './stable-log';
 
 /** The readable part of a log. */
 export interface Remains {
-  /** Of the newest segment whose header is readable. */
+  /** The header of the newest segment that has a readable one. */
   readonly header: SegmentHeader;
   /** Oldest first. */
   readonly runs: readonly Run[];
@@ -36,7 +36,7 @@ export interface Remains {
 
 interface Piece {
   readonly batch: ScannedBatch;
-  /** The chain value and the offset after it. */
+  /** The chain value after the batch; `end` is the offset there. */
   readonly chain: number;
   readonly end: number;
 }

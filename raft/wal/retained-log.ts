@@ -211,12 +211,12 @@ export class RetainedLog {
     );
   }
 
-  /** The next owner of the directory must not see segments vanish. */
+  /** Runs a change of files, unless closing: the next owner must not see segments vanish. */
   async #change(job: () => Promise<void>): Promise<void> {
     if (!this.#closing.signal.aborted) await this.#serial.run(job);
   }
 
-  /** A failure must not reach the `Serial`, which would fail all later jobs. */
+  /** Reads a segment. A failure must not reach the `Serial`, which would fail all later jobs. */
   async #load(sequence: number): Promise<Uint8Array | undefined> {
     const { disk, files, live } = this.#options;
     const all = [...this.#segments, ...placesOf(live())];

@@ -68,7 +68,9 @@ export interface SegmentHeader {
 export interface SegmentName {
   readonly name: string;
   readonly sequence: number;
-  /** Its unused space was freed on a full disk, so it may be shorter than its header says. */
+  /**
+   * The segment's unused space was freed on a full disk: it may be shorter than its header says.
+   */
   readonly isCut: boolean;
 }
 
