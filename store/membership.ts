@@ -12,7 +12,7 @@ export interface MemberInfo {
   readonly name: string;
   /** `host:port` for peers, and for clients too unless it has `clientUrls`. */
   readonly address: string;
-  /** Of a member with separate client ports. Empty until it has announced them. */
+  /** The URLs of a member with separate client ports. Empty until it has announced them. */
   readonly clientUrls?: readonly string[];
   readonly role: MemberRole;
   /**
@@ -22,7 +22,7 @@ export interface MemberInfo {
   readonly logId: string | undefined;
   /** The last index known to be replicated to it; undefined unless the leader responds. */
   readonly matchIndex: number | undefined;
-  /** It needs a snapshot, or is receiving one. */
+  /** The member needs a snapshot, or is receiving one. */
   readonly isSnapshotting: boolean;
   /** The leader received a message from it within the last election timeout. */
   readonly isActive: boolean;

@@ -42,7 +42,7 @@ export function refusedAsAdmin(auth: AuthTable, { user }: Caller): AuthRefusal |
   return rights.isRoot ? undefined : 'permissionDenied';
 }
 
-/** The same user, with access to no key. */
+/** A copy of a user's rights with access to no key. */
 export function withoutKeys(rights: Rights): Rights {
   const none = new KeySet([]);
   return { ...rights, readable: none, writable: none, mayRead: () => false, mayWrite: () => false };

@@ -6,7 +6,7 @@ export type OnProgress = (step: string, bytes: number) => void;
 
 const LOG_INTERVAL_MS = 5_000;
 
-/** Such as `converting: 12 MiB`. */
+/** A progress line, such as `converting: 12 MiB`. */
 export function describeProgress(step: string, bytes: number): string {
   return `${step}: ${Math.floor(bytes / 1024 ** 2)} MiB`;
 }

@@ -11,7 +11,7 @@ import { walOptions, type OfflineMember } from './offline-member';
 import type { OnProgress } from './progress';
 import { writeSnapshotFile } from './snapshot-file';
 
-/** What the snapshot does not tell. */
+/** What a salvage reports besides the snapshot. */
 export interface Salvaged {
   /** The last members that the member knew. */
   readonly members: readonly MemberAddress[];

@@ -28,7 +28,7 @@ export interface CheckedSnapshot {
 
 /** The idle timeout. */
 const SILENCE_MS = 20_000;
-/** Ten minutes. */
+/** Attempts to open a snapshot while the replica is sweeping: ten minutes in all. */
 const SWEEP_ATTEMPTS_MAX = 60;
 
 /** Saves a snapshot from the first endpoint that delivers a complete one. */
@@ -75,7 +75,7 @@ async function saveFrom(
   }
 }
 
-/** A replica of 0.4.0 rejects the request after a while, if it is finishing a large delete. */
+/** Opens a snapshot, with retries: a replica of 0.4.0 rejects it while finishing a large delete. */
 async function openAfterSweeps(
   options: Parameters<typeof openRemoteSnapshot>[0],
 ): Promise<SnapshotReading> {

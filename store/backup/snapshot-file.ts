@@ -65,7 +65,7 @@ export function writeSnapshotFile(
   return writeBackup(path, snapshotBytes(head, pieces));
 }
 
-/** The same for the bytes of a file in any format. */
+/** Writes a backup in any format atomically, and resolves with its size once it is durable. */
 export function writeBackup(path: string, content: AsyncIterable<Uint8Array>): Promise<number> {
   // Another backup to the same path may be running.
   const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;

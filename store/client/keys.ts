@@ -18,7 +18,9 @@ export type RangeInput =
 /** A key or a range. */
 export type Target = BytesInput | RangeInput;
 
-/** UTF-8 has no encoding for these, so different strings would become the same bytes. */
+/**
+ * Matches lone surrogates. UTF-8 cannot encode them, so different strings would get equal bytes.
+ */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** The rule for a {@link BytesInput}. */
@@ -28,7 +30,7 @@ export const STRICT_BYTES: Rule = {
     typeof value === 'string' ? !LONE_SURROGATE.test(value) : types.isUint8Array(value),
 };
 
-/** The same, or an array of bytes. */
+/** Like {@link STRICT_BYTES}, but also accepts an array of bytes. */
 export const BYTES: Rule = {
   ...STRICT_BYTES,
   accepts: (value) => STRICT_BYTES.accepts(value) || (Array.isArray(value) && value.every(isByte)),

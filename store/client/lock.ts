@@ -26,7 +26,9 @@ import { LIFELONG_TTL_SECONDS, type Leases, type LockTracker, type RenewedLease 
 import { INTEGER } from './options';
 import { retryUntilAborted } from './retry';
 
-/** Renewed at a third of this, which leaves time for a failover in every profile. */
+/**
+ * The default TTL. It is renewed after a third, which leaves time for a failover in any profile.
+ */
 const TTL_SECONDS = 15;
 /** How long a failed acquisition waits for the removal of its entry before it rejects. */
 const CLEANUP_MS = 1_000;
@@ -126,7 +128,7 @@ export function ownershipOf({ entry, lease }: Claim): Ownership {
   };
 }
 
-/** The same for a lock. */
+/** Turns a claim that is first in the queue into a `Lock`. */
 export function lockOf(claim: Claim): Lock {
   return { ...ownershipOf(claim), release: () => claim.lease.revoke() };
 }

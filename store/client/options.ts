@@ -76,7 +76,7 @@ export const ID: Rule = {
   accepts: (value) => typeof value === 'string',
 };
 
-/** Of `get` and `count`. */
+/** The option rules of `get` and `count`. */
 export const READ_RULES: Record<keyof ReadOptions, LenientRule> = {
   revision: essential(INTEGER, 'rev'),
   serializable: FLAG,
@@ -105,7 +105,7 @@ const SELECTION_RULES: Record<keyof Selection, LenientRule> = {
 
 const ORDER_RULES = { reverse: FLAG, after: BYTES };
 
-/** Of `list`, and of a read in a transaction. See also {@link withSelection}. */
+/** The option rules of `list`, and of a read in a transaction. See also {@link withSelection}. */
 export const PAGE_RULES = {
   ...ORDER_RULES,
   limit: INTEGER,
@@ -123,10 +123,10 @@ export const ITERATE_RULES: Record<keyof IterateOptions, LenientRule> = {
   keysOnly: FLAG,
 };
 
-/** Of a write. Without its lease, a key would never expire. */
+/** The rule for a write's lease. If a misnamed lease were ignored, the key would never expire. */
 export const LEASE_RULES = { leaseId: essential(ID, 'lease', 'ttl', 'ttlSeconds') };
 
-/** Of a write that can return what it replaced. */
+/** The option rules of a write that can return what it replaced. */
 export const PREVIOUS_RULES = { withPrevious: essential(FLAG, 'prevKv') };
 
 export const DELETE_RULES = { ...PREVIOUS_RULES, signal: SIGNAL };
@@ -148,7 +148,7 @@ export const LIST_RULES: Record<keyof (ListOptions & OrderOptions), LenientRule>
   withCount: FLAG,
 };
 
-/** The same options, with their `selection` read too. */
+/** Validates the nested `selection` of options that have been read, if they have one. */
 export function withSelection<Options extends { readonly selection?: Selection }>(
   caller: string,
   options: Options,
@@ -158,7 +158,7 @@ export function withSelection<Options extends { readonly selection?: Selection }
   return { ...options, selection };
 }
 
-/** Those of `names` that are set neither in the options nor in their `selection`. */
+/** The `names` that are set neither in the options nor in their `selection`. */
 export function unsetOf(options: object, names: readonly string[]): string[] {
   const selection: unknown = Reflect.get(options, 'selection');
   const fields: Record<string, unknown> = { ...(isOptions(selection) && selection), ...options };

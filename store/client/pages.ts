@@ -11,7 +11,7 @@ import type { IterateOptions } from './options';
 export type PageOptions = Omit<IterateOptions, 'after'> & { readonly after?: Uint8Array };
 
 const PAGE_SIZE = 1_000;
-/** For a page in reverse at an older revision, the member scans all that remains of the range. */
+/** Reverse pages are large: at an older revision, each scans all that remains of the range. */
 const REVERSE_PAGE_SIZE = 20_000;
 
 /** The part of a range that follows `key`, in key order or in reverse. */

@@ -71,7 +71,7 @@ export function misplacedIn(range: unknown, options: object): string[] {
   return unsetOf(options, ['revision', ...NARROWING, ...order]);
 }
 
-/** Of `iterate`, which yields all keys in their order. */
+/** Converts the arguments of `iterate`, which yields all keys in their order. */
 export function toIterate(range: unknown, given: IterateOptions): [KeyRange, PageOptions] {
   const fields = readFields(
     'iterate',
@@ -87,7 +87,7 @@ export function toIterate(range: unknown, given: IterateOptions): [KeyRange, Pag
   ];
 }
 
-/** Of `count`. The options of `list` are valid, unless they filter the keys. */
+/** Converts the arguments of `count`. The options of `list` are valid, unless they filter keys. */
 export function toCount(range: unknown, given: ReadOptions): [KeyRange, ReadOptions] {
   const filters = Object.keys(FILTER_RULES);
   const options = readFields('count', given, READ_RULES, filters, [
@@ -141,7 +141,10 @@ function commonFields(range: unknown, given: unknown): string[] {
   return Object.keys(range).filter((name) => range[name] === given[name]);
 }
 
-/** A prefix that is text or bytes belongs to a query that is shared with `list`. */
+/**
+ * The given options that would widen a key to a range. A text or bytes `prefix` is not one: it
+ * belongs to a query that is shared with `list`.
+ */
 function widening(given: unknown): string[] {
   if (!isOptions(given) || BYTES.accepts(given['prefix'])) return [];
   return WIDENING.filter((name) => given[name] !== false);

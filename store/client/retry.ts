@@ -6,7 +6,7 @@ import { isStoreError } from '../errors';
 /** The pause before a retry. `KvClient` does its own backoff while it reconnects. */
 export const RETRY_DELAY_MS = 100;
 
-/** A request to a leader that dies, another during the election, and one more. */
+/** Attempts of a write: one at a leader that dies, another during the election, and one more. */
 const ATTEMPTS_MAX = 3;
 
 /** Whether the same request may succeed later. */

@@ -125,7 +125,7 @@ export type CommandResult =
       readonly expired: readonly string[];
     }
   | { readonly kind: 'leaseCheckpoint'; readonly revision: Revision }
-  /** Of `memberChange`, `memberMove` and `logId`. */
+  /** The result of `memberChange`, `memberMove` and `logId`. */
   | { readonly kind: 'member'; readonly revision: Revision }
   | { readonly kind: 'alarm'; readonly revision: Revision }
   | { readonly kind: 'auth'; readonly revision: Revision }

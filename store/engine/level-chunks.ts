@@ -80,7 +80,9 @@ export class WholeChunks<Item> {
     return items;
   }
 
-  /** A key inside the range: for any other, the binding walks back from the database's last key. */
+  /**
+   * A key to seek near the range's end. For one outside, the binding walks back from the last key.
+   */
   #nearEnd(lastKey: Uint8Array): Uint8Array {
     const { start, end = END_KEY } = this.#range;
     if (this.#options.reverse) return start;

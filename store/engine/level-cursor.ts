@@ -56,7 +56,7 @@ export class LevelCursor {
     void this.#serial.idle().then(close, close);
   }
 
-  /** Leaves no position if it has reached `end`. */
+  /** Reads up to `count` entries below `end`. Clears `#position` once it has reached `end`. */
   async #read(from: Uint8Array, end: Uint8Array, count: number): Promise<EngineEntry[]> {
     if (from !== this.#position) this.#iterator.seek(from);
     const pairs = await this.#iterator.nextv(count);

@@ -56,10 +56,10 @@ const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
  * syncs the rest, has little to do.
  */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
-/** Writes wait for LevelDB's new log, so this many polls for it (0.1 s or more) have no pause. */
+/** Polls for LevelDB's new log that run without a pause (0.1 s or more), since writes wait. */
 const QUICK_POLLS = 1_000;
 const POLL_INTERVAL_MS = 25;
-/** Each holds one of libuv's threads while it waits for a merge, and there may be only four. */
+/** The most compactions at once. Each holds a libuv thread, of which there may be only four. */
 const COMPACTIONS_MAX = 3;
 
 /** The directory and tuning of a LevelDB engine. */

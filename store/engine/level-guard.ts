@@ -27,7 +27,7 @@ export class LevelGuard {
    * reads take, which is fast only while they are open.
    */
   readonly #pinned: OpenTables = new Map();
-  /** Of the live tables that have passed a check, by their number. */
+  /** The checksums of the live tables that have passed a check, by table number. */
   readonly #fileChecksums = new Map<number, number | undefined>();
   #openMax: number;
   #reads = new ReadKeys();
@@ -71,7 +71,7 @@ export class LevelGuard {
     return bytes;
   }
 
-  /** Not throttled: these tables take their space until then, and the merges set the rate. */
+  /** Checks the merged-away tables, unthrottled: they take their space until they are checked. */
   async #checkMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
     const live = await this.#files.tables(this.#manifest);
     for (const table of live.values()) await this.#keepOpen(table);

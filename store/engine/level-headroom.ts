@@ -15,10 +15,12 @@ const MIB = 1024 * 1024;
 /** For the manifest, the file system's rounding, and small files beside the state. */
 const FLOOR_BYTES = MIB / 4;
 const LOW_BYTES = 2 * MIB;
-/** The owner frees a WAL segment, and needs one and a half to go on. */
+/** The free space at which writes resume. The owner frees a WAL segment, and needs 1.5 to go on. */
 const RESUME_BYTES = LOW_BYTES + 12 * MIB;
 const POLL_MS = 100;
-/** So that a member without writes notices too, and does not forward what it could not apply. */
+/**
+ * The interval of idle checks, so that a member does not forward writes that it could not apply.
+ */
 const IDLE_POLL_MS = 1_000;
 
 /** The disk and database that a {@link Headroom} watches. */

@@ -4,7 +4,7 @@ import { linkOrCopy } from '../../base/files/durable';
 import type { Disk } from '../../base/ports/disk';
 import { codeOf } from './level-files';
 
-/** LevelDB never changes a table, and a failed database appends to no log. */
+/** Files that can be linked: tables never change, and a failed database appends to no log. */
 const LINKED = /^\d+\.(ldb|log)$/;
 const COPIED = /^(CURRENT|MANIFEST-\d+)$/;
 

@@ -31,7 +31,7 @@ import { Headroom } from './level-headroom';
 import { addChange, type Change } from './overlay/layer';
 
 const CHANGE_OVERHEAD_BYTES = 48;
-/** Opening verifies every table, and the merge that failed may fail again. */
+/** The backoff between reopens: each verifies every table, and the failed merge may fail again. */
 const REOPEN_MS = { first: 100, max: 8_000 } as const;
 
 /** What a {@link PatientEngine} needs of its engine set. */
@@ -331,7 +331,7 @@ export class PatientEngine implements KvEngine {
     };
   }
 
-  /** If it fails, the next start removes the directory. */
+  /** Removes a failed database, once. If that fails, the next start removes the directory. */
   #discard(database: Database): Promise<void> {
     const forget = (): void => void this.#failed.delete(database);
     const removal =

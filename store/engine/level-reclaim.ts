@@ -11,7 +11,7 @@ import { splitAtTables, type LevelTable } from './level-manifest';
 
 /** The least size where pieces may have to wait: in a whole pass, and while merges are behind. */
 const LARGE_PIECE_BYTES = 128 * 1024 * 1024;
-/** Each piece also rewrites the tables at its ends, and a large store has large tables. */
+/** The most pieces of a reclaim. Each also rewrites the tables at its ends, which may be large. */
 const PIECES_MAX = 64;
 /** Under a load that keeps the merges behind, space is still freed. */
 const BACKLOG_WAIT_MS_MAX = 30_000;

@@ -6,7 +6,7 @@ import type { KvEngine } from './engine';
 import type { LevelCursor } from './level-cursor';
 import type { LevelTable } from './level-manifest';
 
-/** Finds such keys. */
+/** Finds the keys whose versions are split across two tables of one level. */
 export function splitKeys(tables: Iterable<LevelTable>): Uint8Array[] {
   const ends = new Set<string>();
   const split = new Set<string>();

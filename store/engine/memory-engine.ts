@@ -30,10 +30,10 @@ interface Change {
 /** The overhead per change beyond key and value, as in LevelDB's memory table. */
 const CHANGE_OVERHEAD_BYTES = 48;
 
-/** More than a page of a list, so that only long scans wait. */
+/** A scan yields only after this many pairs, which is more than a page of a list. */
 const PAIRS_BEFORE_TURNS = 2_000;
 
-/** A watch reads past events in groups that grow, so only a long catch-up waits. */
+/** A `getMany` of this many keys yields. A watch's groups grow, so only a long catch-up does. */
 const KEYS_FOR_TURN = 16;
 
 /** Called before each batch becomes visible. A throw simulates a crash at that point. */

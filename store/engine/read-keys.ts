@@ -8,7 +8,7 @@ interface KeySpan {
   readonly last: string | undefined;
 }
 
-/** Each further read counts for all keys with its first byte, which is its namespace. */
+/** The most spans kept. A further read counts for its whole namespace (the key's first byte). */
 const SPANS_MAX = 512;
 const BYTE_MAX = 0xff;
 

@@ -6,7 +6,7 @@
 import type { Call, HeldBytes } from './grpc';
 import { refusal } from './refusals';
 
-/** Twice the largest response. */
+/** The default memory budget: twice the largest response. */
 const BYTES_MAX = 512 * 1024 * 1024;
 /** Concurrent list reads, each with up to `listBytesMax` uncounted. Further ones are queued. */
 const READS_MAX = 32;

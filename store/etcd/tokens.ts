@@ -35,7 +35,7 @@ interface UsedToken {
   readonly user: string;
   /** The secret that signed it. */
   readonly secret: string;
-  /** It has no signature. */
+  /** The token has no signature, and is valid only while some peer has no keys. */
   readonly isExempt: boolean;
   usedMs: number;
 }

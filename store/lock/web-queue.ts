@@ -15,7 +15,7 @@ export type WebLockMode = 'exclusive' | 'shared';
 export interface WebLockInfo {
   readonly name: string;
   readonly mode: WebLockMode;
-  /** The same for all requests of one client. */
+  /** Identifies the client that made the request. */
   readonly clientId: string;
 }
 
@@ -95,7 +95,7 @@ function isAbsent(range: Compare['range']): Compare {
   return { range, operator: 'equal', target: 'createRevision', number: 0 };
 }
 
-/** A slash would put the name into another's queue, and UTF-8 has no lone surrogates. */
+/** A lock's key prefix. Escapes slashes, which would enter another queue, and lone surrogates. */
 function pathOf(name: string): string {
   const escape = (unit: string): string => `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return `${ROOT}/${name.replace(/[%/\p{Surrogate}]/gu, escape)}`;

@@ -37,7 +37,7 @@ export class TxnChanges {
     return 'key' in range && parts.length > 0 ? [{ key: range.key }] : parts;
   }
 
-  /** Those parts and the puts between them, in key order. */
+  /** The unchanged parts of a range and the puts between them, in key order. */
   withPuts(range: RangeOrKey): (RangeOrKey | Put)[] {
     const parts: (RangeOrKey | Put)[] = this.unchanged(range);
     const { start, end } = asRange(range);

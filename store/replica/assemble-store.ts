@@ -48,7 +48,7 @@ export interface AssemblyOptions {
   readonly electionTimeoutMs: number;
   /** 0: no periodic compaction. */
   readonly historyKeptMs: number;
-  /** This many revisions outlast `historyKeptMs`. */
+  /** The number of revisions that are kept even if they are older than `historyKeptMs`. */
   readonly historyKeptRevisionsMin?: number | undefined;
   /** In place of `historyKeptMs`. */
   readonly historyKeptRevisions?: number | undefined;

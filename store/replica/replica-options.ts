@@ -103,7 +103,7 @@ export interface ReplicaOptions {
   readonly logRandom?: Random;
   /** The data directory; `wal/` in it belongs to the log. */
   readonly disk: Disk;
-  /** Its path, for the commands in messages. */
+  /** The path of the data directory, for the commands that messages suggest. */
   readonly directory?: string;
   readonly network: Network;
   /** Checks clients' passwords. Without it, every client of the native protocol is trusted. */

@@ -30,7 +30,7 @@ const SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const
 export class Compactor {
   /** An estimate of the bytes in the records that it has removed. */
   removedBytes = 0;
-  /** Its owner counts the applied ones. */
+  /** The changes applied since the last slice, which size the next. The owner adds to it. */
   changesSinceSlice = 0;
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;

@@ -17,7 +17,9 @@ import {
 
 /** Journal records removed at once: 1 ms. */
 const JOURNAL_TRIM = 500;
-/** More than a flush itself leaves behind in the usual case, which is not worth another. */
+/**
+ * Without new entries, fewer unflushed bytes are not flushed: a flush itself leaves some behind.
+ */
 const SAME_INDEX_BYTES_MIN = 64 * 1024;
 
 /** The parts of a state that its flusher works on. */

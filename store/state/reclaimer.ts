@@ -33,7 +33,9 @@ export class Reclaimer {
     this.#options = options;
   }
 
-  /** LevelDB deletes the files that a reader has pinned only at its next flush or merge. */
+  /**
+   * Requests a flush: only at a flush or merge does LevelDB delete files that a reader had pinned.
+   */
   freeUnpinned(): void {
     // A failure stays in the queue or the flusher, and so fails a later apply.
     this.#options.flusher.request(this.#flushUnpinned).catch(() => undefined);

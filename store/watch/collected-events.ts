@@ -23,7 +23,7 @@ export class CollectedEvents {
     this.bytes = bytes;
   }
 
-  /** These events, followed by `events`. */
+  /** The collection that has `events` appended to this one's. */
   with(events: readonly WatchEvent[]): CollectedEvents {
     if (events.length === 0) return this;
     let longer = this.#longer.get(events);

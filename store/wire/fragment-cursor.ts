@@ -32,7 +32,9 @@ export class FragmentCursor {
     });
   }
 
-  /** Another connection begins with the first event of {@link FragmentCursor.revision}. */
+  /**
+   * Call on a new connection, which begins with the first event of {@link FragmentCursor.revision}.
+   */
   restart(): void {
     this.#arrived = 0;
   }

@@ -212,7 +212,7 @@ export type ServerBody =
   | { readonly kind: 'transfer'; readonly result: TransferResult }
   /** Also sent unprompted, with id 0, when the members change. */
   | { readonly kind: 'members'; readonly list: MemberList; readonly ticket?: string }
-  /** Its header, then piece after piece; an empty one is the end. */
+  /** A part of a snapshot: first its header, then piece after piece; an empty piece is the end. */
   | {
       readonly kind: 'snapshot';
       readonly revision: Revision;

@@ -16,7 +16,7 @@ const LEASE_TRIES = 3;
 
 /** What an attempt runs on. */
 export interface AttemptOptions {
-  /** Its requests end with `signal`. */
+  /** The store, with requests that end when `signal` aborts. */
   readonly kv: Pick<TxnKv, 'get' | 'txn'>;
   readonly leases: ExpiryLeases;
   readonly signal: AbortSignal | undefined;
@@ -24,7 +24,7 @@ export interface AttemptOptions {
 }
 
 interface Expiry extends ExpiryOptions {
-  /** Naming the key's lease instead would need permission for all keys that share it. */
+  /** Keeps the key's lease. Naming it instead would need permission for all keys that share it. */
   readonly ignoreLease?: boolean;
 }
 

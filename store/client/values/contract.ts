@@ -49,7 +49,7 @@ export interface ExpiryOptions {
 
 /** Options of a transaction, and of every write of a view. */
 export interface TransactionOptions extends RequestOptions {
-  /** Of a lock. Unless it holds, the call writes nothing and fails with `STORE_KEY_NOT_FOUND`. */
+  /** A lock's fence. Unless it holds, the call writes nothing and throws `STORE_KEY_NOT_FOUND`. */
   readonly fence?: CompareInput | undefined;
 }
 
@@ -79,7 +79,7 @@ export interface FollowOptions extends RequestOptions {
 export interface ValueEntry<Value> {
   readonly key: string;
   readonly value: Value;
-  /** Of the key's last write. */
+  /** The revision of the key's last write. */
   readonly revision: Revision;
 }
 

@@ -9,7 +9,7 @@ import { retryUnknown } from '../retry';
 
 /** A slot is at most this share of the TTL, and at least a second. */
 const SLOT_SHARE = 0.05;
-/** Later writes wait while a lease with over 2,000 scattered keys expires. */
+/** The most keys per shared lease. Writes wait while one with over 2,000 scattered keys expires. */
 const KEYS_MAX = 1_000;
 
 interface SharedLease {

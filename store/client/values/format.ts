@@ -118,7 +118,7 @@ function invalid(what: string, key: string, cause: unknown): StoreError {
   return storeError('STORE_INVALID', message, { cause, details: { key, issues } });
 }
 
-/** Only a schema can restore what has a `toJSON`, such as a Date. */
+/** The default codec. `allowsToJson` admits values like a Date, which only a schema can restore. */
 function jsonCodec(allowsToJson: boolean): ValueCodec<unknown> {
   function check(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
     const original = this[name];

@@ -45,7 +45,7 @@ export class Layer {
     return changeAt(this.#versions.get(id), sequence);
   }
 
-  /** The same for every key of a range, in no order. */
+  /** The last change of every key in a range up to write `sequence`, in no order. */
   findAll(range: EngineRange, sequence: number): Version[] {
     const start = bytesId(range.start);
     const end = range.end && bytesId(range.end);

@@ -8,7 +8,7 @@ import { parseTimeoutMs } from './timeout';
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 const GONE = new GrpcError('cancelled', 'context canceled');
 
-/** Calls create it lazily, because most end before anything could abort them. */
+/** The abort signal of a call. It is created lazily, since most calls end before any abort. */
 export class CallSignal {
   readonly #controller = new AbortController();
   readonly #cancelDeadline: Cancel | undefined;

@@ -10,9 +10,9 @@ import { GrpcError, type GrpcErrorCode } from './status';
 export interface Call<Response> {
   /** Headers that the caller sent. */
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
-  /** Of its connection. As in etcd, the gateway ignores certificates. */
+  /** The names in the client's certificate. As in etcd, the gateway ignores certificates. */
   readonly certificate?: CertifiedNames;
-  /** The same for all calls of a gRPC connection. */
+  /** Identifies the gRPC connection that carries the call. */
   readonly connection?: symbol;
   /** The time until its deadline, if a gRPC client has set one. */
   readonly timeoutMs?: number | undefined;

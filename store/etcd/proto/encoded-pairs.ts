@@ -23,7 +23,9 @@ export class EncodedPairs {
     scratch.drain((bytes) => this.#append(bytes));
   }
 
-  /** They are pooled: once they are sent, this object must not be used. */
+  /**
+   * The encoded bytes. The buffers are pooled: once they are sent, this object must not be used.
+   */
   pieces(): readonly Uint8Array[] {
     return [...this.#pieces, this.#chunk.subarray(0, this.#used)];
   }

@@ -33,7 +33,7 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
     header: headerOf(member, 0 as Revision),
     members: members.map(toMember),
   });
-  /** After `confirmRoot`, this knows what was just changed through another endpoint. */
+  /** Finds a member. After `confirmRoot`, it sees changes made through another endpoint. */
   const find = async (memberId: string): Promise<MemberInfo> => {
     const { members } = await membership.memberList();
     const found = members.find((each) => each.memberId === memberId);

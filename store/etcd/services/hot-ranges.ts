@@ -17,7 +17,7 @@ import { readRange, type RangeAnswer, type RangeSource } from './range-reading';
 export const HOT_RANGE_LIMITS = {
   /** Smaller ranges are cheap to read. One of this size has been encoded while it was read. */
   bytesMin: 256 * 1024,
-  /** Of all ranges together. */
+  /** The limit on all cached ranges together. */
   bytesMax: 12 * 1024 * 1024,
   unusedMs: 5_000,
   /** Ranges that were read once. */

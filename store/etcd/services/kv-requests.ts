@@ -51,7 +51,7 @@ const NUMBERS = new Map<number, 'version' | 'createRevision' | 'modRevision'>([
   [COMPARE_TARGETS.CREATE, 'createRevision'],
   [COMPARE_TARGETS.MOD, 'modRevision'],
 ]);
-/** The first write makes revision 2: no pair has a lower one. */
+/** A revision below that of every pair, since the first write makes revision 2. */
 const BEFORE_ALL = 1 as Revision;
 
 /** Converts etcd's key and exclusive range end. A single zero byte means the end of all keys. */

@@ -94,7 +94,7 @@ function shownStatus(status: MemberStatus): Partial<Of<typeof Maintenance.status
   };
 }
 
-/** As Go prints the message. */
+/** Formats an alarm as Go prints its message. */
 function shownAlarm({ kind, memberId }: Alarm): string {
   return `memberID:${BigInt(`0x${memberId}`)} alarm:${kind === 'noSpace' ? 'NOSPACE' : 'CORRUPT'} `;
 }

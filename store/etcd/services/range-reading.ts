@@ -47,7 +47,7 @@ export interface RangeSource {
   /** Resolves when this member has applied all writes that completed before the call. */
   readonly catchUp: () => Promise<unknown>;
   readonly memory: HeldMemory;
-  /** Its signal cancels queued and long reads. */
+  /** The gRPC call, whose signal cancels queued and long reads. */
   readonly call: Pick<Call<never>, 'signal'>;
 }
 
@@ -190,7 +190,7 @@ async function listInParts(
   }
 }
 
-/** Both steps can take long without a leader, so they run before a read slot is taken. */
+/** Authorizes and catches up before a read slot is taken: both can take long without a leader. */
 async function prepare(
   { store, catchUp }: RangeSource,
   { range }: RangeOperation,

@@ -45,7 +45,7 @@ async function catchUp({ store, clock, health, knowsLeader }: ServedMember): Pro
   }
 }
 
-/** A restarted member may still be replaying its log, with its changes to users. */
+/** Waits until all committed entries are applied: a replay may still have changes to users. */
 async function applyCommitted({ store, clock }: ServedMember, signal: AbortSignal): Promise<void> {
   for (let waitedMs = 0; waitedMs < REPLAY.waitMsMax; waitedMs += REPLAY.pollMs) {
     const { appliedIndex, commitIndex } = await store.status();

@@ -16,7 +16,7 @@ type WatchRequest = Of<typeof Watch.watch.request>;
 
 /** -1: it names no watch. */
 const NO_WATCH = 'ffffffffffffffff';
-/** An idle one takes about a kilobyte. */
+/** The most watches of one stream. An idle watch takes about a kilobyte. */
 const WATCHES_MAX = 131_072;
 const FIRST_KEY = Uint8Array.of(0);
 

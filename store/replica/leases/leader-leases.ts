@@ -54,7 +54,9 @@ export class LeaderLeases implements ServedLeases {
     return { revision: this.#options.revision(), leaseIds };
   }
 
-  /** Part of a renewal, so it waits for no apply. The response has no times. */
+  /**
+   * Finds a key of the lease outside `ranges`, for a renewal: it awaits no apply, and has no times.
+   */
   #firstOutside(leaseId: string, { ranges }: Pick<KeySet, 'ranges'>): Promise<LeaseTimeToLive> {
     const { keeper, revision, store } = this.#options;
     const except = new KeySet(ranges);

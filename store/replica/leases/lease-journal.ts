@@ -11,7 +11,7 @@ export interface LeaseJournal {
   begin(term: number, leftMs: ReadonlyMap<string, number>): void;
   /** The lease was granted or renewed. */
   extend(leaseId: string, leftMs: number): void;
-  /** Its end is about to be proposed, after which another lease may take its id. */
+  /** The lease's end is about to be proposed, after which another lease may take its id. */
   forget(leaseId: string): void;
   /** A proposal to expire leases has settled. */
   onExpiry(): void;

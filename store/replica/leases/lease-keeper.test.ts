@@ -13,7 +13,7 @@ const leaseId = '7';
 const revision = 1 as Revision;
 const LEASE = { leaseId, ttlSeconds: 5, remainingSeconds: 5 };
 
-/** Its timers start with `keeper.termApplied(1)`. Its log applies nothing. */
+/** A leader whose timers start with `keeper.termApplied(1)`. Its log applies nothing. */
 function newLeader(...initial: readonly Lease[]) {
   const simulator = new Simulator('keeper');
   const { clock } = simulator.process('member');

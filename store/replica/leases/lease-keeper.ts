@@ -159,7 +159,9 @@ export class LeaseKeeper {
     return leading;
   }
 
-  /** The limit keeps a stream of rejected renewals from holding a lease for ever. */
+  /**
+   * Whether a renewal holds off expiry. The hold is bounded, or rejected ones could last for ever.
+   */
   #isHeld(leaseId: string, deadlineMs: number): boolean {
     const { clock, deadlineMs: holdMsMax } = this.#options;
     return this.#holds.has(leaseId) && clock.monotonicMs() < deadlineMs + holdMsMax;

@@ -26,7 +26,7 @@ export class UnappliedLeases {
   readonly #term: number;
   readonly #appliedIndex: () => number;
   readonly #changes = new Map<string, LeaseChange[]>();
-  /** The same changes in the order of the log, to forget them once they are applied. */
+  /** The entries of `#changes` in the order of the log, to forget them once they are applied. */
   readonly #order: { readonly index: number; readonly leaseId: string }[] = [];
   #readIndex = 0;
   #authIndex = 0;

@@ -25,7 +25,7 @@ export interface LocalStoreOptions {
   readonly memberId?: string;
   /** How much history is kept; 0 (the default) keeps all. */
   readonly historyKeptMs?: number;
-  /** This many revisions outlast `historyKeptMs`. */
+  /** The number of revisions that are kept even if they are older than `historyKeptMs`. */
   readonly historyKeptRevisionsMin?: number | undefined;
   /** How often an idle watch gets progress; every 10 minutes by default. */
   readonly watchProgressMs?: number;

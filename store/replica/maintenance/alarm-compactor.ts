@@ -23,7 +23,7 @@ export interface AlarmCompactorOptions {
 
 const KEPT_STEPS = 4;
 
-/** Only the leader proposes. */
+/** Compacts the history while a NOSPACE alarm is raised. Only the leader proposes. */
 export class AlarmCompactor implements Job {
   readonly #options: AlarmCompactorOptions;
   /** The revision at each of the last steps, newest first. */

@@ -28,7 +28,10 @@ export interface AutoCompactorOptions {
   readonly fail: (error: unknown) => void;
 }
 
-/** Notes per `everyMs`, or else per kept period, which history outlasts by about a tenth. */
+/**
+ * How often the revision is noted per `everyMs`, or else per kept period. History outlasts that
+ * period by about a tenth.
+ */
 const NOTES_PER_PERIOD = 10;
 /** How often revisions are counted by default. */
 const COUNT_EVERY_MS = 10_000;

@@ -20,7 +20,7 @@ const ENGINE_OVERHEAD = 17 / 16;
 export class CountedSize {
   #bytes: number;
   #grownBytes: number;
-  /** Whether the first sample was cut, since it may have been mostly superseded copies. */
+  /** Whether the first sample was capped, since it may have been mostly superseded copies. */
   #isGuess: boolean;
 
   /** Without an earlier sample, no more than `trustedBytesMax` are counted. */

@@ -25,11 +25,11 @@ export interface JobRule {
   readonly retryMs?: number;
   /** The delay is longer by up to this share, so that members do not all run it together. */
   readonly jitter?: number;
-  /** It does not start during a step of these. */
+  /** The job does not start while one of these jobs is in a step. */
   readonly waitsFor?: readonly JobName[];
-  /** Its start aborts a step of this job that pins removed records. */
+  /** A job whose step is aborted when this one starts, if that step pins removed records. */
   readonly aborts?: JobName;
-  /** It lets the retry of such a step finish without pauses, or it could abort every one. */
+  /** Lets a retry of the `aborts` job finish without pauses instead, or it might never finish. */
   readonly hurriesRetry?: true;
 }
 
@@ -46,7 +46,8 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   sweepReclaim: { delayMs: 0, aborts: 'scrub', hurriesRetry: true },
   // Lists have to skip the records that a sweep has passed until those are reclaimed.
   sweep: { delayMs: 0, waitsFor: ['sweepReclaim'] },
-  // A sweep's step includes one of these. Watches can sweep faster than `sweepReclaim` follows.
+  // A step of `sweep` also does a slice of compaction. This job does not wait for `sweepReclaim`,
+  // since watches can sweep faster than that follows.
   compaction: { delayMs: 0, waitsFor: ['sweep'] },
   wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
   // A slice takes about two milliseconds: a fiftieth of the time at most.

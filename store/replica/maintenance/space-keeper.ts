@@ -23,11 +23,14 @@ export interface SpaceKeeperOptions {
 
 /** The alarm clears below this share of the quota, so that it does not flap. */
 const ROOM = 0.9;
-/** Rewriting everything is worth it when the state has grown by half beyond its new data. */
+/** A full rewrite is worth it once the state is this many times the size of its data. */
 const GROWTH = 1.5;
-/** Unless less than this share was removed: then there is little to free. */
+/** `GROWTH` counts only if more than this share was removed. Otherwise there is little to free. */
 const BLOAT_SHARE = 0.1;
-/** It is also worth it when half was removed: LevelDB never merges files that no write touches. */
+/**
+ * A rewrite is also worth it once this share was removed: LevelDB never merges files that no write
+ * touches.
+ */
 const REMOVED_SHARE = 0.5;
 const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
 /**
@@ -106,7 +109,7 @@ export class SpaceKeeper {
     alarms.set({ kind: 'noSpace', memberId }, isFull);
   }
 
-  /** A state that starts near the quota without an alarm may have been deleting. */
+  /** The current state's counter. Without an alarm, a start near the quota may follow a delete. */
   #sizeOf(sample: SizeSample, isUp: boolean): CountedSize {
     const { state, quotaBytes } = this.#options;
     if (this.#counted?.of !== state.current) {
@@ -130,7 +133,7 @@ export class SpaceKeeper {
     return isUp ? 'rewrite' : 'reclaim';
   }
 
-  /** A pass keeps the disk busy for minutes, so new data must not be taken for waste. */
+  /** Whether a pass is worth its minutes of disk work. New data must not be taken for waste. */
   #isWasteful(bytes: number): boolean {
     const { current } = this.#options.state;
     const removedBytes = current.removedBytes() - this.#removedBytes;

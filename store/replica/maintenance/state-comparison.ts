@@ -41,7 +41,7 @@ export interface StateComparisonOptions {
 
 /** How long to wait for a majority before raising the alarm. Members that are down never reply. */
 const MAJORITY_TIMEOUT_MS = 3_000;
-/** The points of one message. */
+/** How many of the oldest buffered hashes are kept when new ones arrive: one message's worth. */
 const OLDEST_KEPT = 2;
 
 /** A hash mismatch, with the hash that each member has reported. */

@@ -3,12 +3,15 @@ import { isStoreError, type StoreError } from '../../errors';
 import type { ServedState } from '../replica-state';
 import type { Job, Jobs } from './scheduler';
 
-/** Less is checked in a few milliseconds, and each flush makes a file that is merged later. */
+/**
+ * An idle state is flushed only from this many unflushed bytes on. A start checks fewer in a few
+ * milliseconds, and each flush makes a file that must be merged later.
+ */
 const IDLE_FLUSH_BYTES_MIN = 1024 * 1024;
 
 /**
- * Those of every store. Their slices share the state's queue, so applies run between them.
- * `turn` is awaited before each slice that removes records.
+ * The jobs that every store runs. Their slices share the state's queue, so applies run between
+ * them. `turn` is awaited before each slice that removes records.
  */
 export function stateJobs(state: ServedState, turn?: () => Promise<void> | undefined): Jobs {
   const inTurn = (slice: () => Promise<unknown>) => () => turn?.()?.then(slice) ?? slice();

@@ -5,7 +5,9 @@
 import type { MemberId, PeerTransport } from '../../../raft';
 import type { MemberKeys } from '../../wire';
 
-/** The other application data is protobuf, which never begins with this byte. */
+/**
+ * The first byte of a relayed message. Other application data is protobuf, and never starts with 0.
+ */
 const MARK = 0;
 
 /** Older releases get nothing, since they would log it as malformed. */

@@ -4,7 +4,7 @@ import { SESSION_SCHEMA_VERSION } from '../../mvcc';
 import { askEndpoint, withLogin, type KnownMembers } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
 
-/** Well below the time that a rebuilding member waits for its snapshot. */
+/** The timeout of a status request; well below a rebuilding member's wait for its snapshot. */
 const STATUS_TIMEOUT_MS = 3_000;
 
 export function knownMembers(

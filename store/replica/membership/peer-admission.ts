@@ -26,10 +26,12 @@ import type { AuthEvidence } from './auth-evidence';
 type PeerAdmission = NonNullable<PeerTransportOptions['admission']>;
 type Hello = Parameters<PeerAdmission['judge']>[0];
 
-/** A login costs a bcrypt hash, and the response needs a leader. */
+/**
+ * The timeout of a ticket request: a login costs a bcrypt hash, and the response needs a leader.
+ */
 const TICKET_TIMEOUT_MS = 10_000;
 
-/** Of peers that were removed, or that this member does not list yet. */
+/** How many hellos are kept of peers that were removed, or that this member does not list yet. */
 const UNLISTED_KEPT = 16;
 
 /** What an admission reads, and how it stops its member. */
@@ -41,7 +43,7 @@ interface AdmissionParts {
   readonly fail: (error: unknown) => void;
 }
 
-/** Both sides of a handshake: it checks the proofs of others, and gets this member's. */
+/** Handles both sides of a handshake: checks the proofs of peers, and gets this member's own. */
 export class MemberAdmission implements PeerAdmission {
   readonly fingerprint: string;
   readonly #parts: AdmissionParts;
@@ -132,7 +134,7 @@ export class MemberAdmission implements PeerAdmission {
     return true;
   }
 
-  /** Also without a login: the response tells a denial from a peer that lags. */
+  /** Asks a peer for a ticket, even without a login: the response tells a denial from a lag. */
   async #ask(address: string): Promise<void> {
     this.#isAsking = true;
     const { config, network, clock } = this.#parts.options;
@@ -146,7 +148,7 @@ export class MemberAdmission implements PeerAdmission {
   }
 
   /**
-   * The state of a new member does not show that authentication is enabled, and its hello would
+   * Whether to assume authentication. A new member's state does not show it, and its hello would
    * give its ticket away. Only a peer that admits it without a ticket shows that none is needed.
    */
   #expectsAuthentication(): boolean {
@@ -176,7 +178,7 @@ export class MemberAdmission implements PeerAdmission {
     return last.isOld && last.logId === logId;
   }
 
-  /** A member with TLS dials such a peer without it. */
+  /** Whether a peer has an `http:` URL, which even a member with TLS dials without it. */
   #hasPlainUrl(memberId: string): boolean {
     const { options, state } = this.#parts;
     const peers = peersOf(state.current.members(), options.config.peers);

@@ -107,7 +107,7 @@ export class ReplicaMembership implements Membership {
     });
   }
 
-  /** One at a time with separate ports, where a change may rewrite the others' addresses. */
+  /** Commits an address. With separate ports, changes run in series: one may rewrite the others. */
   #changeAddress(
     wanted: Extract<MemberChange, { address: string }>,
     commit: (address: string) => Promise<unknown>,

@@ -125,13 +125,13 @@ export class ClientWrites {
     return shownAlarms(state.current.alarms(), state.current.members().members);
   }
 
-  /** Under a `corrupt` alarm no write is accepted, so none may move the format. */
+  /** Whether only the quota blocks writes. Under a `corrupt` alarm, none may move the format. */
   #isFull(): boolean {
     const alarms = this.#options.state.current.alarms();
     return hasAlarm(alarms, 'noSpace') && !hasAlarm(alarms, 'corrupt');
   }
 
-  /** This member may lag behind the one that opened the session. */
+  /** Submits after catching up: this member may lag behind the one that opened the session. */
   #submitLater(body: CommandBody, attempt: WriteAttempt): Promise<CommandResult> {
     const { state, catchUp } = this.#options;
     return catchUp().then(() => {

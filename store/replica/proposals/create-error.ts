@@ -11,5 +11,5 @@ const CODES: Readonly<Record<FailureKind, StoreErrorCode>> = {
   unknownOutcome: 'STORE_TIMEOUT',
 };
 
-/** For `raft/service`. */
+/** Creates the store's error for a failure in `raft/service`. */
 export const createError: CreateError = (kind, message) => storeError(CODES[kind], message);

@@ -46,7 +46,10 @@ export function checkTxnLimits(
   return attempt.isRepeat === true ? (checkTxn(txn) ?? sessionExpired(error.message)) : error;
 }
 
-/** A repeat's outcome is unknown: a member with higher limits may have taken the first attempt. */
+/**
+ * Checks this member's size limit. A repeat's outcome is unknown: a member with higher limits may
+ * have taken the first attempt.
+ */
 export function checkMemberBytes(
   bytes: number,
   bytesMax: number,
@@ -75,7 +78,7 @@ export function checkEntryBytes(txn: Txn): StoreError | undefined {
   return storeError('STORE_TOO_LARGE', `Request too large: it has ${compares} compares in all`);
 }
 
-/** No format has larger changes of users and roles, whatever a member's limit on requests. */
+/** Checks a change of users or roles against a fixed size limit, whatever the member's own. */
 export function checkAuthBytes(change: AuthChange): StoreError | undefined {
   return checkRequestBytes(fieldBytes(change), RAFT_LIMITS.oldEntryBytesMax - HEADER_BYTES);
 }

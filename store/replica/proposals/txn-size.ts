@@ -36,14 +36,17 @@ export function isAlwaysBounded(txn: Txn, state: MeasuredState): boolean {
   return ranges === 0 && operationCount(txn) < measuredPairsMin(state);
 }
 
-/** Fewer pairs cannot exceed the limits in bytes, whatever their values. */
+/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
 function measuredPairsMin(state: MeasuredState): number {
   const { requestBytesMax } =
     state.schema() >= LATEST_SCHEMA_VERSION ? HIGHEST_LIMITS : STORE_LIMITS;
   return Math.floor(STORE_LIMITS.heldBytesPerTxnMax / requestBytesMax);
 }
 
-/** Deleted keys count too while a member may run a release up to 0.3.0, which loads them all. */
+/**
+ * Rejects a transaction that would read or hold too much. Deleted keys count too while a member may
+ * run a release up to 0.3.0, which loads them all.
+ */
 export async function requireBoundedTxn(
   txn: Txn,
   state: MeasuredState,

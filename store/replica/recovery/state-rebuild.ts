@@ -47,7 +47,7 @@ export function hasPeers(config: ReplicaConfig): boolean {
   return sourcesOf(config).length > 0;
 }
 
-/** The remembered members come first, since the settings may be those of the first start. */
+/** The peers to rebuild from. Remembered ones come first: the settings may be the first start's. */
 function sourcesOf({ memberId, peers, rememberedPeers = [] }: ReplicaConfig): ReplicaPeer[] {
   const configured = peers.filter(
     (peer) => !rememberedPeers.some(({ address }) => address === peer.address),

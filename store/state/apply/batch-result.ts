@@ -34,7 +34,7 @@ export interface BatchLimits {
 /** What one batch of entries did. */
 export interface BatchResult {
   readonly entries: readonly StateEntry[];
-  /** One for each entry, in order; undefined for entries without a command. */
+  /** A result for each entry, in order; undefined for entries without a command. */
   readonly results: readonly (CommandResult | undefined)[];
   readonly changes: readonly RevisionEvents[];
   /** The revisions that are not in `changes`, because their events are too many. */

@@ -14,20 +14,20 @@ import { currentKey, type CurrentRecord, type SweepQueue } from '../../mvcc';
 import { readCurrent } from '../read/current-column';
 import type { StateEntry } from './batch-result';
 
-/** A lookup from memory takes a tenth of this. */
+/** A lookup that takes this long counts as slow. One from memory takes a tenth of it. */
 const SLOW_MS = 0.25;
 /** What copying and verifying a large value adds, generously. */
 const BYTES_PER_MS = 256 * 1024;
-/** Prefetched keys are fast too, so it takes this many fast lookups to outweigh a slow one. */
+/** How many fast lookups outweigh a slow one. Many, because prefetched keys are fast too. */
 const SLOW_WEIGHT = 16;
-/** One or two slow lookups may have met a garbage collection. */
+/** Prefetching starts at three slow lookups: one or two may have met a garbage collection. */
 const COLDNESS_MIN = 3 * SLOW_WEIGHT;
 const COLDNESS_MAX = 128 * SLOW_WEIGHT;
-/** Few enough to be still cached when they are used. */
+/** The keys of one prefetch: few enough to be still cached when they are used. */
 const PREFETCHED_KEYS = 256;
-/** Larger values end their batches early, and so do not block for long. */
+/** A prefetch stops at this size. Large values end their batches early, so they block briefly. */
 const PREFETCHED_BYTES = 8 * 1024 * 1024;
-/** Each is one short job, so even with four threads a sync waits for only two. */
+/** Parallel reads of a prefetch. Each is short, so with four threads a sync waits for only two. */
 const READS_AT_ONCE = 8;
 const STOPPED_CLOCK: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 };
 
@@ -104,7 +104,7 @@ export class KeyLookups {
   }
 }
 
-/** Ranges are read on the engine's threads anyway. */
+/** The single keys that a command names. Ranges are read on the engine's threads anyway. */
 function singleKeysOf(step: CommandBody | Operation): readonly Uint8Array[] {
   if (step.kind === 'put') return [step.key];
   if (step.kind !== 'txn') return 'range' in step && 'key' in step.range ? [step.range.key] : [];

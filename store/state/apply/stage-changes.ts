@@ -134,7 +134,7 @@ class DeletedRecords {
     if (found !== count) throw corrupt(engine.location, `a range has ${found} of ${count} keys`);
   }
 
-  /** Resolves with their number, if they fit. */
+  /** Loads the records of a lease's keys. Resolves with their number, if they fit. */
   async addAttached(leaseId: string): Promise<number> {
     const { engine, sweeps, lookups } = this.#stored;
     const before = this.#keys;

@@ -17,7 +17,7 @@ export interface HashPoint {
 }
 
 const INTERVAL = 256;
-/** Covers up to 262,144 entries, by which the sweeps of one member may lag behind another's. */
+/** The hashes kept. They cover up to 262,144 entries, by which a member's sweeps may lag. */
 const KEPT = 1024;
 
 /** Whether the hash after this entry is kept. */

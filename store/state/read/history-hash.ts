@@ -42,7 +42,7 @@ export async function hashHistory(history: HashedHistory): Promise<number> {
   return sum;
 }
 
-/** The event loop has a turn between two chunks. */
+/** Passes each record of a namespace to `take`. The event loop has a turn between two chunks. */
 async function scan(
   { engine, view, swept }: HashedHistory,
   namespace: number,

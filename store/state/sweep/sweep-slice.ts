@@ -100,7 +100,7 @@ async function sweepRanges(sweep: Sweep, slice: Sweeping): Promise<SweepCursor |
   return undefined;
 }
 
-/** Usually none of the deleted keys was written again, which saves a read for each range. */
+/** Whether a deleted key was written again. Usually not, which saves a read for each range. */
 async function hasShadows({ main }: Sweep, slice: Slice): Promise<boolean> {
   const bounds = shadowBounds(main, { start: slice.sweeps.cursor.key, end: undefined });
   const { entries } = await take({ ...slice, limits: { keysMax: 1, bytesMax: 1 } }, bounds);

@@ -63,11 +63,14 @@ export interface SweeperOptions {
 
 /** A slice is this much smaller than a batch, since it delays every apply while sweeps last. */
 const SLICES_PER_BATCH = 4;
-/** A put can cause three: its new log CRC, the sweep of its key, and that sweep's log CRC. */
+/**
+ * Records swept per applied change. A put can cause three: its new log CRC, the sweep of its key,
+ * and that sweep's log CRC.
+ */
 const RECORDS_PER_CHANGE = 4;
-/** Less is not worth reclaiming. */
+/** The smallest swept range, in removed bytes, that is worth reclaiming. */
 const PIECE_BYTES_MIN = 32 * 1024 * 1024;
-/** Each estimate is a trip to the engine's threads. */
+/** The most ranges whose size is estimated. Each estimate is a trip to the engine's threads. */
 const ESTIMATED_RANGES_MAX = 256;
 
 /** A range that a sweep has passed, with the bytes that it removed there. */
@@ -164,7 +167,7 @@ export class Sweeper {
     return current;
   }
 
-  /** Reading it can take long, so that fails once the state is closed or `signal` aborts. */
+  /** A view with all sweeps done. Its long reads fail once the state closes or `signal` aborts. */
   sweptView(view: ReadView, signal?: AbortSignal): SweptView {
     const { engine, isClosed } = this.#options;
     return new SweptView(engine, view, () => {
@@ -192,7 +195,7 @@ export class Sweeper {
     return this.#pieces.length > 0;
   }
 
-  /** LevelDB would otherwise make each list of the range skip all the records swept so far. */
+  /** Reclaims a swept range, or LevelDB would make each list skip all the records swept so far. */
   async reclaimPiece(): Promise<void> {
     const piece = this.#pieces.shift();
     // The engine cuts it only if there is much live data between its ranges.

@@ -4,7 +4,7 @@ import { ANONYMOUS, type AuthTable, type Caller } from '../../auth';
 import type { ServedStore } from '../server/watch-source';
 
 interface NamedCaller extends Caller {
-  /** Its JWT predates a change of users or roles. As in etcd, it then opens no key. */
+  /** The caller's JWT predates a change of users or roles. As in etcd, it then opens no key. */
   readonly isOutdated?: boolean;
 }
 

@@ -40,8 +40,9 @@ export function lastingReader(
 }
 
 /**
- * A member that lags admits a login whose password has already changed. Any change that it applies
- * before it has caught up therefore counts as earlier than the watch, which need not wait for that.
+ * Checks a login that a lagging member may have admitted after its password changed. Any change
+ * that it applies before it has caught up therefore counts as earlier than the watch, which need
+ * not wait for that.
  */
 function revokedAtStart(store: ServedStore, identity: Identity, user: string): () => boolean {
   const hashOf = (): string | undefined => store.auth().users.get(user)?.passwordHash;

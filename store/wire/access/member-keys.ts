@@ -14,7 +14,7 @@ import type { AuthTable } from '../../auth';
 
 /** Per member: tokens stay valid through three of its restarts. */
 const KEYS_KEPT = 4;
-/** Of members that were removed, or that this one does not list yet. */
+/** How many members' keys are kept although they were removed, or are not listed here yet. */
 const UNLISTED_KEPT = 16;
 const KEY_ID_LENGTH = 8;
 /** Stands for the key of a process of 0.4.0 or older. */

@@ -80,7 +80,7 @@ export class UserLeases implements ServedLeases {
     }
   }
 
-  /** Undefined for a caller with full access, whose permissions are not consulted. */
+  /** The keys that the caller may access; undefined for a caller with full access. */
   async #granted(access: 'readable' | 'writable'): Promise<KeySet | undefined> {
     let granted: KeySet | undefined;
     await this.#admit((rights) => {

@@ -88,7 +88,9 @@ export class UserStore {
     return this.#read(reading({ key }), () => this.#store.get(key, options));
   }
 
-  /** Parts leave before the check that follows a read, so each is authorized by itself. */
+  /**
+   * Lists a range. Parts leave before the check after the read, so each is authorized by itself.
+   */
   async list(
     ...[range, options]: Parameters<ServedStore['list']>
   ): ReturnType<ServedStore['list']> {
@@ -145,7 +147,7 @@ export class UserStore {
     return this.#command(rootAlone, (store) => store.compact(revision, attempt), attempt);
   }
 
-  /** Proposed without its user, because apply would admit only root. */
+  /** Opens a session for any user. It is proposed without one: apply would admit only root. */
   async openSession(): Promise<Session | undefined> {
     await this.auth(anyUser);
     return this.#store.openSession();
@@ -216,7 +218,7 @@ export class UserStore {
     return this.#store.auth();
   }
 
-  /** The same for any caller, because clients that sign tokens need the auth revision. */
+  /** Reads the auth table for any caller: clients that sign tokens need the auth revision. */
   authForAll(): Promise<AuthTable> {
     return this.auth(anyCaller);
   }
@@ -337,7 +339,7 @@ export class UserStore {
     if (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
   }
 
-  /** A password is checked first, which needs no leader. */
+  /** Authorizes the caller, and catches up before a denial. Checking a password needs no leader. */
   async #catchUp(need: Need): Promise<void> {
     await this.#identity.verify?.();
     if (this.#refusedTo(need) === undefined) return;

@@ -134,7 +134,7 @@ export class ClientChannel {
     );
   }
 
-  /** Every message with an id awaits a response. */
+  /** Numbers a message, and starts the stall timer: every message with an id awaits a response. */
   #nextId(): number {
     this.#lastId += 1;
     this.#stalls.start();
@@ -147,7 +147,7 @@ export class ClientChannel {
     return ids.length === 0 ? undefined : Math.min(...ids);
   }
 
-  /** Opening twice only leaves an unused session, so it is retried like a read. */
+  /** Opens a session. A repeat only leaves an unused one, so it is retried like a read. */
   async #openSession(): Promise<Session | undefined> {
     const response = await this.requests.request({ kind: 'openSession' }, 'read');
     return response.kind === 'session' ? response.session : undefined;

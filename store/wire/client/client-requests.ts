@@ -17,7 +17,7 @@ import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
 const RETRY_DELAY_MS = 50;
-/** An attempt that the deadline cuts off would hide the full disk and the outcome. */
+/** On a full disk, retries stop this early: one that the deadline cuts off would hide the cause. */
 const NO_SPACE_MARGIN_MS = 2_000;
 /** A client's writes are sent in the order of its calls. */
 const IN_ORDER = { flow: 'client' };
@@ -283,7 +283,7 @@ export class ClientRequests {
     return time.monotonicMs() + marginMs < pending.start.deadlineMs;
   }
 
-  /** Opening a session is a write, so a full disk is also why those that wait for one fail. */
+  /** If a full disk has rejected a session, records that as the cause for the writes that wait. */
   #sessionFailed(error: StoreError): void {
     if (error.code !== 'RAFT_NO_SPACE') return;
     for (const pending of this.#waiting) if (pending.needsSession) pending.lastError = error;

@@ -29,7 +29,7 @@ export interface ProgressWaiter {
 export class ClientWatch implements KvWatch {
   readonly range: KeyRange;
   readonly filter: Required<WatchFilter>;
-  /** Its number on the present connection; 0 without one. */
+  /** The watch's number on the present connection; 0 without one. */
   wireId = 0;
   readonly #client: WatchClient;
   readonly #deadline: () => number;

@@ -13,7 +13,7 @@ export type EndpointStatus = { readonly address: string } & (
   | {
       readonly reachable: false;
       readonly reason: string;
-      /** It responded, but requires a login that it did not get. */
+      /** The endpoint responded, but requires a login that it did not get. */
       readonly isDenied?: true;
     }
 );

@@ -17,7 +17,7 @@ const SEEK_INTERVAL_MS = 500;
 const SEEK_MAX_MS = 8_000;
 /** After this long without suspicion the standby is closed, and the silence factor reset. */
 const CALM_MS = 10_000;
-/** Two checks are one election timeout. */
+/** Stall checks after which a replica is suspect. Two are one election timeout. */
 const SUSPECT_CHECKS = 2;
 
 /** What the search needs of the client's connections. */
@@ -100,7 +100,7 @@ export class FailoverSearch {
     this.closeStandby();
   }
 
-  /** Another connection is current now, or the client closes. */
+  /** Ends the search, because another connection is current now or the client closes. */
   reset(): void {
     this.#isStalled = false;
     this.#cancelSeek?.();

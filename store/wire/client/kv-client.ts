@@ -73,7 +73,7 @@ export interface KvClient extends TxnKv, Membership {
 
 /** A {@link KvClient} whose requests its owner can end early. */
 export interface AbortableKvClient extends KvClient {
-  /** The same client, with requests that end when `signal` aborts. */
+  /** A view of this client whose requests end when `signal` aborts. */
   withSignal(signal: AbortSignal | undefined): KvClient;
   /** With a `failure`, all requests and watches throw that, now and later. */
   close(failure?: StoreError): void;

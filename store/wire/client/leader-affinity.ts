@@ -8,7 +8,7 @@ import type { MemberStatus } from '../../kv';
 import { clientAddressOf, type Membership } from '../../membership';
 import type { ReplicaSelector } from './replica-selector';
 
-/** This many writes within one window trigger a check. There is at most one per window. */
+/** The number of writes within one window that triggers a check, at most once per window. */
 const WRITES_MIN = 20;
 const WINDOW_MS = 2_000;
 

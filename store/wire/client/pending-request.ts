@@ -18,7 +18,7 @@ import type { OpenSession } from './write-sessions';
  */
 export type RequestKind = 'read' | 'write' | 'once';
 
-/** This attempt certainly did nothing, and another replica may succeed. */
+/** Errors of an attempt that certainly did nothing. Another replica may succeed. */
 const NOT_SERVED: ReadonlySet<StoreErrorCode> = new Set([
   'STORE_STOPPED',
   'RAFT_NO_LEADER',
@@ -26,17 +26,17 @@ const NOT_SERVED: ReadonlySet<StoreErrorCode> = new Set([
   'RAFT_PROPOSAL_DROPPED',
   'RAFT_NO_SPACE',
 ]);
-/** This attempt may have taken effect, and another one may succeed. */
+/** Errors of an attempt that may have taken effect. Another one may succeed. */
 const UNDECIDED: ReadonlySet<StoreErrorCode> = new Set(['RAFT_LEADER_CHANGED', 'STORE_TIMEOUT']);
 
-/** These can describe the replica or the present permissions, and not an earlier attempt. */
+/** Errors that can describe the replica or the present permissions, and not an earlier attempt. */
 const OF_THE_REPLICA: ReadonlySet<StoreErrorCode> = new Set([
   'STORE_OVERLOADED',
   'STORE_CORRUPT',
   'STORE_AUTH_REFUSED',
 ]);
 
-/** These are repeated like reads, but have an outcome like writes. */
+/** Requests that are repeated like reads, but have an outcome like writes. */
 const MEMBER_CHANGES: ReadonlySet<ClientBody['kind']> = new Set([
   'memberAdd',
   'memberPromote',
@@ -44,7 +44,7 @@ const MEMBER_CHANGES: ReadonlySet<ClientBody['kind']> = new Set([
   'memberMove',
 ]);
 
-/** A table so busy that it evicts each new session before its first write must not block writes. */
+/** The most sessions tried for one write, or a table that evicts each new one would block it. */
 const SESSIONS_PER_WRITE_MAX = 2;
 
 /** The most that the wire's field holds. */
@@ -137,7 +137,7 @@ export class PendingRequest {
     return { writeId, isRepeat: writeId !== undefined && this.#isInDoubt, timeoutMs };
   }
 
-  /** Its current attempt will get no response. `mayTakeEffect` unless it never left. */
+  /** Gives up on the current attempt's response. `mayTakeEffect` is true unless it never left. */
   abandon(mayTakeEffect: boolean): void {
     this.connection = undefined;
     this.isSent = false;
@@ -145,7 +145,7 @@ export class PendingRequest {
     if (mayTakeEffect && this.start.kind !== 'read') this.#isInDoubt = true;
   }
 
-  /** Its current attempt has failed. Returns whether another may succeed. */
+  /** Records that the current attempt has failed. Returns whether another may succeed. */
   failed(error: StoreError): boolean {
     this.lastError = error;
     this.abandon(UNDECIDED.has(error.code));

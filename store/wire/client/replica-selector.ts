@@ -53,7 +53,7 @@ export interface SelectorOwner {
   beforeFlush(connection: ClientConnection): void;
   /** The connection has closed, so its requests in flight will get no response. */
   onLost(connection: ClientConnection, reason: string): void;
-  /** It is still open, but its requests should be repeated on the current connection. */
+  /** The connection is still open, but its requests should be repeated on the current one. */
   onAbandoned(connection: ClientConnection): void;
   /** An idle connection was pinged, and the response is awaited like any other. */
   onPing(): void;

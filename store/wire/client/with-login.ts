@@ -5,7 +5,7 @@ import { writeClientMessage } from '../codec/client-codec';
 import { MessageBuffer } from '../../../base/protobuf';
 import type { Login } from '../messages';
 
-/** A replica of an older release gets no login, since it would close the connection. */
+/** Logs in on each dialled link. An older replica gets no login: it would close the connection. */
 export function withLogin(network: Network, login: Partial<Login>): Network {
   const body = { kind: 'logIn', user: '', password: '', isMember: false, ...login } as const;
   return {

@@ -17,7 +17,7 @@ const LATEST: WireRead = {
   seenRevision: 0 as Revision,
 };
 
-/** To ignore a part of a selection would return the wrong pairs. */
+/** Unknown fields of a selection are rejected: ignoring them would return the wrong pairs. */
 const DECODING: DecodeOptions = { rejectsUnknownFields: (type) => type === proto.Selection };
 
 /** Appends one message to a frame. An invalid one throws a `RangeError` and appends nothing. */

@@ -27,7 +27,7 @@ export type RequestStore = Pick<
   | ('transferLeadership' | 'membership' | 'atLeader')
 >;
 
-/** Tells only that the member has started. */
+/** The placeholder for a hidden log ID. It tells only that the member has started. */
 const HIDDEN_LOG_ID = 'ffffffffffffffff';
 
 /** What a server needs to authenticate its clients. */
@@ -142,7 +142,7 @@ export class ConnectionAccess {
     return { ...body, session: { ...body.session, token: this.#masked(body.session.token) } };
   }
 
-  /** A write that authentication overtook was proposed without its user, and may be sent again. */
+  /** The error as the client gets it. A write that `auth enable` overtook may be sent again. */
   failure(error: StoreError): StoreError {
     if (this.#name === undefined || error.details['reason'] !== 'userNameEmpty') return error;
     return authRefused('authRevisionOld', 'authentication was enabled');

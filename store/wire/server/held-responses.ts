@@ -8,7 +8,10 @@ import type { StoreError } from '../../errors';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ServerBody } from '../messages';
 
-/** Well above the level at which watches pause, and with the largest response below the link's. */
+/**
+ * Responses are held above this link backlog. It is well above the level at which watches pause,
+ * and leaves room for the largest response below the link's own limit.
+ */
 const LINK_BYTES_MAX = 4 * WIRE_LIMITS.linkBufferedBytesMax;
 
 /** The queue of one connection. */

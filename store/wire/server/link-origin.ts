@@ -7,7 +7,7 @@ import type { ClientBody } from '../messages';
 /** A link on a plaintext port that peers and clients share may be either. */
 export interface LinkOrigin {
   readonly mayBePeer: boolean;
-  /** Its certificate proves that it is one. */
+  /** The link's certificate proves that the other end is a peer. */
   readonly isCertifiedPeer?: boolean;
   readonly mayBeClient: boolean;
   readonly scheme: 'http' | 'https';

@@ -22,7 +22,7 @@ export interface SnapshotReading {
 
 /** Which state to read. */
 export interface SnapshotRequest {
-  /** Otherwise the state includes every write that was acknowledged before the call. */
+  /** Accepts a stale state. Otherwise it includes every write acknowledged before the call. */
   readonly serializable: boolean;
   /** For a member of the cluster. A backup leaves the client sessions out. */
   readonly withSessions?: boolean;

@@ -91,7 +91,7 @@ export class ServerWatch implements WatchSink {
     this.#handle?.close();
   }
 
-  /** A client that waits for a whole revision cannot return credit before its last part. */
+  /** Whether events may be sent. A client that awaits a whole revision returns no credit before. */
   #hasWindow(): boolean {
     return this.#windowBytes > 0 || (this.#isInRevision && !this.#fragments);
   }

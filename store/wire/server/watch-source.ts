@@ -78,9 +78,11 @@ export type LeasedAttempt = WriteAttempt & { readonly leaseId?: string };
 
 /** What a member adds to a renewal. */
 export interface RenewalOptions {
-  /** It took authentication for disabled, and may lag. The leader rejects that if it is wrong. */
+  /**
+   * The forwarding member, which may lag, saw authentication disabled. The leader verifies that.
+   */
   readonly isUnchecked?: boolean;
-  /** Or it found that the caller may renew at this revision of users and roles. */
+  /** Set instead if that member found the renewal permitted at this revision of users and roles. */
   readonly authRevision?: number | undefined;
 }
 
@@ -147,7 +149,7 @@ export interface ServedStore
   auth(): AuthTable;
   changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }>;
   /**
-   * The same store, with its commands authorized for `caller` (S51). Reads and watches are not
+   * A view of the store whose commands are authorized for `caller` (S51). Reads and watches are not
    * checked.
    */
   as(caller: Caller): ServedStore;

@@ -14,7 +14,7 @@ export type WriteBody = Extract<
   }
 >;
 
-/** Serves one of them. */
+/** Serves a write request. */
 export function callWrite(
   store: RequestStore,
   body: WriteBody,
