@@ -24,7 +24,7 @@ import type { Workloads } from './workloads';
 
 /** The server's facilities that injected parts (RBAC, admission plugins) may use. */
 export interface ApiServerParts {
-  /** Its wall time is the cluster's; its timers are real. */
+  /** A clock with the cluster's wall time and real timers. */
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

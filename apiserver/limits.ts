@@ -11,11 +11,11 @@ export interface ApiServerLimits {
    * is set, or priority and fairness is off, it also limits the reads served at once.
    */
   readonly readRequestsInFlightMax: number;
-  /** The same for writes. */
+  /** Like `readRequestsInFlightMax`, for writes. */
   readonly writeRequestsInFlightMax: number;
   /** Queued reads, or writes, of one user. If set, also of one flow in a default priority level. */
   readonly requestsQueuedPerUserMax: number;
-  /** The same for all those users, or flows. */
+  /** Queued reads, or writes, of all the users or flows that `requestsQueuedPerUserMax` limits. */
   readonly requestsQueuedMax: number;
   /** How long a request may wait for a seat. */
   readonly requestQueueWaitMsMax: number;

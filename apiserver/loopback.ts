@@ -35,9 +35,9 @@ export interface LoopbackRequest {
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: Json;
-  /** Of a PATCH; `merge` by default. */
+  /** The type of a PATCH; `merge` by default. */
   readonly patchType?: PatchType;
-  /** Of a collection: the response has only the metadata of its items. */
+  /** Asks for only the metadata of a collection's items. */
   readonly isMetadataOnly?: boolean;
   /** The controller that sends it. The user agent and field manager are `keelson-` and its name. */
   readonly controller?: string;

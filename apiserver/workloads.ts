@@ -11,7 +11,7 @@ import type { Loopback } from './loopback';
 export interface WorkloadHost {
   /** Whether fault injection is enabled. Pod rules are ignored otherwise. */
   readonly hasFaults: boolean;
-  /** Such as `1.36`. */
+  /** The served Kubernetes version, such as `1.36`. */
   readonly kubernetesVersion: string;
   readonly gates: FeatureGates;
 }

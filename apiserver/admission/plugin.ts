@@ -9,7 +9,7 @@ import type {
 } from '../machinery/object';
 import type { Reinvocation } from './reinvocation';
 
-/** Another group or version under which the same objects can be written. */
+/** A group or version, other than the request's, under which the same objects can be written. */
 export interface EquivalentResource {
   readonly resource: GroupVersionResource;
   /** The kind of the request's subresource there. */
@@ -18,7 +18,7 @@ export interface EquivalentResource {
 
 /** Conversion and encoding of a request's objects. Each `kind` is its own or an equivalent one. */
 export interface AdmissionVersions {
-  /** The other versions that have the request's subresource, in order of preference. */
+  /** The resource's other versions that have the request's subresource, in order of preference. */
   readonly equivalents: readonly EquivalentResource[];
   /** Converts from the object's `apiVersion`. May call a webhook, and rejects if that fails. */
   convert(object: KubernetesObject, kind: GroupVersionKind): Promise<KubernetesObject>;

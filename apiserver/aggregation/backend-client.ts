@@ -53,7 +53,7 @@ export function authorityOf({ host, port }: Endpoint): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Both methods reject with an `HttpsError`. */
+/** Calls an aggregated API server. Its methods reject with an `HttpsError`. */
 export class BackendClient {
   readonly #options: BackendClientOptions;
 

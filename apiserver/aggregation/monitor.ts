@@ -37,7 +37,7 @@ export interface MonitoredService {
   object: KubernetesObject;
   /** Undefined if it is served locally. */
   readonly backend: Backend | undefined;
-  /** Of this server's last check. */
+  /** The result of this server's last check of the service. */
   result: ProbeResult | undefined;
   retryMs: number;
 }

@@ -27,7 +27,7 @@ export interface OwnedKind {
   readonly unowned?: readonly string[] | undefined;
   /** The only fields that the subresource shows, as `/scale` shows the replicas. Default: all. */
   readonly visible?: ((apiVersion: string) => FieldSet) | undefined;
-  /** Those fields as the subresource names them, for its conflicts. */
+  /** The `visible` fields under the subresource's own names, as its conflicts report them. */
   readonly shownAs?: FieldSet | undefined;
 }
 

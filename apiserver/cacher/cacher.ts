@@ -302,7 +302,7 @@ export class Cacher implements Storage {
     return selecting ? this.#page(request, selecting, revision) : this.#storage.list(request);
   }
 
-  /** Admission lists a few objects for most writes, which must not wait for a turn. */
+  /** Builds a page, starting at once: admission lists for most writes, and must not wait a turn. */
   #page(request: ListRequest, selecting: Work<Found>, revision: Revision): Eventual<StoredList> {
     const { parts } = this.#storage;
     return andThen(startNow(flowOf(parts, request), selecting, request.signal), (found) => {

@@ -47,7 +47,7 @@ export class Dispatcher {
     return [...this.#all];
   }
 
-  /** The watcher must begin with all changes whose dispatch has begun. */
+  /** Registers a watcher. Its initial events must include all changes whose dispatch has begun. */
   add(watcher: CacheWatcher): void {
     watcher.lastDispatch = this.#dispatches;
     this.#all.add(watcher);

@@ -67,7 +67,7 @@ export class HistoryLoader {
     }
   }
 
-  /** Not once the history has dropped events of its own: it is then as long as it may be. */
+  /** Whether loads are still allowed. A history that has dropped events is already at its limit. */
   #isOpen(): boolean {
     const { cache, clock } = this.#parts;
     return (

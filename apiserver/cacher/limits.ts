@@ -13,7 +13,7 @@ export interface CacherLimits {
   readonly historyLoadMs: number;
   /** How long a read waits for the cache to reach a revision (K7, K8). */
   readonly freshnessWaitMs: number;
-  /** The same for a single-object read, which then falls back to the store. */
+  /** How long a single-object read waits for the cache before it falls back to the store. */
   readonly objectWaitMs: number;
   /** Interval between progress requests while a read waits for a revision (K7). */
   readonly progressPeriodMs: number;
@@ -21,7 +21,7 @@ export interface CacherLimits {
   readonly exactUndoEventsMax: number;
   /** A list that began this long ago continues in the store, which may have compacted it (K13). */
   readonly continueCachedMs: number;
-  /** Its token expires at this age, even if the store still has the revision. */
+  /** A continue token expires at this age, even if the store still has the revision. */
   readonly continueExpiresMs: number;
   /** A watcher with more queued events is slow, and has a grace period to catch up. */
   readonly watcherQueueSoft: number;

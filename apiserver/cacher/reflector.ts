@@ -34,7 +34,10 @@ export interface ReflectorTarget {
   changed(processed: Processed, revision: Revision): Eventual<number>;
 }
 
-/** Above any client's share: consistent reads, admission and authorization wait for the caches. */
+/**
+ * The caches' scheduling level. It outweighs any client's, since consistent reads, admission and
+ * authorization wait for the caches.
+ */
 export const CACHE_LEVEL: Level = { name: 'watch-caches', weight: 200, isOwn: true };
 
 /**
@@ -42,7 +45,7 @@ export const CACHE_LEVEL: Level = { name: 'watch-caches', weight: 200, isOwn: tr
  * A single write thus reaches the cache at once, before its client can send the next request.
  */
 const UNPAUSED_BYTES_MAX = 128 * 1024;
-/** The other work, as the bytes that take as long to decode. */
+/** The fixed cost of applying an event, as the number of bytes that take as long to decode. */
 const EVENT_BYTES = 2 * 1024;
 const DELIVERY_BYTES = 128;
 

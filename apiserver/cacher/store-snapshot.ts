@@ -9,7 +9,7 @@ import {
 } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 
-/** Examining an object takes less time than a look at the clock. */
+/** Objects examined between two yields. Examining one takes less time than reading the clock. */
 export const OBJECTS_PER_STEP = 128;
 
 /** Objects by path. */

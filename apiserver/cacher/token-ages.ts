@@ -8,9 +8,9 @@ import { utf8 } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
 import type { Kv, Revision } from '../../store/index';
 
-/** A forgotten revision starts again at age 0. */
+/** How many revisions' ages are remembered. A forgotten revision starts again at age 0. */
 const REVISIONS_MAX = 256;
-/** Outside the prefix of the objects. */
+/** A key outside the objects' prefix, which is written and deleted to advance the revision. */
 const SCRATCH_KEY = utf8('expired_token_key');
 
 /** When the paginated lists of one resource began. */
@@ -28,7 +28,7 @@ export class TokenAges {
     this.#startedMs.set(revision, this.#clock.monotonicMs());
   }
 
-  /** Another API server's token ages from its first use here. */
+  /** The age of a revision's tokens. A token of another API server ages from its first use here. */
   ageMs(revision: number): number {
     const startedMs = this.#startedMs?.get(revision);
     if (startedMs !== undefined) return this.#clock.monotonicMs() - startedMs;

@@ -141,7 +141,7 @@ export class WatchCache {
     return this.#store.get(path)?.object;
   }
 
-  /** The same at a past revision; undefined if the history cannot reconstruct it (K22). */
+  /** Selects objects at a past revision; undefined if the history cannot reconstruct it (K22). */
   selectPast(selection: Selection, revision: Revision): Work<Found> | undefined {
     this.checkDecodable(selection.scope);
     const then = this.#history.undo(revision, this.#limits.exactUndoEventsMax);
@@ -249,7 +249,9 @@ export class WatchCache {
     return new ChangeEvent({ path, revision, current, previous, atMs: this.#clock.monotonicMs() });
   }
 
-  /** Logs no warning: its advice, such as to delete the key, would hit the present value. */
+  /**
+   * Decodes a past state without a warning, whose advice (delete the key) would hit the present.
+   */
   decodePast(pair: KeyValue): CacheEntry | ApiError {
     return this.#decode(pair, { ...this.#resource, warnings: undefined });
   }

@@ -46,7 +46,9 @@ interface Route {
 
 /** Sorting candidates costs about as much as walking over this many objects each. */
 const SORT_FACTOR = 4;
-/** An index has no snapshot, so its candidates are copied at once. This many take a millisecond. */
+/**
+ * The most candidates taken from an index: it has no snapshot, so they are copied at once (1 ms).
+ */
 const CANDIDATES_MAX = 20_000;
 
 /** The objects of one resource. */

@@ -27,7 +27,7 @@ interface Grammar {
   /** Binary operators, from the lowest precedence to the highest. */
   readonly levels: readonly (readonly BinaryOperator[])[];
   readonly lengthMax: number;
-  /** Of the tree. The checker and the evaluator recurse this deep. */
+  /** The maximum depth of the syntax tree. The checker and the evaluator recurse this deep. */
   readonly depthMax: number;
 }
 

@@ -46,7 +46,7 @@ export interface CelMap {
 
 /** How a schema changes the behaviour of a list or map. */
 export interface SchemaView {
-  /** The same value as plain JSON: without formats, escaped names and list types. */
+  /** The value as plain JSON: without formats, escaped names and list types. */
   plain(): CelValue;
 }
 
@@ -101,7 +101,7 @@ export interface Url extends Parsed<'url'> {
 /** An address of IPv4 or IPv6. */
 export interface Address extends Parsed<'ip'> {
   readonly family: 4 | 6;
-  /** Its bits as one number. */
+  /** The address as one number. */
   readonly bits: bigint;
 }
 

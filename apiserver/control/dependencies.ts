@@ -19,6 +19,6 @@ export interface ControlDependencies {
   readonly resources: ResourceTable;
   readonly services: ServiceResolver;
   readonly webhooks: WebhookClient;
-  /** Its requests bypass faults and the request log. */
+  /** The server's own client, whose requests bypass faults and the request log. */
   readonly loopback: Loopback;
 }

@@ -20,7 +20,7 @@ export function rangeQuery(
   throw badRequest(`${name} must be from ${min} to ${max}, got ${value}`);
 }
 
-/** One of `choices`; undefined if the parameter is absent. */
+/** Reads a parameter that must be one of `choices`; undefined if it is absent. */
 export function choiceQuery<Choice extends string>(
   query: URLSearchParams,
   name: string,

@@ -14,7 +14,7 @@ export function readMetadata(
   return readPages(client, path, (page) => page.forEach(take));
 }
 
-/** The same by pages. The next one is read once `take` has settled. */
+/** Calls `take` with each page of a collection's metadata. The next read waits for `take`. */
 export function readPages(client: Client, path: string, take: TakePage): Promise<void> {
   return inPages(client, { method: 'GET', path, query: UNCONVERTED }, take);
 }

@@ -54,7 +54,7 @@ function outdatedSelection({ start, predicate }: WatchRequest, since = '0'): Err
   return expired(`too old resource version: ${start.resourceVersion} (${since})`);
 }
 
-/** Not a generator, which would cost each event of each watcher several more turns. */
+/** Converts a watch's events. A generator would cost each event of each watcher more turns. */
 function convertedLocally(events: Events, reader: () => VersionReader): Events {
   const convert = (result: NextEvent): Eventual<NextEvent> => {
     if (result.done === true || result.value.kind === 'bookmark') return result;

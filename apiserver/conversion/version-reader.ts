@@ -87,8 +87,9 @@ export class VersionReader {
   }
 
   /**
-   * The same for watchers, which all get an event at once: waits for calls that already cover the
-   * objects. Other requests do not, because only a call of their own frees their in-flight seat.
+   * Converts objects for watchers, which all get an event at once: waits for calls that already
+   * cover the objects. Other requests do not, because only a call of their own frees their
+   * in-flight seat.
    */
   async readShared(
     sources: readonly Source[],

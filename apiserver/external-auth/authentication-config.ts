@@ -24,7 +24,7 @@ import { SIGNING_ALGORITHMS, type KeySource } from './issuer-keys';
 /** An identity provider, and how its tokens become users. */
 export interface JwtIssuer {
   readonly source: KeySource;
-  /** A token must name one of them. */
+  /** The accepted audiences. A token must name one of them. */
   readonly audiences: readonly string[];
   readonly algorithms: readonly string[];
   readonly userOf: FromClaims<UserInfo>;

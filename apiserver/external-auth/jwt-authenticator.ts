@@ -99,7 +99,7 @@ function checkPeriod({ exp, nbf }: JsonObject, nowMs: number): number {
   throw new TokenError('the token is not valid yet');
 }
 
-/** Some providers quote the number. NaN if it is no time. */
+/** A time claim in milliseconds; NaN if it is no time. Some providers quote the number. */
 function timeMs(seconds: Json | undefined): number {
   const isQuoted = typeof seconds === 'string' && /^\d+(\.\d+)?$/.test(seconds);
   return typeof seconds === 'number' || isQuoted ? Number(seconds) * 1000 : NaN;

@@ -48,7 +48,9 @@ export interface FeatureGates {
 
 /** What a user chooses. */
 export interface FeatureSettings {
-  /** Such as `1.34`, `1.34.x`, `v1.34.3+k3s1` or `latest`; `1.36` by default. */
+  /**
+   * The version to serve, such as `1.34`, `1.34.x`, `v1.34.3+k3s1` or `latest`. Default: `1.36`.
+   */
   readonly kubernetesVersion?: string | undefined;
   /** The gates that differ from that version's defaults. */
   readonly featureGates?: Readonly<Record<string, boolean>> | undefined;

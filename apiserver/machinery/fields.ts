@@ -73,7 +73,7 @@ export const valueAt: Accessor<Json | undefined> = (
   return find(value, path);
 };
 
-/** This is validation's hottest function, so the path is passed as an array and not spread. */
+/** The value at `path`. This is validation's hottest function, so the path is not spread. */
 function find(value: Json | undefined, path: readonly string[]): Json | undefined {
   let found = value;
   for (const name of path) {

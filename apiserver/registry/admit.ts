@@ -57,7 +57,7 @@ export async function admitMutating(
   return withValidManagedFields(toHub(parts.definition, mutated), write.object, context);
 }
 
-/** The same for `/scale`. Plugins see the Scale as sent, with the managers of its replicas. */
+/** Mutating admission of `/scale`. Plugins see the Scale as sent, with its replicas' managers. */
 export async function admitMutatingScale(
   parts: StoreParts,
   context: WriteContext,

@@ -21,7 +21,7 @@ export function specFinalizers(
 /** What happens to the dependents of a deleted object (K47). */
 export type PropagationPolicy = 'Background' | 'Foreground' | 'Orphan';
 
-/** These finalizers tell the garbage collector what to do before the object is removed (K48). */
+/** The finalizers that tell the garbage collector what to do before an object is removed (K48). */
 const COLLECTOR_FINALIZERS: Readonly<Record<PropagationPolicy, readonly string[]>> = {
   Background: [],
   Foreground: ['foregroundDeletion'],

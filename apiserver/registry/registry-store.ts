@@ -34,7 +34,7 @@ export class RegistryStore {
     this.#parts = parts;
   }
 
-  /** The same store without admission, for writes that follow from a request already admitted. */
+  /** A copy that skips admission, for writes that follow from a request already admitted. */
   withoutAdmission(): RegistryStore {
     return new RegistryStore({ ...this.#parts, admission: NO_ADMISSION });
   }

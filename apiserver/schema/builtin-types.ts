@@ -26,7 +26,7 @@ export interface BuiltinSubresource {
   readonly name: string;
   readonly kind: GroupVersionKind;
   readonly verbs: readonly BuiltinVerb[];
-  /** It is served only while this is on. */
+  /** The feature gate that must be on for the subresource to be served. */
   readonly gate?: FeatureGate | undefined;
 }
 

@@ -176,7 +176,9 @@ class Decoder {
   }
 }
 
-/** These collections get a default if they are nil, so an empty one must not become nil yet. */
+/**
+ * Whether a collection gets a default if it is nil. If so, an empty one must not become nil yet.
+ */
 function isDefaultedIfNil(type: StructType, name: string): boolean {
   if (name === 'policies') return type.name.endsWith('HPAScalingRules');
   return name === 'allocatable' && type.name.endsWith('.NodeStatus');

@@ -135,7 +135,7 @@ export class EncodedObject implements StoredObject {
     );
   }
 
-  /** The same state under another revision: a deletion carries its own (K18). */
+  /** A copy of the object with another revision: a deletion carries its own (K18). */
   withRevision(revision: Revision): EncodedObject {
     const end = this.#offset + this.#length;
     const parts = [this.json.subarray(0, this.#offset), this.json.subarray(end)] as const;

@@ -106,7 +106,7 @@ export interface ObservedWrite {
     readonly keys: { keyOf(path: string): Uint8Array };
   };
   readonly path: string;
-  /** Of the write; for one that changed nothing, of the object's last change. */
+  /** The write's revision; if it changed nothing, the revision of the object's last change. */
   readonly revision: number;
   /** Undefined if the write created the object. */
   readonly previous: StoredObject | undefined;

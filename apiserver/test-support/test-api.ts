@@ -49,10 +49,10 @@ export interface TestAnswer {
 export interface TestDocument {
   readonly kind: string;
   readonly apiVersion: string;
-  /** Of a Status. */
+  /** The HTTP code, if the document is a Status. */
   readonly code: number;
   readonly message: string;
-  /** Of a watch event. */
+  /** The event type, if the document is a watch event. */
   readonly type: string;
   readonly object: TestDocument;
   readonly metadata: TestMetadata;

@@ -4,7 +4,7 @@ import { objectAt, objectsAt, textAt } from '../machinery/fields';
 import type { GroupResource, Json, JsonObject } from '../machinery/object';
 import type { Endpoint } from './service-addresses';
 
-/** What the kubelet knows about them. */
+/** What the kubelet knows about the Pods that run as local processes. */
 export interface ProcessPods {
   runsImage(image: string): boolean;
   hasProcess(podIp: string): boolean;

@@ -21,7 +21,7 @@ export async function matchWebhook(
   return match && (await matchesSelectors(webhook, request)) ? match : undefined;
 }
 
-/** The same for the MatchResources of a policy or binding, where no rules mean all resources. */
+/** The version in which a policy or binding wants the write, if any. No rules match all. */
 export async function matchResources(
   criteria: JsonObject,
   request: AdmissionRequest,

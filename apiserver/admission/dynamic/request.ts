@@ -25,7 +25,7 @@ export class AdmissionRequest {
   readonly attributes: AdmissionAttributes;
   readonly parts: AdmissionParts;
   readonly metrics: DynamicMetrics;
-  /** Such as `CREATE`. */
+  /** The admission operation, such as `CREATE`. */
   readonly operation: string;
   readonly isForNamespace: boolean;
   /** Unlike in `attributes`, a Namespace counts as being in itself. */

@@ -120,7 +120,9 @@ function usageOfClaim(claim: KubernetesObject): readonly (readonly [string, Quan
   ];
 }
 
-/** Of a request's alternatives, the largest counts for each class. */
+/**
+ * A claim's devices by class. Among a request's alternatives, the largest count of a class wins.
+ */
 function usageOfDevices({ spec }: KubernetesObject): Amounts {
   const amounts = (request: JsonObject): Amounts => {
     const isAll = textAt(request, 'allocationMode') === 'All';

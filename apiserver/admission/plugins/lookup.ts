@@ -27,7 +27,7 @@ export function listAll(storage: Pick<Storage, 'list'>, namespace?: string): Pro
   });
 }
 
-/** The same, parsed, for a resource with few objects. */
+/** All cached objects, parsed. Meant for a resource with few objects. */
 export function findAll(
   storage: Pick<Storage, 'list'>,
   namespace?: string,

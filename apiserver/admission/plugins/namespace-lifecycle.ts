@@ -11,7 +11,7 @@ import { displayName } from './refusal';
 
 const NAMESPACES = { group: '', resource: 'namespaces' };
 const IMMORTAL: ReadonlySet<string> = new Set(['default', 'kube-system', 'kube-public']);
-/** These only query permissions and store nothing, so they work in an absent namespace. */
+/** Access reviews store nothing, so they work in an absent namespace. */
 const ACCESS_REVIEWS: ReadonlySet<string> = new Set(['localsubjectaccessreviews']);
 
 /** What the plugin reads: the namespaces' storage. */

@@ -23,7 +23,7 @@ export interface Violation {
 
 /** What one evaluation of a policy found. */
 export interface Decisions {
-  /** The binding's `validationActions` apply to these. */
+  /** The violations to which the binding's `validationActions` apply. */
   readonly violations: readonly Violation[];
   /** Failed audit annotations, which deny the write whatever the binding's actions are. */
   readonly annotationErrors: readonly Violation[];

@@ -8,7 +8,10 @@ import type { AdmissionRequest, RequestView } from '../dynamic/request';
 import { decodeAdmissionResponse, type AdmissionResponse } from './response-types';
 import type { Webhook } from './webhook';
 
-/** Some webhooks echo the request: two objects of 3 MiB, and a patch of that size in base64. */
+/**
+ * The limit on a webhook's response. Some webhooks echo the request: two objects of 3 MiB, and a
+ * patch of that size in base64.
+ */
 const RESPONSE_BYTES_MAX = 10 * 1024 * 1024;
 const DEFAULT_TIMEOUT_SECONDS = 10;
 const GROUP = 'admission.k8s.io';

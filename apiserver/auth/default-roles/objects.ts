@@ -19,7 +19,7 @@ export function rule(verbs: string, group: string, resources: string): JsonObjec
   return { verbs: words(verbs), apiGroups: [group], resources: words(resources) };
 }
 
-/** The same rule for several groups. */
+/** Copies a rule, with `groups` as its API groups. */
 export function inGroups(groups: readonly string[], ofOne: JsonObject): JsonObject {
   return { ...ofOne, apiGroups: [...groups].sort() };
 }

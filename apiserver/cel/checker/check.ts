@@ -209,7 +209,7 @@ class Checker {
     return this.#call(name, args, node, names);
   }
 
-  /** Its namespace and a macro's variables are then ordinary names, and are undeclared too. */
+  /** Reports a missing function. Its namespace and macro variables count as undeclared names. */
   #missingCall(node: NodeWith<'call' | 'rcall'>, names: TypeScope): Type {
     const operands = node.op === 'call' ? node.args[1] : [node.args[1], ...node.args[2]];
     for (const operand of operands) this.typeOf(operand, names);

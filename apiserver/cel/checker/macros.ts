@@ -37,7 +37,7 @@ export function macroType(macro: Macro, context: MacroContext): Type {
 
 interface Parts {
   readonly range: Type;
-  /** Of the first variable. */
+  /** The type of the macro's first variable. */
   readonly first: Type;
   readonly condition: Type | undefined;
   readonly body: Type;

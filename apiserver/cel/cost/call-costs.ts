@@ -66,7 +66,7 @@ const added: Cost = ({ first, second, parameters: [type] }) => {
   return { cost: type?.name === 'list' ? 1 : scan(size.max), size };
 };
 
-/** Both sides are compared up to the end of the shorter one. */
+/** The cost of a comparison, which scans both sides up to the end of the shorter one. */
 const compared: Cost = ({ first, second }) => ({
   cost: scan(Math.min(sizeOf(first).max, sizeOf(second).max)),
 });

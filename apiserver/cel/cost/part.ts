@@ -7,13 +7,13 @@ import { single, unknownSize, type Size } from './size';
 export interface Part {
   readonly node: Node;
   readonly type: Type;
-  /** Its maximum cost, including its operands. */
+  /** The subexpression's maximum cost, including its operands. */
   readonly cost: number;
   /** Undefined if nothing is known. */
   readonly size: Size | undefined;
   /** The size of each item, if the expression computed the list or map. */
   readonly itemSize?: Size | undefined;
-  /** Its type in the schema; undefined for a computed value. */
+  /** The value's type in the schema; undefined for a computed value. */
   readonly place?: Type | undefined;
 }
 
@@ -61,7 +61,7 @@ export function literalNumber({ node }: Part): number | undefined {
   return node.op === 'value' && typeof node.args === 'bigint' ? Number(node.args) : undefined;
 }
 
-/** The same for the list extensions, whose estimates count a negative literal as zero. */
+/** Like {@link literalNumber}, but a negative literal is zero, as the list extensions count it. */
 export function literalCount(part: Part): number | undefined {
   const value = literalNumber(part);
   return value === undefined ? undefined : Math.max(0, value);

@@ -116,7 +116,7 @@ const isLoopback = isIn('127.0.0.0/8', '::1/128');
 const isLinkLocalUnicast = isIn('169.254.0.0/16', 'fe80::/10');
 const isMulticast = isIn('224.0.0.0/4', 'ff00::/8');
 const isBroadcast = isIn('255.255.255.255/32');
-/** Of an IPv6 address the flags between `ff` and the scope do not matter. */
+/** Whether an address is link-local multicast. IPv6's flags between `ff` and scope are ignored. */
 function isLinkLocalMulticast({ family, bits }: Address): boolean {
   return family === 4 ? bits >> 8n === 0xe00000n : ((bits >> 112n) & 0xff0fn) === 0xff02n;
 }

@@ -91,7 +91,7 @@ function each(names: string, cost: RunCost): readonly (readonly [string, RunCost
   return names.split(' ').map((name) => [name, cost]);
 }
 
-/** These apply to every call of a name. */
+/** Costs by function name, whichever overload is called. */
 const BY_NAME: ReadonlyMap<string, RunCost> = new Map([
   ...each('.isSorted .sum .max .min .indexOf .lastIndexOf', traversed),
   ...each('url .lowerAscii .upperAscii .substring .trim jsonpatch.escapeKey', read),
@@ -122,7 +122,7 @@ function crossed(factor: number): RunCost {
   return ([a, b]) => 1 + factor * sizeOf(a) * sizeOf(b);
 }
 
-/** These apply only if the checker found one overload: by name, or by name and last parameter. */
+/** Costs of calls for which the checker found one overload: by name, or name and last parameter. */
 const BY_OVERLOAD: ReadonlyMap<string, RunCost> = new Map([
   ...each('.startsWith .endsWith bytes(string) string(bytes) strings.quote .format', read),
   ...each('_<_(string) _<=_(string) _>_(string) _>=_(string)', compared),

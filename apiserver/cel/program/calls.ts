@@ -15,7 +15,7 @@ import {
 /** cel-go leaves these to their first operand, whatever the checker has found. */
 const DYNAMIC = /^(_.*_|[-!]_|\.?(size|matches)|\.(contains|startsWith|endsWith|sort|flatten))$/;
 
-/** These take the same time for any size of their arguments, or nearly. */
+/** Functions whose time hardly depends on the size of their arguments. */
 const GLANCES = /^(\.?size|\.first|\.last|dyn|type|optional\.of.*|\.(starts|ends)With)$/;
 
 /** Returns a function that calls `name`. A single overload that the checker found is binding. */

@@ -5,13 +5,13 @@ import type { Json, JsonObject } from '../../machinery/object';
 
 /** One difference. A value is undefined where the field is absent. */
 export interface FieldChange {
-  /** Such as `spec.containers[name=web].image` or `metadata.labels["example.com/tier"]`. */
+  /** The field, such as `spec.containers[name=web].image` or `metadata.labels["a.com/tier"]`. */
   readonly path: string;
   readonly before: Json | undefined;
   readonly after: Json | undefined;
 }
 
-/** The server changes these along with any other field. */
+/** Metadata fields that the server changes along with any other field. */
 const BOOKKEEPING = ['resourceVersion', 'generation', 'managedFields'];
 
 /** The fields by which Kubernetes' lists usually identify their items. */

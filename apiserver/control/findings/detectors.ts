@@ -9,7 +9,7 @@ import { HotLoops } from './hot-loops';
 import { RelistStorms } from './relist-storms';
 import { StuckFinalizers } from './stuck-finalizers';
 
-/** Each is constructed again at every reset. */
+/** The detector classes by kind. Each is constructed again at every reset. */
 export const DETECTORS: Readonly<Record<ClientKind, new () => Detector>> = {
   fight: Fights,
   'hot-loop': HotLoops,

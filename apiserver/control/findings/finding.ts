@@ -58,11 +58,11 @@ export interface Finding extends FindingTarget {
   readonly kind: FindingKind;
   /** One sentence that names the client, the object and the field. */
   readonly message: string;
-  /** Of a workload or a migration: what to do about it. Empty if that is not known. */
+  /** What to do about a finding of a workload or a migration. Empty if that is not known. */
   readonly remedy?: string;
   /** Two for a fight, none for a workload, otherwise one. */
   readonly clients: readonly FindingClient[];
-  /** Such as `status.conditions[type=Ready].lastTransitionTime`; empty if none is involved. */
+  /** The field involved, such as `status.conditions[type=Ready].lastTransitionTime`, or empty. */
   readonly field: string;
   /** How many requests showed it. */
   readonly count: number;

@@ -35,7 +35,7 @@ export interface SeenWrite extends WriteEffect, ObservedWrite {
 /** A write that changes more fields is a change, whatever their values are. */
 const FIELDS_COMPARED_MAX = 64;
 
-/** It follows `metadata.generation`, which even a timestamp may raise. */
+/** A status field that follows `metadata.generation`, which even a timestamp may raise. */
 const OBSERVED_GENERATION = /^status\b.*\.observedGeneration$/;
 
 /** Records the write in `history`. */

@@ -6,7 +6,7 @@ import { sizeOf, type StoredChange } from './change';
 export interface PendingChange extends StoredChange {
   /** Undefined for a change from before the stream opened. */
   readonly seenMs: number | undefined;
-  /** Its states were left out. */
+  /** Set if `previous` and `current` were left out because of their size. */
   readonly isTooLarge?: boolean;
 }
 

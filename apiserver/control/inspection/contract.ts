@@ -208,7 +208,7 @@ export interface TreeNode extends ObjectRef {
 /** The children of a node, in key order. The root also lists resources without objects. */
 export interface TreePage {
   readonly key: string;
-  /** Of all matching children, not only this page. */
+  /** The number of all matching children, not only those on this page. */
   readonly count: number;
   readonly bytes: number;
   readonly items: readonly TreeNode[];
@@ -297,7 +297,7 @@ export type FailureClass =
 /** Why a request failed. */
 export interface Failure {
   readonly failure: FailureClass;
-  /** Of the Status, for example `NotFound`. */
+  /** The `reason` of the Status, for example `NotFound`. */
   readonly reason: string;
   readonly message: string;
 }
@@ -315,7 +315,7 @@ export interface LoggedRequest extends RequestSubject, Partial<Failure> {
   /** As the query asked for it. */
   readonly resourceVersion?: string | undefined;
   readonly servedFrom?: 'cache' | 'store' | undefined;
-  /** Of the last change that it stored; absent if it changed nothing. */
+  /** The revision of the last change that the request stored; absent if it changed nothing. */
   readonly revision?: number | undefined;
   /** Set if its body was read and names a resourceVersion, so that it can meet a conflict. */
   readonly conditional?: true | undefined;
@@ -344,7 +344,7 @@ export interface WatchStatus extends RequestSubject {
   readonly fieldSelector: string;
   /** As the query asked for it. */
   readonly resourceVersion: string;
-  /** Of the last event or bookmark; empty before the first. */
+  /** The resourceVersion of the last event or bookmark; empty before the first. */
   readonly lastSentResourceVersion: string;
   readonly eventsSent: number;
   /** False while a slow client or a fault holds events back. */
@@ -362,7 +362,7 @@ export interface ClusterReport {
   readonly members: readonly Member[];
   /** The changes of term that polls of this route noticed, within the span of `writes`. */
   readonly elections: readonly Election[];
-  /** One per completed second, for up to five minutes, oldest first. */
+  /** A sample per completed second, for up to five minutes, oldest first. */
   readonly writes: readonly WriteSample[];
 }
 

@@ -6,7 +6,7 @@ import type { WriteSample } from './contract';
 const SECONDS_KEPT = 300;
 const WRITE_VERBS = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
 
-/** Their resources are reviews, which store nothing. */
+/** API groups whose resources are reviews, which store nothing. */
 const REVIEW_GROUPS = new Set(['authentication.k8s.io', 'authorization.k8s.io']);
 
 interface Bucket {

@@ -28,7 +28,7 @@ export interface PatchTarget {
   /** `merge` by default. An apply is forced. */
   readonly type?: PatchType;
   readonly subresource?: string;
-  /** Of an apply. */
+  /** The field manager of a server-side apply. */
   readonly fieldManager?: string;
 }
 

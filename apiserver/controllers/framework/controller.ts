@@ -17,7 +17,7 @@ import type { Watch } from './watches';
 import type { ReconcileResult, WorkQueue } from './work-queue';
 
 export interface ControllerContext {
-  /** Its field manager and user agent are `keelson-` and the controller's name. */
+  /** A client whose field manager and user agent are `keelson-` and the controller's name. */
   readonly client: Client;
   /** The shared lister of a kind. Call it while creating the controller, not in `reconcile`. */
   readonly lister: <T extends StoredObject>(kind: Kind<T>) => Lister<T>;

@@ -25,7 +25,7 @@ export class Informers {
   readonly #resources: ResourceTable;
   readonly #summaries: readonly Kind[];
   readonly #observers: Observer[] = [];
-  /** These two by `plural.group`. */
+  /** `#cached` and `#feeding` are keyed by `plural.group`. */
   readonly #cached = new Map<string, CachedKind>();
   readonly #feeding = new Map<string, Informer>();
   readonly #running = new Map<ResourceDefinition, Running>();

@@ -124,7 +124,7 @@ export class GarbageCollector implements Controller, Observer {
     return owner !== undefined && waitsFor(owner.metadata, 'foregroundDeletion');
   }
 
-  /** Others may rely on this dependent's checks, which it now makes only for the `kept` owners. */
+  /** Rechecks the owners that a dependent drops: other dependents may rely on its checks. */
   #passOnChecks(dependent: GraphNode | undefined, kept: readonly OwnerReference[]): void {
     const { namespace = '' } = dependent?.metadata ?? {};
     for (const owner of dependent?.owners ?? []) {

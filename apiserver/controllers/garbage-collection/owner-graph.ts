@@ -30,7 +30,9 @@ interface Owner {
   readonly dependents: Set<GraphNode>;
   /** By form of reference to it (see `formOf`): the check that one dependent makes for all. */
   readonly checks: Map<string, 'pending' | 'done'>;
-  /** Its namespace when its deletion was observed; empty for cluster scope. Uids are not reused. */
+  /**
+   * The owner's namespace once it is seen deleted; empty for cluster scope. Uids are not reused.
+   */
   goneFrom: string | undefined;
 }
 

@@ -58,7 +58,7 @@ function discoveryFinding(undiscovered: readonly string[]): Finding {
   return ['True', 'DiscoveryFailed', message];
 }
 
-/** One of `status.conditions`; the API server has checked the types. */
+/** An item of `status.conditions`; the API server has checked the types. */
 interface Condition extends JsonObject {
   readonly type: string;
   readonly status: string;

@@ -70,7 +70,7 @@ export class CustomResource {
     return this.#definition;
   }
 
-  /** Its served versions; none until the CRD is established. */
+  /** The served versions of the resource; none until the CRD is established. */
   get served(): readonly ServedResource[] {
     return this.#served;
   }

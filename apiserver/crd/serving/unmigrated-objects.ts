@@ -20,7 +20,7 @@ export class UnmigratedObjects {
   readonly #storage: Storage;
   readonly #versions: ResourceVersions;
   readonly #logger: Logger;
-  /** Their paths, including those that were rewritten or deleted since. */
+  /** The paths of the unmigrated objects, including those rewritten or deleted since the search. */
   #paths: Promise<Set<string>> | undefined;
   #isLogged = false;
 

@@ -27,7 +27,7 @@ export interface Servable {
   readonly table: boolean;
   readonly partial: boolean;
   readonly yaml: boolean;
-  /** Of the object itself. Partial metadata always has protobuf, and a Table never. */
+  /** Whether the object itself has protobuf. Partial metadata always has, and a Table never. */
   readonly protobuf?: boolean;
 }
 

@@ -14,7 +14,7 @@ export interface RequestRecord extends ReadTrace {
   objectName: string | undefined;
   /** The parsed body, whatever its media type; undefined if it cannot be parsed. */
   requestObject: Json | undefined;
-  /** Of the last change that the request stored. */
+  /** The revision of the last change that the request stored. */
   revision: number | undefined;
   /** The Status that the request failed with. */
   error: ApiError | undefined;

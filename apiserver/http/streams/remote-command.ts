@@ -74,7 +74,7 @@ function open({ connection, protocol }: Upgraded, names: readonly Name[]): Chann
   return channels;
 }
 
-/** Some are missing if the client takes too long. */
+/** Waits for the client to open the named channels. Some are missing if it takes too long. */
 async function spdyChannels(
   { connection, signal }: Upgraded,
   names: readonly Name[],

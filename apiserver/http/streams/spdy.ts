@@ -15,7 +15,7 @@ export interface SpdyStream {
   readonly id: number;
   /** Names in lower case. */
   readonly headers: ReadonlyMap<string, string>;
-  /** It is destroyed if the client resets the stream. */
+  /** The stream's data. The channel is destroyed if the client resets the stream. */
   readonly channel: Channel;
 }
 

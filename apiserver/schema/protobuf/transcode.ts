@@ -64,7 +64,7 @@ function isPlain(piece: Uint8Array): boolean {
 
 class Transcoder {
   readonly #json: Buffer;
-  /** The same with a character for each byte. */
+  /** `#json` as a string with one character for each byte. */
   readonly #text: string;
   /** What `#json` leaves out at `#sharedAt`. */
   readonly #shared: Uint8Array;

@@ -17,5 +17,5 @@ export function builtTypesOf(kubernetesVersion?: string): BuiltinTypes {
   });
 }
 
-/** Those of the default version. */
+/** The built-in types of the default Kubernetes version. */
 export const builtTypes: BuiltinTypes = builtTypesOf();

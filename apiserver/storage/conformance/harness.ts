@@ -25,7 +25,7 @@ export interface Subject {
   readonly storage: Storage;
   readonly kv: ModelKv;
   readonly clock: ManualClock;
-  /** Another API server over the same store. */
+  /** Creates the `Storage` of a second API server over the same store. */
   readonly another: () => Promise<Storage>;
   readonly close: () => Promise<void>;
 }

@@ -38,7 +38,7 @@ const QUANTITY = {
 };
 const LONG = { type: 'array', maxItems: 9950, items: INTEGER };
 
-/** The same for the schemas of `spec`. */
+/** Schemas of `spec`, each with the first version that accepts it, and the error before. */
 export const SCHEMAS: readonly (readonly [KubernetesVersion, JsonObject, RegExp?])[] = [
   ['1.32', objectOf({ namespace: TEXT }, 'has(self.namespace)')],
   ['1.33', objectOf({ n: INTEGER }, 'self.?n == oldSelf.?n'), /factor of more than 100x/],

@@ -152,7 +152,10 @@ class Walk {
     return this.value(own, value, false);
   }
 
-  /** Its Go type prunes such a field, not its schema, which may still give it defaults. */
+  /**
+   * Conforms a standard field of an embedded resource. The field's Go type prunes it; its schema
+   * only gives it defaults.
+   */
   #resourceField(schema: StructuralSchema | undefined, value: Json): Json | undefined {
     const { decodeResourceField, isPruningOnly = false } = this.#options;
     if (isPruningOnly) return value;

@@ -16,7 +16,7 @@ export function laterFormats(gates: FeatureGates): readonly string[] {
   ];
 }
 
-/** The same for the defaults of a schema, which must have every format that the server knows. */
+/** The formats that are not yet enforced in a schema's defaults, in this Kubernetes version. */
 export function laterFormatsOfDefaults(gates: FeatureGates): readonly string[] {
   return gates.isEnabled('CrdNameFormatsInDefaults') ? [] : NAME_FORMATS;
 }

@@ -50,7 +50,7 @@ const VERBS = [
   'watch',
 ];
 
-/** Either `*` alone, or a list that passes `check`. */
+/** Accepts `*` alone, or a list that passes `check`. */
 function wildcardOr(noun: string, check: Check): Check {
   const alone = loneWildcard(noun);
   return (value, at) => (listAt(value).includes('*') ? alone : check)(value, at);

@@ -181,12 +181,12 @@ export function textThat(isValid: (found: string) => boolean, detail: string): C
   );
 }
 
-/** One of the given strings, or absent. */
+/** Accepts one of the given strings, or an absent value. */
 export function oneOf(...supported: readonly string[]): Check {
   return optional(alwaysOneOf(...supported));
 }
 
-/** One of the given strings. An absent value counts as the empty string. */
+/** Accepts one of the given strings. An absent value counts as the empty string. */
 export function alwaysOneOf(...supported: readonly string[]): Check {
   return (value, at) =>
     supported.includes(textAt(value)) ? nothing : [unsupportedField(at, value ?? '', supported)];

@@ -50,7 +50,7 @@ export function templateWarnings(
   return podWarnings(gates, objectAt(object, 'spec', 'template'), 'spec.template');
 }
 
-/** The same, and for a new object those about its name. */
+/** Warnings about `spec.template`, and for a new object also about its name. */
 export function nameAndTemplateWarnings(
   gates: FeatureGates,
   object: KubernetesObject,

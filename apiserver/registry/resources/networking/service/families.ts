@@ -13,7 +13,7 @@ import { familyOf } from '../../validation/addresses';
 export interface Families {
   readonly ipFamilyPolicy: string;
   readonly ipFamilies: readonly string[];
-  /** Those that were requested or are kept; a family without one gets a new address. */
+  /** The addresses that were requested or are kept; a family without one gets a new address. */
   readonly clusterIPs: readonly string[];
 }
 

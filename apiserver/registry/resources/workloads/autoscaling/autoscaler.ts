@@ -48,7 +48,7 @@ const scalingRules = fields({
   tolerance: notNegative,
 });
 
-/** Of the core group, only a ReplicationController can be scaled. */
+/** The target's `apiVersion` must name a group, unless the target is a ReplicationController. */
 const targetVersion = untilError(
   fields({ apiVersion: groupVersion }),
   when(

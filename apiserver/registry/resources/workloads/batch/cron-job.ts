@@ -85,7 +85,7 @@ const cronJobSpec = perOptions((options) =>
   }),
 );
 
-/** Its jobs add 11 characters for their start time. */
+/** A CronJob's name must leave 11 characters for the start time in the names of its Jobs. */
 const shortName = textThat((name) => name.length <= 52, 'must be no more than 52 characters');
 
 const zoneWarning =

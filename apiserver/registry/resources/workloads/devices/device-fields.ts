@@ -38,7 +38,7 @@ export function boundedList(most: number, item: Check): Check {
   return untilError(maxItems(most), each(item));
 }
 
-/** The same, and no two items have the same key. */
+/** Like {@link boundedList}, and no two items may have the same key. */
 export function boundedSet(
   most: number,
   item: Check,

@@ -77,7 +77,7 @@ const deviceFields = fields({
   ),
 });
 
-/** One of the two ways to use a volume. */
+/** A way to use a volume: as a mount or as a block device. */
 interface Usage {
   readonly list: string;
   readonly pathField: string;
