@@ -20,7 +20,7 @@ import { claimKeysOf, usersOfClaims } from './claim-users';
 export interface Attachments {
   /** The Pod's bound CSI volumes, unless their CSIDriver needs no attachment. */
   readonly neededBy: (pod: Pod) => readonly PersistentVolume[];
-  /** The same for one claim, by its key. */
+  /** Like `neededBy`, for one claim, by its key. */
   readonly neededFor: (claimKey: string) => readonly PersistentVolume[];
   /** The name of a volume, and those of the others on its disk. */
   readonly aliasesOf: (volume: string | PersistentVolume) => readonly string[];

@@ -10,7 +10,7 @@ export interface ClusterNetwork {
 export interface ClusterView {
   /** The cluster IP of the Service `kubernetes`. */
   apiIp(): string | undefined;
-  /** Of the Nodes that work, and so serve node ports. */
+  /** The addresses of the Nodes that work, and so serve node ports. */
   nodeIps(): readonly string[];
   routes(): readonly Route[];
   /** What the policies allow among the hosts with these addresses. */

@@ -55,7 +55,7 @@ export interface PodIdentity {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** Its name by default. */
+  /** The Pod's name by default. */
   readonly hostname?: string | undefined;
   /** The text of /etc/hosts. */
   readonly hosts?: string;
@@ -72,7 +72,7 @@ export interface PodIdentity {
   /** Without it, the Pod reaches only the API server. */
   readonly networking?: PodNetworking | undefined;
   /**
-   * The same for all replicas, also across a rolling update, such as `Deployment/web`. Undefined
+   * The Pod's workload, such as `Deployment/web`, which a rolling update does not change. Undefined
    * for a Pod that must run itself, as a Job's does.
    */
   readonly replicaOf: string | undefined;
@@ -107,7 +107,7 @@ export interface VolumeFile {
   readonly path: string;
   readonly content: Uint8Array;
   readonly mode: number;
-  /** Its owner and group in a cluster; root by default. */
+  /** The file's owner and group in a cluster; root by default. */
   readonly uid?: number | undefined;
   readonly gid?: number;
 }
@@ -141,7 +141,7 @@ export interface ContainerSecurity {
   readonly fsGroup?: number | undefined;
   /** `fsGroup` and `supplementalGroups`. */
   readonly groups?: readonly number[];
-  /** Those that it has as root, without `CAP_`. */
+  /** The capabilities that the container has as root, without `CAP_`. */
   readonly capabilities?: readonly string[];
   readonly isRootReadOnly?: boolean | undefined;
 }
@@ -179,7 +179,7 @@ export class ContainerStartError extends Error {}
 export interface ContainerEntry extends EnteredContainer {
   /** Whether it has this machine's files in place of its image's. */
   readonly isMapped: boolean;
-  /** Otherwise it has one user and one group, which own all its files. */
+  /** Whether users are real. If not, there is one user and one group, which own all files. */
   readonly hasRealUsers?: boolean;
   /** The command outlives its client. */
   exec(

@@ -1,7 +1,9 @@
 /** How the parts of the simulation recognize a cluster's own Pods, whose work keelson does. */
 import type { Container, Pod } from '../apiserver/controllers';
 
-/** Such an image is never pulled or run. A container that gets another image is an ordinary one. */
+/**
+ * The registry of images that are never pulled or run. With another image, a container is ordinary.
+ */
 export const SYSTEM_REGISTRY = 'simulated.keelson.dev';
 
 /** The key of the cluster's name server among the Services. */

@@ -33,7 +33,7 @@ type Owner = StatefulSet | DaemonSet;
 export interface History {
   /** The revision that has the owner's template. */
   readonly latest: ControllerRevision;
-  /** The others, lowest number first. */
+  /** The owner's other revisions, lowest number first. */
   readonly old: readonly ControllerRevision[];
   readonly collisionCount: number;
 }

@@ -9,7 +9,7 @@ import { parseDurationNanos } from '../../base/encoding/go-duration';
 import type { CertificateSpec, KeySpec, Validity } from '../../base/ports/certificate-issuer';
 import { PURPOSES, SUBJECT_TYPES } from './certificate-terms';
 
-/** A certificate without these would not be the one that was asked for. */
+/** Unsupported fields. A certificate that ignored them would not be the one that was asked for. */
 const UNSUPPORTED = [
   'additionalOutputFormats',
   'keystores',

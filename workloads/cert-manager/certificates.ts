@@ -131,7 +131,7 @@ async function issuerOf(step: Step, { metadata, spec }: KubernetesObject): Promi
   return status === 'True' ? signer : pending(`is not Ready: ${message}`);
 }
 
-/** Of `ca.crt`, which may be a bundle, cert-manager reads only the first certificate. */
+/** The chain in a CA's Secret. cert-manager reads only the first certificate of `ca.crt`. */
 function chainOf({ pki }: Step, ca: KubernetesObject): Chain | undefined {
   if (pki.chain === undefined) {
     const stored = secretText(ca, 'tls.crt');
@@ -143,7 +143,7 @@ function chainOf({ pki }: Step, ca: KubernetesObject): Chain | undefined {
   return pki.chain([...blocks('tls.crt'), ...blocks('ca.crt').slice(0, 1)]);
 }
 
-/** This write causes another reconcile, which makes the Certificate Ready. */
+/** Writes the Certificate's Secret. That causes another reconcile, which makes it Ready. */
 async function writeSecret(
   step: Step,
   object: KubernetesObject,

@@ -58,7 +58,7 @@ export interface ClusterState extends Pick<ClusterReader, 'hasAddress'> {
   /** Only those that a Pod which is not ready refers to. */
   readonly secrets: Objects<api.Secret>;
   readonly configMaps: Objects<api.ConfigMap>;
-  /** cert-manager's. */
+  /** The Certificates of cert-manager. */
   readonly certificates: Objects<StoredObject>;
   /** Warnings, and all Events of claims and Jobs. Oldest first. */
   readonly events: Objects<api.Event>;

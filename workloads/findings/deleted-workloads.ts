@@ -6,7 +6,7 @@ import { observe, type Observation } from './observation';
 import { causeFrom } from './remedies';
 
 const KINDS = ['Pod', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job', 'PersistentVolumeClaim'];
-/** They may have healed, and the older ones are less likely to be the cause. */
+/** How many deleted workloads are shown. They may have healed, and older ones are less suspect. */
 const SHOWN_MAX = 10;
 
 /** The last warning of each deleted object, newest first. */

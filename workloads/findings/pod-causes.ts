@@ -18,9 +18,9 @@ import type { ClusterState } from './cluster-state';
 import type { Cause } from './observation';
 import { causeFrom, referenceRemedy, ruleRemedy } from './remedies';
 
-/** They only say that something else comes first. */
+/** Waiting reasons that only say that something else comes first. */
 const PLAIN_WAITS = ['ContainerCreating', 'PodInitializing'];
-/** These do not hold up a Pod that has a Node. */
+/** Reasons of Events that do not hold up a Pod that has a Node. */
 const HARMLESS = ['FailedScheduling', 'NotSimulated', 'ProcessLimitation', MISSING_REFERENCE];
 const OUTPUT_LINES = 10;
 /** What follows are a program's own words, which may resemble those of a controller. */

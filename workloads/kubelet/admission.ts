@@ -20,7 +20,7 @@ export interface Refusal {
 export interface Occupancy {
   readonly node: Node;
   readonly others: readonly Pod[];
-  /** Their requests for a resource, in billionths. */
+  /** The sum of the other Pods' requests for a resource, in billionths. */
   readonly used: (resource: string) => bigint;
 }
 

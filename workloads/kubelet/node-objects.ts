@@ -13,7 +13,7 @@ import { digestOf } from './container-id';
 import { NODE_DEFAULTS, type NamedNode, type NodeOptions } from '../node-options';
 
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
-/** The same on every machine, so that a test's outcome does not depend on where it runs. */
+/** A fixed platform, so that a test's outcome does not depend on where it runs. */
 const PLATFORM = { operatingSystem: 'linux', architecture: 'amd64' };
 
 /** The conditions of a working Node. */

@@ -42,7 +42,7 @@ export interface Selection {
   /** Queues the Services of a changed Pod. */
   readonly watch: Watch;
   readonly servicesOf: (pod: Pod) => string[];
-  /** Those that have an address and have not ended. */
+  /** The Service's Pods that have an address and have not ended. */
   readonly podsOf: (service: Service) => Pod[];
 }
 

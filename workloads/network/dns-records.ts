@@ -8,7 +8,7 @@ import { clusterIpsOf, isReady } from './service-routes';
 export interface Directory {
   readonly hasNamespace: (name: string) => boolean;
   readonly service: (key: string) => Service | undefined;
-  /** Those that have this cluster IP or endpoint. */
+  /** The Services that have this cluster IP or endpoint. */
   readonly servicesAt: (ip: string) => readonly Service[];
   readonly slicesOf: (service: Service) => readonly EndpointSlice[];
 }

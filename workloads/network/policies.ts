@@ -25,7 +25,7 @@ interface Rule {
 
 /** One end of a connection. Only a Pod outside the host network has a namespace. */
 interface Peer {
-  /** An `ipBlock` may name any of them. */
+  /** The peer's addresses. An `ipBlock` may name any of them. */
   readonly addresses: readonly string[];
   readonly namespace?: string | undefined;
   readonly labels?: Labels;
@@ -40,7 +40,7 @@ export interface PolicySources {
   readonly podAt: (ip: string) => Pod | undefined;
   /** The addresses of the Nodes on which a cluster has its API servers. */
   readonly controlPlaneIps: readonly string[];
-  /** Of the Service `kubernetes`. */
+  /** The endpoints of the Service `kubernetes`. */
   readonly apiEndpoints: readonly Target[];
 }
 

@@ -51,7 +51,7 @@ export function routesOf(service: Service, slices: readonly EndpointSlice[]): re
   });
 }
 
-/** Its Pods have no process, so the router answers for them. */
+/** Whether this is the simulated DNS Service. Its Pods have no process, so the router answers. */
 function isSimulatedDns(service: Service, port: number): boolean {
   const isSimulated = service.metadata.labels?.[SIMULATED_LABEL] === 'true';
   return isSimulated && port === DNS_PORT && keyOf(service) === DNS_SERVICE_KEY;

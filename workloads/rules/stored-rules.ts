@@ -15,7 +15,7 @@ export const RULES_CONFIG_MAP = { namespace: 'kube-system', name: 'keelson-pod-r
 export interface StoredRules {
   /** Oldest first. */
   readonly rules: readonly PodRuleStatus[];
-  /** One for each entry that was skipped, which only an edit of the ConfigMap can cause. */
+  /** A message for each entry that was skipped, which only an edit of the ConfigMap can cause. */
   readonly problems: readonly string[];
 }
 

@@ -12,7 +12,7 @@ import { isSystemPod } from '../system-pods';
 
 /** A port on a Node. The address `0.0.0.0` stands for all. */
 export interface HostPort {
-  /** Such as `TCP/80`. */
+  /** The protocol and number, such as `TCP/80`. */
   readonly port: string;
   readonly address: string;
 }

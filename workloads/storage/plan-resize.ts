@@ -27,7 +27,7 @@ const MODIFYING = 'ModifyingVolume';
 /** What the plan depends on besides the claim. */
 export interface ResizeView {
   readonly volume: PersistentVolume;
-  /** The one that the claim names. */
+  /** The VolumeAttributesClass that the claim names. */
   readonly attributesClass: VolumeAttributesClass | undefined;
   /** A working Node on which a started Pod mounts the volume. */
   readonly mountedOn: string | undefined;

@@ -38,7 +38,7 @@ export class FakeRuntime implements PodRuntime {
   readonly volumes = new Map<string, readonly VolumeFile[] | undefined>();
   /** The ports that were dialled. */
   readonly dialled: number[] = [];
-  /** Of each container. */
+  /** The `entry` that each started container gets. */
   entry: ContainerEntry | undefined;
   /** Makes each start fail. */
   refusal: string | undefined;

@@ -23,7 +23,7 @@ export interface Rollout {
   readonly deployment: Deployment;
   /** The ReplicaSet that has the Deployment's template. */
   readonly current: ReplicaSet | undefined;
-  /** The others, oldest first. */
+  /** The Deployment's other ReplicaSets, oldest first. */
   readonly old: readonly ReplicaSet[];
 }
 

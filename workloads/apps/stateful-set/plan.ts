@@ -37,7 +37,7 @@ export type Visit =
 /** The next step, in order. A failure ends it. */
 export interface Plan {
   readonly visits: readonly Visit[];
-  /** These must own their claims before they are deleted. */
+  /** The Pods outside the range of ordinals. They must own their claims before they are deleted. */
   readonly surplus: readonly Pod[];
   readonly deletions: readonly Pod[];
 }

@@ -24,7 +24,7 @@ export interface RunParts {
   readonly spec: Container;
   readonly restartCount: number;
   readonly log: RunLog;
-  /** The cluster's, for timestamps. Grace periods and probes keep real time. */
+  /** The cluster's clock, for timestamps. Grace periods and probes keep real time. */
   readonly clock: Clock;
   readonly realClock: Clock;
   readonly signal: AbortSignal;

@@ -15,7 +15,7 @@ export type Sources = Pick<Referenced, 'Secret' | 'ConfigMap'>;
 /** What variables are taken from. */
 export interface EnvironmentParts extends Placement {
   readonly sources: Sources;
-  /** Of the Pod's namespace. */
+  /** The Services of the Pod's namespace. */
   readonly services: readonly Service[];
   /** `host:port`, which takes the place of the address of the Service `kubernetes`. */
   readonly apiAddress: string;

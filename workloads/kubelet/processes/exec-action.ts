@@ -11,12 +11,12 @@ export type ExecAction = (
 
 /** The kubelet's limit. */
 const OUTPUT_BYTES_MAX = 10 * 1024;
-/** A shell's, for a program that it cannot find. */
+/** A shell's exit code for a program that it cannot find. */
 const NOT_FOUND_EXIT_CODE = 127;
 const MISSING_PROGRAM = /sh: .*: (command )?not found$/;
 const FILE_ERROR =
   /No such file|nonexistent|Read-only file|Permission denied|Cannot find module|can(no|')t open/i;
-/** An image leaves these to its container. */
+/** Folders that an image leaves to its container. */
 const SCRATCH_FOLDERS = ['/tmp', '/var/tmp', '/run', '/var/run', '/dev/shm'];
 
 /**

@@ -11,7 +11,7 @@ import { mountedVolumes } from './container-launch';
 
 /** The latest attempt of a container. */
 interface Pull {
-  /** The container's at that time. */
+  /** The container's image when the pull began. */
   readonly image: string | undefined;
   readonly cancel: () => void;
   attempt: PullAttempt;

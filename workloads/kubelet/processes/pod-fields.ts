@@ -36,7 +36,7 @@ function all(names: string, verdict: Verdicts[string]): Verdicts {
 }
 
 const honoured = (names: string): Verdicts => all(names, 'honoured');
-/** They act before the container starts, or make no difference on a Node of kind. */
+/** Marks fields that act before the container starts, or make no difference on a Node of kind. */
 const irrelevant = (names: string): Verdicts => all(names, 'irrelevant');
 
 function reported(why: string, applies: Condition = (value) => value !== false): Report {

@@ -47,7 +47,7 @@ export interface PodParts {
 export interface ContainerHistory {
   /** The latest first. */
   runs: readonly ContainerRun[];
-  /** Of the runs before the latest, those that ended without a test's doing. */
+  /** How many runs before the latest ended without a test's doing. */
   exitCount: number;
   /** Why the last attempt to start failed. */
   problem: string | undefined;

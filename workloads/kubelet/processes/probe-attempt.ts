@@ -28,7 +28,9 @@ export interface ProbeTarget {
 }
 
 const REDIRECTS_MAX = 10;
-/** More than the turns of the event loop that a connection, a handshake and a request take. */
+/**
+ * A timeout runs in this many slices: more than the turns that connection, TLS and request take.
+ */
 const TIMEOUT_SLICES = 20;
 /** The values of `grpc.health.v1.HealthCheckResponse.status`. */
 const SERVING_STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];

@@ -93,7 +93,7 @@ export class RunLog {
     } while (next < this.#count && !signal.aborted);
   }
 
-  /** Of all lines so far. */
+  /** The number of lines so far, including dropped ones. */
   get #count(): number {
     return this.#dropped + this.#lines.length;
   }

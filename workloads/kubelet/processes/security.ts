@@ -2,7 +2,7 @@
 import type { Container, Pod } from '../../../apiserver/controllers';
 import type { ContainerSecurity } from '../../pod-runtime';
 
-/** Those that containerd gives to root. No other can be added. */
+/** The capabilities that containerd gives to root. No other can be added. */
 export const DEFAULT_CAPABILITIES: readonly string[] = [
   'AUDIT_WRITE',
   'CHOWN',
