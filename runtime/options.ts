@@ -39,7 +39,9 @@ export type StoreOptions = OptionsOf<typeof STORE_CLIENT_SETTINGS> & {
 export interface NamedMember {
   readonly name: string;
   readonly address: string;
-  /** Of one that was added later; the ids of the first members follow from their names. */
+  /**
+   * The id of a member that was added later; the ids of the first members follow from their names.
+   */
   readonly memberId?: string;
 }
 

@@ -38,7 +38,7 @@ export const ACCESS_SETTINGS = {
 
 /** Which version of Kubernetes is served. */
 export const VERSION_SETTINGS = {
-  /** Such as `'1.34'`, `'v1.34'`, `'1.34.3'` or `'1.34.x'`. A durable cluster remembers it. */
+  /** For example `'1.34'`, `'v1.34'`, `'1.34.3'` or `'1.34.x'`. A durable cluster remembers it. */
   kubernetesVersion: {
     kind: 'text',
     placeholder: '<version>',

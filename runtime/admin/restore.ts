@@ -59,7 +59,7 @@ export interface RestoreSettings {
 }
 
 export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
-  /** Of a local cluster; unused with `members`. */
+  /** The number of replicas of a local cluster; unused with `members`. */
   readonly replicas: number;
 }
 

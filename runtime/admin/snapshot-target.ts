@@ -44,8 +44,8 @@ async function headOf(path: string): Promise<Buffer> {
 }
 
 /**
- * Such a file may be there by a mistake in the name. Keeping each would fill the disk of a script
- * that saves under this name, so the first and the latest are kept.
+ * Keeps a copy of a file that is about to be replaced, in case the name was a mistake. Keeping each
+ * would fill the disk of a script that saves under this name, so the first and the latest are kept.
  */
 async function keep(path: string): Promise<string> {
   const first = `${path}.replaced`;

@@ -32,7 +32,7 @@ export interface VersionedStore {
 export interface StoredVersion {
   /** Undefined for an empty store, and for one that only kube-apiserver has used. */
   readonly version: KubernetesVersion | undefined;
-  /** Of the key; 0 if there is none. */
+  /** The revision of the key's last write; 0 if there is no key. */
   readonly modRevision: Revision;
 }
 

@@ -13,7 +13,10 @@
 export const TICK_MS = 1_000;
 /** A server that is silent for so long gets no new connections. */
 const SILENT_TICKS = 4;
-/** After so many more, it loses those that it has. A leader has 10 s to renew its Lease. */
+/**
+ * After this many more silent ticks, a server loses its connections. A leader has 10 s to renew its
+ * Lease.
+ */
 const HUNG_TICKS = 2;
 /** A probe that found the server's backlog full would otherwise retry ever more rarely. */
 const PROBE_TICKS = 5;
@@ -47,7 +50,7 @@ export class BackendHealth {
     this.#silences.delete(address);
   }
 
-  /** Those that get new connections. If all are silent, a client may as well wait for any. */
+  /** The servers that get new connections. If all are silent, a client may as well wait for any. */
   usable(addresses: readonly string[]): readonly string[] {
     const responsive = addresses.filter((each) => !this.#isSilent(each));
     return responsive.length > 0 ? responsive : addresses;

@@ -249,7 +249,7 @@ class SupervisedCluster implements Cluster {
     });
   }
 
-  /** One may have exited again while the others were starting. */
+  /** Waits until all API servers are ready at once: one may exit while the others start. */
   async #apiServersReady(): Promise<void> {
     const names = apiServerNames(this.#options);
     while (!this.#isStopping() && !names.every((name) => this.#supervisor.isReady(name))) {

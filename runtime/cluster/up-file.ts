@@ -16,7 +16,7 @@ export interface UpFile {
   readonly front?: string;
   /** The etcd that objects are kept in, if they are in one. */
   readonly storage?: EtcdServers;
-  /** Of the replicas, if objects are kept there. */
+  /** Access to the replicas' etcd API, if objects are kept in the replicas. */
   readonly etcd?: EtcdAccess;
 }
 

@@ -27,11 +27,11 @@ export interface ClusterMember {
   readonly memberId: string;
   /** `host:port`, for peers and clients alike. */
   readonly address: string;
-  /** It was ready once: an empty directory from now on is lost data, not a new member (R66). */
+  /** The member was ready once, so an empty directory is lost data, not a new member (R66). */
   readonly hasStarted: boolean;
-  /** It was added to a running cluster: it begins with a snapshot, not with the first members. */
+  /** The member was added to a running cluster, and begins with a snapshot. */
   readonly joins?: boolean;
-  /** Its addresses before this directory was copied, or before its port was taken. */
+  /** The member's addresses before this directory was copied, or before its port was taken. */
   readonly formerAddresses?: readonly string[];
   /** On several machines: the port of the API server on its host. */
   readonly apiPort?: number;
@@ -51,11 +51,13 @@ export interface ClusterFile {
   readonly members: readonly ClusterMember[];
   /** Where `keelson up` last ran its replicas. A copy still has the original's path. */
   readonly directory?: string;
-  /** Of that directory, which tells it from a copy at the same path. Absent up to 0.5.0. */
+  /** The inode of `directory`, which tells it from a copy at the same path. Absent up to 0.5.0. */
   readonly inode?: number;
   /** Set when a copy became a cluster of its own; it keeps the original's cluster id. */
   readonly copyId?: string;
-  /** Its objects are in an etcd now: what its replicas have, if it has any, is old. */
+  /**
+   * Set once the cluster's objects are in an etcd. The data of its replicas, if any, is then old.
+   */
   readonly storage?: 'etcd' | undefined;
   /** A copy of the store's record, as an API server last read it; absent for the default. */
   readonly kubernetesVersion?: string;

@@ -95,7 +95,7 @@ function isOurs(text: string): boolean {
   return (contexts ?? []).some(({ name, context }) => name === current && context?.user === USER);
 }
 
-/** Ours, with all that is in `before` besides, and what its contexts say besides. */
+/** Merges the generated kubeconfig `text` with the entries and context fields added to `before`. */
 function withChanges(text: string, before: string): string {
   const ours = parsed(text);
   const theirs = parsed(before);
@@ -122,7 +122,9 @@ function parsed(text: string): Kubeconfig {
   return (yaml().parseDocument(text).toJS() ?? {}) as Kubeconfig;
 }
 
-/** It takes a while to load, and is needed only once kubectl has written the file. */
+/**
+ * Loads `yaml` on demand: it is slow to load, and needed only once kubectl has written the file.
+ */
 function yaml(): typeof import('yaml') {
   return require('yaml') as typeof import('yaml');
 }

@@ -18,7 +18,7 @@ export interface MemberFile {
   readonly clusterId: string;
   readonly memberId: string;
   readonly name: string;
-  /** Of a member of `keelson etcd`: all members at its first start, which no flag repeats. */
+  /** For `keelson etcd`: all members at this member's first start, which no flag repeats. */
   readonly members?: readonly FirstMember[] | undefined;
   /** With `members`: the cluster existed before this member. */
   readonly joins?: boolean | undefined;

@@ -40,7 +40,7 @@ export function checkedServers(servers: EtcdServers): EtcdServers {
   return servers;
 }
 
-/** The same for processes that run elsewhere. */
+/** Makes the paths of the certificate files absolute, for processes that run elsewhere. */
 export function withWholePaths({ etcdServers, ...files }: EtcdServers): EtcdServers {
   const whole = Object.entries(files).map(([name, file]) => [name, resolve(file)]);
   return { etcdServers, ...(Object.fromEntries(whole) as typeof files) };

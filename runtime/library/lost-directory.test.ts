@@ -11,7 +11,7 @@ const unusable = (message: RegExp) => ({ code: 'RAFT_DIRECTORY_UNUSABLE', messag
 const REJECTED = unusable(/cluster rejects .* empty or an old copy/);
 const FOREIGN = unusable(/different clusters/);
 const NO_BOOTSTRAP = unusable(/"bootstrap" is false/);
-/** It dials several times while a member with the default profile listens. */
+/** A joiner that dials several times while a member with the default profile listens. */
 const JOINER = { join: true, bootstrap: false, profile: 'up' };
 
 /**

@@ -66,7 +66,7 @@ export interface MemoryServer extends RunningService {
   readonly snapshots: Snapshots;
   readonly operations: Operations;
   readonly clusterClock: ClusterClock;
-  /** Its store and resources, and a client that no fault affects. */
+  /** The server's store and resources, and a client that no fault affects. */
   readonly parts: ControlParts;
   /** The containers that run as local processes; undefined without `podRuntime`. */
   readonly processes: ProcessControl | undefined;

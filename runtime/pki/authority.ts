@@ -19,7 +19,7 @@ export interface CertificatePaths {
 /** A CA as loaded. The caller writes it if `isChanged`. */
 export interface LoadedAuthority {
   readonly pair: CertifiedKey;
-  /** The other certificates of its file, which are trusted during a rotation. */
+  /** The remaining certificates in the CA's file, which are trusted during a rotation. */
   readonly others: string;
   readonly isChanged: boolean;
 }

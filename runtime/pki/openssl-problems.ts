@@ -10,7 +10,7 @@ import { USAGE_OIDS, type TlsSource } from './tls-files';
 type Usages = TlsSource['usages'];
 
 const ANY_USAGE = '2.5.29.37.0';
-/** One of them suffices. */
+/** The key usages that OpenSSL accepts for each role. One of them suffices. */
 const KEY_USAGES = {
   client: ['digitalSignature', 'keyAgreement'],
   server: ['digitalSignature', 'keyAgreement', 'keyEncipherment'],

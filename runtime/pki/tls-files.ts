@@ -18,7 +18,7 @@ export interface TlsSource<Files extends TlsSet = TlsSet> {
   readonly usages: readonly (keyof typeof USAGE_OIDS)[];
   /** Host names and IP addresses. */
   readonly names?: readonly string[];
-  /** Both sides trust `authority`, so it must have issued the certificate. */
+  /** Client and server both trust `authority`, so it must have issued the certificate. */
   readonly hasSharedCa?: boolean;
   /** OpenSSL's list, which may also lower the size that a key must have. */
   readonly ciphers?: string;

@@ -17,8 +17,8 @@ const SEMI_SPACE_BYTES = 12 * MIB;
 const OLD_GROWTH_PERCENT = 100;
 
 /**
- * The same for a replica in a worker thread. The young generation counts as three semi-spaces, and
- * V8 at most doubles an old generation whose limit is below 2 GiB. The program's V8 flags win.
+ * Heap limits of a replica in a worker thread. The young generation counts as three semi-spaces,
+ * and V8 at most doubles an old generation whose limit is below 2 GiB. The program's V8 flags win.
  */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 48, maxOldGenerationSizeMb: 2_000 };
 

@@ -34,7 +34,9 @@ export class PeerDialler {
     this.ownAddress = parts.ownAddress ?? '';
   }
 
-  /** That of an address without one. With ports of both, it is that of the port that peers dial. */
+  /**
+   * The scheme of an address without one. If the ports differ, the port that peers dial decides.
+   */
   get scheme(): PortUrl['scheme'] {
     const { listening } = this.#parts;
     const [own = ''] = hostsOf(this.ownAddress);

@@ -11,9 +11,9 @@ const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
 const LOAD_TIMEOUT_MS = 30_000;
 
 /**
- * It must not outlive the parent, which holds the directory's lock: its write fails if the parent
- * is gone, and its input ends with the parent. Compacting an empty range waits for a merge that is
- * due.
+ * The child's program. It must not outlive the parent, which holds the directory's lock: its write
+ * fails if the parent is gone, and its input ends with the parent. Compacting an empty range waits
+ * for a merge that is due.
  */
 const SCRIPT = `
 const [, level, directory] = require('node:process').argv;

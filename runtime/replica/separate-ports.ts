@@ -36,7 +36,7 @@ type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side'>;
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
-  /** These are absent before a member's first start. */
+  /** `connections`, `web` and `clusterId` are absent before a member's first start. */
   readonly connections?: ConnectionLimit;
   readonly web?: WebHandler;
   readonly clusterId?: string;

@@ -33,7 +33,7 @@ export interface DeleteOptions {
 export class ApiStatusError extends CommandError {
   /** The HTTP status code. */
   readonly status: number;
-  /** Of the Status, for example `NotFound`. */
+  /** The `reason` of the Status, for example `NotFound`. */
   readonly reason: string;
 
   constructor(message: string, { status, reason }: Pick<ApiStatusError, 'status' | 'reason'>) {

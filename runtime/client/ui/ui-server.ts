@@ -23,7 +23,7 @@ export interface UiServer {
 const HOST = '127.0.0.1';
 const ROUTE_PREFIX = '/keelson/v1/';
 
-/** They hold no cluster data, so they need no token. */
+/** The page's static files. They hold no cluster data, so they need no token. */
 const ASSETS = new Map([
   ['/', { file: 'ui/index.html', type: 'text/html' }],
   ['/app.js', { file: 'ui/app.js', type: 'text/javascript' }],

@@ -23,7 +23,7 @@ export interface BootstrapFlags {
   readonly initialAdvertisePeerUrls?: string | undefined;
 }
 
-/** One of the first members of a cluster. */
+/** The identity of a founding member of a cluster. */
 export interface EtcdIdentity {
   readonly clusterId: string;
   readonly memberId: string;

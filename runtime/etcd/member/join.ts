@@ -9,7 +9,7 @@ import type { MemberFile } from '../../data-dir/member-file';
 import type { ServiceContext } from '../../service';
 import type { EtcdIdentity } from './identity';
 
-/** Of one of the first members. Throws if a member that already runs contradicts `listed`. */
+/** The identity of a founding member. Throws if a member that already runs contradicts `listed`. */
 export async function foundingIdentity(
   listed: EtcdIdentity,
   network: Network,
@@ -32,7 +32,7 @@ export async function foundingIdentity(
   return { clusterId, memberId, name, members };
 }
 
-/** Of an added member. `listed` supplies only addresses: the cluster has chosen its ids itself. */
+/** The identity of an added member. `listed` supplies only addresses: the cluster chose the ids. */
 export async function joinedIdentity(
   listed: EtcdIdentity,
   network: Network,

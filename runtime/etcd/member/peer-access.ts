@@ -26,7 +26,7 @@ interface PeerAccess {
   readonly members: readonly MemberAddress[];
 }
 
-/** It holds the paths of certificates and keys, not their content. */
+/** Writes the file, which holds the paths of certificates and keys, not their content. */
 export function writePeerAccess(directory: string, access: PeerAccess): void {
   const members = access.members.map(({ memberId, name, address }) => ({
     memberId,

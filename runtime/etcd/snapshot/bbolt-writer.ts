@@ -22,7 +22,7 @@ export const NOTE_OFFSET = 512;
 
 const PAGE_BYTES = 4096;
 const FREELIST_PAGE = 2;
-/** So many revisions fit a page, with room for one more. */
+/** The children of a branch page. This many revisions fit, with room for one more. */
 const CHILDREN = 118;
 /** A leaf takes further pages until it is this full, because etcd's quota counts the gaps. */
 const FILL_MIN = 0.9;

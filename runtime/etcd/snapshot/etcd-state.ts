@@ -24,7 +24,7 @@ import { Alarm, Lease, Role, User } from './generated/records';
 
 /** What a database holds. */
 export interface EtcdState extends ForeignState {
-  /** Such as `NOSPACE on member 8e9e05c52164694d`. */
+  /** The active alarms, such as `NOSPACE on member 8e9e05c52164694d`. */
   readonly alarms: readonly string[];
   /** By lease id, the part of the TTL that had elapsed when keelson wrote the record. */
   readonly notedSeconds: ReadonlyMap<string, number>;

@@ -38,7 +38,7 @@ export interface JudgedMember {
   readonly rejectedText: string;
 }
 
-/** Neither promise rejects. */
+/** The outcome of asking the peers, as two promises that never reject. */
 export interface PeerVerdict {
   /** Resolves once the peers have had their chance, with an error if the member must not serve. */
   readonly checked: Promise<Error | undefined>;

@@ -8,8 +8,8 @@ import { createKvClient } from '../../../store/wire';
 import { openStoreAccess } from '../../client/store-access';
 
 /**
- * Either the `dataDir` of a local cluster, or `endpoints` with the file `ca`, and `cert` and
- * `key` if the replicas demand a certificate.
+ * Where the store is: either the `dataDir` of a local cluster, or `endpoints` with the file `ca`,
+ * and `cert` and `key` if the replicas demand a certificate.
  */
 export interface ConnectStoreOptions {
   // Not derived from `StoreOptions`, whose declarations need `@types/ws`.

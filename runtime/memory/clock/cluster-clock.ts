@@ -24,7 +24,7 @@ interface Timer {
 
 /** Runs at the speed of the real clock, and can jump. It keeps one real timer, for its earliest. */
 export class ClusterClock implements Clock {
-  /** The same time, for TTLs. Their timers end by themselves, so they are no schedule. */
+  /** A clock with the same time, for TTLs. `nextScheduledInMs` ignores its timers. */
   readonly expiries: Clock;
   readonly #real: Clock;
   readonly #timers = new OrderedMap<Timer, () => void>((a, b) => a.dueMs - b.dueMs || a.id - b.id);

@@ -20,7 +20,7 @@ export interface RestoreDependencies extends ControlParts {
 /** What to return to. */
 export interface RestoreTarget {
   readonly state: State;
-  /** Of the cluster's clock. */
+  /** How far the cluster's clock is to be ahead of real time. */
   readonly leadMs: number;
   /** Must be true if the lead changes, or a controller may be in the middle of a write. */
   readonly mustRestart: boolean;

@@ -70,7 +70,7 @@ export class MemberHost {
     });
   }
 
-  /** With it, the other members take the program's calls for this member's. */
+  /** The password with which other members accept the program's calls as this member's. */
   password(): string {
     return this.#password;
   }

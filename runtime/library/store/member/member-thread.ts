@@ -16,7 +16,7 @@ export interface MemberThread {
   readonly failed: Promise<unknown>;
   /** Hands it one end of a link, for `dialPort`. */
   readonly connect: (port: MessagePort) => void;
-  /** With it, the other members take the program's calls for this member's. */
+  /** The password with which other members accept the program's calls as this member's. */
   readonly password: () => Promise<string>;
   /** Closes the member, unless it has failed, and ends the thread. */
   readonly stop: () => Promise<void>;

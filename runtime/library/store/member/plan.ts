@@ -39,7 +39,7 @@ type PeerOptions = NetworkOptions & { readonly id: string };
 
 const CALLER = 'openStore';
 
-/** These are stored in the directory, or determine its ids, so they must never change. */
+/** Defaults that are stored in the directory, or determine its ids, and so must never change. */
 const DEFAULT_CLUSTER = 'store';
 const SOLE_ID = 'local';
 const SOLE_ADDRESS = 'localhost:0';

@@ -194,7 +194,7 @@ function lineOf([leaseId, { uptimeMs, wallMs }]: readonly [string, Moment]): str
   return `${leaseId} ${uptimeMs} ${wallMs}\n`;
 }
 
-/** One more millisecond, because the wall clock is rounded down. */
+/** The moment `ms` later. The wall time gets one more millisecond, because it is rounded down. */
 function later({ uptimeMs, wallMs }: Moment, ms: number): Moment {
   return { uptimeMs: Math.ceil(uptimeMs + ms), wallMs: Math.ceil(wallMs + ms) + 1 };
 }

@@ -91,7 +91,7 @@ export interface OwnerWatch {
   readonly kv: OwnerStore;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Otherwise no new owner can connect, and the watch ends with the last one. */
+  /** If false, no new owner can connect, and the watch ends with the last one. */
   readonly isShared: boolean;
   /** Called after each round that succeeds. */
   readonly onReleased: () => void;

@@ -102,7 +102,7 @@ export async function takeSharedFolder(path: string): Promise<HostFolder> {
   return { path, socketPath: join(path, SOCKET), deadlines };
 }
 
-/** The same for a store without `shared`, which can do without the folder, as on a full disk. */
+/** Prepares the folder for a store without `shared`, which can do without it, as on a full disk. */
 export function takeFolderOf(directory: string): Promise<HostFolder | undefined> {
   return takeSharedFolder(join(directory, FOLDER)).catch(() => undefined);
 }
