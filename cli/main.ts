@@ -5,7 +5,7 @@ import { ignoreStraySignals } from '../base/node/stray-signals';
 import { reportFailure } from './output/failure';
 import { buildProgram } from './program';
 
-/** These print before they know their exit code, so an early end would report a success. */
+/** Commands that print before they know their exit code: an early end would report a success. */
 const OUTLIVE_READER = ['verify', 'cluster-test', 'up', 'etcd'];
 
 ignoreStraySignals();

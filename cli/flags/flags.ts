@@ -19,7 +19,7 @@ export function storeOptions(): readonly Option[] {
   ];
 }
 
-/** The same with a login, for the commands that a person runs. */
+/** The flags of {@link storeOptions} and a login, for the commands that a person runs. */
 export function storeUserOptions(): readonly Option[] {
   return [
     ...storeOptions(),

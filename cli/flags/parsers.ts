@@ -64,7 +64,7 @@ export function longIntervalMs(text: string): number {
   throw new InvalidArgumentError('Must be a duration such as 30m, 1h30m or 1d, from 1s to 365d.');
 }
 
-/** One of the words of a table, in any case: etcdctl has them in capitals. */
+/** A parser for the words of a table, in any case: etcdctl has them in capitals. */
 function wordOf<T>(words: Readonly<Record<string, T>>): (text: string) => T {
   const names = Object.keys(words);
   const sentence = `Must be ${names.slice(0, -1).join(', ')} or ${String(names.at(-1))}.`;

@@ -137,7 +137,7 @@ function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
   };
 }
 
-/** These settings have the names of kube-apiserver's flags. */
+/** Reads the settings of external authentication, which are named after kube-apiserver's flags. */
 function externalAuthOf(flags: GoFlags): ExternalAuthOptions {
   const entries = Object.entries(EXTERNAL_AUTH_SETTINGS).map(([name, { kind }]) => {
     const text = flags.text(flagName(name));

@@ -50,7 +50,9 @@ export interface ConfigFile {
   readonly flags: GoFlags;
   /** etcd ignores them silently. */
   readonly unknownKeys: readonly string[];
-  /** Of values that etcd reads differently, and on whose reading running members may rely. */
+  /**
+   * Warnings about values that etcd reads differently. Running members may rely on keelson's way.
+   */
   readonly warnings: readonly string[];
 }
 

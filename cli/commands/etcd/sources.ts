@@ -22,7 +22,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** Images and install scripts often set `ETCD_VERSION` for their own use. */
 const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && name !== 'version');
 
-/** It counts beside a file too: a format that has moved cannot move back. */
+/** A flag that applies even beside a configuration file: a format upgrade cannot be undone. */
 const HOLD = 'hold-format';
 
 /** The scripts of Bitnami's image read it, so it is no flag, and counts beside a file too. */

@@ -4,7 +4,7 @@ import { exitCodeOf, type RunningCommand } from '../../../testing/command/start-
 
 const RELAYED = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 
-/** A terminal sends these to the command itself. A second one would cut its teardown short. */
+/** Signals that a terminal sends to the command itself. A second would cut its teardown short. */
 const FROM_KEYBOARD: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
 
 /** Handles the signals of this process from its creation on. */

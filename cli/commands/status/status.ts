@@ -27,7 +27,7 @@ export interface StatusRow {
   readonly address: string;
   /** The entries that some member knows to be committed, and this one has not applied. */
   readonly lag: number | null;
-  /** Of the whole cluster, as this member knows them. */
+  /** The alarms of the whole cluster, as this member knows them. */
   readonly alarms: Alarms;
   /** When its damaged state was last replaced by another member's; ISO 8601, null for never. */
   readonly rebuilt: string | null;

@@ -4,7 +4,7 @@ import { controlOptions } from '../../flags/control-flags';
 import { port } from '../../flags/parsers';
 import type { UiFlags } from './ui';
 
-/** The same port on each run keeps bookmarks valid. */
+/** A fixed port keeps bookmarks valid from one run to the next. */
 const PREFERRED_PORT = 6480;
 
 /** Adds the command. */

@@ -19,7 +19,7 @@ export interface FlagTable {
   readonly equivalents: Readonly<Record<string, readonly string[] | undefined>>;
   /** Why an ignored flag is not needed, where a user may doubt that. */
   readonly reasons?: Readonly<Record<string, string | undefined>>;
-  /** Of honoured flags. */
+  /** The default values of honoured flags. */
   readonly defaults?: Readonly<Record<string, string | undefined>>;
 }
 
