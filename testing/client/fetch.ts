@@ -29,9 +29,11 @@ const INIT_RULES: Record<keyof FetchInit, LenientRule> = {
 };
 /** For a method that takes a body. With another one, `json` could be the expected response. */
 const WRITE_RULES = { ...INIT_RULES, body: essential(BODY, 'json', 'data', 'payload') };
-/** Other clients add these to the URL. Without a `dryRun` or a selector, a request does more. */
+/**
+ * Options that other clients add to the URL. Without a `dryRun` or a selector, a request does more.
+ */
 const QUERY_OPTIONS = ['query', 'params', 'searchParams', 'qs'];
-/** As options, these would be just as lost. */
+/** Query parameters that would be lost too if they were given as options. */
 const PARAMETERS = ['dryRun', 'labelSelector', 'fieldSelector'];
 
 /** Resolves with any response, and rejects if there is none. It follows no redirect. */

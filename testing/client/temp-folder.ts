@@ -3,7 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** They share one listener: Node prints a warning at the eleventh. */
+/**
+ * The folders to remove at exit. They share one listener: Node prints a warning at the eleventh.
+ */
 const folders = new Set<TempFolder>();
 
 function removeAll(): void {

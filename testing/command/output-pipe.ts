@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 export interface Pipe {
   /** The command's end. Close it once the command has it. */
   readonly descriptor: number;
-  /** Its standard output or input is the other end. It exits after the last writer. */
+  /** A process whose standard output or input is the other end. It exits after the last writer. */
   readonly relay: ChildProcess;
 }
 

@@ -25,7 +25,7 @@ export interface CommandOptions {
   readonly sharesTerminal?: boolean;
   /** Removed along with the command's processes if this process is killed. */
   readonly temporaryDirectory?: string;
-  /** Of the output. Latin-1 keeps any bytes. */
+  /** The encoding of the output. Latin-1 keeps any bytes. */
   readonly encoding?: 'utf8' | 'latin1';
   /** With `onOutput`, an unused path. Both streams then go in order through one true pipe. */
   readonly outputPath?: string;

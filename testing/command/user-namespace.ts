@@ -17,7 +17,7 @@ export interface UserNamespace {
 
 /** The namespace of the subordinate ids. */
 export interface SubordinateIds extends UserNamespace {
-  /** It has the users and groups from 0 to this. */
+  /** The namespace has the users and groups from 0 to this id. */
   readonly idMax: number;
   /** This machine's ids of its user 1 and its group 1. */
   readonly firstUid: number;
@@ -33,7 +33,7 @@ const SYSTEM_ENV = { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? ''}` };
 let opening: Promise<SubordinateIds> | undefined;
 let opened: SubordinateIds | undefined;
 
-/** One for all servers of a thread. Rejects with the reason if this user cannot have it. */
+/** The namespace that a thread's servers share. Rejects with the reason if this user has none. */
 export function subordinateIds(): Promise<SubordinateIds> {
   opening ??= openSubordinateIds().catch((error: unknown) => {
     opening = undefined;

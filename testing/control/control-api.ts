@@ -39,7 +39,7 @@ export interface RequestFilter extends RequestMatch {
 }
 
 export interface MinimalRolesOptions {
-  /** Of the roles and bindings; `<user>-minimal` by default. */
+  /** The name of the roles and bindings; `<user>-minimal` by default. */
   readonly name?: string;
   /** One ClusterRole, instead of a Role in each namespace. */
   readonly clusterWide?: boolean;

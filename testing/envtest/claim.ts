@@ -14,7 +14,10 @@ export interface Claim {
   close(): void;
 }
 
-/** Some harnesses start both programs at once. The Go harness gives up after 20 s. */
+/**
+ * The timeout of a claim. Some harnesses start both programs at once. The Go harness gives up after
+ * 20 s.
+ */
 const WAIT_MS = 15_000;
 const RETRY_MS = 25;
 

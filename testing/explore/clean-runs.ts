@@ -37,7 +37,7 @@ export class CleanRuns {
     }
   }
 
-  /** It gains each complete clean run that differs from it. */
+  /** The current baseline, which is extended by each complete clean run that differs from it. */
   get baseline(): Baseline {
     return this.#baseline;
   }

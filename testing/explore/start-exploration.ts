@@ -33,7 +33,7 @@ export interface ExploreOptions extends GivenOptions<typeof VERSION_SETTINGS> {
 export interface ExploreResult extends ExploreReport {
   readonly text: string;
   readonly junit: string;
-  /** That of the command: 1 for findings, and 2 if no plan reached a verdict. */
+  /** The exit code of `keelson explore`: 1 for findings, and 2 if no plan reached a verdict. */
   readonly exitCode: 0 | 1 | 2;
 }
 

@@ -105,7 +105,7 @@ export class Trials {
     return this.#results.get(plan) ?? this.#skipped(plan);
   }
 
-  /** One for each cause, in the order of `plans`. */
+  /** A finding for each cause, in the order of `plans`. */
   findings(plans: readonly Plan[], replayOf: (plan: Plan) => string): readonly ExploreFinding[] {
     return this.#plansByCause(plans).map((same) => {
       const [first] = same;

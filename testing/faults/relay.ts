@@ -9,7 +9,7 @@ export interface Flow {
   readonly bytesPerSecond: number;
 }
 
-/** More than this is not read until some of it has arrived. */
+/** Reading pauses while more than this many bytes wait for delivery. */
 const HELD_BYTES_MAX = 1024 * 1024;
 
 /** Data in transit: bytes, or the end of the connection. */

@@ -9,7 +9,7 @@ import type { Mount } from './volumes';
 export interface PodSetting {
   readonly identity: PodIdentity;
   readonly hostname: string;
-  /** Its own. */
+  /** The Pod's own folder. */
   readonly folder: string;
   /** The folder of all Pods of the server. */
   readonly serverFolder: string;
@@ -33,7 +33,7 @@ export interface Container extends Omit<ContainerLaunch, 'mounts'> {
 /** A container that a level has started. */
 export interface Started {
   readonly command: Pick<RunningCommand, 'exited' | 'processIds' | 'kill'>;
-  /** Of the image's command; undefined if that has already exited. */
+  /** The process id of the image's command; undefined if that has already exited. */
   readonly pid: number | undefined;
   readonly entry?: ContainerEntry;
   readonly warnings: readonly string[];

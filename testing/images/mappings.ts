@@ -98,7 +98,9 @@ function programOf(name: string, caller: Caller): string {
   return path;
 }
 
-/** These would fail only in the Pod, with "not found" or a shell's syntax error. */
+/**
+ * Rejects a program that would fail only in the Pod, with "not found" or a shell's syntax error.
+ */
 function checkFormat(program: string): void {
   const head = headOf(program);
   const [, interpreter] = /^#![ \t]*(\/\S*)/.exec(head) ?? [];

@@ -24,7 +24,7 @@ import { imageMount, Volumes, type Mount } from './volumes';
 export interface RunningContainer extends ContainerProcess {
   readonly pod: PodIdentity;
   readonly name: string;
-  /** Of the image's command; undefined if that exited at once. */
+  /** The process id of the image's command; undefined if that exited at once. */
   readonly pid: number | undefined;
   /** With its descendants, and at the `isolated` level those of bubblewrap. */
   processIds(): readonly number[];

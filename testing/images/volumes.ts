@@ -28,7 +28,7 @@ export interface Mount {
   readonly ownVolume?: string | undefined;
   /** Whether no mount point may be created in it: an image, or a Node's read-only mount. */
   readonly isSealed?: boolean;
-  /** Those that it shows of a volume with files. */
+  /** The files that the mount shows, if its volume has files. */
   readonly files?: readonly VolumeFile[] | undefined;
 }
 

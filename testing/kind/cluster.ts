@@ -33,7 +33,7 @@ export interface ClusterRecord extends ClusterPlan {
 const KILL_AFTER_MS = 10_000;
 const POLL_MS = 20;
 
-/** It need not exist. One whose server has died has lost its data, so it counts as deleted. */
+/** A handle on a cluster that need not exist. If its server has died, it counts as deleted. */
 export class KindCluster {
   readonly name: string;
   readonly context: string;
@@ -66,7 +66,7 @@ export class KindCluster {
     return JSON.parse(readFileSync(this.recordFile, 'utf8')) as ClusterRecord;
   }
 
-  /** Not before its creation is complete: a suite that finds it trusts the current context. */
+  /** False until its creation is complete: a suite that finds it trusts the current context. */
   async isRunning(): Promise<boolean> {
     return (await this.state()) === 'running';
   }

@@ -65,7 +65,7 @@ export function parseDocuments(text: string): readonly Section[] {
   });
 }
 
-/** One of `choices`, the first by default. */
+/** Reads a field that must be one of `choices`, the first by default. */
 export function choiceAt(
   section: Section,
   name: string,

@@ -42,7 +42,7 @@ export interface ClusterPlan {
 /** What takes precedence over the file. */
 export interface Overrides extends FeatureSettings {
   readonly name?: string | undefined;
-  /** Of all Nodes. */
+  /** The image of all Nodes. */
   readonly image?: string | undefined;
 }
 
@@ -119,7 +119,7 @@ function entriesOf(
   });
 }
 
-/** That of the first control-plane Node's image, such as `kindest/node:v1.34.0@sha256:…`. */
+/** The version, by default from the first control-plane Node's image (`kindest/node:v1.34.0`). */
 function versionOf(nodes: readonly Section[], overrides: Overrides, warn: Warn): KubernetesVersion {
   const imageOf = (node?: Section): string => overrides.image ?? node?.text('image') ?? '';
   const minorOf = (image: string): string | undefined => /:v?(1\.\d+)[^/]*$/.exec(image)?.[1];

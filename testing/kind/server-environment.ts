@@ -14,8 +14,9 @@ const FOLDERS = ['TMPDIR', 'XDG_CACHE_HOME', 'XDG_STATE_HOME'];
 const PRELOAD = /(^|\s)(-r|--require|--import|--(experimental-)?loader)\b/;
 
 /**
- * Its folder and variables, which include the paths that it must hide from Pods. It keeps those of
- * its caller for a tool that pulls or a module that Node.js preloads: their needs are unknown.
+ * The server's folder and variables, which include the paths that it must hide from Pods. It keeps
+ * those of its caller for a tool that pulls or a module that Node.js preloads: their needs are
+ * unknown.
  */
 export function serverEnvironment(
   caller: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },

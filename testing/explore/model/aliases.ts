@@ -24,7 +24,7 @@ const UUID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?/g;
 /** Without the lookbehinds, a long value such as a certificate would take quadratic time. */
 const IPV4 = /(?<!\d)\d+\.\d+\.\d+\.\d+/g;
-/** Of simulated Pods and Nodes, also as in a DNS name. They need not be among the changes. */
+/** An address of a simulated Pod or Node, also in a DNS name. It need not be among the changes. */
 const SIMULATED_ADDRESS = /(?<![\d.])198([.-])1[89]\1\d+\1\d+/g;
 const NODE = /keelson-node-\d+/g;
 const NODE_PORT = /(?<=^|:)\d{5}\b/g;

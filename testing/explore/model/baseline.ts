@@ -21,7 +21,7 @@ export interface Baseline {
   readonly checkpoints: ReadonlySet<number>;
   /** By label: the objects with fields that differ between clean runs. */
   readonly variations: ReadonlyMap<string, Variations>;
-  /** The same as `label: path`. */
+  /** The fields of `variations`, each as `label: path`. */
   readonly varying: readonly string[];
   readonly scenarioIgnores: IgnoredFields;
   /** What the scenario ignores, and what varies in any object of a kind. It names no write. */
@@ -110,7 +110,7 @@ function writingStepsOf(runs: readonly Recording[]): readonly number[] {
   return [...new Set(steps)].sort((a, b) => a - b);
 }
 
-/** Its keys are the IDs of the rules, which differ in every run. */
+/** Whether this is the ConfigMap of Pod rules, whose keys are ids that differ in every run. */
 function holdsPodRules({ kind, metadata: { namespace, name } }: KubernetesObject): boolean {
   const wanted = RULES_CONFIG_MAP;
   return kind === 'ConfigMap' && namespace === wanted.namespace && name === wanted.name;

@@ -16,7 +16,7 @@ interface Place {
   readonly aliases: ValueAliases;
 }
 
-/** They identify the object, or count its writes. */
+/** Metadata fields that identify the object, or count its writes. */
 const METADATA_DROPPED = [
   'name',
   'generateName',
@@ -34,7 +34,7 @@ const FIELDS_DROPPED = new Set([`Endpoints.${TRIGGER_TIME}`, `EndpointSlice.${TR
 /** A condition keeps the generation at which it last changed, which depends on timing. */
 const NESTED_GENERATION = /^\w+\.status\..+\.observedGeneration$/;
 
-/** They follow from the scheduler's choice of a Node, so only their presence is compared. */
+/** Fields that follow from the scheduler's choice of a Node: only their presence is compared. */
 const PLACEMENT = new Set([
   'Pod.spec.nodeName',
   'Pod.metadata.labels.topology.kubernetes.io/zone',

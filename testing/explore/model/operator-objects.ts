@@ -38,12 +38,12 @@ export function isOperatorImage(
   return loadedImages.includes(name) || patterns.some((each) => matchesImage(each, image));
 }
 
-/** Those of a Pod's containers, or of a workload's. */
+/** The images of a Pod's containers, or of a workload's. */
 function imagesIn(object: KubernetesObject): readonly string[] {
   return objectsAt(podOf(object), 'spec', 'containers').map((each) => textAt(each, 'image'));
 }
 
-/** It includes nothing if the operator is a command. */
+/** Finds the operator's own objects in a scenario. There are none if the operator is a command. */
 export function operatorObjects(scenario: Installation): OperatorObjects {
   const objects = scenario.manifests.map(({ object }) => object);
   const workloads = objects.filter((each) =>

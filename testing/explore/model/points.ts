@@ -13,7 +13,7 @@ import { identityOf } from './state';
 /** A write of the operator. Namespace and name are patterns, as a fault's `match` takes them. */
 export interface Point {
   readonly verb: string;
-  /** Such as `deployments.apps`. */
+  /** The resource with its group, such as `deployments.apps`. */
   readonly resource: string;
   readonly subresource: string;
   readonly kind: string;
@@ -125,7 +125,7 @@ function matchesPattern(pattern: string, value: string): boolean {
   return pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : pattern === value;
 }
 
-/** Such as `2nd update of Site default/a (status.phase)`. */
+/** Describes a point, as in `2nd update of Site default/a (status.phase)`. */
 export function describePoint(point: Point): string {
   const { verb, subresource, kind, namespace, name, fields, occurrence } = point;
   const action = subresource === '' ? verb : `${subresource} ${verb}`;

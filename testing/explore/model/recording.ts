@@ -8,7 +8,7 @@ export interface ObjectChange {
   readonly step: number;
   /** The object's key in the store. */
   readonly key: string;
-  /** Such as `deployments.apps`. */
+  /** The resource with its group, such as `deployments.apps`. */
   readonly resource: string;
   /** Undefined for a creation. */
   readonly previous: KubernetesObject | undefined;
@@ -48,7 +48,7 @@ export interface Recording {
   /** By step: the longest idle time after its action that a write of the operator ended. */
   readonly pausesMs: ReadonlyMap<number, number>;
   readonly timeline: readonly TimelineEntry[];
-  /** Those about the operator that the scenario does not ignore. */
+  /** The findings about the operator that the scenario does not ignore. */
   readonly findings: readonly Finding[];
   /** The longest time in which nothing happened. */
   readonly longestIdleMs: number;

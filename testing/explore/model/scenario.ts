@@ -35,7 +35,7 @@ export type StepAction =
 export type Step = StepAction & {
   /** From 1. Step 0 is the start of the operator. */
   readonly number: number;
-  /** Its name, or else such as `apply site.yaml`. */
+  /** The step's name, or else a description such as `apply site.yaml`. */
   readonly title: string;
   /** `file:line`. */
   readonly location: string;
@@ -77,7 +77,7 @@ export interface Scenario {
   readonly unknownImages?: 'simulate' | 'fail';
   /** Once the archives are loaded: the full names of the operator's images in them. */
   readonly loadedImages?: readonly string[];
-  /** Likewise, those of the other images. */
+  /** Once the archives are loaded: the full names of the images that are not the operator's. */
   readonly operandImages?: readonly string[];
   /** Where the operator serves the webhooks of the manifests; undefined if it does not. */
   readonly webhooks: { readonly host?: string; readonly port?: number } | undefined;

@@ -6,19 +6,21 @@ import { trueConditionsIn } from './lapsed-conditions';
 import { normalize } from './normalize';
 import { objectOf, type ObjectChange } from './recording';
 
-/** The same object in every run. All objects with one generated name and owner share one. */
+/**
+ * Identifies an object across runs. Objects with one generated name and owner share an identity.
+ */
 export interface Identity {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  /** Such as `Job default/nightly-* of Backup nightly`; unique. */
+  /** A unique description, such as `Job default/nightly-* of Backup nightly`. */
   readonly label: string;
 }
 
 /** The objects of one identity. */
 export interface Group {
   readonly identity: Identity;
-  /** Those that exist, normalized. */
+  /** The existing objects with this identity, normalized. */
   readonly objects: readonly JsonObject[];
   /** The types of the conditions that have been True at some time. */
   readonly trueConditions: readonly string[];

@@ -5,9 +5,9 @@ import { formatPath, keysOf, pairObjects, type FieldDifference, type FieldPath }
 
 /** What varies in the objects of one identity. Paths are as `formatPath` writes them. */
 export class Variations {
-  /** Their value varies, but every run has one. */
+  /** The fields whose value varies, but which every run has. */
   readonly #values = new Set<string>();
-  /** Some runs lack them. */
+  /** The fields that some runs lack. */
   readonly #optional = new Set<string>();
   /** The maps with random keys, each with the keys that are not random. */
   readonly #randomKeys = new Map<string, Set<string>>();

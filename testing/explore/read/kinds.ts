@@ -14,7 +14,7 @@ import { readApiFile } from '../../../base/node';
 export interface KnownKind {
   readonly kind: string;
   readonly group: string;
-  /** Its plural, singular and short names. */
+  /** The kind's plural, singular and short names. */
   readonly names: readonly string[];
   readonly schema: StructuralSchema;
 }
@@ -27,7 +27,7 @@ const HEAD: StructuralSchema['properties'] = {
 
 const readJson = (name: string): unknown => JSON.parse(readApiFile(name));
 
-/** A kind that the operator or a `run` step installs is not among them. */
+/** The known kinds. One that the operator or a `run` step installs is not among them. */
 export class Kinds {
   readonly #types: BuiltinTypes;
   readonly #all: KnownKind[];

@@ -6,17 +6,17 @@ import type { Symptom, TimelineEntry } from '../model/recording';
 export type PlanStatus =
   /** The operator recovered. */
   | 'passed'
-  /** It did, but only after a pause longer than the patience. */
+  /** The operator recovered, but only after a pause longer than the patience. */
   | 'slow'
-  /** It did not. The plan belongs to a finding. */
+  /** The operator did not recover. The plan belongs to a finding. */
   | 'failed'
-  /** It did not, but no replay confirmed that. */
+  /** The operator did not recover, but no replay confirmed that. */
   | 'unconfirmed'
   /** The write to disturb did not occur in this run. */
   | 'unreached'
   /** Each of its runs differed from the baseline in a way that its disturbance did not cause. */
   | 'unstable'
-  /** It was not run. */
+  /** The plan was not run. */
   | 'skipped';
 
 export interface PlanResult {
@@ -49,17 +49,17 @@ export interface ExploreFinding {
 /** An object or kind that was compared in part, or not at all. */
 export interface NotCompared {
   readonly kind: string;
-  /** Such as `Secret default/a`. Absent if it is every object of the kind. */
+  /** The object, such as `Secret default/a`. Absent for every object of the kind. */
   readonly object?: string;
   /** Empty if it is the whole object. */
   readonly fields: readonly string[];
-  /** It differs between clean runs, the scenario ignores it, or it runs the operator. */
+  /** The cause: clean runs differ in it, the scenario ignores it, or it runs the operator. */
   readonly reason: 'varies' | 'ignored' | 'operator';
 }
 
 /** How a run without a disturbance differed from the first clean runs. It is no finding. */
 export interface Race {
-  /** Such as `step 2 (apply site.yaml)`. */
+  /** The step of the scenario, such as `step 2 (apply site.yaml)`. */
   readonly step: string;
   readonly symptoms: readonly Symptom[];
   /** Whether that run waited in this step as long as a replay does. */

@@ -35,7 +35,7 @@ export class RunFailure extends Error {
   }
 }
 
-/** More in one step is a loop, and would fill the memory before the timeout. */
+/** The most changes in one step. More indicate a loop, which would fill the memory. */
 const STEP_CHANGES_MAX = 3000;
 
 /** In units of the patience. A later timer is a deadline or a schedule, not unfinished work. */

@@ -62,7 +62,7 @@ export class Operator {
     return this.whyUnready === undefined && this.hasConnected;
   }
 
-  /** Its Leases expire first, so that it need not wait for an earlier process. */
+  /** Starts the operator. Its Leases expire first, so it need not wait for an earlier process. */
   async start(): Promise<void> {
     const { recorder, testbed } = this.#parts;
     await recorder.poll();

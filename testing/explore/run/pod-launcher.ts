@@ -46,7 +46,7 @@ export class PodLauncher implements Launcher {
     return this.#launch.pods.processes.list().some(({ pid }) => pid !== undefined && isBusy(pid));
   }
 
-  /** Those of the last crash, or else of each container. */
+  /** The last lines of output of the last crash, or else of each container. */
   get lastLines(): readonly string[] {
     const crashed = [...this.#crashes.values()].slice(-1);
     const runs = crashed.length > 0 ? crashed : this.#list();

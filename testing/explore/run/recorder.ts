@@ -18,7 +18,7 @@ import type { Testbed } from './testbed';
 
 const LEASES = 'leases.coordination.k8s.io';
 
-/** They say nothing about the result. An IPAddress only mirrors the address of a Service. */
+/** Resources that say nothing about the result. An IPAddress only mirrors a Service's address. */
 const NOISE = new Set([LEASES, 'events', 'events.events.k8s.io', 'ipaddresses.networking.k8s.io']);
 
 /** The parts of a recording that the server tells. */

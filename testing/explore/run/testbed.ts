@@ -1,4 +1,4 @@
-/** One in-memory server with the scenario's manifests, and the means to act on it. */
+/** An in-memory server with the scenario's manifests, and the means to act on it. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,16 +1,16 @@
 /** How the operator in `untidy-operator.ts` is installed. */
 import { builtPath } from '../../../base/node/package-info';
 
-/** Its command. */
+/** The command that runs the operator with these habits. */
 export function untidyOperator(...habits: string[]): string[] {
   const script = builtPath('testing/explore/test-support/untidy-operator.ts');
   return [process.execPath, script, ...habits];
 }
 
-/** Its image. */
+/** The name of the operator's image. */
 export const IMAGE = 'example.com/untidy';
 
-/** It must admit each write of a Site. */
+/** The operator's webhook, which must admit each write of a Site. */
 export const WEBHOOK = {
   apiVersion: 'admissionregistration.k8s.io/v1',
   kind: 'ValidatingWebhookConfiguration',

@@ -18,7 +18,7 @@ export interface Ownership {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
-  /** Of a file. */
+  /** The size, if the entry is a file. */
   readonly size?: number | undefined;
 }
 

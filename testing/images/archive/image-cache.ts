@@ -19,7 +19,7 @@ import { PLATFORM, rankOf } from './platform';
 /** An image in the cache, under one of its names. */
 export interface LoadedImage extends Pick<ListedImage, 'id' | 'digests' | 'config'> {
   readonly name: string;
-  /** Its file system. */
+  /** The folder with the image's file system. */
   readonly root: string;
   /** `REPOSITORY@DIGEST`, if it was pulled. */
   readonly pulledAs?: string;

@@ -23,9 +23,9 @@ export interface ListedImage {
   /** The digest of its configuration, which covers those of its layers. */
   readonly id: string;
   readonly names: readonly string[];
-  /** Of the manifests and indexes that lead to it. */
+  /** The digests of the manifests and indexes that lead to the image. */
   readonly digests: readonly string[];
-  /** Such as `linux/amd64`. */
+  /** The operating system and architecture, such as `linux/amd64`. */
   readonly platform: string;
   readonly config: ImageConfig;
   /** Each digest is that of the uncompressed layer. */

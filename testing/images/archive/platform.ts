@@ -19,7 +19,7 @@ const PREDECESSORS: Readonly<Record<string, string>> = {
 /** This machine's, as an image names it. */
 export const PLATFORM = platformOf('', '');
 
-/** Such as `linux/amd64`. An image that leaves a part empty is taken to suit this machine. */
+/** Names a platform, such as `linux/amd64`. An empty part is taken to suit this machine. */
 export function platformOf(os: string, architecture: string): string {
   const name = architecture.toLowerCase() || process.arch.replace('ppc64', 'ppc64le');
   return `${os.toLowerCase() || 'linux'}/${ARCHITECTURES[name] ?? name}`;

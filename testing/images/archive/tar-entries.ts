@@ -22,7 +22,7 @@ export interface TarEntry {
   readonly uid: number;
   readonly gid: number;
   readonly modified: Date;
-  /** Of a file, with its holes. */
+  /** The size of a file, with its holes. */
   readonly size: number;
   /** The caller reads or skips their bytes before it asks for the next entry. */
   readonly extents: readonly Extent[];

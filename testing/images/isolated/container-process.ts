@@ -23,11 +23,11 @@ import { openStdio, type ContainerStdio } from './container-stdio';
 
 /** How to start a container. */
 export interface ProcessPlan {
-  /** Of the launcher, up to and with the command. */
+  /** The launcher's command line, up to and including the container's command. */
   readonly words: readonly string[];
-  /** Of the launcher. */
+  /** The launcher's environment. */
   readonly env: Readonly<Record<string, string>>;
-  /** Of bubblewrap: for the stage, for the first process alone, and for each process. */
+  /** Bubblewrap's options: for the stage, for the first process alone, and for each process. */
   readonly stageOptions: readonly string[];
   readonly firstOptions: readonly string[];
   readonly processOptions: readonly string[];
@@ -36,7 +36,7 @@ export interface ProcessPlan {
     { readonly words: readonly string[]; readonly descriptors: readonly number[] } | undefined;
   /** The seccomp filter. */
   readonly filterPath: string | undefined;
-  /** Those that the stage's options name, from {@link FIRST_DESCRIPTOR} on. */
+  /** The descriptors that the stage's options name, from {@link FIRST_DESCRIPTOR} on. */
   readonly descriptors: readonly number[];
   readonly hasOwnPids: boolean;
   readonly hasInit: boolean;
@@ -55,7 +55,10 @@ export const FIRST_DESCRIPTOR = 7;
 /** The words between bubblewrap's path and a command. */
 export const PROCESS_WORDS: readonly string[] = ['--args', '3', '--json-status-fd', '4', '--'];
 const POLL_MS = 5;
-/** Another container of the Pod may hold the output open. A busy server must not cut a log. */
+/**
+ * The wait for the end of the output, which another container of the Pod may hold open. It is long,
+ * so that a busy server does not cut a log.
+ */
 const DRAIN_TIMEOUT_MS = 15_000;
 
 /** Resolves once the command runs or has exited. */

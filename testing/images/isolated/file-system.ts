@@ -15,11 +15,11 @@ import type { Mount } from '../volumes';
 export interface View {
   /** Outer mounts come first. */
   readonly mounts: readonly Mount[];
-  /** The options for one of them. */
+  /** The options of bubblewrap for one mount. */
   readonly bind: (mount: Mount) => readonly string[];
-  /** Of the host. No mount may replace them. */
+  /** Paths of the host that must stay visible. No mount may replace them. */
   readonly required: readonly string[];
-  /** Of the host. They stay visible in a folder that the container has to itself. */
+  /** Paths of the host that stay visible in a folder that the container has to itself. */
   readonly wanted: readonly string[];
   readonly hidden: readonly string[];
   /** Created if they are missing. */

@@ -12,7 +12,7 @@ import { userOf } from './user';
 /** The user of distroless images, on which most operators are built. */
 const NON_ROOT = '65532:65532';
 const PASSWD = '/etc/passwd';
-/** With these, another user can do to the caller's files what the caller can. */
+/** The capabilities with which another user can do to the caller's files what the caller can. */
 const OF_CALLER = ['DAC_OVERRIDE', 'FOWNER'];
 /** `access(2)` would ignore them, and so deny that a file exists which the command can open. */
 const ALSO_IN_ACCESS = ['--securebits', '+no_setuid_fixup', '--inh-caps', '-setpcap', '--'];
@@ -60,7 +60,10 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
   return users === undefined ? recipe : withRealUser(recipe, users, caller);
 }
 
-/** Its files in a volume belong to its id, as real users expect, and it can use theirs. */
+/**
+ * Gives the container a real user: its files in a volume belong to its id, as other real users
+ * expect, and it can use theirs.
+ */
 function withRealUser(recipe: Recipe, users: RealUsers, caller: Caller): Recipe {
   const real = { ...recipe, users, actsAsCaller: true, feigned: [] };
   if (recipe.user.uid === 0) return real;

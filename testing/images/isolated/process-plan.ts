@@ -30,8 +30,9 @@ export class ProcessPlanner {
   }
 
   /**
-   * Another container may replace a part of a `subPath` with a link at any time. So this checks
-   * what it has opened, and bubblewrap fails unless it has mounted that same file.
+   * The options for one mount. Another container may replace a part of a `subPath` with a link at
+   * any time. So this checks what it has opened, and bubblewrap fails unless it has mounted that
+   * same file.
    */
   readonly bind = ({ source, target, isReadOnly, confinedTo }: Mount): readonly string[] => {
     const option = isReadOnly ? '--ro-bind' : '--bind';

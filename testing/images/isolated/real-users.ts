@@ -39,8 +39,9 @@ const GIVE_GROUP = `for at; do
     chgrp -hR "$0" "$at" && chmod -R g+rwX "$at" && find "$at" -type d -exec chmod g+s {} + || exit
   done`;
 /**
- * Another container may replace a part of a `subPath` with a link at any time, so this enters the
- * folder first, and then checks that it is in its volume.
+ * A script that changes the owner of unused `subPath` folders. Another container may replace a part
+ * of a `subPath` with a link at any time, so this enters the folder first, and then checks that it
+ * is in its volume.
  */
 const GIVE_UNUSED = `while [ $# -gt 0 ]; do
     cd -P "$1" || exit; volume=$PWD

@@ -11,7 +11,7 @@ export interface RecipeParts {
   readonly serverFolder: string;
   /** The options of bubblewrap for a mount. */
   readonly bind: (mount: Mount) => readonly string[];
-  /** Or why the Pod has none. */
+  /** The Pod's real users, or the reason why it has none. */
   readonly users: RealUsers | string;
 }
 

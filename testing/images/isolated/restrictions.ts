@@ -1,7 +1,7 @@
 /** The settings by which a system forbids user namespaces, and so bubblewrap. */
 import { readFileSync } from 'node:fs';
 
-/** The name of each, its value that forbids them, and one that allows them. */
+/** Each setting's name, the value that forbids user namespaces, and one that allows them. */
 const SETTINGS = [
   // Ubuntu since 24.04. Its profile `bwrap-userns-restrict` is no remedy: it denies capabilities.
   ['kernel.apparmor_restrict_unprivileged_userns', '1', '0'],

@@ -11,7 +11,7 @@ import { runWords, type Bubblewrap } from './pod-namespaces';
  */
 const AS_JOB = 'set -m; trap : INT; exec 2>/dev/null; (exec "$@" >&0 2>&0); echo $?';
 
-/** Of bubblewrap, before the container's own variables. */
+/** Bubblewrap's options for a terminal, which go before the container's own variables. */
 export const TERMINAL_OPTIONS: readonly string[] = ['--setenv', 'TERM', 'xterm'];
 /** For a machine without {@link hasScript}. */
 export const NO_TERMINAL = 'A terminal needs the program script, of util-linux';

@@ -10,7 +10,7 @@ import { LOOPBACK, SocketMaker } from './socket-maker';
 /** Where a host is attached. */
 export interface Attachment {
   readonly routerPid: number;
-  /** Of its interface in the router. */
+  /** The index of the host's interface in the router. */
   readonly index: number;
   readonly ip: string;
   readonly nodeIp: string;
@@ -19,7 +19,7 @@ export interface Attachment {
 /** Probes use a Node's loopback interface, and a new process could miss their timeout. */
 const IDLE_MS_MAX = { pod: 15_000, node: 3_600_000 };
 
-/** Its holder is a shell. The kernel removes its link and route with the namespace. */
+/** A namespace that a shell holds open. The kernel removes its link and route along with it. */
 export class Host extends Holder {
   readonly #programs: Programs;
   readonly #idleMsMax: number;

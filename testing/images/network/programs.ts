@@ -4,7 +4,7 @@ import { delimiter } from 'node:path';
 import type { Caller } from '../environment';
 import { findOnPath } from '../mappings';
 
-/** They precede `PATH`, which may lack them, and under npm may have another program named `nft`. */
+/** Folders searched before `PATH`, which may lack them, and under npm may have another `nft`. */
 const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin', '/usr/bin', '/bin'];
 const PACKAGES = { ip: 'iproute2', nft: 'nftables', unshare: 'util-linux' };
 const RUN_MS_MAX = 60_000;

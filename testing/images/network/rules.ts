@@ -84,7 +84,7 @@ export function groupOf(nodeIp: string): number {
   return numberOf(nodeIp) >>> 1;
 }
 
-/** Of two routes for one address and port, the later applies. Unusable ones are left out. */
+/** Builds the rules. The last route for an address and port wins; unusable ones are left out. */
 export function rulesOf({ routes, nodeIps, isolations = [] }: Routing, markOf: MarkOf): Rules {
   const usable = routes
     .map((route) => ({ ...route, targets: route.targets.filter(isValid) }))
@@ -171,7 +171,10 @@ function chainOf({ direction, ip }: Isolation): string {
   return `${direction}_${ip}`;
 }
 
-/** It drops, as kind does. The drop comes first, in case the rest needs another transaction. */
+/**
+ * The commands that isolate a Pod. Denied packets are dropped, as in kind. The drop comes first, in
+ * case the rest needs another transaction.
+ */
 function isolationCommandsOf(isolation: Isolation): Record<'add' | 'remove', readonly string[]> {
   const { ip, direction, allowed } = isolation;
   const [chain, map] = [chainOf(isolation), `${TABLE} ${direction}_pods`];

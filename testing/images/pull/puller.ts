@@ -13,11 +13,11 @@ import type { PullTool, RunTool } from './tools';
 const CONCURRENT_PULLS_MAX = 4;
 /** The tools wait forever for a registry that has accepted the connection. */
 const TIMEOUTS_MINUTES = { query: 1, download: 30 };
-/** Of each output. A manifest has at most 4 MiB. */
+/** How much is kept of each of a tool's output streams. A manifest has at most 4 MiB. */
 const OUTPUT_BYTES_MAX = 4 * 2 ** 20;
 const COMPLAINT_LENGTH_MAX = 1000;
 
-/** One for a server and its forks. */
+/** Pulls images. A server and its forks share one instance. */
 export class Puller {
   readonly #tool: PullTool;
   readonly #caller: CallerOptions;

@@ -10,7 +10,7 @@ import { quoteForShell } from '../../../base/encoding/shell';
 export const REGISTRY = 'localhost:5000';
 
 const LOGIN = 'user:password-of-the-test';
-/** The same, with bcrypt. */
+/** `LOGIN` with its password hashed by bcrypt. */
 const HTPASSWD = 'user:$2b$04$abcdefghijklmnopqrstuuiCLxrMXrqX/R6PGqoMOjmYNI7I5XfIG';
 const IS_ROOT = process.getuid?.() === 0;
 
@@ -23,8 +23,8 @@ export function lacking(...programs: readonly string[]): string | false {
 }
 
 /**
- * It also serves as the mirror of docker.io. `tools` are commands that run in its namespace, and
- * the variables of `login` let them in.
+ * Starts a registry that also serves as the mirror of docker.io. `tools` are commands that run in
+ * its namespace, and the variables of `login` let them in.
  */
 export async function startRegistry(folder: string) {
   const config = { version: 0.1, http: { addr: REGISTRY }, log: { level: 'info' } };

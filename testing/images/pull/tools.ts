@@ -26,7 +26,7 @@ export interface PullTool extends Dialect {
   readonly words: readonly string[];
 }
 
-/** Those that keep images of their own, in the order in which they are tried. */
+/** The tools that keep images of their own, in the order in which they are tried. */
 export const CONTAINER_TOOLS = ['docker', 'podman', 'nerdctl', 'buildah'];
 
 /** containerd reaches a registry on this machine without TLS, or without verifying it. */

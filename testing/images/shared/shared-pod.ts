@@ -12,7 +12,7 @@ import { checkPortIsFree, connectToOwn, inUse } from './ports';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 
-/** With these, clients would look for the token at its true path. */
+/** Variables that would make clients look for the token at its true path. */
 const IN_CLUSTER = /^KUBERNETES_SERVICE_(HOST|PORT)$/;
 
 /** The Pods of one server. */
