@@ -41,7 +41,7 @@ function omit(record: unknown, keys: readonly string[]): Record<string, unknown>
   return Object.fromEntries(Object.entries(record ?? {}).filter(([key]) => !keys.includes(key)));
 }
 
-/** They are invisible, and would reorder the text around them. */
+/** Escapes bidirectional controls, which are invisible and would reorder the text around them. */
 function escapeBidiControls(text: string): string {
   return text.replace(
     /[\u202a-\u202e\u2066-\u2069]/g,

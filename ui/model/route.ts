@@ -4,7 +4,6 @@ import type { ObjectRef } from '../../apiserver/control/inspection/contract';
 /** In the order of the navigation bar. */
 export const VIEWS = ['changes', 'objects', 'requests', 'cluster', 'findings'] as const;
 
-/** One of the page's views. */
 export type View = (typeof VIEWS)[number];
 
 /** Revealing a Secret is not among them, so that no link or bookmark shows its values. */

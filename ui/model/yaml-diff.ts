@@ -38,7 +38,7 @@ export function diffYaml(before: string[], after: string[]): DiffLine[] {
 
 interface Ancestor {
   readonly indent: number;
-  /** Its own line, and for a list item the lines that identify it. */
+  /** The ancestor's own line, and for a list item the lines that identify it. */
   readonly lines: DiffLine[];
   readonly isListItem: boolean;
 }

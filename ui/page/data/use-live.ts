@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { RouteError } from '../../model/response';
 import { get, type Query, type Result, type RouteName } from './api';
 
-/** Both are absent while loading. After a failure, `value` is the last good one. */
+/** Polled data. Both fields are absent while loading; after a failure, `value` is the last one. */
 export interface Live<T> {
   readonly value?: T | undefined;
   readonly error?: RouteError | undefined;

@@ -8,7 +8,7 @@ import { FAILURE_LABELS, resourceOf, targetOf } from '../../model/request-log';
 import { objectHref } from '../../model/route';
 import { Client } from './client';
 
-/** Its columns have fixed widths, so that new rows do not shift them. */
+/** A table of requests. Its columns have fixed widths, so that new rows do not shift them. */
 export function RequestTable({ entries }: Pick<Feed<LoggedRequest>, 'entries'>): VNode {
   return (
     <table class="requests stacks" aria-label="Requests">
