@@ -17,7 +17,7 @@ export interface RemoteRequest {
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: JsonObject;
-  /** Another server with the same certificates. */
+  /** Sends the request to this server instead of the target, with the same certificates. */
   readonly origin?: string;
   /** The client hangs up once it has read so many bytes, or this text. */
   readonly until?: number | string;

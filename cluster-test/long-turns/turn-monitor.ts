@@ -52,7 +52,9 @@ export class TurnMonitor {
     this.#measurements.push({ name, ...(await this.#measure(activity)), limitMs: TURN_MS_MAX });
   }
 
-  /** The same for what can be repeated. One of a few attempts must also meet the target. */
+  /**
+   * Measures a repeatable activity. One of a few attempts must also meet {@link TURN_MS_TARGET}.
+   */
   async repeating(name: string, activity: () => Promise<unknown>): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const measured = await this.#measure(activity);

@@ -4,7 +4,7 @@
 export type Killer =
   /** A test file, run alone. */
   | { readonly kind: 'test'; readonly file: string }
-  /** This many simulator seeds, stopping at the first failure. */
+  /** A run of `seeds` simulator seeds, which stops at the first failure. */
   | { readonly kind: 'sim'; readonly seeds: number }
   /** A minute of `keelson cluster-test` with only these faults. */
   | { readonly kind: 'cluster'; readonly faults: string };

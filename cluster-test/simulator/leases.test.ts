@@ -4,7 +4,7 @@ import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { run } from '../launch/kubectl';
 
-/** Of `leases.10` to `leases.17`, six have one member, which takes a third of the time. */
+/** Six of the seeds `leases.10` to `leases.17` have one member, which takes a third of the time. */
 const SEEDS = isLongRun ? 100 : 8;
 const DEADLINE_MS = isLongRun ? 1_500_000 : 280_000;
 

@@ -11,7 +11,9 @@ const UNLISTED = /\.(APIGroup(List)?|APIVersions|Info|\w+ForDiscovery|ServerAddr
 /** Each of keelson's v3 documents has these, whether it uses them or not. v2 compares them. */
 const COMMON = /\.apimachinery\./;
 
-/** Both forms of discovery, and the property names of each OpenAPI definition, by document. */
+/**
+ * Reads both forms of discovery, and the property names of each OpenAPI definition, by document.
+ */
 export async function servedApi(server: Server): Promise<Readonly<Record<string, unknown>>> {
   const get = async (path: string, headers = {}): Promise<JsonObject> =>
     JSON.parse((await server.send({ method: 'GET', path, headers, body: '' })).text) as JsonObject;

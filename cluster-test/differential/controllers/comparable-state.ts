@@ -38,9 +38,9 @@ const IGNORED_FIELDS = [
 ];
 /** Lists whose order has no meaning. */
 const SETS = ['addresses', 'notReadyAddresses', 'endpoints', 'subsets', 'conditions', 'finalizers'];
-/** Those that a controller writes or reads. */
+/** The Pod conditions that a controller writes or reads. */
 const POD_CONDITIONS = ['PodScheduled', 'Ready', 'DisruptionTarget'];
-/** These report a race between two controllers, which either side may or may not run into. */
+/** Reasons of Events that report a race between two controllers, which either side may run into. */
 const RACY_REASONS = [
   'FailedToUpdateEndpoint',
   'FailedToUpdateEndpointSlices',

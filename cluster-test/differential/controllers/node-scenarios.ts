@@ -111,8 +111,8 @@ export function* zones(random: Random, nodes: readonly string[]): Iterable<Step>
 }
 
 /**
- * Of two waiting Pods, Kubernetes gives freed room to the one whose backoff ends first. If that has
- * the lower priority, it is then preempted.
+ * Leaves one waiting Pod. With two, Kubernetes gives freed room to the one whose backoff ends
+ * first. If that has the lower priority, it is then preempted.
  */
 const keepOneWaitingPod: Step = {
   title: 'delete the waiting Pods but one',

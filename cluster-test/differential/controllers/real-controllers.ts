@@ -14,7 +14,7 @@ export function missingRealControllers(): string | false {
   return missingPrograms('kube-controller-manager', 'kube-scheduler');
 }
 
-/** Their Kubernetes version, such as `1.34.3`. */
+/** The Kubernetes version of the real controllers, such as `1.34.3`. */
 export function realControllersVersion(): string {
   const output = execFileSync('kube-controller-manager', ['--version'], { encoding: 'utf8' });
   return /\d+\.\d+\.\d+/.exec(output)?.[0] ?? output;

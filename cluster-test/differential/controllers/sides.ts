@@ -36,7 +36,7 @@ const REAL_CONTROLLERS = [
   'taint-eviction-controller',
 ];
 
-/** Both servers, with the record of their changes. */
+/** The two servers, each with the record of its changes. */
 export interface Sides {
   readonly ours: RecordedCluster;
   readonly real: RecordedCluster;

@@ -237,7 +237,10 @@ function untaken(operation: Operation): Operation {
   return { kind: 'txn', txn: { compare: [IMPOSSIBLE], success: [operation], failure: [] } };
 }
 
-/** The same for permissions, which etcd 3.4 does not check in nested transactions. */
+/**
+ * Wraps each branch of a transaction so that it is not taken, but its permissions are checked: etcd
+ * 3.4 does not check them in nested transactions.
+ */
 function untakenParts({ compare, success, failure }: Txn): readonly Operation[] {
   return [
     { kind: 'txn', txn: { compare: [...compare, IMPOSSIBLE], success, failure: [] } },

@@ -39,7 +39,7 @@ export interface SubjectUsers {
   forget(): void;
 }
 
-/** One of the two stores under comparison. A rejected request throws. */
+/** A store under comparison, keelson or etcd. A rejected request throws. */
 export interface Subject {
   readonly users?: SubjectUsers;
   /** Reads the current state of a key. */

@@ -29,7 +29,7 @@ const POD = JSON.stringify({
     volumes: [{ name: 'v', secret: { secretName: 's', defaultMode: 0o400 } }],
   },
 });
-/** It ends as suites do, by deleting what it has made. */
+/** A script that ends as suites do, by deleting what it has made. */
 const SUITE = `"$KUBECTL" create secret generic s --from-literal=k=v >&2
   echo "$POD" | "$KUBECTL" create -f - >&2
   "$KUBECTL" wait pod/reader '--for=jsonpath={.status.phase}=Succeeded' --timeout=60s >&2

@@ -12,7 +12,7 @@ import { removeFolder } from '../../../testing/command/remove-folder';
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
 const VERSION = /^kind v0\.\d+\.\d+ keelson/m;
 
-/** They do what the real ones do to find kind, and print what they would have downloaded. */
+/** Stand-ins that find kind as the real programs do, and print what they would have downloaded. */
 const PROGRAMS = {
   keelson: `exec '${process.execPath}' '${builtPath('bin/keelson.ts')}' "$@"`,
   npx: 'exec "$@"',

@@ -33,7 +33,7 @@ apiVersion: v1
 kind: Event
 metadata: {name: event}
 involvedObject: {namespace: shop}`;
-/** Its Service has no endpoints, so it rejects every write. */
+/** A webhook whose Service has no endpoints, so it rejects every write. */
 const WEBHOOK = `
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -20,7 +20,7 @@ const UPGRADE_FAILURES = {
     'status: InProgress, message: Pending termination: 1\ncontext deadline exceeded\n',
 };
 
-/** The same checks pass on the real controllers and scheduler. */
+/** Starts a cluster. The same checks pass on the real controllers and scheduler. */
 async function start(t: Test, controllers: 'simulated' | 'real') {
   const k = await startKeelson({ workloads: controllers === 'simulated' || ['nodes', 'kubelet'] });
   t.teardown(() => k.stop());

@@ -1,4 +1,6 @@
-/** The same calls of the user `app` on either protocol. Only a backup is root's. */
+/**
+ * The calls of the user `app`, behind one interface for both protocols. Only a backup is root's.
+ */
 import { equal } from 'node:assert/strict';
 import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';

@@ -6,7 +6,7 @@ import t from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
 import { npm } from '../../launch/fixtures/cache';
 
-/** Of `cluster-test`, only what `keelson cluster-test` and `keelson demo` run on ships. */
+/** The part of `cluster-test` that ships: what `keelson cluster-test` and `keelson demo` run on. */
 const SHIPPED = 'fault-injection';
 const NOT_SHIPPED = new RegExp(
   `^dist/.+(test-support|conformance|\\.test\\.)|^dist/(\\.|bench|cli|tools|cluster-test/(?!(${SHIPPED})/))`,

@@ -19,7 +19,7 @@ export function snapshotKey(fields: Readonly<Record<string, unknown>> = {}): str
 /** One member in a sample. */
 export interface MemberPosition {
   readonly name: string;
-  /** This and `appliedIndex` are 0 while the member does not respond. */
+  /** `term` and `appliedIndex` are 0 while the member does not respond. */
   readonly term: number;
   readonly appliedIndex: number;
   /** How many transfers of a whole state to it have begun so far, rebuilds included. */

@@ -14,7 +14,7 @@ import { followerOf } from './victims';
 const MIB = 1024 * 1024;
 /** More than the 24 MiB of log that a leader keeps in memory. */
 export const BEYOND_MEMORY_BYTES: number = 32 * MIB;
-/** More than the 64 MiB that it also keeps on disk beside a small state. */
+/** More than the 64 MiB of log that a leader keeps on disk beside a small state. */
 const BEYOND_DISK_BYTES = 112 * MIB;
 const OUTAGE_MS_MAX = 60_000;
 /** Well below the minute after which a leader gives up on a silent receiver. */
@@ -23,7 +23,7 @@ const CATCH_UP_MS = 180_000;
 const LOOK_MS = 20;
 const FILLER_BYTES = 500_000;
 
-/** Its condition is false, so it fills the log, but adds no change to the history. */
+/** A transaction whose condition is false: it fills the log, but adds no change to the history. */
 function filler(): Txn {
   const key = utf8('filler');
   const value = new Uint8Array(FILLER_BYTES);

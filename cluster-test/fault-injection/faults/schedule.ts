@@ -4,7 +4,7 @@ import type { Fault } from './fault';
 
 /** A scheduled fault. Its target is chosen when it starts, since roles are unknown until then. */
 export interface PlannedFault {
-  /** Its place in the schedule, from 1. */
+  /** The fault's place in the schedule, from 1. */
   readonly number: number;
   readonly fault: Fault;
   /** Start time from the beginning of the run; later if it has to wait for another fault. */
@@ -27,7 +27,7 @@ const REST_MS = 8_000;
 const SHARE_MAX = 1 / 4;
 /** The probability that a fault overlaps the previous one. */
 const OVERLAPS = 0.35;
-/** The same after a `pressure` fault, which does the most harm together with others. */
+/** The probability of an overlap after a `pressure` fault, which does most harm with others. */
 const OVERLAPS_PRESSURE = 0.8;
 
 /** Draws a schedule in which every kind of fault occurs once before any repeats. */

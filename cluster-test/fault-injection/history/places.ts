@@ -9,7 +9,7 @@ export const LISTS = '/load/lists/';
 /** Long values that repeat one word. The history records only that word. */
 export const LONG = '/load/long/';
 
-/** The same for the values of an overload. */
+/** The values of an overload. As with {@link LONG}, the history records only their one word. */
 export const HEAVY = '/load/heavy/';
 
 /** Further keys of leases. A value's first word is the key by which its lease is recorded. */

@@ -128,7 +128,7 @@ export interface OpeningRecord extends Selection {
   readonly openedMs: number;
   /** When the watch ended. */
   readonly atMs: number;
-  /** Of its position. */
+  /** How fresh the watch's starting position must be, as for a read. */
   readonly freshness: 'linearizable' | 'past' | number;
   /** Whether it begins with the state at its position, and whether a bookmark ends that. */
   readonly initial: 'none' | 'unmarked' | 'marked';

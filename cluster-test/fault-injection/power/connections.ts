@@ -1,4 +1,4 @@
-/** The same three requests through each interface that a power-cut trial tests. */
+/** Three requests, implemented for each interface that a power-cut trial tests. */
 import type { ChildProcess } from 'node:child_process';
 import type { StoreClient } from '../../../store/client';
 import { keysOf, type Batch, type Stored } from './ledger';

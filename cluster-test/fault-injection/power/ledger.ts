@@ -10,7 +10,7 @@
 export interface Stored {
   readonly key: string;
   readonly value: string;
-  /** Of the write that stored it. A write that is applied twice changes it. */
+  /** The revision of the write that stored the value. Applying a write twice changes it. */
   readonly revision: number;
 }
 

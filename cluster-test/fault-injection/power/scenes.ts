@@ -22,9 +22,9 @@ export interface Scene {
 
 /** How long a trap may take to spring. */
 const TRAP_MS = 4_000;
-/** The same if many megabytes must be written first. */
+/** How long a trap may take to spring if many megabytes must be written first. */
 const SLOW_TRAP_MS = 20_000;
-/** The same for a start, from the moment at which the member is ready. */
+/** How long a trap in a start may take to spring, from the moment at which the member is ready. */
 const START_TRAP_MS = 200;
 const SLOW_SYNC_MS = 50;
 /** Traps in the start of a store: anywhere, in LevelDB's recovery, and at its new manifest. */

@@ -28,7 +28,6 @@ export const PHASES = [
   'other',
 ] as const;
 
-/** One of {@link PHASES}. */
 export type Phase = (typeof PHASES)[number];
 
 /** The cluster of a trial. */

@@ -9,7 +9,7 @@ import { drawSwarm, RETAINED_BYTES, type Swarm } from './swarm';
 
 /** The pause of the steady writer. It writes 40 kB a second, into a state of 100 to 200 kB. */
 export const STEADY_PAUSE_MS = 20;
-/** So a snapshot takes 3 to 6 s, and the log in memory lasts for a quarter of a second. */
+/** At this rate a snapshot takes 3 to 6 s, while the log in memory lasts a quarter of a second. */
 const SNAPSHOT_BYTES_PER_SECOND = 35_000;
 const LOG_BYTES = 10_000;
 const REBUILD_MS = 4_000;

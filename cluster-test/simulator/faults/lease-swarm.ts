@@ -6,7 +6,7 @@ import { drawSwarm, type FaultKind, type Swarm } from './swarm';
 /** Each seed has one of these often, beside slow storage and its other faults. */
 const FAILOVERS: readonly FaultKind[] = ['kill', 'powerCutAll', 'pause', 'isolate', 'transfer'];
 
-/** More than one step of an expiry takes. */
+/** The keys of all aligned leases together: more than one step of an expiry takes. */
 const ALIGNED_KEYS_MAX = 1_500;
 
 /** Draws the swarm of a seed such as `leases.17`; undefined for any other seed. */

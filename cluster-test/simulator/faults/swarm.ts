@@ -108,7 +108,7 @@ export interface Swarm {
   readonly hasty: string | undefined;
   readonly walSegmentBytes: number;
   readonly walBatchEntriesMax: number;
-  /** Either tiny, so that snapshots are sent constantly, or the default. */
+  /** The log's retention: either tiny, so that snapshots are sent constantly, or the default. */
   readonly retention: LogRetention;
   /** Absent in older schedules. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;

@@ -7,13 +7,15 @@
 export interface Injuries {
   /** Synced data was damaged: it may reject its log (R66). Losing unsynced data is no damage. */
   isDamaged: boolean;
-  /** That data was in its state: it may exit on reading it, and rebuild it (S7). */
+  /** The damage is in the member's state: it may exit on reading it, and rebuild it (S7). */
   isStateDamaged: boolean;
-  /** It is permanently out of service and is not restarted. */
+  /** The member is permanently out of service and is not restarted. */
   isFailed: boolean;
   /** The operator has requested its removal; it exits when it learns of that (R55, R56). */
   isToLeave: boolean;
-  /** It lost all its data and was restarted under its old id; peers must reject it (R66). */
+  /**
+   * The member lost all its data and was restarted under its old id; peers must reject it (R66).
+   */
   isWiped: boolean;
 }
 

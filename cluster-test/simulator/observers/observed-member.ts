@@ -52,10 +52,10 @@ export interface ObservedMember {
   /** How many snapshots and rebuilds it has begun to receive. */
   snapshots: number;
   lastSnapshot: string;
-  /** Its last status line in the trace. */
+  /** The member's last status line in the trace. */
   said: string;
   readonly injuries: Injuries;
-  /** Its process was killed without a power cut, and its engines have not been reopened since. */
+  /** The process was killed without a power cut, and its engines have not been reopened since. */
   hasDied: boolean;
 }
 

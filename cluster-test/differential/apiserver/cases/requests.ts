@@ -199,7 +199,7 @@ function suite(name: string, steps: readonly Step[]): Suite {
   return isolated({ name: `request: ${name}`, steps });
 }
 
-/** They are part of every sweep. */
+/** The suites of generic requests, which are part of every sweep. */
 export const REQUEST_SUITES: readonly Suite[] = [
   ...Object.entries(SEQUENCES).map(([name, steps]) => suite(name, steps)),
   ...METADATA.map((metadata) =>

@@ -17,7 +17,7 @@ import { packageRoot } from '../../../../base/node/package-info';
 import type { Case, Step, Suite } from './case';
 import { storeSample, type Sample } from './samples';
 
-/** One of `create`, `update` and `status`, and what to expect. */
+/** A patch, in one of `create`, `update` and `status`, and the response to expect. */
 export interface Verdict extends Expectation {
   readonly create?: JsonObject;
   readonly update?: JsonObject;

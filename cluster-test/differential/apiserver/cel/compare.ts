@@ -47,7 +47,7 @@ export interface Features {
   readonly hasMutations: boolean;
   /** False if only one accepts `sort`, `slice` and the like. */
   readonly hasListExtensions: boolean;
-  /** Of the real server, such as `1.34.3`. */
+  /** The version of the real server, such as `1.34.3`. */
   readonly version?: string;
 }
 

@@ -14,7 +14,6 @@ import { FIELDS } from './subject';
 
 /** The places that take an expression. `cost` is a rule's estimate; the last two are mutations. */
 export const SITES = ['rule', 'cost', 'validation', 'condition', 'patch', 'configuration'] as const;
-/** One of {@link SITES}. */
 export type Site = (typeof SITES)[number];
 
 /** What an error message starts with if it only reports a value. */
@@ -36,7 +35,7 @@ export class ExpressionGenerator {
   readonly #site: Site;
   readonly #isMutation: boolean;
   readonly #hasListExtensions: boolean;
-  /** Those of the current expression. */
+  /** The forms that the current expression may use. */
   #forms: readonly Form[] = FORMS;
   readonly #reads: readonly Form[];
   /** The chance that a part of the current expression gets a random type. */

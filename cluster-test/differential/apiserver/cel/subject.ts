@@ -2,10 +2,10 @@
 import type { Json, JsonObject } from '../../../../apiserver/machinery/object';
 
 interface Field {
-  /** Its type in a CRD's rules, if the generator may use it wherever that type fits. */
+  /** The field's type in a CRD's rules, if the generator may use it wherever that type fits. */
   readonly type?: string;
   readonly schema: JsonObject;
-  /** Its values when the object is created, and after the update. */
+  /** The field's values when the object is created, and after the update. */
   readonly values: readonly [Json | undefined, Json | undefined];
 }
 

@@ -24,7 +24,7 @@ const as = (kind: string): Pick<Step, 'headers'> => ({
   headers: { accept: `application/json;as=${kind};v=v1;g=meta.k8s.io, application/json` },
 });
 
-/** Its cases leave the ConfigMaps as they are. */
+/** The suite of request forms. Its cases leave the ConfigMaps as they are. */
 export const REQUEST_FORM_SUITE: Suite = {
   name: 'request forms',
   setup: [...['a', 'b', 'c'].map((name) => post(CONFIG_MAPS, labelled(name))), ...THING_CRD],

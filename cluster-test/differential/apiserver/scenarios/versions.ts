@@ -32,7 +32,7 @@ const define = (spec: JsonObject): Step => post(`${CRDS}?dryRun=All`, definition
 const create = (spec: JsonObject): Step => post(`${THINGS}?dryRun=All`, thing('v1', 'b', spec));
 const setStatus = (status: JsonObject): Step => patch(`${THINGS}/a/status?dryRun=All`, { status });
 
-/** Its cases run in order: the first ones before the CRD exists. */
+/** The suite of version differences. Its cases run in order, the first before the CRD exists. */
 export const VERSION_SUITE: Suite = {
   name: 'versions',
   setup: [],

@@ -6,7 +6,7 @@ import { createFrontProxyPki } from '../../../../runtime/memory/credentials';
 
 let created: Promise<FrontProxyPki> | undefined;
 
-/** One per process. */
+/** The front proxy's certificates, created once per process. */
 export function frontProxyPki(): Promise<FrontProxyPki> {
   return (created ??= createFrontProxyPki(Date.now()));
 }

@@ -44,7 +44,7 @@ export const REFERENCE_VERSIONS = KUBERNETES_VERSIONS.filter(
 /** A real kube-apiserver of one minor version. */
 export interface ReferenceBinary {
   readonly command: string;
-  /** Such as `1.34.3`. */
+  /** The Kubernetes version, such as `1.34.3`. */
   readonly version: string;
   /** Why it cannot run, for tap. */
   readonly skip: string | false;
@@ -69,7 +69,7 @@ export function findReference(minor: string): ReferenceBinary {
   };
 }
 
-/** Such as `1.34.3`; undefined if there is no such program. */
+/** The version of a kube-apiserver, such as `1.34.3`; undefined if there is no such program. */
 export function referenceVersion(command = ON_PATH): string | undefined {
   const { error, stdout } = spawnSync(command, ['--version'], { encoding: 'utf8' });
   return error === undefined ? /\d+\.\d+\.\d+/.exec(stdout)?.[0] : undefined;

@@ -19,7 +19,9 @@ export interface Response {
   readonly warnings: readonly string[];
   readonly text: string;
   readonly contentType?: string;
-  /** Of the FlowSchema and the priority level. Compared only by the test of flow control. */
+  /**
+   * The uids of the FlowSchema and the priority level. Only the flow control test compares them.
+   */
   readonly flowUids?: readonly string[];
   /** What the suite's webhooks received meanwhile: a JSON list of method, URL and body. */
   readonly calls?: string;

@@ -21,7 +21,7 @@ export type Operation =
     }
   | { readonly kind: 'rename' | 'link'; readonly path: string; readonly to: string }
   | { readonly kind: 'remove'; readonly path: string }
-  /** It does not cover the last `overlapped` operations, which happened while it ran. */
+  /** A sync does not cover the last `overlapped` operations, which happened while it ran. */
   | { readonly kind: 'sync'; readonly inode: bigint | 'root'; readonly overlapped: number };
 
 /** A file or a directory. */

@@ -16,7 +16,7 @@ export interface Severity {
   readonly pageBytes: number;
   /** The probability that a page is stale. At 1, all have their synced version. */
   readonly pages: number;
-  /** The same for the size of a file. */
+  /** The probability that the size of a file is stale. */
   readonly sizes: number;
   /** The probability that a change of a directory is lost. */
   readonly names: number;

@@ -9,7 +9,7 @@ import fs from 'node:fs';
 import { isMainThread, MessagePort, threadId, Worker } from 'node:worker_threads';
 import { SeededRandom } from '../../../../base/ports/random';
 
-/** One in this many points pauses, unless its function rests. */
+/** A point pauses with a chance of one in this many, unless its function is resting. */
 const ODDS = 2;
 /** The lengths of pauses are log-uniform between these. */
 const SHORTEST_MS = 1;
