@@ -34,7 +34,7 @@ export interface MergeAttributes {
 /** A field, with what only OpenAPI needs. */
 export interface TableField extends FieldFacts, MergeAttributes {
   readonly required?: true;
-  /** Its value names the member of a union that is set. */
+  /** The field's value names the member of a union that is set. */
   readonly discriminator?: true;
   readonly default?: unknown;
 }

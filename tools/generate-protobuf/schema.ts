@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Enum, Namespace, parse, Root, Service, Type, type ReflectionObject } from 'protobufjs';
 
-/** It only declares options, which protobufjs reads without a declaration. */
+/** A file that only declares options, which protobufjs reads without a declaration. */
 const OPTIONS_FILE = 'base/protobuf/options.proto';
 
 /** The definitions of one generated module. */

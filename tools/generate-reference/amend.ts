@@ -30,7 +30,7 @@ export function amendDeclarations(converter: Converter): void {
   });
 }
 
-/** Its description is the help of its flag, without what concerns only a command line. */
+/** Describes an option with the help of its flag, without what concerns only a command line. */
 function describeSetting(option: DeclarationReflection): void {
   const setting = Object.hasOwn(SETTINGS, option.name) ? SETTINGS[option.name] : undefined;
   if (setting === undefined) return;

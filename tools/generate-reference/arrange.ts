@@ -93,7 +93,7 @@ function sectionsOf(
   };
 }
 
-/** Not `localeCompare`, whose order depends on the machine. */
+/** Orders by name. `localeCompare` is avoided, since its order depends on the machine. */
 function byName(a: DeclarationReflection, b: DeclarationReflection): number {
   const [left, right] = [a.name.toLowerCase(), b.name.toLowerCase()];
   return Number(left > right) - Number(left < right);

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
 const POLL_MS = 250;
-/** Of `/proc/PID/stat`, counted from the field after the command's name. */
+/** The start time's index in `/proc/PID/stat`, counted from the field after the command's name. */
 const START_TIME_FIELD = 19;
 
 /** The processes that are started with `env`, and all that inherit it. */

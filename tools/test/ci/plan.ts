@@ -7,7 +7,7 @@ import { ALLOWED_SKIPS, NOT_IN_CI } from './exceptions';
 /** The Node.js on PATH, or the one of `--new-node`. */
 export type NodeVersion = 'old' | 'new';
 
-/** These take a quiet cluster for a settled one, or a stalled member for a lost one. */
+/** Tests that, under load, take a quiet cluster for a settled one, or a stalled member for lost. */
 export const SENSITIVE_TO_LOAD: readonly string[] = [
   'cluster-test/differential/controllers/',
   'cluster-test/end-to-end/control-plane/explore',
@@ -20,10 +20,10 @@ export const SENSITIVE_TO_LOAD: readonly string[] = [
   'testing/explore/',
 ];
 
-/** It takes as long as most sensitive files together, and is a light load beside them. */
+/** A file that takes as long as most sensitive files together, and is a light load beside them. */
 const FIRST = 'cluster-test/upgrade/samples.long.test.ts';
 
-/** These wrap parts of Node.js that differ between versions. */
+/** Folders whose tests run on both versions: they wrap parts of Node.js that differ. */
 const ON_BOTH = ['base/', 'apiserver/http/server/'];
 const LONG_ON_NEW = [
   'cluster-test/differential/',
@@ -33,10 +33,10 @@ const LONG_ON_NEW = [
 
 /** The files of a run, each list in the order in which they start. */
 export interface Plan {
-  /** One at a time, with only one other file beside them. */
+  /** Files that run one at a time, with only one other file beside them. */
   readonly sensitive: readonly string[];
   readonly others: readonly string[];
-  /** One at a time, after all the rest. */
+  /** Files that run one at a time, after all the rest. */
   readonly alone: readonly string[];
 }
 
