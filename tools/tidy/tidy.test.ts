@@ -10,7 +10,7 @@ import { packageRoot } from '../../base/node/package-info';
 import { fileCycles, folderCycles } from './cycles';
 import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './layers';
 import { parseSource, readSources, type SourceFile } from './source-tree';
-import { wordingComplaints } from './wording';
+import { openingComplaints, wordingComplaints } from './wording';
 
 const root = packageRoot();
 const sources = readSources(root);
@@ -167,6 +167,17 @@ t.test('comments, test titles and names use standard terms', (t) => {
     'a.ts:2 says "anew": say "again"',
     'a.ts:2 says "Nobody": name the actor',
     'a.ts:3 says "nobody": name the actor',
+  ]);
+  t.end();
+});
+
+t.test('a doc comment opens with its subject', (t) => {
+  const exempt = /^(apiserver\/http\/flow-control|base\/async|bench)\//;
+  const checked = sources.filter(({ path }) => !exempt.test(path));
+  none(t, checked.flatMap(openingComplaints), 'no opening pronoun');
+  const text = '/** Items. */\n/**\n * Its size.\n */\n/** This member. */';
+  t.same(openingComplaints(parseSource('a.ts', text, new Set())), [
+    'a.ts:2 opens with "Its": name the subject',
   ]);
   t.end();
 });

@@ -13,6 +13,10 @@ const REJECTED: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/\b(?:spec: (?:raft|store|testing|\d)|style: (?:types|async|errors))/, 'state the fact'],
 ];
 
+/** The start of a doc comment whose subject the reader would have to guess. */
+const VAGUE_OPENING =
+  /^ *\/\*\*[\s*]*(Its?|They|Their|These|Those|Of|Such as|The same|Th(?:is|at) (?:is|of))\b/gm;
+
 /** The name of a released flag. */
 const ALLOWED_NAME = 'beginAnew';
 
@@ -28,6 +32,14 @@ export function wordingComplaints({ path, ast }: SourceFile): readonly string[] 
       return found === undefined ? [] : [`${path}:${line} says "${found}": ${advice}`];
     }),
   );
+}
+
+/** One complaint for each doc comment that opens with a pronoun instead of its subject. */
+export function openingComplaints({ path, text }: SourceFile): readonly string[] {
+  return [...text.matchAll(VAGUE_OPENING)].map(({ 1: opening, index }) => {
+    const line = text.slice(0, index).split('\n').length;
+    return `${path}:${line} opens with "${String(opening)}": name the subject`;
+  });
 }
 
 function splitNames(text: string): string {
