@@ -14,7 +14,7 @@ export class OwnWork {
   /** How many of its slices wait for a slot. */
   waiting = 0;
   #wait: Wait | undefined;
-  /** It has outlasted a wait, and has not ended since. */
+  /** Whether the work has outlasted a wait, and has not ended since. */
   #isLarge = false;
 
   /** Later callers join the first one's wait, so all go on in the order of their arrival. */

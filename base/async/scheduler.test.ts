@@ -105,6 +105,31 @@ t.test('short steps share slots', async (t) => {
   t.equal(thread.nowMs, 100);
 });
 
+t.test('the requests of a sole flow share slots, but not beside those of another', async (t) => {
+  const thread = new Thread();
+  const { scheduler } = thread;
+  const groupsOf = async (...keys: string[]): Promise<number[]> => {
+    const groups: number[] = [];
+    let begun = 0;
+    const request = async (key: string): Promise<void> => {
+      await scheduler.flow(LEVEL, key).turn();
+      begun++;
+      await Promise.resolve();
+      if (begun > 0) groups.push(begun);
+      begun = 0;
+    };
+    const own = scheduler.background('own').run(thread.work('own', 200));
+    const requests = Array.from({ length: 20 }, (_, i) => request(keys[i % keys.length]!));
+    t.ok(scheduler.hasWaitingRequests);
+    await Promise.all(requests);
+    t.notOk(scheduler.hasWaitingRequests, 'although own work waits');
+    await own;
+    return groups;
+  };
+  t.strictSame(await groupsOf('a'), [8, 8, 4]);
+  t.strictSame(await groupsOf('a', 'b'), Array(20).fill(1));
+});
+
 t.test('a flow gets the same time however many pieces of work it has, of any size', async (t) => {
   const thread = new Thread();
   const [many, one] = [thread.scheduler.flow(LEVEL, 'many'), thread.scheduler.flow(LEVEL, 'one')];

@@ -10,15 +10,20 @@
  *
  * Each slot is a callback of its own, so the promise chains that one sets off have ended when the
  * next begins, and their time is charged to the right flow. The last slot only takes that time.
+ *
+ * While the waiting requests all belong to one flow, several share a slot. They then pass through
+ * each function together, which takes a fifth less CPU than one request after the other.
  */
 import type { Clock } from '../ports/clock';
 import type { Eventual } from './eventual';
-import { FairShares, type Served, type ShareName } from './fair-shares';
+import { FairQueue, type Turn } from './fair-queue';
 import { OwnWork } from './own-work';
 
 /** A request needs several turns, so its latency is a multiple of their length. */
 const TURN_MS = 5;
 const SLICE_MS = 2;
+/** The slice of requests that share a slot. */
+const SHARED_SLICE_MS = 10;
 /** A garbage collection or a preemption during a slice must not cost its flow many turns. */
 const CHARGE_MS_MAX = 2 * TURN_MS;
 /** Keeps flows alternating if the clock is too coarse to measure a slice. */
@@ -31,9 +36,12 @@ const SHORT_STEPS = 32;
 
 const BACKGROUND: Level = { name: 'background', weight: 20, isOwn: true };
 
-/** Flows with one share of the time. Weights are on the scale of `nominalConcurrencyShares`. */
-export interface Level extends ShareName {
-  /** Its work is the server's own, such as a reaction to a write, and not a client's request. */
+/** Flows with one share of the time. */
+export interface Level {
+  readonly name: string;
+  /** Positive, and on the scale of `nominalConcurrencyShares`. */
+  readonly weight: number;
+  /** Whether the level's work is the server's own, such as a reaction to a write. */
   readonly isOwn?: boolean;
 }
 
@@ -50,7 +58,7 @@ export type SliceClock = Pick<Clock, 'monotonicMs' | 'after'>;
 export interface Flow {
   /** To be awaited before each step of async code. Undefined if the caller may go on at once. */
   turn(signal?: AbortSignal): Promise<void> | undefined;
-  /** The same for a step of some microseconds that many take at once, as watchers do. */
+  /** Like `turn`, for a step of some microseconds that many take at once, as watchers do. */
   shortTurn(): Promise<void> | undefined;
   /** Runs `work` to its end, with a promise only if it has to wait, which it may do first. */
   run<T>(work: Work<T>, signal?: AbortSignal): Eventual<T>;
@@ -82,31 +90,47 @@ export function startNow<T>(flow: Flow, work: Work<T>, signal?: AbortSignal): Ev
 
 interface FlowName {
   readonly level: Level;
-  readonly flow: ShareName;
+  readonly key: string;
 }
 
-interface Waiter extends FlowName {
+interface Waiter {
+  readonly name: FlowName;
+  /** A step of a client's request, a slice of its long work, or what `afterOwnWork` waits for. */
+  readonly kind: 'step' | 'slice' | 'own';
   readonly resume: () => void;
-  readonly isOwn: boolean;
 }
 
-/** The slots of one turn that have yet to run. */
+/** The slot that is running, with its turns among the levels and among its level's flows. */
+interface Slice {
+  readonly level: Turn<FairQueue<Waiter>>;
+  readonly flow: Turn<Waiter>;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** The slots of one turn. */
 interface Slots {
+  /** How many have yet to run. */
   count: number;
+  /** How many waiters they have resumed. */
+  resumed: number;
 }
 
 /** The scheduler of one thread. Its queue is bounded by the concurrency of its callers. */
 export class Scheduler {
   readonly #clock: SliceClock;
-  readonly #shares = new FairShares<Waiter>();
+  /** The queues of the levels that have waiters: by name, and once each in the order of turns. */
+  readonly #queues = new Map<string, FairQueue<Waiter>>();
+  readonly #levels = new FairQueue<FairQueue<Waiter>>();
   readonly #own = new OwnWork();
   #waiting = 0;
+  #waitingSteps = 0;
   /** Undefined until the budget of this turn is first used. */
   #turnEndMs: number | undefined;
   /** Whether work that ran at once began this turn's budget, and not a slot. */
   #isBegunAtOnce = false;
   #nextSlots: Slots | undefined;
-  #slice: (Served<Waiter> & { readonly startMs: number }) | undefined;
+  #slice: Slice | undefined;
   #untimedSteps = 0;
   /** The latest slot that short steps wait for. */
   #shared: { readonly name: FlowName; readonly slot: Promise<void>; steps: number } | undefined;
@@ -120,9 +144,14 @@ export class Scheduler {
     return this.#waiting;
   }
 
+  /** Whether clients' requests wait for their turn. */
+  get hasWaitingRequests(): boolean {
+    return this.#waitingSteps > 0;
+  }
+
   /** A handle that holds no state: equal names mean the same flow. */
-  flow(level: Level, key: string, weight = 1): Flow {
-    const name = { level, flow: { name: key, weight } };
+  flow(level: Level, key: string): Flow {
+    const name = { level, key };
     return {
       turn: (signal) => this.#turn(name, signal),
       shortTurn: () => this.#shortTurn(name),
@@ -148,7 +177,7 @@ export class Scheduler {
     signal?.throwIfAborted();
     if (name.level.isOwn === true) this.#own.count(1);
     if (this.#admits(name, 1)) return undefined;
-    return this.#slot(name).then(() => signal?.throwIfAborted());
+    return this.#slot(name, 'step').then(() => signal?.throwIfAborted());
   }
 
   #shortTurn(name: FlowName): Promise<void> | undefined {
@@ -156,7 +185,7 @@ export class Scheduler {
     if (this.#admits(name, 1 / SHORT_STEPS)) return undefined;
     let shared = this.#shared;
     if (shared === undefined || shared.steps === SHORT_STEPS || !isSame(shared.name, name))
-      shared = this.#shared = { name, slot: this.#slot(name, true), steps: 0 };
+      shared = this.#shared = { name, slot: this.#slot(name, 'own'), steps: 0 };
     shared.steps++;
     return shared.slot;
   }
@@ -179,7 +208,7 @@ export class Scheduler {
 
   async #resume<T>(name: FlowName, work: Work<T>, signal: AbortSignal | undefined): Promise<T> {
     for (;;) {
-      await this.#slot(name);
+      await this.#slot(name, 'slice');
       if (signal?.aborted === true) {
         work.return(undefined as T);
         signal.throwIfAborted();
@@ -202,7 +231,7 @@ export class Scheduler {
   /** Until when a flow may run without waiting for a slot. */
   #endMs(name: FlowName): number {
     const slice = this.#slice;
-    if (slice !== undefined && isSame(slice.value, name)) return slice.startMs + SLICE_MS;
+    if (slice !== undefined && isSame(slice.flow.value.name, name)) return slice.endMs;
     if (this.#waiting > 0) return -Infinity;
     this.#isBegunAtOnce ||= this.#turnEndMs === undefined;
     return this.#useTurn();
@@ -219,7 +248,7 @@ export class Scheduler {
 
   #slotsOfNextTurn(): Slots {
     if (this.#nextSlots === undefined) {
-      this.#nextSlots = { count: 0 };
+      this.#nextSlots = { count: 0, resumed: 0 };
       this.#clock.after(0, () => this.#renewBudget());
     }
     return this.#nextSlots;
@@ -233,13 +262,25 @@ export class Scheduler {
     this.#isBegunAtOnce = false;
   }
 
-  #slot({ level, flow }: FlowName, isOwn = level.isOwn === true): Promise<void> {
+  #slot(name: FlowName, kind: Waiter['kind']): Promise<void> {
+    const { level, key } = name;
     return new Promise((resume) => {
-      this.#shares.child(level).child(flow).push({ level, flow, resume, isOwn });
-      this.#waiting++;
-      if (isOwn) this.#own.waiting++;
+      const waiter: Waiter = { name, kind: level.isOwn === true ? 'own' : kind, resume };
+      let queue = this.#queues.get(level.name);
+      if (queue === undefined) {
+        this.#queues.set(level.name, (queue = new FairQueue()));
+        this.#levels.push(level.name, 0, queue, level.weight);
+      }
+      queue.push(key, 0, waiter);
+      this.#count(waiter, 1);
       this.#addSlots();
     });
+  }
+
+  #count({ kind }: Waiter, change: number): void {
+    this.#waiting += change;
+    if (kind === 'own') this.#own.waiting += change;
+    if (kind === 'step') this.#waitingSteps += change;
   }
 
   #addSlots(): void {
@@ -252,24 +293,51 @@ export class Scheduler {
     const nowMs = this.#clock.monotonicMs();
     const ended = this.#slice;
     this.#slice = undefined;
-    ended?.charge(Math.min(Math.max(nowMs - ended.startMs, CHARGE_MS_MIN), CHARGE_MS_MAX));
+    if (ended !== undefined) {
+      const ms = Math.min(Math.max(nowMs - ended.startMs, CHARGE_MS_MIN), CHARGE_MS_MAX);
+      ended.level.value.charge(ended.flow, ms);
+      this.#levels.charge(ended.level, ms);
+    }
     this.#own.check();
     if (--slots.count === 0) {
       if (this.#waiting > 0) this.#addSlots();
+      // A debt must not outlast the contention in which it arose.
+      else this.#levels.forgetIfEmpty();
       return;
     }
-    const served = nowMs < this.#useTurn() ? this.#shares.shift() : undefined;
-    if (served === undefined) return;
-    this.#waiting--;
-    if (served.value.isOwn) this.#own.waiting--;
+    if (slots.resumed >= SLOTS_PER_TURN_MAX || nowMs >= this.#useTurn()) return;
+    const level = this.#levels.take();
+    if (level !== undefined) slots.resumed += this.#beginSlice(level, nowMs);
+  }
+
+  /** Resumes the level's next waiters, and returns their number. */
+  #beginSlice(level: Slice['level'], startMs: number): number {
+    const queue = level.value;
+    const turn = queue.take() as Turn<Waiter>;
+    const isAlone = turn.flow.size + 1 === this.#waiting - this.#own.waiting;
+    const countMax = isAlone && isStep(turn.value) ? UNTIMED_STEPS_MAX : 1;
+    let count = 0;
+    for (let waiter: Waiter | undefined = turn.value; waiter !== undefined;) {
+      this.#count(waiter, -1);
+      waiter.resume();
+      waiter = ++count < countMax ? queue.takeNext(turn, isStep) : undefined;
+    }
+    const endMs = startMs + (count > 1 ? SHARED_SLICE_MS : SLICE_MS);
+    this.#slice = { level, flow: turn, startMs, endMs };
     this.#shared = undefined;
-    this.#slice = { value: served.value, charge: served.charge, startMs: nowMs };
-    served.value.resume();
+    const { name, weight } = turn.value.name.level;
+    if (queue.isEmpty) this.#queues.delete(name);
+    else this.#levels.push(name, 0, queue, weight);
+    return count;
   }
 }
 
+function isStep({ kind }: Waiter): boolean {
+  return kind === 'step';
+}
+
 function isSame(a: FlowName, b: FlowName): boolean {
-  return a.flow.name === b.flow.name && a.level.name === b.level.name;
+  return a.key === b.key && a.level.name === b.level.name;
 }
 
 function* visiting<T>(items: Iterable<T>, visit: (item: T) => void): Work<void> {

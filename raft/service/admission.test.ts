@@ -6,7 +6,7 @@ import t from 'tap';
 import { KeelsonError } from '../../base/error';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { ProposalTracker, type Demand } from '.';
-import { FairQueue } from '../../base/async/admission/fair-queue';
+import { FairQueue } from '../../base/async/fair-queue';
 
 const STEP_MS = 10;
 

@@ -13,7 +13,7 @@
  * sends them, so that its pings and renewals do not wait behind them on its connection.
  */
 import type { Clock } from '../../ports/clock';
-import { FairQueue, type Place } from './fair-queue';
+import { FairQueue, type Place } from '../fair-queue';
 import { ProposalWindow } from './proposal-window';
 
 /** What a write costs beside its data, in bytes that take as long to replicate and apply. */
