@@ -19,15 +19,16 @@ export interface ApiStorage {
   close(): void;
 }
 
-/** Opens what the options name. */
+/** Opens what the options name. `isBusy` says whether requests wait for the server's thread. */
 export function openApiStorage(
   options: StorageOptions & StoreOptions,
   context: ServiceContext,
   certificates: CertificateLoader,
+  isBusy: () => boolean = () => false,
 ): ApiStorage {
   const servers = etcdServersOf(options);
   return servers === undefined
-    ? replicas(options, context, certificates)
+    ? replicas(options, context, certificates, isBusy)
     : etcd(servers, context, certificates);
 }
 
@@ -41,6 +42,7 @@ function replicas(
   options: StoreOptions,
   { clock, random, logger }: ServiceContext,
   certificates: CertificateLoader,
+  isBusy: () => boolean,
 ): ApiStorage {
   const { network, endpoints } = openStoreAccess(options, certificates);
   const kv = createKvClient({
@@ -51,6 +53,7 @@ function replicas(
     followsMembers: true,
     waitsForInput: true,
     groupsWrites: true,
+    isBusy,
     // Across machines a follower is the safer choice: it notices a partitioned leader sooner.
     prefersLeader: options.endpoints === undefined,
     requestTimeoutMs: REQUEST_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 /** Starts one stateless Kubernetes API server over the replicas or an etcd. */
-import type { ControlRoute } from '../../apiserver/control';
+import type { ControlParts, ControlRoute } from '../../apiserver/control';
 import { addProcessMetrics } from '../../base/node/process-metrics';
 import { dataPaths } from '../data-dir/data-directory';
 import type { StorageOptions } from '../etcd/servers';
@@ -37,7 +37,9 @@ async function assemble(
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
   const keys = loadServiceAccountKeys(options, certificates);
-  const storage = openApiStorage(options, context, certificates);
+  let scheduler: ControlParts['scheduler'] | undefined;
+  const isBusy = (): boolean => scheduler?.hasWaitingRequests === true;
+  const storage = openApiStorage(options, context, certificates, isBusy);
   defer(() => storage.close());
   const serving = loadServing(options, certificates);
   let isAttached = false;
@@ -48,10 +50,14 @@ async function assemble(
     handle: () =>
       isAttached ? certificates.loadedFrom(dataPaths(options.dataDir).pki) : { files: [] },
   };
+  const routes = (parts: ControlParts): readonly ControlRoute[] => {
+    scheduler = parts.scheduler;
+    return [loadedFiles];
+  };
   const backend = {
     kv: storage.kv,
     lastVersion: lastVersionOf(options, context.logger),
-    overrides: { control: { members: storage.members, routes: () => [loadedFiles] } },
+    overrides: { control: { members: storage.members, routes } },
     serving: serving.initial,
     tokens: keys.tokens,
     certificates,

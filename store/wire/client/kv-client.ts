@@ -55,6 +55,8 @@ export interface KvClientOptions extends ChannelOptions {
   readonly prefersLeader?: boolean;
   /** Holds a steady stream of writes for a few milliseconds, to share commits. Default false. */
   readonly groupsWrites?: boolean;
+  /** With `groupsWrites`: whether the caller has other work, so that its writes can wait longer. */
+  readonly isBusy?: () => boolean;
 }
 
 /** `TxnKv` and membership calls, plus operations on specific endpoints. */
@@ -111,7 +113,8 @@ class WireClient implements AbortableKvClient {
       onMembers: (list) => this.#follow(list),
     });
     this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
-    this.#groups = options.groupsWrites === true ? new WriteGroups(options.clock) : undefined;
+    const { clock, groupsWrites, isBusy = () => false } = options;
+    this.#groups = groupsWrites === true ? new WriteGroups(clock, isBusy) : undefined;
   }
 
   withSignal(signal: AbortSignal | undefined): KvClient {

@@ -9,7 +9,8 @@ import { WriteGroups } from './write-groups';
 class Recorder {
   readonly clock = new ManualClock();
   readonly sent: { readonly id: number; readonly atMs: number; readonly heldMs: number }[] = [];
-  readonly #groups = new WriteGroups(this.clock);
+  readonly #groups = new WriteGroups(this.clock, () => this.isBusy);
+  isBusy = false;
   made = 0;
 
   write(): Promise<void> {
@@ -55,8 +56,25 @@ t.test('500 writes a second are each sent once, six at a time', async (t) => {
   t.ok(Math.max(...store.heldMs) <= 15);
 });
 
+t.test("a busy caller's groups stay open for 40 ms, or until it is idle", async (t) => {
+  const store = new Recorder();
+  await store.run(100, 2);
+  store.isBusy = true;
+  await store.run(50, 2);
+  store.sent.length = 0;
+  await store.run(420, 2);
+  const commits = new Set(store.sent.map(({ atMs }) => atMs)).size;
+  t.ok(commits >= 9 && commits <= 11, `${commits} commits`);
+  t.ok(Math.max(...store.heldMs) <= 41);
+  while (store.made - 1 - store.sent.at(-1)!.id < 8) await store.run(2, 2);
+  store.isBusy = false;
+  await store.run(1);
+  t.equal(store.sent.at(-1)!.id, store.made - 1);
+});
+
 t.test('a slow stream and a single caller are never held', async (t) => {
   const [slow, single] = [new Recorder(), new Recorder()];
+  slow.isBusy = single.isBusy = true;
   await slow.run(500, 10);
   single.loop(1);
   await single.run(500);
@@ -90,7 +108,7 @@ t.test('when the stream ends, two more writes are held at most', async (t) => {
 });
 
 t.test('a write that fails leaves the rest of its group alone', async (t) => {
-  const groups = new WriteGroups(new ManualClock());
+  const groups = new WriteGroups(new ManualClock(), () => false);
   const results = await Promise.allSettled(
     Array.from({ length: 13 }, (_, id) =>
       groups.send(() => (id === 8 ? Promise.reject(new Error('rejected')) : Promise.resolve(id))),

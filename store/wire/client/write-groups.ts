@@ -5,12 +5,17 @@
  *
  * Waiting is useless for callers that each await their response before they write again. So
  * grouping starts only on a burst of overlapping writes, and stops when groups do not fill.
+ *
+ * A caller whose thread is saturated gains nothing from an early response. Its groups stay open
+ * while it has other requests to serve, and so become larger.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 
 const GROUP_WRITES = 6;
-/** The longest that a write is held. Groups therefore fill from about 350 writes a second. */
+/** How long a write waits for its group. Groups therefore fill from about 350 writes a second. */
 const HOLD_MS = 15;
+/** The longest that a write of a busy caller is held. */
+const BUSY_HOLD_MS = 40;
 /** A full group earns one credit. An incomplete one costs one, and one for each missing write. */
 const CREDIT_MAX = 12;
 /** After grouping has stopped. An attempt holds writes for 1.5 % of this time. */
@@ -19,7 +24,9 @@ const PAUSE_MS = 1_000;
 /** Decides when each write of a client is sent. Concurrent writes may change their order. */
 export class WriteGroups {
   readonly #clock: Clock;
+  readonly #isBusy: () => boolean;
   #held: (() => void)[] = [];
+  #heldSinceMs = 0;
   #cancelTimer: Cancel | undefined;
   /** Writes are held while this is above 0. */
   #credit = 0;
@@ -29,8 +36,10 @@ export class WriteGroups {
   #pausedUntilMs = 0;
   #burst = { endMs: 0, writes: 0 };
 
-  constructor(clock: Clock) {
+  /** `isBusy` says whether the caller has further requests to serve. */
+  constructor(clock: Clock, isBusy: () => boolean) {
     this.#clock = clock;
+    this.#isBusy = isBusy;
   }
 
   /** Calls `write` at once, or together with the others of its group. */
@@ -55,16 +64,25 @@ export class WriteGroups {
 
   #hold(resume: () => void): void {
     const count = this.#held.push(resume);
-    if (count === 1) this.#cancelTimer = this.#clock.after(HOLD_MS, () => this.#release());
-    if (count === GROUP_WRITES) this.#release();
+    if (count === 1) {
+      this.#heldSinceMs = this.#clock.monotonicMs();
+      this.#cancelTimer = this.#clock.after(HOLD_MS, () => this.#releaseUnlessBusy());
+    }
+    if (count === GROUP_WRITES) this.#releaseUnlessBusy();
+  }
+
+  #releaseUnlessBusy(): void {
+    this.#cancelTimer?.();
+    if (this.#isBusy() && this.#clock.monotonicMs() < this.#heldSinceMs + BUSY_HOLD_MS)
+      this.#cancelTimer = this.#clock.after(1, () => this.#releaseUnlessBusy());
+    else this.#release();
   }
 
   #release(): void {
-    this.#cancelTimer?.();
     const group = this.#held;
     this.#held = [];
     const missing = GROUP_WRITES - group.length;
-    const earned = missing === 0 ? 1 : -1 - missing;
+    const earned = missing <= 0 ? 1 : -1 - missing;
     this.#credit = Math.max(0, Math.min(CREDIT_MAX, this.#credit + earned));
     if (this.#credit === 0) this.#pausedUntilMs = this.#clock.monotonicMs() + PAUSE_MS;
     this.#isSending = true;
