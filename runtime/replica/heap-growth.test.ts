@@ -46,6 +46,28 @@ t.test('the young generation of a thread stops at the same size', async (t) => {
   t.ok(size >= 12 && size < 24, `${size} MiB`);
 });
 
+t.test("the larger an API server's heap, the less it may grow", async (t) => {
+  const program = `v8.setFlagsFromString = (flag) => /growing/.test(flag) && console.log(flag);
+    ${MODULE}.limitApiServerHeap();
+    (async () => {
+      const kept = [];
+      for (const mib of [50, 250, 450, 0]) {
+        kept.length = Math.min(kept.length, mib);
+        while (kept.length < mib) kept.push(new Array(${MIB / 8}).fill(0));
+        const seen = new Promise((resolve) => new perf_hooks.PerformanceObserver(resolve).observe({ type: 'gc' }));
+        gc();
+        await Promise.all([seen, new Promise(setImmediate)]);
+      }
+    })()`;
+  const percents = async (...flags: string[]) => {
+    const args = ['--expose-gc', '--max-old-space-size=2048', ...flags];
+    const all = [...args, '-e', `process.execArgv = ${JSON.stringify(args)}; ${program}`];
+    return (await promisify(execFile)(process.execPath, all, { env: {} })).stdout.match(/\d+/g);
+  };
+  t.strictSame(await percents(), ['100', '50', '0']);
+  t.equal(await percents('--heap-growing-percent=30'), null, 'a flag wins');
+});
+
 t.test('scavenges free short-lived buffers', async (t) => {
   // Without the setting, Node.js 24 frees them only in full collections.
   const program = `${MODULE}.limitHeapGrowth();

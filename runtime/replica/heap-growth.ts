@@ -15,6 +15,11 @@ const MIB = 1024 * 1024;
 const SEMI_SPACE_BYTES = 12 * MIB;
 /** For a replica. Half of this would save another 10 MiB, for 4 % more CPU under puts. */
 const OLD_GROWTH_PERCENT = 100;
+/** A large API server's heap is mostly caches and watches, which leave little garbage. */
+const API_GROWTH = [
+  { fromBytes: 384 * MIB, percent: 50 },
+  { fromBytes: 192 * MIB, percent: 100 },
+] as const;
 
 /**
  * Heap limits of a replica in a worker thread. The young generation counts as three semi-spaces,
@@ -32,12 +37,12 @@ export function replicaThreadLimits(): ResourceLimits {
 }
 
 /**
- * Applies the limits to this process, which must not be a user's program. A generation that the
+ * Applies a replica's limits to this process, which must not be a user's program. A generation that the
  * user has sized with a flag of Node.js is left alone.
  */
-export function limitHeapGrowth(oldGrowthPercent = OLD_GROWTH_PERCENT): void {
+export function limitHeapGrowth(): void {
   const limitsYoung = mayLimitYoung();
-  const limitsOld = !/heap[-_]growing/.test(givenFlags());
+  const limitsOld = mayLimitOld();
   let wasGrown = false;
   new PerformanceObserver(() => {
     // V8 shrinks the semi-space of an idle process, and it must then be able to grow again.
@@ -45,9 +50,26 @@ export function limitHeapGrowth(oldGrowthPercent = OLD_GROWTH_PERCENT): void {
     if (isGrown === wasGrown) return;
     wasGrown = isGrown;
     if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
-    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${oldGrowthPercent}`);
+    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
   }).observe({ type: 'gc' });
   collectBuffersYoung();
+}
+
+/**
+ * Applies an API server's limit to this process: the larger the old generation, the less it may
+ * grow. A small one and the young one keep V8's sizes, since limits there cost a tenth of the rate.
+ */
+export function limitApiServerHeap(): void {
+  collectBuffersYoung();
+  if (!mayLimitOld()) return;
+  // With 0, V8 chooses.
+  let current = 0;
+  new PerformanceObserver(() => {
+    const bytes = getHeapStatistics().used_heap_size;
+    const percent = API_GROWTH.find(({ fromBytes }) => bytes >= fromBytes)?.percent ?? 0;
+    if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`);
+    current = percent;
+  }).observe({ type: 'gc' });
 }
 
 /**
@@ -69,6 +91,10 @@ export function collectBuffersYoung(): void {
 function isForBuffers(collection: object): boolean {
   const { flags } = (collection as { readonly detail: NodeGCPerformanceDetail }).detail;
   return (flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY) !== 0;
+}
+
+function mayLimitOld(): boolean {
+  return !/heap[-_]growing/.test(givenFlags());
 }
 
 function mayLimitYoung(): boolean {
