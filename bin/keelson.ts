@@ -3,6 +3,7 @@
 import * as nodeModule from 'node:module';
 import { join } from 'node:path';
 import { runWithCompiledCode } from '../base/node/compiled-code';
+import { keepNextTickFast } from '../base/node/next-tick';
 
 const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () => unknown };
 
@@ -19,6 +20,7 @@ function cacheNameOf([command = '', ...flags]: readonly string[]): string {
   return flags.includes('--memory') ? 'memory' : command;
 }
 
+keepNextTickFast();
 if (enableCompileCache === undefined) {
   runWithCompiledCode(BUNDLE, cacheNameOf(process.argv.slice(2)));
 } else {
