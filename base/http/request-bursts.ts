@@ -21,6 +21,11 @@ export class RequestBursts {
     this.#requestsMax = requestsMax;
   }
 
+  /** A new turn of the event loop has begun, so the earlier requests no longer count. */
+  beginTurn(): void {
+    this.#requests = 0;
+  }
+
   /**
    * Returns the offset at which to pause, or undefined if the whole chunk may pass. The next call
    * must continue from there.

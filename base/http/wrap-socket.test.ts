@@ -155,6 +155,20 @@ t.test('any header block stays one frame, and never grows', (t) => {
   t.end();
 });
 
+t.test('requests of separate turns are no burst', async (t) => {
+  const socket = recordingSocket();
+  const relay = new SocketRelay(socket, { requestsPerTurnMax: 4 });
+  const sizes: number[] = [];
+  relay.on('data', (chunk: Buffer) => sizes.push(chunk.length)).resume();
+  const three = Buffer.concat([request('00'), request('00'), request('00')]);
+  for (const chunk of [PREFACE, three, three, three]) {
+    socket.push(chunk);
+    await setImmediate();
+    await setImmediate();
+  }
+  t.same(sizes, [PREFACE.length, three.length, three.length, three.length]);
+});
+
 t.test('a burst of requests takes several turns, wherever the chunks end', async (t) => {
   const lookAlike = frame(FRAME.data, 0, 1, request('00').toString('hex').repeat(20));
   const pair = Buffer.concat([request('00'), lookAlike]);

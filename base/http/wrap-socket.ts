@@ -35,7 +35,7 @@ export interface RelayOptions {
   readonly transform?: (chunk: Buffer) => Buffer;
   /** May postpone them. */
   readonly gate?: ReadGate | undefined;
-  /** Reading waits for the next turn each time so many requests have come. Default: never. */
+  /** Reading waits for the next turn once so many requests have come in one. Default: never. */
   readonly requestsPerTurnMax?: number;
 }
 
@@ -62,11 +62,17 @@ export class SocketRelay extends Duplex {
     const retry = (): void => void socket.resume();
     const bursts =
       requestsPerTurnMax === undefined ? undefined : new RequestBursts(requestsPerTurnMax);
+    let nextTurn: NodeJS.Immediate | undefined;
+    const beginTurn = (): void => {
+      nextTurn = undefined;
+      bursts?.beginTurn();
+    };
     socket.on('data', (chunk: Buffer) => {
       if (this.#isPaused || this.#awaitsTurn || gate?.mayRead(retry) === false) {
         socket.pause().unshift(chunk);
         return;
       }
+      if (bursts !== undefined) nextTurn ??= setImmediate(beginTurn);
       const end = bursts?.pauseIn(chunk);
       const passed = end === undefined ? chunk : this.#postponeFrom(end, chunk);
       this.emit('data', transform?.(passed) ?? passed);
