@@ -127,6 +127,7 @@ export class WatchStreams {
         if (isAborted(signal)) return undefined;
         yield { kind: 'added', object };
       }
+      request.afterInitialEvents?.();
       if (request.bookmarks && request.initialEventsEnd) {
         const resourceVersion = resourceVersionOf(snapshotAt);
         const seconds = (clock.monotonicMs() - openedMs) / 1000;

@@ -165,6 +165,7 @@ function newContext(
     authorize: NOT_AUTHORIZED,
     signal: request.signal,
     flow,
+    keepSeat: undefined,
     flowHeaders: undefined,
     freshness: undefined,
     tapWatch: undefined,

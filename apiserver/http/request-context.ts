@@ -28,6 +28,8 @@ export interface RequestContext {
   readonly signal: AbortSignal;
   /** Whose share of the thread the request uses. */
   readonly flow: Flow;
+  /** Keeps the request's seat after the response has started, until the result is called. */
+  readonly keepSeat: (() => () => void) | undefined;
   /** Tell the client how its request was classified, on failures too. */
   readonly flowHeaders: Readonly<Record<string, string>> | undefined;
   /** Replaces the freshness that a get or list asked for, to inject a stale read. */

@@ -59,6 +59,13 @@ export function booleanParameter(query: URLSearchParams, name: string): boolean 
   return value !== '0' && value.toLowerCase() !== 'false';
 }
 
+/** Whether a watch with this query begins with the existing objects. The query may be invalid. */
+export function hasInitialEvents(query: URLSearchParams): boolean {
+  const resourceVersion = query.get('resourceVersion') ?? '';
+  const isFromStart = resourceVersion === '' || isZero(resourceVersion);
+  return booleanParameter(query, 'sendInitialEvents') ?? isFromStart;
+}
+
 /** An int64 parameter, limited to what a number holds exactly. Throws a 400 for any other text. */
 export function integerParameter(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);

@@ -75,6 +75,7 @@ async function* streamFrom(
   const { start, scope, signal } = request;
   const after = revisionOf(resourceVersion);
   for (const object of items) yield { kind: 'added', object };
+  request.afterInitialEvents?.();
   if (start.kind === 'initialState' && request.initialEventsEnd && request.bookmarks) {
     yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
   }

@@ -73,6 +73,8 @@ export interface WatchRequest {
   readonly trace?: ReadTrace;
   /** Whose time the initial events use; by default that of background work. */
   readonly flow?: Flow | undefined;
+  /** Called when the consumer has taken the initial events, if any, and asks for more. */
+  readonly afterInitialEvents?: (() => void) | undefined;
   readonly signal: AbortSignal;
 }
 

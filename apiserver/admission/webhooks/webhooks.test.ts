@@ -271,16 +271,25 @@ t.test('a configuration is in force once acknowledged, though no watch reports i
   t.equal(await size(other), 2);
 });
 
-t.test('requests that gave up their seat are limited per webhook', (t) => {
+t.test('requests that gave up their seat are limited per webhook and flow', (t) => {
   const clock = new ManualClock();
   const calls = new SlowCalls(clock);
-  const { signal } = new AbortController();
-  calls.hold(signal, () => undefined);
-  const ends = Array.from({ length: 500 }, () => calls.begin('slow', signal));
+  let released = 0;
+  const begin = (url: string, flow: string) => {
+    const { signal } = new AbortController();
+    calls.hold(signal, flow, () => released++);
+    return calls.begin(url, signal);
+  };
+  const ends = Array.from({ length: 1_000 }, () => begin('slow', 'noisy'));
   clock.advance(50);
-  t.throws(() => calls.begin('slow', signal), /too many requests are waiting/);
-  t.doesNotThrow(() => calls.begin('other', signal));
+  t.equal(released, 534, 'the others keep their seats');
+  t.throws(() => begin('slow', 'noisy'), /too many requests are waiting/);
+  t.doesNotThrow(() => begin('other', 'noisy')());
+  for (let flow = 0; flow < 66; flow++) begin('slow', `quiet ${flow}`);
+  clock.advance(50);
+  t.equal(released, 600, 'other flows find places');
+  t.throws(() => begin('slow', 'late'), /too many requests are waiting/);
   ends[0]!();
-  t.doesNotThrow(() => calls.begin('slow', signal));
+  t.doesNotThrow(() => begin('slow', 'late'));
   t.end();
 });

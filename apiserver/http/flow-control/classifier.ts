@@ -23,7 +23,7 @@ export interface ClassifierParts {
 export class Classifier {
   readonly #parts: ClassifierParts;
   readonly #onChange: (configuration: FlowConfiguration) => void;
-  /** These two by name. */
+  /** The levels and the schemas are keyed by name. */
   readonly #levels: Map<string, KubernetesObject>;
   readonly #schemas: Map<string, KubernetesObject>;
   /** Undefined after a change, until it is needed. */

@@ -18,11 +18,20 @@ const EXEMPT_WEIGHT_MIN = 100;
 const SEATS_MAX = 1e9;
 /** One flow can then hold 8/9 of a level's seats. */
 const FLOW_SEATS_PER_FREE_SEAT = 8;
+/** The levels that renew the Leases of Nodes and of the control plane's leaders. */
+const RENEWING_LEVELS = new Set(['node-high', 'leader-election']);
+/**
+ * Kubernetes' shares suit many threads, where renewals need only a part of the server. On one
+ * thread they can need most of it. This factor lets them go first, and starves no other level.
+ */
+const RENEWAL_FACTOR = 20;
 
 /** A priority level. */
 export interface PriorityLevel extends LevelLimits {
   readonly uid: string;
-  /** Its part of the thread. */
+  /** The level's share of the thread for lists, watches and deletes of collections. */
+  readonly collectionShare: Level;
+  /** The share for all other requests. It is the same one, unless the level renews Leases. */
   readonly share: Level;
   readonly isExempt: boolean;
   /** Whether it is one of the default levels, with its default spec. */
@@ -140,11 +149,15 @@ function priorityLevel(
   // The first releases stored these objects without validation.
   const part = (percent: number): number => Math.round((nominalSeats * Math.max(percent, 0)) / 100);
   const borrowingPercent = numberAt(spec, 'borrowingLimitPercent');
+  const weight = Math.max(shares, isExempt ? EXEMPT_WEIGHT_MIN : 1);
+  // The prefixes keep these apart from the server's own levels, such as `background`.
+  const collectionShare = { name: `priority/${name}`, weight };
+  const renewals = { name: `renewals/${name}`, weight: RENEWAL_FACTOR * weight };
   return {
     name,
     uid: object.metadata.uid ?? '',
-    // The prefix keeps it apart from the server's own levels, such as `background`.
-    share: { name: `priority/${name}`, weight: Math.max(shares, isExempt ? EXEMPT_WEIGHT_MIN : 1) },
+    collectionShare,
+    share: RENEWING_LEVELS.has(name) ? renewals : collectionShare,
     isExempt,
     isDefault,
     nominalSeats,

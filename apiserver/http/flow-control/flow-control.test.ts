@@ -1,19 +1,11 @@
 /** API Priority and Fairness in a whole server (K71). The counts are those of kube-apiserver. */
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
-import { STILL_CLOCK } from '../../../base/test-support/still-clock';
 import type { ApiServerOptions } from '../../api-server';
 import type { Authorizer } from '../../auth';
-import {
-  MASTER,
-  startTestApi,
-  TestApi,
-  type TestAnswer,
-  type TestBody,
-} from '../../test-support/test-api';
+import { confine, costly, LEVELS, schemaOf, SCHEMAS } from '../../test-support/flow-levels';
+import { MASTER, startTestApi, TestApi, type TestAnswer } from '../../test-support/test-api';
 
-const FLOW = '/apis/flowcontrol.apiserver.k8s.io/v1';
-const [SCHEMAS, LEVELS] = [`${FLOW}/flowschemas`, `${FLOW}/prioritylevelconfigurations`];
 const CM = '/api/v1/namespaces/default/configmaps';
 const CACHED = `${CM}?resourceVersion=0`;
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
@@ -26,39 +18,6 @@ const as = (user: string): Record<string, string> => ({ 'x-user': user });
 const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
 const countOf = (answers: readonly TestAnswer[], code: number): number =>
   answers.filter(({ status }) => status === code).length;
-
-/** Each authorization takes a millisecond of the scheduler's time. */
-function costly(): Partial<ApiServerOptions> {
-  let nowMs = 0;
-  const authorize: Authorizer['authorize'] = () => {
-    nowMs += 1;
-    return Promise.resolve({ isAllowed: true, reason: '' });
-  };
-  return {
-    sliceClock: { ...STILL_CLOCK, monotonicMs: () => nowMs },
-    authorizer: () => ({ authorize }),
-  };
-}
-
-/** Gives a user a level of the same name, and waits until the server goes by it. */
-async function confine(api: TestApi, name: string, limited: TestBody): Promise<void> {
-  const level = await api.post(LEVELS, { metadata: { name }, spec: { type: 'Limited', limited } });
-  await api.post(SCHEMAS, schemaOf(name));
-  await api.until(async () => {
-    const { headers } = await api.get(CACHED, as(name));
-    return headers['x-kubernetes-pf-prioritylevel-uid'] === level.json.metadata.uid;
-  });
-}
-
-function schemaOf(name: string): TestBody {
-  const resourceRules = [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'], namespaces: ['*'] }];
-  const rules = [{ subjects: [{ kind: 'User', user: { name } }], resourceRules }];
-  const distinguisherMethod = { type: 'ByNamespace' };
-  return {
-    metadata: { name },
-    spec: { priorityLevelConfiguration: { name }, distinguisherMethod, rules },
-  };
-}
 
 t.test("a Lease renewal overtakes another flow's 300 requests", async (t) => {
   const api = await startTestApi(t, costly());
@@ -141,7 +100,7 @@ t.test('a flood of writes is rejected, except on a test server or if exempt', as
     const flood = times(1_300, () => api.call('DELETE', `${CM}/a`, { headers: as(user) }));
     const [probe, watch] = [
       api.get('/livez', as(user)),
-      api.watch(`${CM}?watch=1`, { headers: as(user) }),
+      api.watch(`${CM}?watch=1&resourceVersion=1`, { headers: as(user) }),
     ];
     const answers = await Promise.all(flood);
     const title = `${user} with ${JSON.stringify(options)}`;
@@ -253,7 +212,7 @@ t.test("an administrator's levels limit requests, on a test server too", async (
   }
 });
 
-t.test('a request waits for a seat for a quarter of its timeout', async (t) => {
+t.test('a request waits for a seat for 0.7 of its timeout, and 15 s at most', async (t) => {
   let release = (): void => undefined;
   const held = new Promise<void>((resolve) => (release = resolve));
   const authorize: Authorizer['authorize'] = async ({ user }) => {
@@ -270,9 +229,9 @@ t.test('a request waits for a seat for a quarter of its timeout', async (t) => {
       .get(`${CACHED}&timeout=${timeout}`)
       .then(({ status }) => ended.push(`${timeout} ${status}`));
   for (const [ms, expected] of [
-    [2_499, []],
+    [6_999, []],
     [1, ['10s 429']],
-    [12_499, []],
+    [7_999, []],
     [1, ['5m 429']],
   ] as const) {
     await settle();

@@ -7,13 +7,18 @@
  * for exempt requests too. A request keeps its seat while it waits for its turn. A flood therefore
  * fills its seats and then its queue, however cheap each request is.
  *
+ * Under overload, renewals of Leases go first, a request waits while it can still finish in time,
+ * and one whose deadline has passed is dropped at its next turn.
+ *
  * Some requests take no seat, and so are never rejected: long-running ones, which would hold it
- * indefinitely (T30), and probes, whose failure would get a busy server restarted.
+ * indefinitely (T30), and probes, whose failure would get a busy server restarted. A watch with
+ * initial events is a list too, so it holds a seat until it has sent those.
  */
 import type { Eventual } from '../../../base/async/eventual';
 import type { Flow, Scheduler } from '../../../base/async/scheduler';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
+import { hasInitialEvents } from '../../machinery/list-options';
 import type { SlowCalls } from '../../webhook';
 import { textResponse } from '../encoding/respond';
 import { isProbe } from '../endpoints/health';
@@ -26,10 +31,11 @@ import { Classifier, type ClassifierParts } from './classifier';
 import { fixedLevel, type FlowConfiguration, type FlowSchema } from './configuration';
 import { FlowMetrics, type RequestKind, type SchemaMeter } from './flow-metrics';
 import { Seats, type LevelLimits, type Seating } from './seats';
+import { WatchFlow } from './watch-flow';
 
 /** Read-only verbs, and the read-only methods of non-resource paths. */
-const READS = new Set(['get', 'list', 'watch', 'head', 'options']);
-const COLLECTION_VERBS = new Set(['list', 'watch', 'deletecollection']);
+const READS = new Set(['get', 'list', 'head', 'options']);
+const COLLECTION_VERBS = new Set(['list', 'deletecollection']);
 
 /** A caller who sets one of these gets the separate limits of reads and writes too. */
 const KIND_LIMITS: readonly (keyof ApiServerLimits)[] = [
@@ -46,6 +52,12 @@ const KIND_LIMITS: readonly (keyof ApiServerLimits)[] = [
  */
 const EXCESS_READS_MAX = 20_000;
 
+/**
+ * A request may wait for a seat for this part of its timeout. The rest is for its turns and the
+ * store. Rejecting it sooner adds load, since a rejection costs half a write, and is retried.
+ */
+const WAIT_SHARE = 0.7;
+
 const NO_SEAT: Seating = { kind: 'seated', release: () => undefined };
 
 /** Dependencies and settings of the stage. */
@@ -56,17 +68,18 @@ export interface FlowControlParts extends ClassifierParts {
   readonly isKnown: (info: RequestContext['info']) => boolean;
   /** If false, stored objects have no effect, and priority levels no limits. */
   readonly hasPriorityAndFairness: boolean;
-  /** Its default limits reject nothing, since a test's client need not retry. */
+  /** A test server's default limits reject nothing, since a test's client need not retry. */
   readonly isTestServer: boolean;
   readonly givenLimits: Partial<ApiServerLimits>;
 }
 
 /** A classified request. */
 interface Ticket {
-  readonly context: RequestContext;
+  readonly context: OpenContext;
   readonly schema: FlowSchema;
   readonly flowName: string;
-  readonly kind: RequestKind;
+  /** Undefined for a watch, which the limits of reads and writes do not count. */
+  readonly kind: RequestKind | undefined;
   readonly isLimited: boolean;
 }
 
@@ -79,7 +92,7 @@ export class FlowControl {
   readonly #kindSeats: Seats;
   /** Empty if reads and writes have no limits of their own. */
   readonly #kindLevels: readonly LevelLimits[];
-  /** Of the current configuration's schemas that have had a request. */
+  /** The meters of the current configuration's schemas that have had a request. */
   readonly #meters = new Map<FlowSchema, SchemaMeter>();
 
   constructor(parts: FlowControlParts) {
@@ -104,22 +117,23 @@ export class FlowControl {
     const { info, request } = context;
     const schema = this.#classifier.classify(context);
     const flowName = `${schema.name}/${distinguisherOf(schema, context)}`;
-    context.flow = request.flow ?? this.#flowOf(schema, flowName, info.verb);
-    const isLong = isLongRunning(info);
-    if (isLong && info.verb !== 'watch') {
+    const isWatch = info.verb === 'watch';
+    const isListing = isWatch ? hasInitialEvents(request.query) : COLLECTION_VERBS.has(info.verb);
+    context.flow = request.flow ?? this.#flowOf(schema, flowName, isWatch, isListing);
+    if (isLongRunning(info) && !isWatch) {
       return context.flow.turn(context.signal)?.then(() => next(context)) ?? next(context);
     }
     context.flowHeaders = schema.headers;
-    const isLimited = !schema.level.isExempt && !isLong && !isProbe(info.path);
-    const kind = READS.has(info.verb) ? 'readOnly' : 'mutating';
+    const isLimited = !schema.level.isExempt && (isListing || !isWatch) && !isProbe(info.path);
+    const kind = isWatch ? undefined : READS.has(info.verb) ? 'readOnly' : 'mutating';
     return this.#serve({ context, schema, flowName, kind, isLimited }, next);
   }
 
   async #serve(ticket: Ticket, next: Handler): Promise<ApiResponse> {
-    const { clock, slowCalls } = this.#parts;
-    const { context, isLimited } = ticket;
-    const ofSchema = this.#meterOf(ticket.schema);
-    const meters = isLimited ? [ofSchema, this.#metrics.kinds[ticket.kind]] : [ofSchema];
+    const { clock, limits, slowCalls } = this.#parts;
+    const { context, schema, flowName, kind, isLimited } = ticket;
+    const meters = [this.#meterOf(schema)];
+    if (isLimited && kind !== undefined) meters.push(this.#metrics.kinds[kind]);
     const count = (state: 'waiting' | 'executing', change: number): void => {
       for (const meter of meters) meter[state] += change;
     };
@@ -133,9 +147,28 @@ export class FlowControl {
       for (const meter of meters) meter.rejected(seating.reason, clock.monotonicMs() - arrivedMs);
       return this.#rejection(context, seating.retryAfterSeconds);
     }
-    const forget = isLimited ? slowCalls.hold(context.signal, seating.release) : undefined;
+    // The seats of an administrator's level limit its calls of webhooks too.
+    const mayLeaveSeat = isLimited && schema.level.isDefault;
+    const forget = mayLeaveSeat
+      ? slowCalls.hold(context.signal, flowName, seating.release)
+      : undefined;
+    const { flow } = context;
+    const seat = { isKept: false };
+    const leave = (): void => {
+      if (flow instanceof WatchFlow) flow.endInitialEvents();
+      seating.release();
+    };
+    context.keepSeat = () => {
+      seat.isKept = true;
+      // A client that reads slowly must not hold its seat for longer than other requests can.
+      const cancel = isLimited ? clock.after(limits.requestTimeoutMs, seating.release) : undefined;
+      return () => {
+        cancel?.();
+        leave();
+      };
+    };
     try {
-      const turn = context.flow.turn(context.signal);
+      const turn = flow.turn(context.signal);
       if (turn !== undefined) await turn;
       startedMs = turn === undefined && seating === taken ? arrivedMs : clock.monotonicMs();
       count('waiting', -1);
@@ -149,7 +182,7 @@ export class FlowControl {
         for (const meter of meters) meter.executed(ms, context.info.verb === 'watch');
       }
       forget?.();
-      seating.release();
+      if (!seat.isKept) leave();
     }
   }
 
@@ -161,12 +194,14 @@ export class FlowControl {
     return textResponse(429, 'Too many requests, please try again later.', headers);
   }
 
-  /** A flow's lists take turns with its other requests, so it cannot delay its own Lease either. */
-  #flowOf({ level }: FlowSchema, flowName: string, verb: string): Flow {
-    return this.#parts.scheduler.flow(
-      level.share,
-      COLLECTION_VERBS.has(verb) ? `*${flowName}` : flowName,
-    );
+  /** A client's lists, watch events and other requests take turns, so none delays the others. */
+  #flowOf({ level }: FlowSchema, flowName: string, isWatch: boolean, isListing: boolean): Flow {
+    const { scheduler } = this.#parts;
+    if (!isWatch && !isListing) return scheduler.flow(level.share, flowName);
+    const flowOf = (prefix: string): Flow =>
+      scheduler.flow(level.collectionShare, `${prefix}/${flowName}`);
+    if (!isListing) return flowOf('%events');
+    return isWatch ? new WatchFlow(flowOf('%lists'), flowOf('%events')) : flowOf('%lists');
   }
 
   #take({ context, schema: { level }, flowName, kind }: Ticket): Eventual<Seating> {
@@ -174,16 +209,16 @@ export class FlowControl {
     const { signal, user } = context;
     const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isDefault);
     const givenLength = givenLimits.requestsQueuedPerUserMax ?? givenLimits.requestsQueuedMax;
-    const excessMax = kind === 'readOnly' && givenLength === undefined ? EXCESS_READS_MAX : 0;
-    // k8s: a request that has waited for most of its timeout would be executed in vain.
-    const waitMsMax = (requestedTimeoutMs(context) ?? Infinity) / 4;
+    const excessMax = kind !== 'mutating' && givenLength === undefined ? EXCESS_READS_MAX : 0;
+    const timeoutMs = kind === undefined ? undefined : requestedTimeoutMs(context);
+    const waitMsMax = WAIT_SHARE * (timeoutMs ?? Infinity);
     const ofLevel = hasLimit
       ? this.#levelSeats.take(level.name, flowName, signal, {
           waitMsMax,
           excessMax: level.isDefault ? excessMax : 0,
         })
       : NO_SEAT;
-    if (this.#kindLevels.length === 0) return ofLevel;
+    if (kind === undefined || this.#kindLevels.length === 0) return ofLevel;
     return both(ofLevel, () =>
       this.#kindSeats.take(kind, user.name, signal, { waitMsMax, excessMax }),
     );

@@ -30,7 +30,7 @@ export interface SchemaMeter extends Counts {
 
 /** The flow control metrics of one API server. */
 export class FlowMetrics {
-  /** Of the requests that count against a limit. */
+  /** The meters of the requests that count against a limit, by kind. */
   readonly kinds: Readonly<Record<RequestKind, SchemaMeter>>;
   readonly #registry: ApiMetrics['registry'];
   readonly #instruments: ReturnType<typeof instrumentsOf>;

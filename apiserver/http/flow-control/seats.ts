@@ -83,9 +83,9 @@ interface Level {
   waiting: number;
   /** The waiting requests that found their queue full, with their times of arrival, in order. */
   readonly excess: Map<Settle, number>;
-  /** Those that hold a seat or wait for one. */
+  /** The flows that hold a seat or wait for one. */
   readonly flows: Map<string, Flow>;
-  /** Those that wait, in the order of their turns: first without a seat, then with one. */
+  /** The waiting flows, in the order of their turns: first without a seat, then with one. */
   readonly turns: readonly [Set<Flow>, Set<Flow>];
   /** The most requests at once in this period of borrowing, and in the last. */
   readonly demand: { peak: number; lastPeak: number; endMs: number };

@@ -37,6 +37,7 @@ export async function handleWatch(
   checkPartialKind(form, 'object');
   const timeoutMs = lifetimeMs(options.timeoutSeconds, parts);
 
+  const leaveSeat = context.keepSeat?.();
   const end = sharedAbortController();
   const abort = (): void => end.abort(ABORTED);
   const cancelTimeout = parts.clock.after(timeoutMs, abort);
@@ -47,6 +48,7 @@ export async function handleWatch(
   const release = (): void => {
     cancelTimeout();
     forget();
+    leaveSeat?.();
     parts.metrics.longRunning.add(labels, -1);
     context.signal.removeEventListener('abort', abort);
   };
@@ -60,6 +62,7 @@ export async function handleWatch(
       timeoutMs,
       trace: context.record,
       flow: context.flow,
+      afterInitialEvents: leaveSeat,
       signal: end.signal,
     });
     const events = context.tapWatch?.(source, end) ?? source;
