@@ -11,7 +11,7 @@ export interface Cluster {
   /** Not started until it replaces one of them. */
   readonly spare: Member;
   readonly updates: Updates;
-  /** Those that every member gets. */
+  /** The flags that every member gets. */
   readonly flags: readonly string[];
   readonly downMs: number;
 }

@@ -77,7 +77,7 @@ export class HttpsConnection {
 class Answer {
   status = 0;
   bytes = 0;
-  /** Of the whole answer; unknown while it is sent in chunks. */
+  /** The length of the whole response; unknown while it is sent in chunks. */
   #length: number | undefined;
   #head = '';
   #tail = Buffer.alloc(0);

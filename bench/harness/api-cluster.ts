@@ -22,7 +22,7 @@ export type BenchUser = TokenUser | string;
 
 /** A running cluster. */
 export interface ApiCluster {
-  /** Its data, with certificates. */
+  /** The cluster's data directory, with certificates. */
   readonly directory: string;
   /** Process ids: of the API server, and of all that serve, with the replicas. */
   readonly apiServer: number;

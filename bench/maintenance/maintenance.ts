@@ -18,7 +18,7 @@ import { measure, type Figure } from './phases';
 export interface MaintenanceOptions {
   readonly gib: number;
   readonly members: number;
-  /** Of steady load, on each side. */
+  /** The duration of the steady load, on each side. */
   readonly minutes: number;
   readonly putsPerSecond: number;
 }

@@ -66,7 +66,7 @@ export async function benchNodes(
   const hasPeer = parts.includes('kube-apiserver');
   if (hasPeer && !printControlPlaneVersions()) return 2;
   printMachine(runtimes);
-  const node = [runtimes[0]?.execPath ?? process.execPath];
+  const node = [runtimes[0]?.execPath ?? process.execPath] as const;
   const sides = [
     ...(hasPeer ? NODES_PARTS['kube-apiserver']() : []),
     ...beside.map(({ name, command }) => ({

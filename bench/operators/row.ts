@@ -6,7 +6,7 @@ import { sumUsage } from '../harness/process-usage';
 /** The cost of one operation. */
 export interface Sample {
   readonly ms: number;
-  /** Of the API server and etcd together. */
+  /** The CPU time of the API server and etcd together. */
   readonly cpuMs: number;
 }
 

@@ -172,9 +172,7 @@ t.test('comments, test titles and names use standard terms', (t) => {
 });
 
 t.test('a doc comment opens with its subject', (t) => {
-  const exempt = /^(apiserver\/http\/flow-control|base\/async|bench)\//;
-  const checked = sources.filter(({ path }) => !exempt.test(path));
-  none(t, checked.flatMap(openingComplaints), 'no opening pronoun');
+  none(t, sources.flatMap(openingComplaints), 'no opening pronoun');
   const text = '/** Items. */\n/**\n * Its size.\n */\n/** This member. */';
   t.same(openingComplaints(parseSource('a.ts', text, new Set())), [
     'a.ts:2 opens with "Its": name the subject',
