@@ -10,6 +10,7 @@ import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './enc
 import { SeededRandom } from './ports/random';
 import { readU64, writeU64 } from './encoding/safe-integer';
 import { Serial } from './async/serial';
+import { backoff } from './backoff';
 import { VarintReader, varintLength, writeVarint } from './encoding/varint';
 
 const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 127, 128, 2 ** 32, 2 ** 53 - 1));
@@ -166,5 +167,11 @@ t.test('a failed assertion names its values', (t) => {
   t.throws(() => assert(false, 'match < next', { match: 3, next: 3 }), {
     message: 'match < next: match=3 next=3',
   });
+  t.end();
+});
+
+t.test('a backoff doubles from its first wait, and stays at its maximum', (t) => {
+  const waits = [0, 1, 2, 3, 5_000].map((doublings) => backoff({ first: 50, max: 250 }, doublings));
+  t.same(waits, [50, 100, 200, 250, 250]);
   t.end();
 });

@@ -5,6 +5,7 @@
  */
 import { childSignal } from '../../base/async/child-signal';
 import type { Scheduler } from '../../base/async/scheduler';
+import { backoff } from '../../base/backoff';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { WorkQueue } from '../controllers';
@@ -39,7 +40,7 @@ export interface MonitoredService {
   readonly backend: Backend | undefined;
   /** The result of this server's last check of the service. */
   result: ProbeResult | undefined;
-  retryMs: number;
+  failedProbes: number;
 }
 
 interface Owner {
@@ -51,8 +52,7 @@ interface Owner {
 
 const API_SERVICES = { group: 'apiregistration.k8s.io', resource: 'apiservices' };
 const RECHECK_MS = 30_000;
-const RETRY_MS_MIN = 50;
-const RETRY_MS_MAX = 5_000;
+const RETRY_MS = { first: 50, max: 5_000 };
 /** Limits how fast two servers that disagree about a backend overwrite each other. */
 const DISAGREEMENT_MS = 1_000;
 const CHECKS_IN_FLIGHT_MAX = 32;
@@ -117,7 +117,7 @@ export class ApiServiceMonitor {
       if (known.backend !== undefined && !isAgreed) this.#queue.addAfter(name, DISAGREEMENT_MS);
     } else {
       const backend = this.#owner.builtin.has(name) ? undefined : backendOf(object);
-      this.services.set(name, { object, backend, result: known?.result, retryMs: RETRY_MS_MIN });
+      this.services.set(name, { object, backend, result: known?.result, failedProbes: 0 });
       if (backend !== undefined || availableCondition(object)['reason'] !== LOCAL.reason) {
         this.#queue.add(name);
       }
@@ -148,8 +148,8 @@ export class ApiServiceMonitor {
     if (entry.backend !== undefined) {
       const isSettled =
         result.resources !== undefined || result.availability.reason === SIMULATED_REASON;
-      this.#queue.addAfter(name, isSettled ? RECHECK_MS : entry.retryMs);
-      entry.retryMs = isSettled ? RETRY_MS_MIN : Math.min(2 * entry.retryMs, RETRY_MS_MAX);
+      this.#queue.addAfter(name, isSettled ? RECHECK_MS : backoff(RETRY_MS, entry.failedProbes));
+      entry.failedProbes = isSettled ? 0 : entry.failedProbes + 1;
     }
     const body = withAvailability(entry.object, result.availability, formatTime(clock.wallMs()));
     const path = `/apis/${API_SERVICES.group}/v1/apiservices/${name}/status`;

@@ -13,6 +13,7 @@
  *
  * If no member has space, a transfer only moves the problem, so attempts back off exponentially.
  */
+import { backoff } from '../../base/backoff';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { describeWithCauses } from '../../base/thrown';
@@ -24,8 +25,7 @@ import type { Wal } from '../wal';
 export type DiskState = 'ok' | 'noSpace' | 'stuck';
 
 /** Initial and maximum pause between transfer attempts, in election timeouts. */
-const PAUSE_MIN = 4;
-const PAUSE_MAX = 1_024;
+const PAUSE_TIMEOUTS = { first: 4, max: 1_024 };
 /** A shorter sync only means a busy disk, however short the election timeout is. */
 const HAND_OVER_STUCK_MS_MIN = 1_000;
 
@@ -42,13 +42,12 @@ export interface DiskHealthOptions {
 /** Monitors the WAL's disk. */
 export class DiskHealth {
   readonly #options: DiskHealthOptions;
-  /** Ticks until the next transfer attempt is allowed, and the length of the pause after it. */
+  /** Ticks until the next transfer attempt is allowed. */
   #ticksLeft = 0;
-  #pauseTicks: number;
+  #attempts = 0;
 
   constructor(options: DiskHealthOptions) {
     this.#options = options;
-    this.#pauseTicks = PAUSE_MIN * options.electionTimeoutTicks;
   }
 
   get state(): DiskState {
@@ -91,13 +90,12 @@ export class DiskHealth {
     const { state } = this;
     this.#ticksLeft = Math.max(0, this.#ticksLeft - 1);
     if (state === 'ok') {
-      if (this.#ticksLeft === 0) this.#pauseTicks = PAUSE_MIN * electionTimeoutTicks;
+      if (this.#ticksLeft === 0) this.#attempts = 0;
       return false;
     }
     if (!isLeader || this.#ticksLeft > 0) return false;
     if (state === 'stuck' && !this.#isBetterElsewhere()) return false;
-    this.#ticksLeft = this.#pauseTicks;
-    this.#pauseTicks = Math.min(2 * this.#pauseTicks, PAUSE_MAX * electionTimeoutTicks);
+    this.#ticksLeft = backoff(PAUSE_TIMEOUTS, this.#attempts++) * electionTimeoutTicks;
     if (state === 'stuck') mark('stuck disk hands over');
     const problem = state === 'stuck' ? 'too slow' : 'full';
     logger.warn(`transferring leadership: the WAL disk is ${problem}`, { state });

@@ -4,6 +4,7 @@
  * whose response is lost is retried under a new key (R82).
  */
 import { abortable } from '../../base/async/abortable';
+import { backoff } from '../../base/backoff';
 import { mark } from '../../base/mark';
 import type { Index, RawNode, ReadState } from '../core';
 import { raftError, type RaftError } from '../errors';
@@ -24,15 +25,15 @@ export interface LeaseUse {
 
 interface Round {
   readonly readers: readonly Reader[];
-  /** Ticks after which the response is considered lost. */
-  readonly retryTicks: number;
+  /** How many earlier rounds of these readers got no response in time. */
+  readonly retries: number;
   ticks: number;
 }
 
 /** The most ReadIndex rounds in flight. More would not make reads faster, only messages smaller. */
 const ROUNDS_MAX = 4;
-/** The retry timeout doubles up to this factor, since a busy cluster may need longer. */
-const RETRY_GROWTH_MAX = 8;
+/** The retry timeout grows by these factors, since a busy cluster may need longer. */
+const RETRY_FACTOR = { first: 1, max: 8 };
 
 /** Batches reads into ReadIndex rounds, and retries rounds that time out. */
 export class PendingReads {
@@ -69,7 +70,7 @@ export class PendingReads {
     if (this.#rounds.size >= ROUNDS_MAX) return;
     const readers = this.#waiting;
     this.#waiting = [];
-    this.#begin(readers, this.#retryTicks);
+    this.#begin(readers, 0);
   }
 
   get leaseUse(): LeaseUse {
@@ -95,11 +96,10 @@ export class PendingReads {
     if (this.#rounds.size === 0) return;
     for (const [counter, round] of [...this.#rounds]) {
       round.ticks += 1;
-      if (round.ticks < round.retryTicks) continue;
+      if (round.ticks < this.#retryTicks * backoff(RETRY_FACTOR, round.retries)) continue;
       this.#rounds.delete(counter);
       mark('forwarded read retried');
-      const retryTicks = Math.min(2 * round.retryTicks, RETRY_GROWTH_MAX * this.#retryTicks);
-      this.#begin(round.readers, retryTicks);
+      this.#begin(round.readers, round.retries + 1);
     }
   }
 
@@ -112,10 +112,10 @@ export class PendingReads {
     for (const reader of readers) reader.reject(error);
   }
 
-  #begin(readers: readonly Reader[], retryTicks: number): void {
+  #begin(readers: readonly Reader[], retries: number): void {
     const result = this.#core.readIndex();
     if (result.kind === 'asked') {
-      this.#rounds.set(result.key.counter, { readers, retryTicks, ticks: 0 });
+      this.#rounds.set(result.key.counter, { readers, retries, ticks: 0 });
       return;
     }
     const error =

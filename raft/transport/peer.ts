@@ -12,6 +12,7 @@
  * (R14). Only a hello proves that the peer is alive: a proxy accepts connections for a dead process
  * too.
  */
+import { backoff } from '../../base/backoff';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
@@ -369,9 +370,8 @@ export class Peer {
       this.#probe();
       return;
     } else if (wasReceiving || this.#isSuspected) this.#reportDisconnected();
-    const { clock, random, reconnectMaxMs } = this.#context;
-    const limit = Math.min(reconnectMaxMs, RECONNECT_MIN_MS * 2 ** Math.min(this.#attempts, 10));
-    this.#attempts += 1;
+    const { clock, random, reconnectMaxMs: max } = this.#context;
+    const limit = backoff({ first: RECONNECT_MIN_MS, max }, Math.min(this.#attempts++, 10));
     this.#redial = clock.after(random.unit() * limit, () => this.dial());
   }
 

@@ -9,6 +9,7 @@
  */
 import { assert } from '../../base/assert';
 import type { TokenBucket } from '../../base/async/token-bucket';
+import { backoff } from '../../base/backoff';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { crc32 } from '../../base/encoding/crc32';
 import { mark } from '../../base/mark';
@@ -274,9 +275,8 @@ export class SnapshotSource {
       this.abort(reason.message);
       return;
     }
-    const { clock, random, reconnectMaxMs } = this.#options;
-    const limit = Math.min(reconnectMaxMs, RECONNECT_MIN_MS * 2 ** Math.min(this.#attempts, 10));
-    this.#attempts += 1;
+    const { clock, random, reconnectMaxMs: max } = this.#options;
+    const limit = backoff({ first: RECONNECT_MIN_MS, max }, Math.min(this.#attempts++, 10));
     this.#cancelRedial = clock.after(random.unit() * limit, () => this.#dial());
   }
 

@@ -9,6 +9,7 @@
  *       ok                       noSpace
  *        └──── spare is created ────┘
  */
+import { backoff } from '../../base/backoff';
 import { isNoSpace } from '../../base/no-space';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -18,8 +19,7 @@ import type { SegmentFiles } from './segment-files';
 /** Whether the log has space for entries. */
 export type ReserveState = 'ok' | 'noSpace';
 
-const RETRY_MIN_MS = 1_000;
-const RETRY_MAX_MS = 16_000;
+const RETRY_MS = { first: 500, max: 16_000 };
 const WRITER_POLL_MS = 2;
 
 export interface ReserveOptions {
@@ -144,12 +144,12 @@ export class Reserve {
   async #retry(): Promise<void> {
     const { clock, logger, directory, onFailure } = this.#options;
     const { signal } = this.#closing;
-    for (let ms = RETRY_MIN_MS; ; ms = Math.min(2 * ms, RETRY_MAX_MS)) {
-      await delay(clock, ms, signal);
+    for (let doublings = 1; ;) {
+      await delay(clock, backoff(RETRY_MS, doublings++), signal);
       if (signal.aborted) return;
       await this.#build().catch(onFailure);
       // The state machine watches the disk meanwhile, and this is to follow it soon.
-      if (this.#yields > 0) ms = RETRY_MIN_MS / 4;
+      if (this.#yields > 0) doublings = 0;
       else if (this.#hasSpare) break;
     }
     mark('no space left behind');

@@ -1,4 +1,5 @@
 /** Opens a replica whose disk may be full. LevelDB needs some space to open, even for reads. */
+import { backoff } from '../../base/backoff';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
 import { removeRetained } from '../../raft/wal/retained-log';
@@ -19,25 +20,25 @@ type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
 /** Like `Replica.open`. Each attempt has an engine set of its own. */
 export async function openOnFullDisk(given: Options): Promise<Replica> {
   const { createEngines, waitsForSpace, ...options } = given;
-  for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(RETRY_MS.first, 2 * pauseMs), RETRY_MS.max)) {
+  for (let retries = 0; ; retries++) {
     const engines = createEngines();
     try {
       return await Replica.open({ ...options, engines });
     } catch (error) {
       if (!isShortage(error, 'space')) throw error;
       await engines.close();
-      if (pauseMs === 0) {
+      if (retries === 0) {
         await removeRetained(options.disk, 'wal');
         await options.disk.remove(SPARE_SEGMENT);
         continue;
       }
       if (!waitsForSpace) throw error;
-      if (pauseMs === RETRY_MS.first) {
+      if (retries === 1) {
         options.logger?.error('waiting for disk space to start', {
           cause: describeWithCauses(error),
         });
       }
-      await delay(options.clock, pauseMs);
+      await delay(options.clock, backoff(RETRY_MS, retries - 1));
     }
   }
 }

@@ -10,6 +10,7 @@
 import { isAborted } from '../../base/async/is-aborted';
 import { Serial } from '../../base/async/serial';
 import { assert } from '../../base/assert';
+import { backoff } from '../../base/backoff';
 import { equalBytes } from '../../base/encoding/bytes';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
@@ -267,7 +268,7 @@ export class PatientEngine implements KvEngine {
       if (!isShortage(error)) throw error;
       // Opening moves all writes into tables.
       await this.#writes.run(async () => {
-        if (flushed === this.#current) await this.#reopen(patience, error, REOPEN_MS.first);
+        if (flushed === this.#current) await this.#reopen(patience, error, 0);
       });
     }
   }
@@ -279,24 +280,24 @@ export class PatientEngine implements KvEngine {
   }
 
   async #repeat(patience: Patience, write: (engine: KvEngine) => Promise<void>): Promise<void> {
-    for (let pauseMs: number = REOPEN_MS.first; ; pauseMs = longer(pauseMs)) {
+    for (let retries = 0; ; retries++) {
       try {
         await write(this.#current.engine);
         return;
       } catch (error) {
-        await this.#reopen(patience, error, pauseMs);
+        await this.#reopen(patience, error, retries);
       }
     }
   }
 
   /** Rethrows the failure unless it is a shortage, and the handler still waits. */
-  async #reopen({ handler, headroom }: Patience, failure: unknown, firstMs: number): Promise<void> {
+  async #reopen({ handler, headroom }: Patience, failure: unknown, retries: number): Promise<void> {
     if (!isShortage(failure) || handler.signal.aborted) throw failure;
     const end = handler.begin(describeWithCauses(failure));
     const failed = this.#current;
     try {
-      for (let pauseMs = firstMs; failed === this.#current; pauseMs = longer(pauseMs)) {
-        await delay(handler.clock, pauseMs, handler.signal);
+      for (let doublings = retries; failed === this.#current; doublings++) {
+        await delay(handler.clock, backoff(REOPEN_MS, doublings), handler.signal);
         await headroom.waitUntil(() => headroom.fitsWrite(failed.engine.loggedBytes));
         try {
           this.#current = { engine: await this.#options.reopen(failed.engine), users: 0 };
@@ -345,8 +346,4 @@ function heldOf({ snapshot }: EngineReadOptions = {}): HeldSnapshot | undefined 
   const isOwn = snapshot === undefined || snapshot instanceof HeldSnapshot;
   assert(isOwn, 'a snapshot is used on the engine it came from');
   return snapshot;
-}
-
-function longer(pauseMs: number): number {
-  return Math.min(2 * pauseMs, REOPEN_MS.max);
 }

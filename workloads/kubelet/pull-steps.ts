@@ -5,6 +5,7 @@
  *      ▲          └──> ErrImagePull ──> ImagePullBackOff ─┐
  *      └──────────────────────────────────────────────────┘
  */
+import { backoff } from '../../base/backoff';
 import { normal } from '../notices';
 import type { PullAttempt } from './process-view';
 import type { SimulatedContainer } from './simulated-container';
@@ -17,8 +18,7 @@ export type PullWait =
 
 /** A kubelet shows the error until its next sync, which is long enough for a script to see it. */
 const ERROR_SHOWN_MS = 2_000;
-const BACKOFF_FIRST_MS = 10_000;
-const BACKOFF_MAX_MS = 300_000;
+const BACKOFF_MS = { first: 10_000, max: 300_000 };
 
 /** Undefined if the run with this count has the images that it needs. */
 export function pullWait(
@@ -32,7 +32,7 @@ export function pullWait(
   if (attempt?.kind === 'pulled' || wanted.length === 0) return undefined;
   if (attempt === undefined || !wanted.includes(attempt.image)) return { kind: 'pull' };
   const { image, cause, atMs, failures } = attempt;
-  const retryMs = atMs + Math.min(BACKOFF_FIRST_MS * 2 ** (failures - 1), BACKOFF_MAX_MS);
+  const retryMs = atMs + backoff(BACKOFF_MS, failures - 1);
   const isError = nowMs < atMs + ERROR_SHOWN_MS || !hasFailedPull(container);
   if (!isError && nowMs >= retryMs) return { kind: 'pull' };
   return {

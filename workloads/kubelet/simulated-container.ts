@@ -1,4 +1,5 @@
 /** One container of a Pod with its rule, and the behaviour that follows. Pure. */
+import { backoff } from '../../base/backoff';
 import {
   controllerOf,
   type Container,
@@ -58,8 +59,7 @@ export const COMPLETED: Exit = { exitCode: 0, reason: 'Completed' };
 /** The exit code after SIGKILL. */
 export const KILLED_EXIT_CODE = 137;
 
-const BACKOFF_FIRST_MS = 10_000;
-const BACKOFF_MAX_MS = 300_000;
+const BACKOFF_MS = { first: 10_000, max: 300_000 };
 /** A run of this length is restarted at once. */
 const BACKOFF_RESET_MS = 600_000;
 /** The kubelet's limit for logs that serve as the termination message. */
@@ -171,7 +171,7 @@ export function hasRestartRule(
 export function backoffMs(restartCount: number, last: ContainerStateTerminated): number {
   const ranMs = (parseTime(last.finishedAt ?? '') ?? 0) - (parseTime(last.startedAt ?? '') ?? 0);
   if (restartCount === 0 || ranMs >= BACKOFF_RESET_MS) return 0;
-  return Math.min(BACKOFF_FIRST_MS * 2 ** (restartCount - 1), BACKOFF_MAX_MS);
+  return backoff(BACKOFF_MS, restartCount - 1);
 }
 
 /** The kubelet's name for a Pod in messages. */

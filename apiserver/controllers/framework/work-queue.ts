@@ -5,6 +5,7 @@
  */
 import { whenAborted } from '../../../base/async/abortable';
 import type { Flow } from '../../../base/async/scheduler';
+import { backoff } from '../../../base/backoff';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { isApiError } from '../../machinery/status';
@@ -167,7 +168,7 @@ export class WorkQueue {
       this.#failures.set(key, { count: failures, sinceMs });
       // Losing a race with another writer is normal: the retry sees the new state.
       const isRace = RACE_REASONS.some((reason) => isApiError(error, reason));
-      const backoffMs = Math.min(RETRY_MS_MIN * 2 ** (failures - 1), this.#retry.msMax);
+      const backoffMs = backoff({ first: RETRY_MS_MIN, max: this.#retry.msMax }, failures - 1);
       this.#runAgain(key, isRace && failures === 1 ? 0 : backoffMs, this.#retry.clock);
       // A workload outlives its Pods in a terminating namespace, and cannot replace them.
       if (isRace || isNamespaceTerminating(error)) return;

@@ -1,5 +1,6 @@
 /** Repeats the optimistic transactions of one client until they commit. */
 import { abortable } from '../../../base/async/abortable';
+import { backoff } from '../../../base/backoff';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import type { AbortableKvClient } from '../../wire';
@@ -8,7 +9,7 @@ import { Attempt } from './attempt';
 import { ExpiryLeases } from './expiry-leases';
 import type { TransactionOptions } from './contract';
 
-const BACKOFF_MS_MAX = 100;
+const BACKOFF_MS = { first: 1, max: 100 };
 
 /** Shared by all views of a client. */
 export class Transactions {
@@ -52,7 +53,7 @@ export class Transactions {
         if (!attempt.isCompacted) throw error;
       }
       if (conflicts === 0) continue;
-      const pauseMs = this.#random.unit() * Math.min(2 ** conflicts, BACKOFF_MS_MAX);
+      const pauseMs = this.#random.unit() * backoff(BACKOFF_MS, conflicts);
       await delay(this.#clock, pauseMs, options.signal);
     }
   }

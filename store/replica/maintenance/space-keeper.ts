@@ -3,6 +3,7 @@
  * reject growth, and clears it when there is room. LevelDB frees the space of removed records only
  * when it rewrites their files, so this triggers a rewrite when it is worthwhile.
  */
+import { backoff } from '../../../base/backoff';
 import type { Clock } from '../../../base/ports/clock';
 import { mark } from '../../../base/mark';
 import { hasAlarm } from '../../alarm';
@@ -38,7 +39,7 @@ const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
  * deleted: soon after a compaction, and then at doubling intervals.
  */
 const REWRITE_SOON_MS = 2_000;
-const REWRITE_INTERVAL_MS_MAX = 60_000;
+const REWRITE_INTERVAL_MS = { first: REWRITE_SOON_MS, max: 60_000 };
 /** A further rewrite also waits this many times as long as the last took, for large states. */
 const REST_FACTOR = 3;
 
@@ -64,7 +65,7 @@ export class SpaceKeeper {
   #removedBytes = 0;
   #grownBytes = 0;
   #rewriteAtMs: number;
-  #rewriteIntervalMs = REWRITE_SOON_MS;
+  #furtherRewrites = 0;
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
@@ -156,9 +157,9 @@ export class SpaceKeeper {
     await state.current.reclaimer.pass(mode);
     this.#pass = 'ended';
     const endMs = clock.monotonicMs();
-    const doubledMs = Math.min(2 * this.#rewriteIntervalMs, REWRITE_INTERVAL_MS_MAX);
-    this.#rewriteIntervalMs = isFirst ? REWRITE_SOON_MS : doubledMs;
+    this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
+    const intervalMs = backoff(REWRITE_INTERVAL_MS, this.#furtherRewrites);
     const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
-    this.#rewriteAtMs = endMs + Math.max(this.#rewriteIntervalMs, restMs);
+    this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
   }
 }

@@ -153,7 +153,7 @@ t.test('an established connection outlives its dial timeout', async (t) => {
   await simulator.runFor(5);
   hello(2, true);
   t.equal(selector.current?.address, dials[2]?.address);
-  await simulator.runFor(SELECTOR_TIMES.connectTimeoutMs + 500);
+  await simulator.runFor(SELECTOR_TIMES.connectTimeoutMs.first + 500);
   t.notOk(dials[2]?.isClosed);
   t.equal(dials.length, 3, 'nor is another one dialled');
   selector.close();

@@ -6,6 +6,7 @@
  * the client learns of an election the moment the standby does. A replica that is merely slow costs
  * one standby connection and pings: no request is repeated unless `failover-rule.ts` says to move.
  */
+import { backoff } from '../../../base/backoff';
 import { mark } from '../../../base/mark';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
@@ -13,8 +14,7 @@ import type { ClientConnection } from './client-connection';
 import { knowsLeader, reasonToMove } from './failover-rule';
 
 /** Between two attempts to find a replica that has a leader; twice as long after each round. */
-const SEEK_INTERVAL_MS = 500;
-const SEEK_MAX_MS = 8_000;
+const SEEK_INTERVAL_MS = { first: 500, max: 8_000 };
 /** After this long without suspicion the standby is closed, and the silence factor reset. */
 const CALM_MS = 10_000;
 /** Stall checks after which a replica is suspect. Two are one election timeout. */
@@ -132,10 +132,7 @@ export class FailoverSearch {
     const { clock, random } = this.#host;
     const endpoints = this.#host.endpointCount();
     if (endpoints < 2 || this.#cancelSeek !== undefined) return;
-    const limitMs = Math.min(
-      SEEK_MAX_MS,
-      SEEK_INTERVAL_MS * 2 ** Math.floor(this.#seeks / endpoints),
-    );
+    const limitMs = backoff(SEEK_INTERVAL_MS, Math.floor(this.#seeks / endpoints));
     this.#cancelSeek = clock.after(limitMs * (0.5 + random.unit() / 2), () => {
       this.#cancelSeek = undefined;
       const current = this.#host.current();

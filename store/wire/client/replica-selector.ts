@@ -6,6 +6,7 @@
  *   none --want--> dialling --hello--> current --gone--> none (and dials on while needed)
  *                                      current --leave--> draining (responses still come) --> gone
  */
+import { backoff } from '../../../base/backoff';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
@@ -22,11 +23,9 @@ export const SELECTOR_TIMES = {
    * The timeout from dial to hello, doubled after each round in which all endpoints failed. A
    * handshake between busy processes takes seconds, and abandoning it early adds to their load.
    */
-  connectTimeoutMs: 2_000,
-  connectMaxMs: 16_000,
-  backoffBaseMs: 50,
+  connectTimeoutMs: { first: 2_000, max: 16_000 },
   /** Short, because a caller may be waiting for a cluster that is about to start. */
-  backoffMaxMs: 250,
+  backoffMs: { first: 50, max: 250 },
   /** Interval between liveness checks of an idle connection. */
   pingIntervalMs: 1_000,
   /** Checks without any frame before the connection counts as dead. */
@@ -239,9 +238,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
     if (address === undefined || this.#isClosed) return;
     const connection = new ClientConnection(network, address, this, this.#options.waitsForInput);
     this.#dialling = connection;
-    const { connectTimeoutMs, connectMaxMs } = SELECTOR_TIMES;
     const rounds = Math.floor(this.#failures / endpoints.length);
-    const timeoutMs = Math.min(connectMaxMs, connectTimeoutMs * 2 ** rounds);
+    const timeoutMs = backoff(SELECTOR_TIMES.connectTimeoutMs, rounds);
     this.#cancelDial = timeOut(clock, timeoutMs, () => connection.close('no response'));
   }
 
@@ -266,8 +264,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     }
     // No discovered member is reachable, so fall back on the configured endpoints too.
     this.#endpoints = [...new Set([...endpoints, ...this.#options.endpoints])];
-    const { backoffBaseMs, backoffMaxMs } = SELECTOR_TIMES;
-    const limit = Math.min(backoffMaxMs, backoffBaseMs * 2 ** Math.min(rounds, 10));
+    const limit = backoff(SELECTOR_TIMES.backoffMs, rounds);
     this.#cancelDial = clock.after(random.unit() * limit, () => {
       this.#cancelDial = undefined;
       this.#dial();

@@ -1,10 +1,10 @@
 /** How long a Job waits before it replaces a failed Pod: 10 s, doubling up to 10 minutes. */
+import { backoff } from '../../../base/backoff';
 import type { Pod } from '../../../apiserver/controllers';
 import { finishedAtMs, isTracked, outcomeOf } from './pods';
 import { attemptsBefore, type Progress } from './progress';
 
-const FIRST_DELAY_MS = 10_000;
-const DELAY_MS_MAX = 600_000;
+const DELAY_MS = { first: 10_000, max: 600_000 };
 
 /**
  * A Job's failures since its last success. It outlives deleted Pods, and after a restart it is
@@ -48,5 +48,5 @@ export function indexRetryAtMs(predecessor: Pod | undefined): number {
 }
 
 function delayMs(failures: number): number {
-  return Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), DELAY_MS_MAX);
+  return backoff(DELAY_MS, failures - 1);
 }
