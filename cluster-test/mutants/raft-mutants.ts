@@ -342,7 +342,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'raft/node/apply-pipeline.ts',
-        old: `    await Promise.race([this.#options.syncCommit(), this.#stopped]);`,
+        old: `    await Promise.race([this.#options.syncCommit(), this.#stopped.promise]);`,
         new: `    await Promise.resolve();`,
       },
     ],

@@ -5,6 +5,7 @@
  *   running --removed, or a failure-----------------------> closed
  */
 import { abortable } from '../../base/async/abortable';
+import { deferred } from '../../base/async/deferred';
 import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
@@ -37,8 +38,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   #verdict: Promise<Error | undefined> | undefined;
   readonly #held: Promise<unknown>[] = [];
   #listener: Listener | undefined;
-  #end: (ending: Ending) => void = () => undefined;
-  #fail: (error: unknown) => void = () => undefined;
+  readonly #ending = deferred<Ending>();
   #state: 'running' | 'failed' | Ending = 'running';
 
   /** Restores the program's state, listens, and starts to dial. It does not wait for a leader. */
@@ -59,15 +59,11 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     this.#options = options;
     this.#log = opened.wal.log;
     this.#identity = opened.wal.identity;
-    const ending = new Promise<Ending>((resolve, reject) => {
-      this.#end = resolve;
-      this.#fail = reject;
-    });
     this.#parts = joinParts(options, opened, {
-      onFailure: (error) => this.#fail(error),
-      onDismissed: () => this.#end('removed'),
+      onFailure: this.#ending.reject,
+      onDismissed: () => this.#ending.resolve('removed'),
     });
-    this.ended = this.#closeAfter(ending);
+    this.ended = this.#closeAfter(this.#ending.promise);
   }
 
   async propose(command: unknown, { signal }: ProposeOptions = {}): Promise<unknown> {
@@ -146,13 +142,13 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   async stop(): Promise<void> {
-    this.#end('stopped');
+    this.#ending.resolve('stopped');
     await Promise.allSettled([this.ended]);
   }
 
   /** Holds requests until `checked`, which may deny them. Fails the member on `refused` (R66). */
   obeyPeers(checked: Promise<Error | undefined>, refused: Promise<Error>): void {
-    void refused.then(this.#fail);
+    void refused.then(this.#ending.reject);
     this.#verdict = checked.finally(() => (this.#verdict = undefined));
   }
 
@@ -190,7 +186,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     this.#listener = await network.listen(members.get(name) ?? '', (link, protocol) =>
       transport.accept(link, protocol),
     );
-    node.run(this.#abort.signal).catch(this.#fail);
+    node.run(this.#abort.signal).catch(this.#ending.reject);
   }
 
   async #closeAfter(ending: Promise<Ending>): Promise<Ending> {

@@ -9,6 +9,7 @@
  * commit could not elect a leader without it (R54).
  */
 import { assert } from '../../base/assert';
+import { deferred } from '../../base/async/deferred';
 import { mark } from '../../base/mark';
 import {
   decodeConfChange,
@@ -63,8 +64,7 @@ export class ApplyPipeline {
   #isPaused = false;
   #isHeld = false;
   #isStopped = false;
-  #onStopped: () => void = () => undefined;
-  readonly #stopped = new Promise<void>((resolve) => (this.#onStopped = resolve));
+  readonly #stopped = deferred();
   /** The call in progress, if it had to wait. */
   #run: Promise<void> | undefined;
 
@@ -155,7 +155,7 @@ export class ApplyPipeline {
   /** Starts no further call, and resolves when the running one has finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#onStopped();
+    this.#stopped.resolve();
     await this.#run;
   }
 
@@ -172,7 +172,7 @@ export class ApplyPipeline {
   async #applyChange(entries: readonly Entry[], change: Entry): Promise<void> {
     const confState = confStateAfter(this.#confState, change);
     // A full disk may block the sync, but must not block shutdown.
-    await Promise.race([this.#options.syncCommit(), this.#stopped]);
+    await Promise.race([this.#options.syncCommit(), this.#stopped.promise]);
     if (this.#isStopped) return;
     await this.#options.stateMachine.apply(entries, confState);
     this.#confState = confState;

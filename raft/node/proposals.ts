@@ -3,6 +3,7 @@
  * append and one promise, so a proposal under load costs no promise chain of its own.
  */
 import { assert, assertNever } from '../../base/assert';
+import { deferred, type Deferred } from '../../base/async/deferred';
 import type { Proposal, ProposeResult } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
@@ -16,9 +17,7 @@ const GROUP_PROPOSALS_MAX = RAFT_LIMITS.entriesPerMessageMax;
 interface Group {
   readonly proposals: Proposal[];
   bytes: number;
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: RaftError) => void;
+  readonly outcome: Deferred;
 }
 
 /** Collects proposals between turns. */
@@ -50,13 +49,13 @@ export class PendingProposals {
       group.bytes + data.length > GROUP_BYTES_MAX ||
       group.proposals.length >= GROUP_PROPOSALS_MAX;
     if (group === undefined || isFull) {
-      group = newGroup();
+      group = { proposals: [], bytes: 0, outcome: deferred() };
       this.#groups.push(group);
     }
     group.proposals.push({ kind: 'normal', data });
     group.bytes += data.length;
     this.#bytes += data.length;
-    return group.promise;
+    return group.outcome.promise;
   }
 
   /** Passes all queued proposals to the core and settles their promises. */
@@ -67,10 +66,10 @@ export class PendingProposals {
       switch (result.kind) {
         case 'appended':
         case 'forwarded':
-          group.resolve();
+          group.outcome.resolve();
           break;
         case 'dropped':
-          group.reject(proposalError(result.reason));
+          group.outcome.reject(proposalError(result.reason));
           break;
         default:
           assertNever(result);
@@ -80,7 +79,7 @@ export class PendingProposals {
 
   /** Rejects all queued proposals. */
   rejectAll(error: RaftError): void {
-    for (const group of this.#take()) group.reject(error);
+    for (const group of this.#take()) group.outcome.reject(error);
   }
 
   #take(): Group[] {
@@ -89,16 +88,6 @@ export class PendingProposals {
     this.#bytes = 0;
     return groups;
   }
-}
-
-function newGroup(): Group {
-  let resolve: () => void = () => undefined;
-  let reject: (error: RaftError) => void = () => undefined;
-  const promise = new Promise<void>((onResolve, onReject) => {
-    resolve = onResolve;
-    reject = onReject;
-  });
-  return { proposals: [], bytes: 0, promise, resolve, reject };
 }
 
 type DropReason = Extract<ProposeResult, { readonly kind: 'dropped' }>['reason'];

@@ -14,6 +14,7 @@
  * R95): silent continuation is divergence.
  */
 import { whenAborted } from '../../base/async/abortable';
+import { deferred } from '../../base/async/deferred';
 import { toError } from '../../base/thrown';
 import type { ConfChange, ConfState, Entry, Index, MemberId } from '../core';
 import type { Message, RawNode, Ready } from '../core';
@@ -52,8 +53,7 @@ export class RaftNode {
   readonly #catchUp: CatchUp;
   readonly #leadership: Readonly<LeadershipWatch>;
   readonly #disk: DiskHealth;
-  #reject: (error: Error) => void = () => undefined;
-  readonly #failed = new Promise<never>((_resolve, reject) => (this.#reject = reject));
+  readonly #failed = deferred<never>();
   readonly #outbox: Message[] = [];
   #isTurnDue = false;
   #state: 'created' | 'running' | 'closed' = 'created';
@@ -109,7 +109,7 @@ export class RaftNode {
     const holdTicksMax = 2 * settings.electionTimeoutTicks;
     this.#inbox = new Inbox({ ...parts, ...gates, holdTicksMax });
     // `run` reports the failure. Outside of `run` it must not be an unhandled rejection.
-    this.#failed.catch(() => undefined);
+    this.#failed.promise.catch(() => undefined);
     void wal.whenFailed.then((cause) => this.#fail(syncFailure(cause)));
   }
 
@@ -122,7 +122,7 @@ export class RaftNode {
     const aborted = whenAborted(signal);
     try {
       // The log may have failed since it was opened.
-      if (this.#state === 'closed' && this.#closing === undefined) await this.#failed;
+      if (this.#state === 'closed' && this.#closing === undefined) await this.#failed.promise;
       if (this.#state !== 'created' || signal.aborted) return;
       this.#state = 'running';
       await transport.start({
@@ -142,7 +142,7 @@ export class RaftNode {
         onMissed: (ticks) => this.#feed(() => this.#core.ticksMissed(ticks)),
       });
       this.#scheduleTurn();
-      await Promise.race([aborted, this.#failed]);
+      await Promise.race([aborted, this.#failed.promise]);
     } finally {
       await this.close();
     }
@@ -288,7 +288,7 @@ export class RaftNode {
 
   readonly #fail = (error: unknown): void => {
     this.#state = 'closed';
-    this.#reject(toError(error));
+    this.#failed.reject(toError(error));
   };
 
   #scheduleTurn(): void {

@@ -8,6 +8,7 @@
  * resume at the receiver's position, since the snapshot is read only once, front to back.
  */
 import { assert } from '../../base/assert';
+import { deferred } from '../../base/async/deferred';
 import type { TokenBucket } from '../../base/async/token-bucket';
 import { backoff } from '../../base/backoff';
 import type { Cancel, Clock } from '../../base/ports/clock';
@@ -48,7 +49,7 @@ const STUCK_FACTOR = 5;
 /** Streams one snapshot to one member. */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
-  readonly #resolve: (result: SnapshotSendResult) => void;
+  readonly #result = deferred<SnapshotSendResult>();
   /** Resolves when the stream ends. */
   readonly result: Promise<SnapshotSendResult>;
   #isOver = false;
@@ -77,11 +78,7 @@ export class SnapshotSource {
     this.#progressMs = options.clock.monotonicMs();
     this.#advancedMs = this.#progressMs;
     this.#heardMs = this.#progressMs;
-    let resolve: (result: SnapshotSendResult) => void = () => undefined;
-    this.result = new Promise((onResolve) => {
-      resolve = onResolve;
-    });
-    this.#resolve = resolve;
+    this.result = this.#result.promise;
     this.#dial();
     this.#watch();
   }
@@ -102,7 +99,7 @@ export class SnapshotSource {
     this.#cancelWatch?.();
     this.#cancelThrottle?.();
     this.#link?.close(CLOSE_CODES.snapshotOver, 'the snapshot transfer has ended');
-    this.#resolve(result);
+    this.#result.resolve(result);
   }
 
   #dial(): void {

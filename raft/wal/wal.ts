@@ -9,6 +9,7 @@
  */
 import { isNoSpace } from '../../base/no-space';
 import { assert } from '../../base/assert';
+import { deferred } from '../../base/async/deferred';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import type { FaultPoint } from '../../base/ports/fault-point';
@@ -133,8 +134,8 @@ export class Wal {
     assert(segmentBytes % SECTOR_BYTES === 0, 'a segment is made of sectors', { segmentBytes });
     const points = faultPoint === undefined ? {} : { faultPoint };
     this.#files = new SegmentFiles({ disk, directory, segmentBytes, ...points });
-    let fail: (error: unknown) => void = () => undefined;
-    this.whenFailed = new Promise((resolve) => (fail = resolve));
+    const { promise: whenFailed, resolve: fail } = deferred<unknown>();
+    this.whenFailed = whenFailed;
     const shared = { files: this.#files, disk, directory, clock, logger };
     const { logId } = this.identity;
     this.retained = new RetainedLog({

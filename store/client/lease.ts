@@ -8,6 +8,7 @@
  */
 import { abortable } from '../../base/async/abortable';
 import { checkBeforeReads } from '../../base/async/checked-signal';
+import { deferred } from '../../base/async/deferred';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
@@ -93,8 +94,7 @@ export class Leases {
   /** Runs `work`, and rejects if the lease was lost before it returned. `drain` waits for it. */
   async hold<T>(lease: RenewedLease, work: () => T, key?: Uint8Array): Promise<Awaited<T>> {
     lease.signal.throwIfAborted();
-    let finish = (): void => undefined;
-    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const { promise: finished, resolve: finish } = deferred();
     const section = { lease, key, isGivenUp: false };
     this.#running.set(section, finished);
     try {

@@ -13,6 +13,7 @@ import {
   type Rule,
 } from '../../base/arguments/check-fields';
 import { abortable } from '../../base/async/abortable';
+import { deferred } from '../../base/async/deferred';
 import type { KeyValue } from '../kv';
 import {
   blockersOf,
@@ -157,8 +158,7 @@ class WebLockRequests {
 
   async #acquire(request: Request): Promise<Claim | undefined> {
     const earlier = this.#joined;
-    let admitNext = (): void => undefined;
-    const own = new Promise<void>((resolve) => (admitNext = resolve));
+    const { promise: own, resolve: admitNext } = deferred();
     this.#joined = earlier.then(() => own);
     const { lease, claim } = await onLockLease(this.#host, request, async (lease) => {
       await abortable(earlier, lease.signal);

@@ -1,4 +1,5 @@
 /** The parts of a replica, joined around its opened log and state. */
+import { deferred } from '../../base/async/deferred';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import {
@@ -79,13 +80,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { state, wal, clientUrls } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
-  let fail: (error: unknown) => void = () => undefined;
-  const failed = new Promise<never>((_resolve, reject) => (fail = reject));
+  const { promise: failed, reject: fail } = deferred<never>();
   // `run` reports the failure, even one that occurs before it is called.
   failed.catch(() => undefined);
   const applier = new Applier(state);
-  let leave: () => void = () => undefined;
-  const removed = new Promise<void>((resolve) => (leave = resolve));
+  const { promise: removed, resolve: leave } = deferred();
   const onApplication = (from: MemberId, data: Uint8Array): void =>
     jobs.comparison.receive(from, data);
   const onUnreachable = (id: MemberId): void => assembled.messagesLost(id);

@@ -1,4 +1,5 @@
 /** Records the first clean runs, and explains why there is no baseline if one of them fails. */
+import { deferred } from '../../base/async/deferred';
 import { CommandError } from '../../base/failure';
 import { learnBaseline, type Baseline } from './model/baseline';
 import type { Recording } from './model/recording';
@@ -74,8 +75,8 @@ function runTogether(pool: RunPool, requests: readonly RunRequest[]): Promise<Re
   return Promise.all(
     requests.map((request) =>
       pool.use('check', (run) => {
-        let end: () => void = () => undefined;
-        ends.push(new Promise((resolve) => (end = resolve)));
+        const { promise: ended, resolve: end } = deferred();
+        ends.push(ended);
         const beforeStop = (): Promise<unknown> => {
           end();
           return Promise.all(ends);

@@ -3,6 +3,7 @@
  * for a lister. Custom resources are not converted, so observers may rely only on their metadata.
  */
 import { childSignal } from '../../../base/async/child-signal';
+import { deferred } from '../../../base/async/deferred';
 import type { Eventual } from '../../../base/async/eventual';
 import { isAborted } from '../../../base/async/is-aborted';
 import type { Flow, Level, Scheduler } from '../../../base/async/scheduler';
@@ -104,7 +105,7 @@ export class Informer {
   readonly #relists: (() => void)[] = [];
   /** Called at the next failure of a list or watch. */
   readonly #onFailure = new Set<() => void>();
-  #listed: () => void = () => undefined;
+  readonly #listed = deferred();
   #interrupt: () => void = () => undefined;
   #resourceVersion = '0';
   #hasEnded = false;
@@ -121,7 +122,7 @@ export class Informer {
     this.#observers = consumers.observers;
     this.#cached = consumers.cached;
     this.#expectations = new Expectations(parts.realClock, () => this.relist());
-    this.whenListed = new Promise((resolve) => (this.#listed = resolve));
+    this.whenListed = this.#listed.promise;
   }
 
   /** Resolves once the lister has the change of this key that has this resourceVersion. */
@@ -196,7 +197,7 @@ export class Informer {
     }
     this.#hasEnded = true;
     this.#expectations.close();
-    for (const resolve of [this.#listed, ...this.#relists]) resolve();
+    for (const resolve of [this.#listed.resolve, ...this.#relists]) resolve();
   }
 
   /** A watch that has lasted ends a series of failures, even if it fails in the end. */
@@ -310,7 +311,7 @@ export class Informer {
 
   async #announceList(uids: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
     for (const observer of this.#observers) await observer.listed?.(this.#resource, uids, signal);
-    this.#listed();
+    this.#listed.resolve();
   }
 }
 

@@ -6,6 +6,7 @@
  *
  * A CRD that cannot be served is logged and skipped, without affecting the others.
  */
+import { deferred } from '../../../base/async/deferred';
 import type { Flow } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -54,13 +55,13 @@ export class CustomResources {
   readonly whenLoaded: Promise<void>;
   readonly #options: CustomResourcesOptions;
   readonly #byName = new Map<string, Followed>();
-  #loaded: () => void = () => undefined;
+  readonly #loaded = deferred();
   #served: ReadonlyMap<string, ServedCustomResource> = new Map();
   #refreshed: Promise<void> = Promise.resolve();
 
   constructor(options: CustomResourcesOptions) {
     this.#options = options;
-    this.whenLoaded = new Promise((resolve) => (this.#loaded = resolve));
+    this.whenLoaded = this.#loaded.promise;
   }
 
   /** The definition that serves its requests; undefined if there is none. */
@@ -91,10 +92,10 @@ export class CustomResources {
         const cause = error instanceof Error ? error.message : String(error);
         logger.warn('the CRD watch ended', { cause });
       });
-      this.#loaded();
+      this.#loaded.resolve();
       await delay(clock, WATCH_AGAIN_MS, signal);
     }
-    this.#loaded();
+    this.#loaded.resolve();
     await this.#refreshed;
     await Promise.all([...this.#byName.values()].map(async ({ resource }) => resource?.close()));
   }
@@ -115,7 +116,7 @@ export class CustomResources {
       await events[Symbol.asyncIterator]().return?.();
       throw error;
     });
-    this.#loaded();
+    this.#loaded.resolve();
     for await (const event of events) if (event.kind !== 'bookmark') await this.#refresh();
   }
 

@@ -7,6 +7,7 @@
  * or an old copy. The verdict is saved, because the peers may be down at the next start.
  */
 import { join } from 'node:path';
+import { deferred } from '../../../base/async/deferred';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
 import { raftError, type RaftSettings } from '../../../raft';
@@ -68,8 +69,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
   const isNew = term() === 0;
   let isStarting = true;
   let error: Error | undefined;
-  let refuse: (error: Error) => void = () => undefined;
-  const refused = new Promise<Error>((resolve) => (refuse = resolve));
+  const { promise: refused, resolve: refuse } = deferred<Error>();
   let hasEnded = false;
   const ended = Promise.allSettled([member.ended]).then(() => (hasEnded = true));
   const isOverruled = (): boolean => {

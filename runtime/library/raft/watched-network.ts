@@ -1,4 +1,5 @@
 /** Collects what the handshakes say about a member's directory, for `peer-verdict.ts` (R66). */
+import { deferred } from '../../../base/async/deferred';
 import type {
   Acceptor,
   CloseReason,
@@ -50,8 +51,7 @@ export class WatchedNetwork implements Network {
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
     if (protocol !== 'raft') return this.#network.dial(address, protocol, handler);
-    let contacted: () => void = () => undefined;
-    const contact = new Promise<void>((resolve) => (contacted = resolve));
+    const { promise: contact, resolve: contacted } = deferred();
     if (!this.#contacts.has(address)) this.#contacts.set(address, contact);
     const link = this.#network.dial(address, protocol, {
       ...handler,

@@ -4,6 +4,7 @@
  * with a bundle, because loading its hundreds of files would take longer than a unit test.
  */
 import { checkFields } from '../../../base/arguments/check-fields';
+import { deferred } from '../../../base/async/deferred';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { acceptPort, dialPort } from '../../../base/node/port-link';
 import { RealClock } from '../../../base/node/real-clock';
@@ -23,8 +24,7 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const clock = new RealClock();
   // It only draws ids, which is not worth loading node:crypto.
   const random = new SeededRandom(`${clock.wallMs()} ${clock.monotonicMs()}`);
-  let fail: (error: unknown) => void = () => undefined;
-  const failed = new Promise((resolve) => (fail = resolve));
+  const { promise: failed, resolve: fail } = deferred<unknown>();
   const local = await openLocalStore({
     engine: new MemoryEngine(),
     clock,

@@ -1,4 +1,5 @@
 /** The client of a store that runs in this process, which it owns. */
+import { deferred } from '../../../base/async/deferred';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { KeelsonError } from '../../../base/error';
@@ -38,15 +39,14 @@ export class OpenedStore extends StoreClient {
    */
   readonly ended: Promise<void>;
   readonly #running: RunningStore;
-  #end: (failure?: StoreError) => void = () => undefined;
+  readonly #ending = deferred<StoreError | undefined>();
   #closing: Promise<void> | undefined;
 
   constructor(running: RunningStore) {
     const { kv, cluster } = running;
     super(kv, new ElapsedClock(), cluster, running.lockTracker);
     this.#running = running;
-    const ending = new Promise<StoreError | undefined>((resolve) => (this.#end = resolve));
-    this.ended = ending.then(async (failure) => {
+    this.ended = this.#ending.promise.then(async (failure) => {
       if (failure !== undefined) this[CLOSE_STEPS].abortLeases(failure);
       kv.close(failure);
       cluster.close(failure);
@@ -54,7 +54,7 @@ export class OpenedStore extends StoreClient {
       if (failure !== undefined) throw failure;
     });
     this.ended.catch(() => undefined);
-    void running.failed.then((cause) => this.#end(toFailure(cause)));
+    void running.failed.then((cause) => this.#ending.resolve(toFailure(cause)));
   }
 
   /** Waits, without a time limit, until the cluster has a quorum and this member has caught up. */
@@ -89,7 +89,7 @@ export class OpenedStore extends StoreClient {
     const limit = delay(this.#running.clock, REVOKE_MS, revoked.signal);
     await Promise.race([super[Symbol.asyncDispose](), limit]);
     revoked.abort();
-    this.#end();
+    this.#ending.resolve(undefined);
     await Promise.allSettled([this.ended]);
     await this[CLOSE_STEPS].finish();
   }

@@ -5,6 +5,7 @@
  * Without a quorum the member never learns that those entries are committed. Serializable reads
  * exist for that situation, so the wait is bounded.
  */
+import { deferred, type Deferred } from '../../../base/async/deferred';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 
 const WAIT_MS_MAX = 2_000;
@@ -17,20 +18,19 @@ export interface LogPosition {
 /** The time from a start until the state includes the log as it was then. */
 export class RestartCatchUp {
   readonly #logEnd: LogPosition;
-  #pending: Promise<void> | undefined;
-  #resolve: () => void = () => undefined;
+  #pending: Deferred | undefined;
   #cancel: Cancel | undefined;
 
   constructor(clock: Clock, applied: LogPosition, logEnd: LogPosition) {
     this.#logEnd = logEnd;
     if (applied.index >= logEnd.index) return;
-    this.#pending = new Promise((resolve) => (this.#resolve = resolve));
+    this.#pending = deferred();
     this.#cancel = clock.after(WAIT_MS_MAX, () => this.end());
   }
 
   /** Resolves when reads may proceed; undefined once they may. */
   get pending(): Promise<void> | undefined {
-    return this.#pending;
+    return this.#pending?.promise;
   }
 
   /** The state has advanced. An entry of a later term proves that the rest was never committed. */
@@ -41,7 +41,7 @@ export class RestartCatchUp {
   /** Lets reads proceed. */
   end(): void {
     this.#cancel?.();
+    this.#pending?.resolve();
     this.#pending = undefined;
-    this.#resolve();
   }
 }

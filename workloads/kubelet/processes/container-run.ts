@@ -5,6 +5,7 @@
  * has the only one. It is then as ready as that replica, and gets its process when that Pod ends.
  */
 import { childSignal } from '../../../base/async/child-signal';
+import { deferred } from '../../../base/async/deferred';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Container, LifecycleHandler, Pod } from '../../../apiserver/controllers';
 import { warning, type Notice } from '../../notices';
@@ -64,7 +65,7 @@ export class ContainerRun implements RunView {
   #terminatedMs: number | undefined;
   #imposedExit: ProcessExit | undefined;
   #deadline: { readonly atMs: number; readonly cancel: Cancel } | undefined;
-  #onEnded: () => void = () => undefined;
+  readonly #ended = deferred();
 
   constructor(parts: RunParts) {
     const { pod, spec, restartCount } = parts;
@@ -78,7 +79,7 @@ export class ContainerRun implements RunView {
       this.startedMs,
     );
     this.#probing = childSignal(parts.signal);
-    this.ended = new Promise((resolve) => (this.#onEnded = resolve));
+    this.ended = this.#ended.promise;
   }
 
   get hasProcess(): boolean {
@@ -228,7 +229,7 @@ export class ContainerRun implements RunView {
     this.exit = { ...(this.#imposedExit ?? own), atMs: clock.wallMs() };
     this.holderUid = undefined;
     this.isCreating = this.isStarted = this.isReady = false;
-    this.#onEnded();
+    this.#ended.resolve();
     onChange();
   }
 }

@@ -16,6 +16,7 @@
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { deferred } from '../../../../base/async/deferred';
 import { syncDirectorySync } from '../../../../base/files/durable';
 import { systemCode } from '../../../../base/node';
 import { SYSTEM_CLOCKS, UPTIME_STEP_MS } from '../../../../base/node/elapsed-clock';
@@ -51,7 +52,7 @@ export class DeadlineFile implements LeaseJournal {
   /** For each lease that has changed since the last sync, the least that a power cut may leave. */
   readonly #unsyncedWallMs = new Map<string, number>();
   #overdue = new Set<string>();
-  #onCaughtUp: () => void = () => undefined;
+  readonly #caughtUp = deferred();
   #header: string;
   /** The second line; empty in a file of 0.6.0. */
   #origin: string;
@@ -72,7 +73,7 @@ export class DeadlineFile implements LeaseJournal {
       else if (wall === undefined) this.#deadlines.delete(leaseId);
       else this.#deadlines.set(leaseId, { uptimeMs: Number(uptime), wallMs: Number(wall) });
     }
-    this.caughtUp = new Promise((resolve) => (this.#onCaughtUp = resolve));
+    this.caughtUp = this.#caughtUp.promise;
   }
 
   recover(term: number): ReadonlyMap<string, number> {
@@ -131,7 +132,7 @@ export class DeadlineFile implements LeaseJournal {
   }
 
   onExpiry(): void {
-    if (this.#overdue.size === 0) this.#onCaughtUp();
+    if (this.#overdue.size === 0) this.#caughtUp.resolve();
   }
 
   #headerOf(term: number): string {

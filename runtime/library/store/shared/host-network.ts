@@ -10,6 +10,7 @@
  * The lock is taken in the program's thread, so that only the winner starts a member's thread.
  */
 import type { MessagePort } from 'node:worker_threads';
+import { deferred } from '../../../../base/async/deferred';
 import { WsNetwork } from '../../../../base/node';
 import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/directory-lock';
 import { dialPort } from '../../../../base/node/port-link';
@@ -44,7 +45,7 @@ export class HostNetwork implements Network {
   readonly failed: Promise<unknown>;
   readonly #options: HostNetworkOptions;
   readonly #socket: WsNetwork;
-  #fail: (cause: unknown) => void = () => undefined;
+  readonly #failed = deferred<unknown>();
   #role: Role = { kind: 'guest' };
   #attempt: Promise<void> | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -56,7 +57,7 @@ export class HostNetwork implements Network {
     this.#options = options;
     const { socketPath } = options.directory;
     this.#socket = new WsNetwork({ security: { kind: 'plaintext' }, socketPath });
-    this.failed = new Promise((resolve) => (this.#fail = resolve));
+    this.failed = this.#failed.promise;
   }
 
   get isHost(): boolean {
@@ -98,7 +99,7 @@ export class HostNetwork implements Network {
   failIfGone(): boolean {
     const { directory } = this.#options;
     if (!directory.isGone()) return false;
-    this.#fail(new Error(`${directory.path} was deleted or replaced`));
+    this.#failed.resolve(new Error(`${directory.path} was deleted or replaced`));
     return true;
   }
 
@@ -131,7 +132,7 @@ export class HostNetwork implements Network {
       const thread = await start();
       this.#role = { kind: 'host', thread, lock };
       void thread.failed.then((cause) => {
-        if (!this.failIfGone()) this.#fail(cause);
+        if (!this.failIfGone()) this.#failed.resolve(cause);
       });
     } catch (error) {
       this.#role = { kind: 'guest' };
