@@ -162,12 +162,12 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `new CopyingDeserializer(`,
     `new DefaultDeserializer(`,
   ),
-  sharing('state-comparison')(
+  sharing('sharing-comparison')(
     'shared references are no longer compared once the values were equal',
     ` && report.objects === own.objects`,
     ``,
   ),
-  sharing('state-comparison')(
+  sharing('sharing-comparison')(
     'states without shared references are compared',
     `if (!this.#owner.table().sharedPart) return;`,
     ``,

@@ -26,7 +26,7 @@ import { configuredMembers, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { isOutcomeReport } from './outcomes';
 import type { ProgramMachine } from './program-machine';
-import { isDigestReport } from './state-comparison';
+import { isDigestReport } from './sharing-comparison';
 import { submit } from './submit';
 import { decodeValue, encodeValue } from './value-codec';
 import { ownVersion, SCHEMA } from './versions';

@@ -8,7 +8,7 @@ import { divergedError } from './dispute-text';
 import type { OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { ProgramMachine, type MachineOwner } from './program-machine';
-import { StateComparison } from './state-comparison';
+import { SharingComparison } from './sharing-comparison';
 import { submit } from './submit';
 import { encodeJson } from './value-codec';
 import { HELD_BY_OPTION, heldByPeer, isSilent, takesFormat2 } from './versions';
@@ -18,7 +18,7 @@ export interface StateParts {
   readonly machine: ProgramMachine;
   readonly agreement: Agreement;
   readonly gate: AgreementGate;
-  readonly comparison: StateComparison;
+  readonly comparison: SharingComparison;
 }
 
 /** The rest of the member. It is used only once the member runs. */
@@ -57,7 +57,7 @@ export function joinState(
       onFailure(divergedError(dispute, { table: machine.table, log: wal.log, snapshotIndex }));
     },
   });
-  const comparison = new StateComparison(options, {
+  const comparison = new SharingComparison(options, {
     table: () => machine.table,
     isLeader,
     hasApplied: (id, index) => agreement.hasMatched(id, index),

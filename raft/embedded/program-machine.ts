@@ -37,7 +37,7 @@ import { lastOutcomes } from './outcomes';
 import type { StoredSnapshot } from './snapshot-file';
 import { SnapshotKeeper } from './snapshot-keeper';
 import { decodeState, encodeState, formatOf } from './state-codec';
-import type { StateComparison } from './state-comparison';
+import type { SharingComparison } from './sharing-comparison';
 import { decodeValue } from './value-codec';
 
 /**
@@ -51,7 +51,7 @@ export interface MachineOwner {
   readonly identity: WalIdentity;
   readonly agreement: Agreement;
   readonly gate: AgreementGate;
-  readonly comparison: StateComparison;
+  readonly comparison: SharingComparison;
   readonly proposals: () => ProposalTracker<unknown>;
   /** The applied index has risen, and the member table may have changed. */
   readonly onApplied: (index: number) => void;

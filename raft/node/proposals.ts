@@ -21,7 +21,7 @@ interface Group {
 }
 
 /** Collects proposals between turns. */
-export class PendingProposals {
+export class ProposalQueue {
   readonly #bytesMax: number;
   #groups: Group[] = [];
   #bytes = 0;

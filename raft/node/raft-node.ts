@@ -29,7 +29,7 @@ import { Inbox } from './inbox';
 import { leaderLogOf } from './leader-log';
 import { LeadershipWatch, type Leadership } from './leadership';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
-import { forwardingError, PendingProposals, stopped } from './proposals';
+import { forwardingError, ProposalQueue, stopped } from './proposals';
 import { PendingReads, type LeaseUse } from './reads';
 import { SnapshotTransfer } from './snapshot-transfer';
 import { checkStart } from './start-rule';
@@ -44,7 +44,7 @@ export class RaftNode {
   readonly #core: RawNode;
   readonly #append: AppendPipeline;
   readonly #apply: ApplyPipeline;
-  readonly #proposals: PendingProposals;
+  readonly #proposals: ProposalQueue;
   readonly #reads: PendingReads;
   readonly #transfers: PendingTransfers;
   readonly #confChanges = new PendingConfChanges();
@@ -93,7 +93,7 @@ export class RaftNode {
       carryOut: (ready) => this.#store(ready),
       onProgress: () => this.#scheduleTurn(),
     });
-    this.#proposals = new PendingProposals(settings.maxUncommittedBytes);
+    this.#proposals = new ProposalQueue(settings.maxUncommittedBytes);
     this.#reads = new PendingReads(settings.electionTimeoutTicks, { core: this.#core, ...options });
     // The transfer has one election timeout, an election that follows a failed one up to two.
     this.#transfers = new PendingTransfers(memberId, 3 * settings.electionTimeoutTicks);

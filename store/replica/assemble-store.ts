@@ -13,7 +13,7 @@ import { SESSIONS_MAX } from '../mvcc';
 import type { Applier } from './applier';
 import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
-import { Scheduler } from './maintenance/scheduler';
+import { MaintenanceScheduler } from './maintenance/scheduler';
 import { stateJobs } from './maintenance/state-jobs';
 import type { LeaseJournal } from './leases/lease-journal';
 import { LeaseKeeper } from './leases/lease-keeper';
@@ -95,7 +95,7 @@ export interface StoreLoad {
 export interface AssembledStore {
   readonly store: ReplicatedStore;
   /** Runs the store's maintenance. The owner may add jobs. */
-  readonly scheduler: Scheduler;
+  readonly scheduler: MaintenanceScheduler;
   /** Replicates a command that this member itself issues. */
   submit(body: CommandBody): Promise<CommandResult>;
   /** Messages to this member were dropped. */
@@ -154,7 +154,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
     limits: requestLimitsOf(options.limits),
   });
-  const scheduler = new Scheduler({ clock, random: options.random.fork('maintenance'), fail });
+  const scheduler = new MaintenanceScheduler({ clock, random: options.random.fork('maintenance'), fail });
   attach(options, { proposals, reads, restart, feed, leases, scheduler });
   const compactor = compactorOf(options, store);
   scheduler.add(stateJobs(state, options.maintenanceTurn));
@@ -254,7 +254,7 @@ function attach(
     readonly restart: RestartCatchUp;
     readonly feed: WatchFeed;
     readonly leases: LeaseKeeper;
-    readonly scheduler: Scheduler;
+    readonly scheduler: MaintenanceScheduler;
   },
 ): void {
   const { applier, memberId, incarnation } = options;

@@ -6,7 +6,7 @@ import { SeededRandom } from '../../base/ports/random';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { WatchFeed } from '../feed';
 import type { Revision } from '../kv';
-import { Scheduler } from './maintenance/scheduler';
+import { MaintenanceScheduler } from './maintenance/scheduler';
 import { stateJobs } from './maintenance/state-jobs';
 
 type StartReader = (read: () => Promise<never>, fail: (error: unknown) => void) => { stop(): void };
@@ -31,7 +31,7 @@ const READERS: Record<string, StartReader> = {
   'the count index': (readSlice, fail) => {
     const clock = new ManualClock();
     const counter = { isDue: true, isWanted: false, readSlice };
-    const scheduler = new Scheduler({ clock, random: new SeededRandom('jobs'), fail });
+    const scheduler = new MaintenanceScheduler({ clock, random: new SeededRandom('jobs'), fail });
     scheduler.add(
       stateJobs({
         current: { counter, sweeper: { hasPiece: false, isDue: false }, isCompactionDue: false },

@@ -63,11 +63,11 @@ interface Outcome {
 }
 
 export function schedulerController(context: SimulationContext): Controller {
-  const scheduler = new Scheduler(context);
+  const scheduler = new PodScheduler(context);
   return { watches: scheduler.watches, workers: 16, reconcile: (key) => scheduler.reconcile(key) };
 }
 
-class Scheduler {
+class PodScheduler {
   readonly watches: readonly Watch[];
   readonly #context: SimulationContext;
   readonly #client: Client;

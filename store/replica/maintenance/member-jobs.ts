@@ -11,7 +11,7 @@ import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
 import { scrubJob, tableCheckJob, type CheckOptions } from './check-jobs';
-import type { Scheduler } from './scheduler';
+import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
 import { idleFlushJob } from './state-jobs';
@@ -44,7 +44,10 @@ export interface MemberJobs {
 const NOTE_TIMEOUT_MS = 1_000;
 
 /** Creates the jobs, which run until the scheduler stops. */
-export function addMemberJobs(scheduler: Scheduler, options: MemberJobsOptions): MemberJobs {
+export function addMemberJobs(
+  scheduler: MaintenanceScheduler,
+  options: MemberJobsOptions,
+): MemberJobs {
   const { memberId, location, state, clock, onDamage } = options;
   const damaged = (error: StoreError): void => {
     const isNoted = new AbortController();

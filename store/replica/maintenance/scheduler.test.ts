@@ -5,7 +5,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { storeError } from '../../errors';
 import type { JobName } from './schedule';
-import { Scheduler, type Job, type StepControl } from './scheduler';
+import { MaintenanceScheduler, type Job, type StepControl } from './scheduler';
 
 /** Written out, so that a change to the table is made twice. In the order of priority. */
 const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; waitsFor?: JobName }> =
@@ -56,7 +56,11 @@ function setUp() {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const random = Object.assign(new SeededRandom('jitter'), { unit: () => 0.5 });
-  const scheduler = new Scheduler({ clock, random, fail: (error) => failures.push(error) });
+  const scheduler = new MaintenanceScheduler({
+    clock,
+    random,
+    fail: (error) => failures.push(error),
+  });
   const jobs = Object.fromEntries(NAMES.map((name) => [name, new Probe()])) as Record<
     JobName,
     Probe

@@ -52,7 +52,7 @@ interface Slot {
 }
 
 /** Starts the steps of its jobs until it is stopped. */
-export class Scheduler {
+export class MaintenanceScheduler {
   readonly #options: SchedulerOptions;
   readonly #slots = new Map<string, Slot>();
   #isStopped = false;

@@ -9,7 +9,7 @@ import { StateStore } from '../../state';
 import { Reclaimer } from '../../state/reclaimer';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import type { AlarmKeeper } from './alarm-keeper';
-import { Scheduler } from './scheduler';
+import { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 
 t.test('a state that only shrinks gets its space back, once', async (t) => {
@@ -83,7 +83,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
     state: state as never,
   });
   const random = new SeededRandom('waste');
-  new Scheduler({ clock, random, fail: (error) => t.error(error) }).add(keeper.jobs());
+  new MaintenanceScheduler({ clock, random, fail: (error) => t.error(error) }).add(keeper.jobs());
   const passesAfter = async ({ put = 0, removed = 0, disk = 0 }) => {
     state.current.grownBytes += put * MB;
     removedBytes += removed * MB;

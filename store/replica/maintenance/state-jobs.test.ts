@@ -8,7 +8,7 @@ import { storeError } from '../../errors';
 import type { StateStore } from '../../state';
 import { Bench, put, remove } from '../../state/test-support';
 import { scrubJob } from './check-jobs';
-import { Scheduler } from './scheduler';
+import { MaintenanceScheduler } from './scheduler';
 import { idleFlushJob, stateJobs } from './state-jobs';
 
 const MIB = 1024 * 1024;
@@ -17,7 +17,7 @@ async function setUp(t: Test) {
   const simulator = new Simulator(t.name);
   const { clock } = simulator.process('a');
   const fail = (error: unknown): void => void t.fail(String(error));
-  const scheduler = new Scheduler({ clock, random: simulator.random, fail });
+  const scheduler = new MaintenanceScheduler({ clock, random: simulator.random, fail });
   // Slices of 11 keys.
   const batchLimits = { keysMax: 44, bytesMax: 8 * MIB };
   const bench = await Bench.open(undefined, { batchLimits, onApplied: () => scheduler.wake() });

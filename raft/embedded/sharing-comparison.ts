@@ -53,7 +53,7 @@ export interface ComparisonOwner {
 }
 
 /** Does nothing while the member table names no shared part. */
-export class StateComparison {
+export class SharingComparison {
   readonly #options: EmbeddedOptions;
   readonly #owner: ComparisonOwner;
   readonly #reports = new Map<MemberId, IndexedDigest>();
