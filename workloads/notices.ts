@@ -1,4 +1,5 @@
 /** Events as values, so that a pure plan can say what to record. */
+import { SKIP_CHECK } from '../apiserver/control';
 import {
   EVENTS,
   type Client,
@@ -11,6 +12,7 @@ export interface Notice {
   readonly type: 'normal' | 'warning';
   readonly reason: string;
   readonly message: string;
+  readonly action?: string | undefined;
 }
 
 /** A notice of type Normal. */
@@ -23,9 +25,14 @@ export function warning(reason: string, message: string): Notice {
   return { type: 'warning', reason, message };
 }
 
+/** A warning that a check was skipped which a cluster makes. It becomes a `false-pass` finding. */
+export function skippedCheck(message: string): Notice {
+  return { type: 'warning', reason: 'ProcessLimitation', message, action: SKIP_CHECK };
+}
+
 /** Records something that has just happened. */
 export function announce(events: EventRecorder, object: StoredObject, notice: Notice): void {
-  events[notice.type](object, notice.reason, notice.message);
+  events[notice.type](object, notice.reason, notice.message, { action: notice.action });
 }
 
 /**

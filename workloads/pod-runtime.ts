@@ -163,6 +163,8 @@ export interface ContainerProcess {
   readonly pid?: number | undefined;
   /** What may not work at this level, and what to do about it. Each becomes an Event. */
   readonly warnings: readonly string[];
+  /** The `warnings` about a check that a cluster would have made, and that was skipped. */
+  readonly skippedChecks?: readonly string[] | undefined;
   /** The exit code, or 128 plus the signal's number, once all output was delivered. */
   readonly exited: Promise<number>;
   /** After the exit: the end of the file at `terminationMessagePath`. */

@@ -6,6 +6,7 @@ export { controlNotFound } from './route-table';
 export type { FaultStatus, HeldRequest } from './faults/fault';
 export type { FaultSpec } from './faults/spec';
 export { changesField } from './faults/write-faults';
+export { SKIP_CHECK } from './findings/differences';
 export type * from './findings/finding';
 export { FINDINGS_PER_KIND_MAX } from './findings/finding-list';
 export type { ClusterReader, WorkloadFinding, WorkloadJudge } from './findings/workload-findings';

@@ -37,6 +37,7 @@ export interface Started {
   readonly pid: number | undefined;
   readonly entry?: ContainerEntry;
   readonly warnings: readonly string[];
+  readonly skippedChecks?: readonly string[];
   /** Called once its processes have ended. */
   readonly release?: () => void;
 }

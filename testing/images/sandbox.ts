@@ -163,6 +163,7 @@ export class Sandbox implements PodSandbox {
       name,
       pid,
       warnings,
+      skippedChecks: started.skippedChecks,
       entry: started.entry,
       terminationMessage: () => message,
       processIds: () => command.processIds(),

@@ -19,6 +19,7 @@ import {
 } from '../../apiserver/controllers';
 import type { ClusterNetwork, ClusterView } from '../cluster-network';
 import { nodeIp } from '../kubelet';
+import { announce, skippedCheck } from '../notices';
 import { hasFailed, isSimulated } from '../simulated-node';
 import { recordsOf, type Directory } from './dns-records';
 import { isolationsOf, type PolicySources } from './policies';
@@ -84,7 +85,7 @@ function withoutNetwork(context: ControllerContext): Controller {
     for: NETWORK_POLICIES,
     reconcile(key) {
       const policy = policies.get(key);
-      if (policy !== undefined) events.warning(policy, 'ProcessLimitation', NOT_ENFORCED);
+      if (policy !== undefined) announce(events, policy, skippedCheck(NOT_ENFORCED));
       return Promise.resolve(undefined);
     },
   };

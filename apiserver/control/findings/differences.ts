@@ -7,11 +7,12 @@ import type { ObservedWrite } from '../../storage';
 import type { FindingList } from './finding-list';
 import { clipped } from './wording';
 
+/** The `action` of an Event about a check that a cluster would have made, and that was skipped. */
+export const SKIP_CHECK = 'SkipCheck';
+
 const REASONS = ['ProcessLimitation', 'NotSimulated'];
 /** An Event that lists the fields of a Pod by their cause: `FIELDS (CAUSE); FIELDS (CAUSE)`. */
 const FIELD_LIST = /^Not as in a cluster: (.*)$/s;
-/** The phrases of a check that a cluster would have made, and that was skipped here. */
-const FALSE_PASS = /^In a cluster, |counts as passed|^The \w+ hook is not run/;
 const COMBINED = /^\(combined from similar events\): /;
 const RESOURCES: Readonly<Record<string, string>> = {
   Pod: 'pods',
@@ -33,7 +34,7 @@ export function noteDifference(
   const namespace = clipped(textAt(event, 'involvedObject', 'namespace'));
   const name = clipped(textAt(event, 'involvedObject', 'name'));
   const fields = FIELD_LIST.exec(message)?.[1]?.split(/(?<=\)); /);
-  const kind = FALSE_PASS.test(message) ? 'false-pass' : 'limitation';
+  const kind = textAt(event, 'action') === SKIP_CHECK ? 'false-pass' : 'limitation';
   for (const whole of fields?.map((each) => `Not honoured: ${each}`) ?? [message]) {
     const text = clipped(whole.replace(/\.?$/, '.'), TEXT_LENGTH_MAX);
     list.report(text, {

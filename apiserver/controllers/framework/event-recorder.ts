@@ -18,6 +18,8 @@ import { WorkQueue, type WorkQueueOptions } from './work-queue';
 export interface EventDetails {
   readonly fieldPath?: string | undefined;
   readonly host?: string | undefined;
+  /** What the component did, for programs to read. */
+  readonly action?: string | undefined;
 }
 
 /** Records the Events of one component. */
@@ -40,6 +42,7 @@ interface Series {
   readonly client: Client;
   readonly first: Draft<Event>;
   message: string;
+  action?: string | undefined;
   count: number;
   lastMs: number;
   isStored: boolean;
@@ -77,13 +80,14 @@ export class EventWriter {
   recorder(client: Client, component: string): EventRecorder {
     const record =
       (type: string): EventRecorder['normal'] =>
-      ({ apiVersion, kind, metadata }, reason, message, { fieldPath, host } = {}) => {
+      ({ apiVersion, kind, metadata }, reason, message, { fieldPath, host, action } = {}) => {
         const { namespace, name, uid, resourceVersion } = metadata;
         this.#record(client, {
           involvedObject: { kind, namespace, name, uid, apiVersion, resourceVersion, fieldPath },
           type,
           reason,
           message,
+          ...(action !== undefined && { action }),
           source: { component, host },
           reportingComponent: component,
           reportingInstance: host ?? '',
@@ -106,6 +110,8 @@ export class EventWriter {
     const key = isCombined ? group : [group, involvedObject.fieldPath, message].join('\0');
     const series = this.#pending.get(key) ?? this.#series.get(key) ?? this.#begin(client, event);
     series.message = isCombined ? `(combined from similar events): ${message}` : message;
+    // The action belongs to the latest message, and only an empty one overwrites an earlier one.
+    series.action = event.action ?? (series.action && '');
     series.count++;
     series.lastMs = nowMs;
     this.#series.set(key, series);
@@ -137,8 +143,9 @@ export class EventWriter {
     const series = this.#pending.get(key);
     this.#pending.delete(key);
     if (series === undefined) return;
-    const { client, first, message, count, lastMs } = series;
-    const repeated = { message, count, lastTimestamp: formatTime(lastMs) };
+    const { client, first, message, action, count, lastMs } = series;
+    const lastTimestamp = formatTime(lastMs);
+    const repeated = { message, count, lastTimestamp, ...(action !== undefined && { action }) };
     try {
       if (!series.isStored || !(await patchIfStored(client, first, repeated))) {
         series.isStored = true;
@@ -154,7 +161,7 @@ export class EventWriter {
 async function patchIfStored(
   client: Client,
   event: Draft<Event>,
-  changes: Pick<Event, 'message' | 'count' | 'lastTimestamp'>,
+  changes: Pick<Event, 'message' | 'action' | 'count' | 'lastTimestamp'>,
 ): Promise<boolean> {
   try {
     await client.patch(EVENTS, event, changes);

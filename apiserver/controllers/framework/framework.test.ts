@@ -290,6 +290,20 @@ t.test('from the tenth message on, similar Events are combined for ten minutes',
   t.equal((await record('pod 13')).at(-1), '1 pod 13');
 });
 
+t.test('a combined Event has the action of its latest message', async (t) => {
+  const sim = await start(t, () => ({ reconcile: () => Promise.resolve() }));
+  const pod = await createOrphan(sim, 'a');
+  const events = sim.context.recorder('kubelet');
+  const actions = [...Array<undefined>(8), 'Alone', 'First', undefined, 'Later'];
+  const seen: unknown[] = [];
+  for (const [index, action] of actions.entries()) {
+    events.warning(pod, 'Limited', `message ${index}`, { action });
+    await sim.idle();
+    seen.push((await sim.events(pod)).at(-1)?.action);
+  }
+  t.strictSame(seen, actions);
+});
+
 t.test('a slow start stops after the batch that fails', async (t) => {
   const started: number[] = [];
   const run = (index: number): Promise<void> =>

@@ -155,6 +155,9 @@ export class IsolatedPod implements PodLevel {
       const started = await startContainer(plan, container, killOrphans);
       const lacks = container.console?.tty === true && !plan.hasTerminal ? [NO_TERMINAL] : [];
       const above = enterWords(this.#programs.nsenter, link.pid, ['--net']);
+      const unreadable =
+        recipe.users && !recipe.actsAsCaller ? [] : unreadableFiles(container, recipe.user);
+      const overridden = recipe.actsAsCaller === true ? overriddenModes(container, recipe) : [];
       return {
         ...started,
         entry: containerEntry(container, started, {
@@ -168,10 +171,11 @@ export class IsolatedPod implements PodLevel {
           ...lacks,
           ...planner.warnings,
           ...(recipe.warnings ?? []),
-          ...(recipe.users && !recipe.actsAsCaller ? [] : unreadableFiles(container, recipe.user)),
+          ...unreadable,
           ...(recipe.users || !this.#programs.users ? [] : filesOfOthers(container)),
-          ...(recipe.actsAsCaller === true ? overriddenModes(container, recipe) : []),
+          ...overridden,
         ],
+        skippedChecks: [...unreadable, ...overridden],
       };
     } finally {
       planner.close();

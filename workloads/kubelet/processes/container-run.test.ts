@@ -57,7 +57,10 @@ t.test('probes keep their delays and thresholds, in real time', async (t) => {
 
   const exec = { exec: { command: ['false'] } };
   const hooked = { ...OPERATOR, readinessProbe: exec, lifecycle: { preStop: exec } };
-  t.ok(isPodReady(await sim.run('exec', { containers: [hooked] })));
+  const pod = await sim.run('exec', { containers: [hooked] });
+  t.ok(isPodReady(pod));
+  const skips = (await sim.events(pod)).filter(({ action }) => action === 'SkipCheck');
+  t.equal(skips.length, 2, 'both become a false-pass finding');
   t.match((await sim.story('exec')).join('\n'), /exec readinessProbe is not run.*preStop hook/s);
 });
 

@@ -8,7 +8,7 @@ import { childSignal } from '../../../base/async/child-signal';
 import { deferred } from '../../../base/async/deferred';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Container, LifecycleHandler, Pod } from '../../../apiserver/controllers';
-import { warning, type Notice } from '../../notices';
+import { skippedCheck, warning, type Notice } from '../../notices';
 import type { ContainerEntry, ContainerProcess } from '../../pod-runtime';
 import { containerId } from '../container-id';
 import type { ProcessExit, RunView } from '../process-view';
@@ -109,9 +109,9 @@ export class ContainerRun implements RunView {
     this.holderUid = undefined;
     this.report({ isStarted: false, isReady: false });
     void started.exited.then((exitCode) => this.#end(exitCode));
-    const limit = (message: string): void => recordOnce(warning('ProcessLimitation', message));
-    const exec = started.entry && execAction(started.entry, spec, limit);
-    if (exec === undefined) skippedActions(spec).forEach(limit);
+    const skip = (message: string): void => recordOnce(skippedCheck(message));
+    const exec = started.entry && execAction(started.entry, spec, skip);
+    if (exec === undefined) skippedActions(spec).forEach(skip);
     this.#target = {
       ...target,
       exec,

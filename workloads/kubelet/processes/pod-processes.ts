@@ -11,7 +11,7 @@ import type {
   Service,
 } from '../../../apiserver/controllers';
 import type { SimulationContext } from '../../context';
-import { normal, warning, type Notice } from '../../notices';
+import { normal, skippedCheck, warning, type Notice } from '../../notices';
 import {
   ContainerStartError,
   ReplicaRunningError,
@@ -135,8 +135,11 @@ export class PodProcesses {
         connect: this.connect,
         skipsReadinessDelay: this.#parts.runtime.skipsReadinessDelay,
       });
-      for (const message of [...this.#omissionsOf(container, started), ...started.warnings])
-        this.#recordOnce(warning('ProcessLimitation', message), container);
+      for (const message of [...this.#omissionsOf(container, started), ...started.warnings]) {
+        const isSkip = started.skippedChecks?.includes(message) === true;
+        const notice = isSkip ? skippedCheck(message) : warning('ProcessLimitation', message);
+        this.#recordOnce(notice, container);
+      }
     } catch (error) {
       const { message } = error as Error;
       if (error instanceof ReplicaRunningError) {
@@ -287,8 +290,8 @@ export class PodProcesses {
     this.#announced.add(id);
   }
 
-  #record({ type, reason, message }: Notice, container?: SimulatedContainer): void {
-    const details = { fieldPath: container?.fieldPath, host: this.pod.spec.nodeName };
+  #record({ type, reason, message, action }: Notice, container?: SimulatedContainer): void {
+    const details = { fieldPath: container?.fieldPath, host: this.pod.spec.nodeName, action };
     this.#parts.events[type](this.pod, reason, message, details);
   }
 }
