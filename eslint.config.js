@@ -147,6 +147,11 @@ module.exports = tseslint.config(
     },
   },
   {
+    // Wiring only constructs parts and connects them, and reads best in one piece.
+    files: ['store/replica/{join-parts,assemble-store}.ts'],
+    rules: { 'max-lines': 'off', 'max-lines-per-function': 'off' },
+  },
+  {
     files: ['**/*.test.ts', '**/conformance.ts', '**/conformance/**', '**/*-conformance.ts'],
     rules: {
       'max-lines-per-function': 'off',

@@ -54,9 +54,9 @@ export interface AssemblyOptions {
   readonly historyKeptRevisions?: number | undefined;
   readonly compactEveryMs?: number | undefined;
   /** Interval between progress notifications to idle watches. Default 10 min. */
-  readonly watchProgressMs?: number;
+  readonly watchProgressMs?: number | undefined;
   /** Interval between checkpoints of long leases (S41). Default 5 min. */
-  readonly leaseCheckpointMs?: number;
+  readonly leaseCheckpointMs?: number | undefined;
   /** The wait between a lease's deadline and its expiry, for renewals in the sockets (S43). */
   readonly leaseGraceMs?: number;
   readonly leaseJournal?: LeaseJournal | undefined;
@@ -115,19 +115,53 @@ export function requestDeadlineMs(electionTimeoutMs: number): number {
 
 /** Creates and connects the store's parts, and starts its background work. */
 export function assembleStore(options: AssemblyOptions): AssembledStore {
-  const { state, proposer, clock, memberId, incarnation, electionTimeoutMs } = options;
-  const { fail } = options;
+  const { state, applier, proposer, clock, random, logger, fail } = options;
+  const { memberId, incarnation, electionTimeoutMs, historyKeptMs, historyKeptRevisions } = options;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
   const proposals = new PendingProposals({ proposer, clock, deadlineMs, memberId, incarnation });
-  const reads = makeReads(options, () => state.current.applied().index);
-  const leaderRounds = makeReads(options, () => Infinity);
+  const readsUpTo = (appliedIndex: () => number): LinearizableRead =>
+    new LinearizableRead({
+      proposer,
+      clock,
+      appliedIndex,
+      deadlineMs,
+      roundTimeoutMs: electionTimeoutMs,
+      createError,
+    });
+  const reads = readsUpTo(() => state.current.applied().index);
+  // These rounds confirm the leader, and wait for no apply.
+  const leaderRounds = readsUpTo(() => Infinity);
   const restart = new RestartCatchUp(
     clock,
     state.current.applied(),
     options.logEnd ?? state.current.applied(),
   );
-  const feed = makeFeed(options);
-  const leases = makeLeases(options, { reads, leaderRounds, deadlineMs });
+  const feed = new WatchFeed({
+    state: following(state),
+    clock,
+    random: random.fork('progress'),
+    progressMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
+    fail,
+  });
+  // No caller waits for these commands, so they identify no request.
+  const requestId = { memberId, incarnation, counter: 0 };
+  const leases = new LeaseKeeper({
+    clock: options.leaseClock ?? clock,
+    requestClock: clock,
+    logger,
+    proposer,
+    log: options.log,
+    state,
+    electionTimeoutMs,
+    checkpointMs: options.leaseCheckpointMs ?? LEASE_CHECKPOINT_MS,
+    graceMs: options.leaseGraceMs ?? LEASE_GRACE_MS,
+    deadlineMs,
+    journal: options.leaseJournal,
+    confirmLeader: () => leaderRounds.confirm(),
+    confirmRead: () => reads.confirm(),
+    encode: (term, body) => encodeFencedCommand(term, requestId, body),
+    fail,
+  });
   const membership = options.membership((body) => proposals.submit(body));
   const readings = new SnapshotReadings({
     clock,
@@ -143,7 +177,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     restart,
     feed,
     leases,
-    random: options.random.fork('leases'),
+    random: random.fork('leases'),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
     onDamage: (error) => options.onDamage?.(error),
     askLeader: (ask) => options.askLeader(ask),
@@ -154,111 +188,8 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
     limits: requestLimitsOf(options.limits),
   });
-  const scheduler = new MaintenanceScheduler({ clock, random: options.random.fork('maintenance'), fail });
-  attach(options, { proposals, reads, restart, feed, leases, scheduler });
-  const compactor = compactorOf(options, store);
-  scheduler.add(stateJobs(state, options.maintenanceTurn));
-  return {
-    store,
-    scheduler,
-    submit: (body) => proposals.submit(body),
-    messagesLost: (id) => proposals.messagesLost(id),
-    load: () => loadOf(proposals, feed),
-    begin: (term) => {
-      proposals.termApplied(term);
-      leases.termApplied(term);
-    },
-    stop: () => {
-      compactor?.stop();
-      scheduler.stop();
-      leases.stop();
-      proposals.stop();
-      reads.stop();
-      leaderRounds.stop();
-      restart.end();
-      feed.stop();
-      readings.stop();
-    },
-  };
-}
+  const scheduler = new MaintenanceScheduler({ clock, random: random.fork('maintenance'), fail });
 
-function makeReads(options: AssemblyOptions, appliedIndex: () => number): LinearizableRead {
-  const { proposer, clock, electionTimeoutMs } = options;
-  return new LinearizableRead({
-    proposer,
-    clock,
-    appliedIndex,
-    deadlineMs: requestDeadlineMs(electionTimeoutMs),
-    roundTimeoutMs: electionTimeoutMs,
-    createError,
-  });
-}
-
-function makeFeed({ state, clock, random, watchProgressMs, fail }: AssemblyOptions): WatchFeed {
-  const progressMs = watchProgressMs ?? WATCH_PROGRESS_MS;
-  return new WatchFeed({
-    state: following(state),
-    clock,
-    random: random.fork('progress'),
-    progressMs,
-    fail,
-  });
-}
-
-function loadOf(proposals: PendingProposals, feed: WatchFeed): StoreLoad {
-  return {
-    proposalsPending: proposals.size,
-    proposalsFailed: proposals.failed,
-    watchers: feed.size,
-    slowWatchers: feed.slow,
-  };
-}
-
-function makeLeases(
-  options: AssemblyOptions,
-  parts: {
-    readonly reads: LinearizableRead;
-    /** Confirms the leader, and waits for no apply. */
-    readonly leaderRounds: LinearizableRead;
-    readonly deadlineMs: number;
-  },
-): LeaseKeeper {
-  const { state, clock, logger, proposer, log, electionTimeoutMs, fail } = options;
-  const { reads, leaderRounds, deadlineMs } = parts;
-  // No caller waits for these commands, so they identify no request.
-  const requestId = { memberId: options.memberId, incarnation: options.incarnation, counter: 0 };
-  return new LeaseKeeper({
-    clock: options.leaseClock ?? clock,
-    requestClock: clock,
-    logger,
-    proposer,
-    log,
-    state,
-    electionTimeoutMs,
-    checkpointMs: options.leaseCheckpointMs ?? LEASE_CHECKPOINT_MS,
-    graceMs: options.leaseGraceMs ?? LEASE_GRACE_MS,
-    deadlineMs,
-    journal: options.leaseJournal,
-    confirmLeader: () => leaderRounds.confirm(),
-    confirmRead: () => reads.confirm(),
-    encode: (term, body) => encodeFencedCommand(term, requestId, body),
-    fail,
-  });
-}
-
-function attach(
-  options: AssemblyOptions,
-  parts: {
-    readonly proposals: PendingProposals;
-    readonly reads: LinearizableRead;
-    readonly restart: RestartCatchUp;
-    readonly feed: WatchFeed;
-    readonly leases: LeaseKeeper;
-    readonly scheduler: MaintenanceScheduler;
-  },
-): void {
-  const { applier, memberId, incarnation } = options;
-  const { proposals, reads, restart, feed, leases, scheduler } = parts;
   applier.attach({
     onOutcome: (outcome) => feed.publish(outcome),
     onCommand: (command, result) => {
@@ -276,7 +207,7 @@ function attach(
       leases.termApplied(term);
     },
     onApplied: (index) => {
-      if (restart.pending !== undefined) restart.applied(options.state.current.applied());
+      if (restart.pending !== undefined) restart.applied(state.current.applied());
       reads.applied(index);
       scheduler.wake();
       options.onApplied?.();
@@ -291,22 +222,49 @@ function attach(
       options.onApplied?.();
     },
   });
-}
 
-function compactorOf(options: AssemblyOptions, store: ReplicatedStore): AutoCompactor | undefined {
-  const { historyKeptMs, historyKeptRevisions, clock, logger, proposer, state, fail } = options;
-  if (historyKeptMs === 0 && historyKeptRevisions === undefined) return undefined;
-  return new AutoCompactor({
-    clock,
-    keptMs: historyKeptMs,
-    keptRevisions: historyKeptRevisions,
-    everyMs: options.compactEveryMs,
-    keptRevisionsMin: options.historyKeptRevisionsMin,
-    logger,
-    isLeader: () => proposer.leadership().isLeader,
-    revision: () => state.current.revision(),
-    compactRevision: () => state.current.compactRevision(),
-    compact: (revision) => store.compact(revision),
-    fail,
-  });
+  const compactor =
+    historyKeptMs === 0 && historyKeptRevisions === undefined
+      ? undefined
+      : new AutoCompactor({
+          clock,
+          keptMs: historyKeptMs,
+          keptRevisions: historyKeptRevisions,
+          everyMs: options.compactEveryMs,
+          keptRevisionsMin: options.historyKeptRevisionsMin,
+          logger,
+          isLeader: () => proposer.leadership().isLeader,
+          revision: () => state.current.revision(),
+          compactRevision: () => state.current.compactRevision(),
+          compact: (revision) => store.compact(revision),
+          fail,
+        });
+  scheduler.add(stateJobs(state, options.maintenanceTurn));
+  return {
+    store,
+    scheduler,
+    submit: (body) => proposals.submit(body),
+    messagesLost: (id) => proposals.messagesLost(id),
+    load: () => ({
+      proposalsPending: proposals.size,
+      proposalsFailed: proposals.failed,
+      watchers: feed.size,
+      slowWatchers: feed.slow,
+    }),
+    begin: (term) => {
+      proposals.termApplied(term);
+      leases.termApplied(term);
+    },
+    stop: () => {
+      compactor?.stop();
+      scheduler.stop();
+      leases.stop();
+      proposals.stop();
+      reads.stop();
+      leaderRounds.stop();
+      restart.end();
+      feed.stop();
+      readings.stop();
+    },
+  };
 }

@@ -1,34 +1,26 @@
 /** The parts of a replica, joined around its opened log and state. */
 import { deferred } from '../../base/async/deferred';
+import { ADDRESS_LENGTH_MAX, hostsOf } from '../../base/peer-address';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import {
-  PeerTransport,
-  RAFT_DEFAULTS,
-  RaftNode,
-  type MemberId,
-  type PeerTransportOptions,
-  type RaftNodeOptions,
-  type RaftSettings,
-  type Wal,
-} from '../../raft';
+import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId, type Wal } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
 import { isMeantToVote } from '../member-id';
 import { SCHEMA_VERSION } from '../mvcc';
-import { KvServer, type Elections, type MemberKeys } from '../wire';
+import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
-import { assembleStore, type AssembledStore, type AssemblyOptions } from './assemble-store';
+import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
 import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
-import { announcedAddress, makeLeaderLink, makeMembership } from './join-membership';
-import type { LeaderLink } from './leader-link';
+import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { AuthEvidence } from './membership/auth-evidence';
 import type { ClientUrls } from './membership/client-urls';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
-import type { ReplicaConfig, ReplicaOptions } from './replica-options';
+import { ReplicaMembership } from './membership/replica-membership';
+import type { ReplicaOptions } from './replica-options';
 import type { ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
@@ -76,8 +68,9 @@ export interface Opened {
 
 /** Creates and connects the Raft node, transport, store, server and maintenance. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
-  const { config, clock, random, logger = nullLogger } = options;
-  const { state, wal, clientUrls } = opened;
+  const { config, network, clock, random, logger = nullLogger } = options;
+  const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
+  const { state, wal, clientUrls, keys, evidence } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   const { promise: failed, reject: fail } = deferred<never>();
@@ -85,256 +78,50 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   failed.catch(() => undefined);
   const applier = new Applier(state);
   const { promise: removed, resolve: leave } = deferred();
-  const onApplication = (from: MemberId, data: Uint8Array): void =>
-    jobs.comparison.receive(from, data);
-  const onUnreachable = (id: MemberId): void => assembled.messagesLost(id);
-  const admission = makeAdmission(options, opened, fail);
-  const callbacks = { leave, onApplication, onUnreachable };
-  const transport = makeTransport({ options, opened, settings, admission, ...callbacks });
-  const node = makeNode({
-    options,
-    opened,
-    applier,
-    settings,
-    transport,
-    onFirstContact: (id, logId, starts) => memberPeers.contact(id, logId, starts),
-    isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
-  });
-  const proposer = new RaftProposer(node);
-  const joined = { options, opened, settings, node, proposer, transport, electionTimeoutMs };
-  const link = makeLeaderLink(joined, () => assembled);
-  const assembled = assembleStore({
-    state,
-    applier,
-    proposer,
-    log: node.leaderLog(),
-    clock,
-    random: random.fork('store'),
-    logger,
-    memberId: config.memberId,
-    incarnation: wal.identity.incarnation,
-    electionTimeoutMs,
-    ...storeSettingsOf(config),
-    leaseClock: options.leaseClock,
-    leaseJournal: options.leaseJournal,
-    formatGate: formatGate({ config, state, transport, keys: opened.keys }),
-    logEnd: logEndOf(wal),
-    holdLog: (index) => node.holdLog(index),
-    askLeader: (ask) => link.ask(ask),
-    status: () => memberStatus(config, node, opened),
-    transfer: (targetId) => transferLeadership(node, targetId),
-    membership: (submit) => makeMembership({ ...joined, submit }, () => assembled),
-    onApplied: () => {
-      admission?.onApplied();
-      memberPeers.update();
-      jobs.comparison.applied();
-    },
-    fail: markingCorruption(state, fail),
-    onDamage: (error) => jobs.damaged(error),
-  });
-  const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
-  const memberPeers = makeMemberPeers({ opened, transport, proposer, assembled, onChange }, config);
-  const jobs = makeJobs({ options, state, proposer, transport, assembled, fail });
-  const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
-  const served = { options, assembled, health, proposer, transport, electionTimeoutMs };
-  const server = makeServer(served, opened);
-  const { memberId, quotaBytes = QUOTA_BYTES } = config;
-  const figures = figuresOf({ ...opened, ...served, memberId, node, applier, server, quotaBytes });
-  const ends = { figures, server, health, link, memberPeers, jobs, failed, fail, removed };
-  return { ...opened, clock, electionTimeoutMs, node, transport, applier, assembled, ...ends };
-}
+  const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
+  const admission = keys && new MemberAdmission({ options, state, keys, evidence, fail });
 
-/** Records corruption that background work has met, so that the next start rebuilds (S7). */
-function markingCorruption(state: ReplicaState, fail: Parts['fail']): Parts['fail'] {
-  return (error) => void state.markIfCorrupt(error).then(() => fail(error));
-}
-
-function logEndOf({ log }: Wal): NonNullable<AssemblyOptions['logEnd']> {
-  const index = log.lastIndex();
-  return { index, term: log.termAt(index) ?? 0 };
-}
-
-function makeServer(
-  parts: {
-    readonly options: ReplicaOptions;
-    readonly assembled: AssembledStore;
-    readonly health: ProposerHealth;
-    readonly proposer: RaftProposer;
-    readonly transport: PeerTransport;
-    readonly electionTimeoutMs: number;
-  },
-  { keys, state, evidence }: Opened,
-): KvServer {
-  const { options, assembled, health, proposer, transport, electionTimeoutMs } = parts;
-  const { config, credentials, logger = nullLogger } = options;
-  const elections: Elections = {
-    timeoutMs: electionTimeoutMs,
-    view: () => proposer.leadership(),
-    onChange: (tell) => proposer.onLeadershipChange(tell),
-  };
-  const { clusterId, memberId } = config;
-  const isBehindAuthentication = (): boolean => evidence.isAheadOf(state.current);
-  const awaitsAuthentication = (): boolean => evidence.isAwaiting(state.current);
-  return new KvServer({
-    store: assembled.store,
-    clusterId,
-    memberId,
-    health,
-    elections,
-    credentials,
-    members:
-      keys &&
-      knownMembers(options, transport, { keys, isBehindAuthentication, awaitsAuthentication }),
-    logger,
-  });
-}
-
-function makeMemberPeers(
-  parts: {
-    readonly opened: Opened;
-    readonly transport: PeerTransport;
-    readonly proposer: RaftProposer;
-    readonly assembled: AssembledStore;
-    readonly onChange: () => void;
-  },
-  { memberId, peers }: ReplicaConfig,
-): MemberPeers {
-  const { transport, proposer, assembled, onChange } = parts;
-  const { state, wal } = parts.opened;
-  return new MemberPeers({
-    memberId,
-    table: () => state.current.members(),
-    seeds: peers,
-    transport,
-    proposer,
-    submit: (body) => assembled.submit(body),
-    onChange,
-    own: wal.identity,
-  });
-}
-
-function makeJobs(parts: {
-  readonly options: ReplicaOptions;
-  readonly state: ReplicaState;
-  readonly proposer: RaftProposer;
-  readonly transport: PeerTransport;
-  readonly assembled: AssembledStore;
-  readonly fail: (error: unknown) => void;
-}): MemberJobs {
-  const { config, engines, clock, disk, logger = nullLogger } = parts.options;
-  const { state, proposer, transport, assembled, fail } = parts;
-  return addMemberJobs(assembled.scheduler, {
-    memberId: config.memberId,
-    location: engines.location,
-    state,
-    clock,
-    logger,
-    quotaBytes: config.quotaBytes ?? QUOTA_BYTES,
-    isLeader: () => proposer.leadership().isLeader,
-    submit: (body) => assembled.submit(body),
-    send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
-    onWhole: () => forgetStarts(disk),
-    // Clients move on to another member, if there is one.
-    onDamage: (error) => {
-      if (config.peers.length > 1 || state.current.applied().confState.voters.length > 1)
-        fail(error);
-    },
-    fail,
-  });
-}
-
-/** The intervals that the configuration does not set keep their defaults. */
-function storeSettingsOf(
-  config: ReplicaConfig,
-): Pick<AssemblyOptions, 'historyKeptMs'> & Partial<AssemblyOptions> {
-  const { historyKeptMs = HISTORY_KEPT_MS, historyKeptRevisions, sessionsMax } = config;
-  const { watchProgressMs, leaseCheckpointMs } = config;
-  return {
-    historyKeptMs,
-    historyKeptRevisions,
-    compactEveryMs: config.compactEveryMs,
-    sessionsMax,
-    limits: config.limits,
-    ...(watchProgressMs !== undefined && { watchProgressMs }),
-    ...(leaseCheckpointMs !== undefined && { leaseCheckpointMs }),
-  };
-}
-
-function makeAdmission(
-  options: ReplicaOptions,
-  { state, keys, evidence }: Opened,
-  fail: Parts['fail'],
-): MemberAdmission | undefined {
-  return keys && new MemberAdmission({ options, state, keys, evidence, fail });
-}
-
-function makeTransport(parts: {
-  readonly options: ReplicaOptions;
-  readonly opened: Opened;
-  readonly settings: RaftSettings;
-  readonly leave: () => void;
-  readonly admission: MemberAdmission | undefined;
-  readonly onApplication: NonNullable<PeerTransportOptions['onApplication']>;
-  readonly onUnreachable: (id: MemberId) => void;
-}): PeerTransport {
-  const { config, network, clock, random, logger = nullLogger } = parts.options;
-  const { state, wal, keys } = parts.opened;
-  const { settings, leave, admission, onApplication, onUnreachable } = parts;
   const transport = new PeerTransport({
     network,
     // The replica listens, since it takes clients' links too.
     listenAddress: undefined,
     address: config.address,
-    currentAddress: announcedAddress(parts.options, state),
-    clientUrls: parts.options.clientUrls,
-    onClientUrls: (id, urls, name) => parts.opened.clientUrls.announce(id, urls, name),
+    currentAddress: announcedAddress(options, state),
+    clientUrls: options.clientUrls,
+    onClientUrls: (id, urls, name) => clientUrls.announce(id, urls, name),
     announcedName: config.announcedName,
     formerClusters: config.formerClusters,
     keys,
     admission,
     identity: wal.identity,
     peers: peersOf(state.current.members(), config.peers),
-    isRemovedMember: (id) => state.current.members().removed.has(id),
-    onDismissed: leave,
+    isRemovedMember,
+    onDismissed: () => leave(),
     onApplication: (from, data) => {
       const announced = keysIn(data);
-      if (announced === undefined) onApplication(from, data);
+      if (announced === undefined) jobs.comparison.receive(from, data);
       else keys?.merge(announced);
     },
-    onUnreachable,
+    onUnreachable: (id) => assembled.messagesLost(id),
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
     storeSchema: SCHEMA_VERSION,
     storeSchemaMax: announcedFormat(config, state),
-    reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
+    reconnectMaxMs: electionTimeoutMs,
     clock,
     random: random.fork('transport'),
     logger,
     ...(config.snapshotStream !== undefined && { snapshotStream: config.snapshotStream }),
   });
   if (keys !== undefined) keys.onLearned = () => sendKeys(keys, transport);
-  return transport;
-}
 
-function makeNode(parts: {
-  readonly options: ReplicaOptions;
-  readonly opened: Opened;
-  readonly applier: Applier;
-  readonly settings: RaftSettings;
-  readonly transport: PeerTransport;
-  readonly onFirstContact: NonNullable<RaftNodeOptions['onFirstContact']>;
-  readonly isPassive: () => boolean;
-}): RaftNode {
-  const { config, clock, random, logger = nullLogger, faults } = parts.options;
-  const { opened, applier, settings, transport, onFirstContact, isPassive } = parts;
-  const { wal, state } = opened;
-  return new RaftNode({
-    memberId: config.memberId as MemberId,
+  const node = new RaftNode({
+    memberId: memberId as MemberId,
     initialVoters:
-      config.isJoining === true ? [] : config.peers.map(({ memberId }) => memberId as MemberId),
-    isRemovedMember: (id) => state.current.members().removed.has(id),
+      config.isJoining === true ? [] : config.peers.map((peer) => peer.memberId as MemberId),
+    isRemovedMember,
     isMeantToVote,
-    onFirstContact,
-    isPassive,
+    onFirstContact: (id, logId, starts) => memberPeers.contact(id, logId, starts),
+    isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
     settings,
     wal,
     transport,
@@ -343,6 +130,174 @@ function makeNode(parts: {
     random: random.fork('raft'),
     logger,
     ...(config.retention !== undefined && { retention: config.retention }),
-    ...(faults !== undefined && { faultPoint: faults }),
+    ...(options.faults !== undefined && { faultPoint: options.faults }),
   });
+  const proposer = new RaftProposer(node);
+  const link = new LeaderLink({
+    network,
+    clock,
+    random: random.fork('leaderLink'),
+    proposer,
+    keys,
+    deadlineMs: requestDeadlineMs(electionTimeoutMs),
+    addressOf: (id) => transport.addressOf(id as MemberId),
+    atLeader: () => assembled.store,
+  });
+
+  const assembled: AssembledStore = assembleStore({
+    state,
+    applier,
+    proposer,
+    log: node.leaderLog(),
+    clock,
+    random: random.fork('store'),
+    logger,
+    memberId,
+    incarnation: wal.identity.incarnation,
+    electionTimeoutMs,
+    historyKeptMs,
+    historyKeptRevisions: config.historyKeptRevisions,
+    compactEveryMs: config.compactEveryMs,
+    sessionsMax: config.sessionsMax,
+    limits: config.limits,
+    watchProgressMs: config.watchProgressMs,
+    leaseCheckpointMs: config.leaseCheckpointMs,
+    leaseClock: options.leaseClock,
+    leaseJournal: options.leaseJournal,
+    formatGate: formatGate({ config, state, transport, keys }),
+    logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
+    holdLog: (index) => node.holdLog(index),
+    askLeader: (ask) => link.ask(ask),
+    status: () => memberStatus(config, node, opened),
+    transfer: (targetId) => transferLeadership(node, targetId),
+    membership: (submit) =>
+      new ReplicaMembership({
+        memberId,
+        raft: node,
+        proposer,
+        table: () => state.current.members(),
+        clientUrlsOf: (id) => clientUrls.of(id),
+        announcedNameOf: (id) => clientUrls.nameOf(id),
+        configuration: () => state.current.applied().confState,
+        peerUrlsOf: options.peerUrlsOf,
+        schema: () => state.current.schema(),
+        formatGate: formatGate({ config, state, transport }),
+        catchUp: () => assembled.store.currentRevision(),
+        submit,
+        transfer: () => transferLeadership(node, undefined),
+        isStrictReconfigOn: settings.isStrictReconfigOn,
+        learnerReadyPercent: settings.learnerReadyPercent,
+        maxLearners: settings.maxLearners,
+      }),
+    onApplied: () => {
+      admission?.onApplied();
+      memberPeers.update();
+      jobs.comparison.applied();
+    },
+    // Corruption that background work has met is recorded, so that the next start rebuilds (S7).
+    fail: (error) => void state.markIfCorrupt(error).then(() => fail(error)),
+    onDamage: (error) => jobs.damaged(error),
+  });
+
+  const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
+  const memberPeers = new MemberPeers({
+    memberId,
+    table: () => state.current.members(),
+    seeds: config.peers,
+    transport,
+    proposer,
+    submit: (body) => assembled.submit(body),
+    onChange,
+    own: wal.identity,
+  });
+  const jobs = addMemberJobs(assembled.scheduler, {
+    memberId,
+    location: options.engines.location,
+    state,
+    clock,
+    logger,
+    quotaBytes,
+    isLeader: () => proposer.leadership().isLeader,
+    submit: (body) => assembled.submit(body),
+    send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
+    onWhole: () => forgetStarts(options.disk),
+    // Clients move on to another member, if there is one.
+    onDamage: (error) => {
+      if (config.peers.length > 1 || state.current.applied().confState.voters.length > 1)
+        fail(error);
+    },
+    fail,
+  });
+
+  const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
+  const server = new KvServer({
+    store: assembled.store,
+    clusterId: config.clusterId,
+    memberId,
+    health,
+    elections: {
+      timeoutMs: electionTimeoutMs,
+      view: () => proposer.leadership(),
+      onChange: (tell) => proposer.onLeadershipChange(tell),
+    },
+    credentials: options.credentials,
+    members:
+      keys &&
+      knownMembers(options, transport, {
+        keys,
+        isBehindAuthentication: () => evidence.isAheadOf(state.current),
+        awaitsAuthentication: () => evidence.isAwaiting(state.current),
+      }),
+    logger,
+  });
+  const figures = figuresOf({
+    memberId,
+    clock,
+    node,
+    wal,
+    proposer,
+    state,
+    quotaBytes,
+    assembled,
+    applier,
+    server,
+  });
+  return {
+    ...opened,
+    clock,
+    electionTimeoutMs,
+    node,
+    transport,
+    applier,
+    assembled,
+    figures,
+    server,
+    health,
+    link,
+    memberPeers,
+    jobs,
+    failed,
+    fail,
+    removed,
+  };
+}
+
+/**
+ * Where a member with separate ports tells its peers to dial it (N12). After its address has
+ * changed, it still listens at that of its start, unless it missed the change while it was down.
+ */
+function announcedAddress(
+  { config, peerUrlsOf }: ReplicaOptions,
+  state: ReplicaState,
+): (() => string) | undefined {
+  if (peerUrlsOf === undefined) return undefined;
+  const listed = (): string =>
+    state.current.members().members.get(config.memberId)?.address ?? config.address;
+  const atStart = listed();
+  return () => {
+    const address = listed();
+    if (address === atStart) return address;
+    const both = [...new Set([...hostsOf(atStart), address].flatMap(peerUrlsOf))].join();
+    return both.length > ADDRESS_LENGTH_MAX ? address : both;
+  };
 }

@@ -54,7 +54,7 @@ export interface ReplicaFigures {
 /** The parts that the figures are read from. */
 export interface FiguresParts {
   readonly memberId: string;
-  readonly options: { readonly clock: Clock };
+  readonly clock: Clock;
   readonly node: RaftNode;
   readonly wal: { readonly syncStuckMs: number; readonly retained: { readonly bytes: number } };
   readonly proposer: Proposer;
@@ -79,7 +79,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
   return () => {
     const status = node.status();
     const { term, leaderId, role, commitIndex, appliedIndex, confState, disk } = status;
-    const nowMs = parts.options.clock.monotonicMs();
+    const nowMs = parts.clock.monotonicMs();
     if (status.lastIndex <= commitIndex) waiting = undefined;
     else if (waiting?.commitIndex !== commitIndex) waiting = { commitIndex, sinceMs: nowMs };
     const { voters } = confState;

@@ -16,7 +16,7 @@ export {
   type KvClientOptions,
 } from './client/kv-client';
 export { askEndpoint, askMembers, askTicket, type EndpointStatus } from './client/endpoint-status';
-export { KvServer, type Elections, type LeaderHealth } from './server/kv-server';
+export { KvServer, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
 export type { KnownMembers } from './server/peer-access';
 export { openRemoteSnapshot } from './client/remote-snapshot';

@@ -19,7 +19,7 @@ export interface LeaderHealth {
 }
 
 /** What lets clients tell a deposed or partitioned replica from a slow one (S58). */
-export interface Elections {
+interface Elections {
   readonly timeoutMs: number;
   view(): LeaderView;
   /** Subscribes to changes of term or leader, and returns the function that unsubscribes. */
