@@ -148,7 +148,7 @@ module.exports = tseslint.config(
   },
   {
     // Wiring only constructs parts and connects them, and reads best in one piece.
-    files: ['store/replica/{join-parts,assemble-store}.ts'],
+    files: ['store/replica/{join-parts,assemble-store}.ts', 'runtime/replica/start-replica.ts'],
     rules: { 'max-lines': 'off', 'max-lines-per-function': 'off' },
   },
   {

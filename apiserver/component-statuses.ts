@@ -40,8 +40,7 @@ export class ComponentStatuses implements Storage {
       ({ path, object }) =>
         (scope.name === undefined || scope.name === path) && predicate.matches(object),
     );
-    const whole = { continueToken: undefined, remainingItemCount: undefined };
-    return { ...whole, resourceVersion: '', items };
+    return { continueToken: undefined, remainingItemCount: undefined, resourceVersion: '', items };
   }
 
   create(): Promise<never> {

@@ -71,13 +71,17 @@ export function flowControl(
       );
       if (isSet) return;
       const conditions = [{ ...condition, lastTransitionTime: formatTime(clock.wallMs()) }];
-      const body = { apiVersion: API, kind: SCHEMAS.kind, metadata: { name: key } };
       const target = {
         type: 'apply',
         subresource: 'status',
         fieldManager: STATUS_MANAGER,
       } as const;
-      await client.patch(SCHEMAS, schema, { ...body, status: { conditions } }, target);
+      await client.patch(
+        SCHEMAS,
+        schema,
+        { apiVersion: API, kind: SCHEMAS.kind, metadata: { name: key }, status: { conditions } },
+        target,
+      );
     },
   };
 }

@@ -128,8 +128,12 @@ export function handleAppendEntries(state: RaftState, message: AppendEntries): v
   if (!state.tracker.hasConfiguration) {
     // The initial configuration is not in the log; only a snapshot carries it (R42).
     mark('append refused without a configuration');
-    const none = { hintIndex: 0 as Index, hintTerm: 0 as Term };
-    respond(state, message.from, { kind: 'rejected', prevIndex, ...none });
+    respond(state, message.from, {
+      kind: 'rejected',
+      prevIndex,
+      hintIndex: 0 as Index,
+      hintTerm: 0 as Term,
+    });
     return;
   }
   const matchIndex =

@@ -43,8 +43,11 @@ export async function openOrHealWal(options: WalOptions, owner: LogOwner): Promi
     throw refusal(what, await assessLog({ ...options, ...owner }), owner);
   }
   if (wal.lostEnd !== undefined) {
-    const indexes = { from: lastIndex + 1, to: wal.lostEnd.index };
-    options.logger.warn(WAITING_WARNING, { ...indexes, hint: waitingRemedy(owner.location) });
+    options.logger.warn(WAITING_WARNING, {
+      from: lastIndex + 1,
+      to: wal.lostEnd.index,
+      hint: waitingRemedy(owner.location),
+    });
   }
   return wal;
 }

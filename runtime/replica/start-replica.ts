@@ -118,16 +118,27 @@ async function assemble(
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
   const connections = new ConnectionLimit(context);
-  const forPorts = { ...context, certificates, web, connections, clusterId: config.clusterId };
-  const ports = openPorts(options, membership, { ...forPorts, ownAddress: config.address });
+  const ports = openPorts(options, membership, {
+    ...context,
+    certificates,
+    web,
+    connections,
+    clusterId: config.clusterId,
+    ownAddress: config.address,
+  });
   const { network, originOf, clientUrls, scheme, peerUrlsOf, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
   const known = new KnownPeers(directory, config.peers, logger);
-  const own = { ...proofsOf(options, membership), ...keptBy(options), ...tuning };
   const replica = await openReplica({
-    config: { ...config, ...own, rememberedPeers: known.remembered },
+    config: {
+      ...config,
+      ...proofsOf(options, membership),
+      ...keptBy(options),
+      ...tuning,
+      rememberedPeers: known.remembered,
+    },
     clock,
     random,
     logRandom: systemRandom().random,
@@ -153,8 +164,17 @@ async function assemble(
   const { onHealth } = metrics;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember, onHealth };
   const pages = replicaPages(shown);
-  const served = { replica, scheme, peerUrlsOf, holderOf, login, pages, disk };
-  etcd.begin({ ...served, config: { ...config, ...tuning }, ...context });
+  etcd.begin({
+    replica,
+    scheme,
+    peerUrlsOf,
+    holderOf,
+    login,
+    pages,
+    disk,
+    config: { ...config, ...tuning },
+    ...context,
+  });
   const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
   return {
     replica,

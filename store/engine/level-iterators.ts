@@ -54,8 +54,12 @@ export function iterateTextKeyed(
   if (end === undefined || !isAscii(start) || !isAscii(end)) {
     return iterateEntries(database, range, options);
   }
-  const asText = { keyEncoding: 'utf8', gte: bytesId(start), lt: bytesId(end) };
-  const iterator = database.iterator<string, Uint8Array>({ ...options, ...asText });
+  const iterator = database.iterator<string, Uint8Array>({
+    ...options,
+    keyEncoding: 'utf8',
+    gte: bytesId(start),
+    lt: bytesId(end),
+  });
   const chunks = new WholeChunks(iterator, range, options, ([key]) => Buffer.from(key));
   let fallback: EngineIterator | undefined;
   let isClosed = false;

@@ -121,14 +121,17 @@ async function create(
   const compactDone = 0 as Revision;
   const leases = new Map<string, LeaseRecord>();
   const sessions = new SessionTable();
-  const memory = { leases, members, alarms: [], auth: EMPTY_AUTH_TABLE, sessions };
   return {
     schema: SCHEMA_VERSION,
     sweeps: SweepQueue.EMPTY,
     applied,
     flushed,
     compactDone,
-    ...memory,
+    leases,
+    members,
+    alarms: [],
+    auth: EMPTY_AUTH_TABLE,
+    sessions,
     installed: undefined,
   };
 }

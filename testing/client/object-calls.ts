@@ -67,8 +67,11 @@ export function objectCalls(clientFor: (method: string) => ObjectClient): Object
     },
     get: async (target) => clientFor('get').get(objectTarget('get', target)),
     list: async (target) => {
-      const selectors = { labelSelector: SELECTOR, fieldSelector: SELECTOR };
-      checkFields('list', target, { ...COLLECTION_RULES, ...selectors });
+      checkFields('list', target, {
+        ...COLLECTION_RULES,
+        labelSelector: SELECTOR,
+        fieldSelector: SELECTOR,
+      });
       return clientFor('list').list(target);
     },
     delete: async (target, options = {}) => {

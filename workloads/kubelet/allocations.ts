@@ -106,8 +106,11 @@ export class Allocations {
     const nowMs = this.#context.clock.wallMs();
     const dueMs = this.#pace.dueMs(pod, nowMs);
     if (nowMs < dueMs) {
-      const cause = { status: 'False', message: `${reason}: ${message}` };
-      const sandbox = { type: 'PodReadyToStartContainers', ...cause };
+      const sandbox = {
+        type: 'PodReadyToStartContainers',
+        status: 'False',
+        message: `${reason}: ${message}`,
+      };
       const conditions = withConditions(pod, [sandbox], formatTime(nowMs));
       return { status: { ...pod.status, conditions }, containers: [], events: [], dueMs };
     }

@@ -39,11 +39,14 @@ export function asAllocated(pod: Pod, granted?: PodSpec): Pod {
   if ([...containers, ...(initContainers ?? [])].every((each) => allocated(each) === each)) {
     return pod;
   }
-  const lists = {
-    containers: containers.map(allocated),
-    initContainers: initContainers?.map(allocated),
+  return {
+    ...pod,
+    spec: {
+      ...pod.spec,
+      containers: containers.map(allocated),
+      initContainers: initContainers?.map(allocated),
+    },
   };
-  return { ...pod, spec: { ...pod.spec, ...lists } };
 }
 
 /** Whether the container's resize policy demands a restart for what has changed. */

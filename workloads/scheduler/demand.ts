@@ -59,11 +59,16 @@ export function occupiedBy(pod: Pod): ReadonlyMap<string, bigint> {
     return { ...container, resources: status?.resources ?? container.resources };
   };
   const { containers, initContainers = [] } = pod.spec;
-  const lists = {
-    containers: containers.map(granted),
-    initContainers: initContainers.map(granted),
-  };
-  const occupied = new Map(requestsOf({ ...pod, spec: { ...pod.spec, ...lists } }));
+  const occupied = new Map(
+    requestsOf({
+      ...pod,
+      spec: {
+        ...pod.spec,
+        containers: containers.map(granted),
+        initContainers: initContainers.map(granted),
+      },
+    }),
+  );
   // The room for a deferred resize is not given to new Pods.
   for (const [name, nanos] of pending.reason === 'Infeasible' ? [] : requestsOf(pod)) {
     if (nanos > (occupied.get(name) ?? 0n)) occupied.set(name, nanos);

@@ -69,8 +69,14 @@ export class WorkloadFindings {
     for (const finding of found) {
       const message = clipped(finding.message, MESSAGE_LENGTH_MAX);
       const evidence = finding.evidence.map((line) => clipped(line));
-      const rest = { evidence, clients: [], count: 1, timeMs: clock.wallMs() };
-      list.report(message, { ...finding, message, ...rest });
+      list.report(message, {
+        ...finding,
+        message,
+        evidence,
+        clients: [],
+        count: 1,
+        timeMs: clock.wallMs(),
+      });
     }
     return list.page();
   }

@@ -85,9 +85,11 @@ function* surprisesOf(flags: GoFlags, isFromFile: boolean): Generator<string> {
 
 /** Reads `--log-level`, `--debug` and `--log-format`. */
 export function logOptionsOf(flags: GoFlags): LogOptions {
-  const levels = { debug: 'debug', info: 'info', warn: 'warn', error: 'error' } as const;
   const level = choiceOf(flags, 'log-level', {
-    ...levels,
+    debug: 'debug',
+    info: 'info',
+    warn: 'warn',
+    error: 'error',
     dpanic: 'error',
     panic: 'error',
     fatal: 'error',

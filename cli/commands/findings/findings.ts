@@ -40,9 +40,11 @@ export async function fetchFindings(
 ): Promise<FindingPage> {
   const client = new ControlClient(target);
   try {
-    const query = { acrossResets, finalizerMs: finalizerTimeout };
     const read = (more: object): Promise<FindingPage> =>
-      client.call<FindingPage>('GET', 'findings', { query: { ...query, ...more }, idleTimeoutMs });
+      client.call<FindingPage>('GET', 'findings', {
+        query: { acrossResets, finalizerMs: finalizerTimeout, ...more },
+        idleTimeoutMs,
+      });
     return await read({ workloads: true, deleted }).catch((error: unknown) => {
       // An older server rejects the parameter.
       if (error instanceof ControlError && error.status === 400) return read({});

@@ -33,10 +33,17 @@ export async function listen(
   const pki = await createMemoryPki([host], clock.wallMs());
   const ca = pki.ca.certificate;
   const { handle, limits } = api;
-  const tls = { ...pki.serving, clientCa: ca };
   const connections = new ConnectionLimit({ clock, logger });
-  const parts = { handle, limits, acceptWebSocket, clock, logger, connections };
-  const http = new ApiHttpServer({ ...parts, ...tls });
+  const http = new ApiHttpServer({
+    handle,
+    limits,
+    acceptWebSocket,
+    clock,
+    logger,
+    connections,
+    ...pki.serving,
+    clientCa: ca,
+  });
   const bound = await http.listen({ host, port }).catch((error: unknown) => {
     throw listenError(formatAddress({ host, port }), error);
   });

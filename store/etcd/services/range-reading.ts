@@ -206,10 +206,13 @@ function list(
   { range, revision, limit, keysOnly, selection }: RangeOperation,
   options?: (freeSlot: () => void) => ListOptions,
 ): Promise<ListResult & PickedPairs> {
-  const read = { revision, limit, keysOnly, serializable: true, withCount: true };
   return memory.inTurn(call, (freeSlot) =>
     store.list(asRange(range), {
-      ...read,
+      revision,
+      limit,
+      keysOnly,
+      serializable: true,
+      withCount: true,
       ...(selection && { selection }),
       ...options?.(freeSlot),
     }),

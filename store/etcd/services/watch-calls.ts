@@ -88,8 +88,13 @@ class WatchStream implements Receiver<WatchRequest> {
   }
 
   #refuse(cancelReason: string): void {
-    const ended = { watchId: NO_WATCH, created: true, canceled: true, cancelReason };
-    this.#call.send({ header: headerOf(this.#member), ...ended });
+    this.#call.send({
+      header: headerOf(this.#member),
+      watchId: NO_WATCH,
+      created: true,
+      canceled: true,
+      cancelReason,
+    });
   }
 
   #create(request: Of<typeof WatchCreateRequest>, range: KeyRange): void {

@@ -5,9 +5,18 @@ import type { MemberList, Membership } from '../../membership';
 /** Lists `memberId` as the only member, and rejects every change. */
 export function localMembership(memberId: string, lastIndex: () => number): Membership {
   const list = (): Promise<MemberList> => {
-    const member = { memberId, name: 'local', address: '', role: 'voter' as const };
-    const figures = { logId: undefined, matchIndex: lastIndex(), isSnapshotting: false };
-    const members = [{ ...member, ...figures, isActive: true }];
+    const members = [
+      {
+        memberId,
+        name: 'local',
+        address: '',
+        role: 'voter' as const,
+        logId: undefined,
+        matchIndex: lastIndex(),
+        isSnapshotting: false,
+        isActive: true,
+      },
+    ];
     return Promise.resolve({
       memberId,
       leaderId: memberId,

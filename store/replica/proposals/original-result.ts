@@ -20,10 +20,11 @@ export async function originalResult(
   const { kind, revision } = outcome;
   if (outcome.kind === 'failed') {
     const message = `Write rejected with ${outcome.code} at revision ${revision}, on an earlier attempt`;
-    const details = { currentRevision: revision, compactRevision: state.compactRevision() };
     // The reason is not recorded. With this one, the client asks again under a new write id.
     const retry = outcome.code === 'STORE_AUTH_REFUSED' && { reason: 'authRevisionOld' };
-    throw storeError(outcome.code, message, { details: { ...details, ...retry } });
+    throw storeError(outcome.code, message, {
+      details: { currentRevision: revision, compactRevision: state.compactRevision(), ...retry },
+    });
   }
   if (body.kind === 'txn' && kind === 'reevaluate') {
     return { kind: 'txn', result: await reevaluate(body.txn, revision, state) };

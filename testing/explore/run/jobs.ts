@@ -50,8 +50,11 @@ export class Jobs {
     const run: RunScenario = async (request) => {
       signal.throwIfAborted();
       const testbed = await this.testbedOf(job);
-      const own = { ...testbed.ports.env, KEELSON_JOB: String(job) };
-      const env = { ...withoutClusterAccess(this.#options.env), ...own };
+      const env = {
+        ...withoutClusterAccess(this.#options.env),
+        ...testbed.ports.env,
+        KEELSON_JOB: String(job),
+      };
       const stop = (process: Process): Promise<void> => this.#stop(process);
       const { clock } = context;
       const { pods } = testbed;

@@ -74,8 +74,10 @@ export async function startOrigin(
   }));
   const podRuntime = images && heldRuntime(images, onOutput);
   const certManager = images !== undefined && needsCertManager(scenario);
-  const options = { pki, manifests, controllers, workloads, podRuntime, certManager };
-  const server = await startMemoryServer({ ...options, ...features }, context);
+  const server = await startMemoryServer(
+    { pki, manifests, controllers, workloads, podRuntime, certManager, ...features },
+    context,
+  );
   const operatorUsers =
     images === undefined ? [user.name] : accounts.map((each) => userOf(each).name);
   return { scenario, server, pki, images, operator, operatorUsers };

@@ -22,8 +22,13 @@ export async function whyNotReady(
     (text, bare?: string, braced?: string) => options.env[bare ?? braced ?? ''] ?? text,
   );
   try {
-    const limits = { signal, idleTimeoutMs: SILENCE_MS_MAX };
-    const response = await sendRequest({ url, agent: false, rejectUnauthorized: false, ...limits });
+    const response = await sendRequest({
+      url,
+      agent: false,
+      rejectUnauthorized: false,
+      signal,
+      idleTimeoutMs: SILENCE_MS_MAX,
+    });
     const { statusCode = 0 } = response.destroy();
     return statusCode >= 200 && statusCode < 400 ? undefined : `${url} responds with ${statusCode}`;
   } catch (error) {

@@ -44,9 +44,12 @@ export function LogControls({ route, pod }: LogsProps): VNode {
 
 export function Logs({ route, pod, hold }: LogsProps & { readonly hold: Hold }): VNode {
   const { namespace, name } = route;
-  const query = { namespace, name, container: containerOf({ route, pod }) };
   const live = useHeld(
-    usePoll('log', { ...query, previous: route.previous !== '' }, POLL_MS),
+    usePoll(
+      'log',
+      { namespace, name, container: containerOf({ route, pod }), previous: route.previous !== '' },
+      POLL_MS,
+    ),
     hold,
   );
   const { text, isTruncated = false } = live.value ?? {};

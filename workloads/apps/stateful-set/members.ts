@@ -83,8 +83,11 @@ export class Members {
       if (hasLabels && hasVolumes) return;
       const labels = { ...metadata.labels, ...(!hasLabels && identityLabels(set, ordinal)) };
       const volumes = hasVolumes ? spec.volumes : withClaims(set, metadata.name, spec.volumes);
-      const repaired = { metadata: { ...metadata, labels }, spec: { ...spec, volumes } };
-      await this.#client.update(PODS, { ...pod, ...repaired });
+      await this.#client.update(PODS, {
+        ...pod,
+        metadata: { ...metadata, labels },
+        spec: { ...spec, volumes },
+      });
     });
   }
 

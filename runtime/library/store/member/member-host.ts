@@ -106,11 +106,22 @@ export class MemberHost {
         logger,
       });
     const [{ random }, { random: logRandom }] = [systemRandom(), systemRandom()];
-    const access = { network, originOf: network.originOf, credentials: realCredentials() };
-    const parts = { config, clock, random, logRandom, disk, directory: root, logger };
-    const storage = { createEngines, waitsForSpace: false };
-    const leases = { leaseClock: new ElapsedClock(), leaseJournal: folder?.deadlines };
-    const replica = await openOnFullDisk({ ...parts, ...access, ...storage, ...leases });
+    const replica = await openOnFullDisk({
+      config,
+      clock,
+      random,
+      logRandom,
+      disk,
+      directory: root,
+      logger,
+      network,
+      originOf: network.originOf,
+      credentials: realCredentials(),
+      createEngines,
+      waitsForSpace: false,
+      leaseClock: new ElapsedClock(),
+      leaseJournal: folder?.deadlines,
+    });
     network.rejectsClients = true;
     defer(() => replica.close());
     defer(disk.waitForDescriptors({ clock, logger }));
