@@ -8,7 +8,7 @@ import { Access } from './access';
 import { authCalls } from './services/auth-calls';
 import { clusterCalls } from './services/cluster-calls';
 import { electionCalls, lockCalls } from './services/concurrency-calls';
-import { Gateway } from './gateway/gateway';
+import { Gateway, type WebPages } from './gateway/gateway';
 import { exchangeOfHttp1, GrpcServer } from './grpc';
 import { healthCalls } from './services/health-calls';
 import { HeldMemory } from './held-memory';
@@ -17,9 +17,8 @@ import { leaseCalls } from './services/lease-calls';
 import { maintenanceCalls } from './services/maintenance-calls';
 import { refusal, toGrpcError } from './refusals';
 import { withLeaderCheck } from './require-leader';
-import { messageBytesMaxOf, type ServedMember } from './served-member';
+import { ETCD_VERSION, messageBytesMaxOf, type ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
-import { webPages } from './gateway/web-pages';
 
 const STOP_GRACE_MS = 1_000;
 
@@ -78,4 +77,12 @@ export class EtcdServer {
   close(): Promise<void> {
     return this.#grpc.close(STOP_GRACE_MS, refusal('stopped'));
   }
+}
+
+/** Serves etcd's `/version`, and passes other paths to the member's own pages. */
+function webPages(member: ServedMember): WebPages {
+  const body = JSON.stringify({ etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION });
+  const version = { status: 200, contentType: 'application/json', body };
+  return (path, query) =>
+    path === '/version' ? Promise.resolve(version) : member.pages(path, query);
 }

@@ -1,5 +1,6 @@
 /** The cluster as its worker thread holds it: options become processes, calls become faults. */
 import { mkdtempSync, rmSync } from 'node:fs';
+import { Agent } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assert } from '../../base/assert';
@@ -14,10 +15,12 @@ import { issueUserCertificate } from '../../runtime/memory/credentials';
 import type { CertificatePaths } from '../../runtime/pki/authority';
 import { pkiPaths, readPem } from '../../runtime/pki/pki';
 import type { TlsCredentials } from '../client/api-access';
+import { fetchThrough } from '../client/fetch';
 import { LazyUi } from '../control/lazy-ui';
 import type { UserOptions } from '../options';
 import type { ClusterOptions } from './options';
-import { readinessProblem } from './readiness';
+
+const PROBE_TIMEOUT_MS = 5_000;
 
 /** A cluster that is ready. */
 export interface ClusterInfo {
@@ -165,4 +168,16 @@ export class ClusterHost {
 
 function readPair({ certificate, key }: CertificatePaths): CertifiedKey {
   return { certificate: readPem(certificate), key: readPem(key) };
+}
+
+/** Why the server is not ready, or undefined if it is. */
+async function readinessProblem(url: string, tls: TlsCredentials): Promise<string | undefined> {
+  try {
+    const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
+    const response = await fetchThrough(new Agent(tls), new URL('/readyz', url), { signal });
+    const checks = await response.text();
+    return response.ok ? undefined : checks;
+  } catch (error) {
+    return String(error);
+  }
 }

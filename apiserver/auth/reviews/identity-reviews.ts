@@ -1,14 +1,14 @@
 /** Identity reviews (K70): TokenReview identifies a token, and SelfSubjectReview the caller. */
 import type { Clock } from '../../../base/ports/clock';
 import type { ApiRequest } from '../../machinery/api-handler';
-import type { KubernetesObject } from '../../machinery/object';
+import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
 import { identify } from '../authenticate';
 import type { Authenticator } from '../authenticator';
 import { objectAt, textAt, textsAt } from '../../machinery/fields';
 import type { Review } from './review';
-import { userInfoDocument } from './user-info';
+import type { UserInfo } from '../user';
 
 /** SelfSubjectReview: what `kubectl auth whoami` shows. */
 export function selfSubjectReview(clock: Clock): Review {
@@ -66,5 +66,15 @@ function requestWith(token: string): ApiRequest {
     remoteAddress: '',
     readBody: () => Promise.resolve(new Uint8Array()),
     signal: new AbortController().signal,
+  };
+}
+
+/** Converts a user to the API's form, omitting empty fields. */
+function userInfoDocument({ name, uid, groups, extra }: UserInfo): JsonObject {
+  return {
+    ...(name === '' ? {} : { username: name }),
+    ...(uid === '' ? {} : { uid }),
+    ...(groups.length === 0 ? {} : { groups }),
+    ...(Object.keys(extra).length === 0 ? {} : { extra }),
   };
 }

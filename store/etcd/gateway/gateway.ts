@@ -3,10 +3,30 @@
  * and GET pages for probes and operators.
  */
 import { GatewayCall, respondError, type GatewayCallOptions } from './gateway-call';
-import { METHODS_BY_URL } from './gateway-paths';
 import { RequestBody, type BodyLimits } from './request-body';
 import { GrpcError, type Implementation, type WebExchange } from '../grpc';
+import {
+  Auth,
+  Cluster,
+  Election,
+  KV,
+  Lease,
+  Lock,
+  Maintenance,
+  Watch,
+  type Method,
+  type MethodKind,
+} from '../proto';
 import { toGrpcError } from '../refusals';
+
+type AnyMethod = Method<MethodKind, object, object>;
+
+/** The gRPC method for each path, from the `http_path` options of the `.proto` files. */
+const METHODS_BY_URL: ReadonlyMap<string, AnyMethod> = new Map(
+  [Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch]
+    .flatMap((service) => Object.values<AnyMethod>(service))
+    .flatMap((method) => method.httpPaths.map((path) => [path, method] as const)),
+);
 
 /** The response to a GET request. */
 export interface WebPage {

@@ -5,10 +5,9 @@
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Given } from '../../../base/protobuf';
-import type { MemberStatus, TransferResult } from '../../kv';
+import type { MemberStatus, TransferReason, TransferResult } from '../../kv';
 import { clientAddressOf, type MemberList, type MemberRole } from '../../membership';
 import type * as proto from './generated/kv-wire';
-import { isTransferReason } from './transfer-reason';
 
 /** Indexed by the number on the wire: append only. */
 const MEMBER_ROLES: readonly MemberRole[] = ['voter', 'learner', 'leaving'];
@@ -20,6 +19,18 @@ const STATUS_ROLES: readonly MemberStatus['role'][] = [
   'learner',
   'rebuilding',
 ];
+
+/** The reasons for a failed leadership transfer, which are sent by name. */
+const TRANSFER_REASONS: Readonly<Record<TransferReason, true>> = {
+  notLeader: true,
+  alreadyLeader: true,
+  notVoter: true,
+  noTarget: true,
+  busy: true,
+  timeout: true,
+  noLeader: true,
+  stopped: true,
+};
 
 /** On the wire, zero stands for no id. */
 export function optionalId(id: string): string | undefined {
@@ -67,4 +78,9 @@ export function transferFromProto(result: proto.TransferLeadershipResult): Trans
     leaderId: optionalId(result.leaderId),
     term: result.term,
   };
+}
+
+/** Whether `text` names a reason that this version knows. */
+function isTransferReason(text: string): text is TransferReason {
+  return Object.hasOwn(TRANSFER_REASONS, text);
 }
