@@ -39,11 +39,14 @@ export async function convertedWatch(storage: Storage, watch: ConvertedWatch): P
   if (reader().conversion.webhook === undefined) {
     return convertedLocally(await storage.watch(request), reader);
   }
-  if (!selectsAfterConversion(reader(), request.predicate)) {
-    return convertedInBatches(await storage.watch(request), watch, everything);
-  }
-  const all = await storage.watch({ ...request, predicate: everything });
-  return convertedInBatches(all, watch, request.predicate);
+  const [before, after] = selectsAfterConversion(reader(), request.predicate)
+    ? [everything, request.predicate]
+    : [request.predicate, everything];
+  const afterInitialEvents = (): void => ahead.mark(() => request.afterInitialEvents?.());
+  const events = await storage.watch({ ...request, predicate: before, afterInitialEvents });
+  const source = events[Symbol.asyncIterator]();
+  const ahead = new ReadAhead(source);
+  return convertedInBatches(source, ahead, watch, after);
 }
 
 /** A new default changes what a field selects without any event, so the client must relist. */
@@ -78,12 +81,11 @@ function convertedLocally(events: Events, reader: () => VersionReader): Events {
 }
 
 async function* convertedInBatches(
-  events: Events,
+  source: AsyncIterator<StorageWatchEvent>,
+  ahead: ReadAhead,
   { request, reader, end }: ConvertedWatch,
   predicate: SelectionPredicate,
 ): Events {
-  const source = events[Symbol.asyncIterator]();
-  const ahead = new ReadAhead(source);
   try {
     for (let batch = await ahead.take(); batch.length > 0; batch = await ahead.take()) {
       yield* await convertBatch(batch, reader(), predicate, request);

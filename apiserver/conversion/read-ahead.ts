@@ -12,6 +12,9 @@ export class ReadAhead {
   #bytes = 0;
   /** The last read, which is kept if the source has ended or failed. */
   #reading: Promise<void> | undefined;
+  #isConsumerWaiting = false;
+  /** A callback, and how many calls of `take` must pass before the one that runs it. */
+  #mark: { readonly reached: () => void; takes: number } | undefined;
 
   constructor(source: AsyncIterator<StorageWatchEvent>) {
     this.#source = source;
@@ -19,13 +22,23 @@ export class ReadAhead {
 
   /** Waits for at least one event. Returns none at the end, and rejects if the source failed. */
   async take(): Promise<readonly StorageWatchEvent[]> {
+    if (this.#mark !== undefined && this.#mark.takes-- === 0) this.#mark.reached();
+    this.#isConsumerWaiting = true;
     this.#fill();
     if (this.#events.length === 0) await this.#reading;
+    this.#isConsumerWaiting = false;
     const events = this.#events;
     this.#events = [];
     this.#bytes = 0;
     this.#fill();
     return events;
+  }
+
+  /** Calls `reached` when the consumer has handled all events so far, and asks for more. */
+  mark(reached: () => void): void {
+    const isEmpty = this.#events.length === 0;
+    if (this.#isConsumerWaiting && isEmpty) reached();
+    else this.#mark = { reached, takes: this.#isConsumerWaiting || isEmpty ? 0 : 1 };
   }
 
   #fill(): void {

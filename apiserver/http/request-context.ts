@@ -28,7 +28,7 @@ export interface RequestContext {
   readonly signal: AbortSignal;
   /** Whose share of the thread the request uses. */
   readonly flow: Flow;
-  /** Keeps the request's seat after the response has started, until the result is called. */
+  /** For a watch: keeps its seat until the result is called, after its initial events. */
   readonly keepSeat: (() => () => void) | undefined;
   /** Tell the client how its request was classified, on failures too. */
   readonly flowHeaders: Readonly<Record<string, string>> | undefined;

@@ -108,12 +108,13 @@ t.test('short steps share slots', async (t) => {
 t.test('the requests of a sole flow share slots, but not beside those of another', async (t) => {
   const thread = new Thread();
   const { scheduler } = thread;
-  const groupsOf = async (...keys: string[]): Promise<number[]> => {
+  const groupsOf = async (stepMs: number, ...keys: string[]): Promise<number[]> => {
     const groups: number[] = [];
     let begun = 0;
     const request = async (key: string): Promise<void> => {
       await scheduler.flow(LEVEL, key).turn();
       begun++;
+      thread.nowMs += stepMs;
       await Promise.resolve();
       if (begun > 0) groups.push(begun);
       begun = 0;
@@ -126,8 +127,10 @@ t.test('the requests of a sole flow share slots, but not beside those of another
     await own;
     return groups;
   };
-  t.strictSame(await groupsOf('a'), [8, 8, 4]);
-  t.strictSame(await groupsOf('a', 'b'), Array(20).fill(1));
+  t.strictSame(await groupsOf(1, 'a'), [1, 8, 8, 3]);
+  t.strictSame(await groupsOf(5, 'b'), [1, ...Array<number>(9).fill(2), 1], 'as many as fit');
+  t.strictSame(await groupsOf(30, 'c'), Array(20).fill(1));
+  t.strictSame(await groupsOf(1, 'a', 'b'), Array(20).fill(1));
 });
 
 t.test('a flow gets the same time however many pieces of work it has, of any size', async (t) => {

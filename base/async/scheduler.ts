@@ -22,7 +22,7 @@ import { OwnWork } from './own-work';
 /** A request needs several turns, so its latency is a multiple of their length. */
 const TURN_MS = 5;
 const SLICE_MS = 2;
-/** The slice of requests that share a slot. */
+/** Requests share a slot as long as they fit into this time, by the cost of the last ones. */
 const SHARED_SLICE_MS = 10;
 /** A garbage collection or a preemption during a slice must not cost its flow many turns. */
 const CHARGE_MS_MAX = 2 * TURN_MS;
@@ -105,7 +105,8 @@ interface Slice {
   readonly level: Turn<FairQueue<Waiter>>;
   readonly flow: Turn<Waiter>;
   readonly startMs: number;
-  readonly endMs: number;
+  /** How many waiters share the slot. */
+  readonly count: number;
 }
 
 /** The slots of one turn. */
@@ -119,8 +120,9 @@ interface Slots {
 /** The scheduler of one thread. Its queue is bounded by the concurrency of its callers. */
 export class Scheduler {
   readonly #clock: SliceClock;
-  /** The queues of the levels that have waiters: by name, and once each in the order of turns. */
+  /** The queues of the busy levels, by name. */
   readonly #queues = new Map<string, FairQueue<Waiter>>();
+  /** Holds each queue that is not empty, once. */
   readonly #levels = new FairQueue<FairQueue<Waiter>>();
   readonly #own = new OwnWork();
   #waiting = 0;
@@ -132,6 +134,8 @@ export class Scheduler {
   #nextSlots: Slots | undefined;
   #slice: Slice | undefined;
   #untimedSteps = 0;
+  /** The flow whose steps had the latest slot for steps, and what each of them cost. */
+  #lastSteps: { readonly name: FlowName; readonly ms: number } | undefined;
   /** The latest slot that short steps wait for. */
   #shared: { readonly name: FlowName; readonly slot: Promise<void>; steps: number } | undefined;
 
@@ -231,7 +235,8 @@ export class Scheduler {
   /** Until when a flow may run without waiting for a slot. */
   #endMs(name: FlowName): number {
     const slice = this.#slice;
-    if (slice !== undefined && isSame(slice.flow.value.name, name)) return slice.endMs;
+    if (slice !== undefined && isSame(slice.flow.value.name, name))
+      return slice.startMs + (slice.count > 1 ? SHARED_SLICE_MS : SLICE_MS);
     if (this.#waiting > 0) return -Infinity;
     this.#isBegunAtOnce ||= this.#turnEndMs === undefined;
     return this.#useTurn();
@@ -267,10 +272,8 @@ export class Scheduler {
     return new Promise((resume) => {
       const waiter: Waiter = { name, kind: level.isOwn === true ? 'own' : kind, resume };
       let queue = this.#queues.get(level.name);
-      if (queue === undefined) {
-        this.#queues.set(level.name, (queue = new FairQueue()));
-        this.#levels.push(level.name, 0, queue, level.weight);
-      }
+      if (queue === undefined) this.#queues.set(level.name, (queue = new FairQueue()));
+      if (queue.isEmpty) this.#levels.push(level.name, 0, queue, level.weight);
       queue.push(key, 0, waiter);
       this.#count(waiter, 1);
       this.#addSlots();
@@ -291,13 +294,7 @@ export class Scheduler {
 
   #onSlot(slots: Slots): void {
     const nowMs = this.#clock.monotonicMs();
-    const ended = this.#slice;
-    this.#slice = undefined;
-    if (ended !== undefined) {
-      const ms = Math.min(Math.max(nowMs - ended.startMs, CHARGE_MS_MIN), CHARGE_MS_MAX);
-      ended.level.value.charge(ended.flow, ms);
-      this.#levels.charge(ended.level, ms);
-    }
+    if (this.#slice !== undefined) this.#endSlice(this.#slice, nowMs);
     this.#own.check();
     if (--slots.count === 0) {
       if (this.#waiting > 0) this.#addSlots();
@@ -314,21 +311,37 @@ export class Scheduler {
   #beginSlice(level: Slice['level'], startMs: number): number {
     const queue = level.value;
     const turn = queue.take() as Turn<Waiter>;
-    const isAlone = turn.flow.size + 1 === this.#waiting - this.#own.waiting;
-    const countMax = isAlone && isStep(turn.value) ? UNTIMED_STEPS_MAX : 1;
+    const countMax = this.#sharersMax(turn);
     let count = 0;
     for (let waiter: Waiter | undefined = turn.value; waiter !== undefined;) {
       this.#count(waiter, -1);
       waiter.resume();
       waiter = ++count < countMax ? queue.takeNext(turn, isStep) : undefined;
     }
-    const endMs = startMs + (count > 1 ? SHARED_SLICE_MS : SLICE_MS);
-    this.#slice = { level, flow: turn, startMs, endMs };
+    this.#slice = { level, flow: turn, startMs, count };
     this.#shared = undefined;
     const { name, weight } = turn.value.name.level;
-    if (queue.isEmpty) this.#queues.delete(name);
-    else this.#levels.push(name, 0, queue, weight);
+    if (!queue.isEmpty) this.#levels.push(name, 0, queue, weight);
     return count;
+  }
+
+  /** How many waiters may share the slot of this one. */
+  #sharersMax({ value, flow }: Turn<Waiter>): number {
+    const last = this.#lastSteps;
+    if (!isStep(value) || last === undefined || !isSame(last.name, value.name)) return 1;
+    const isAlone = flow.size + 1 === this.#waiting - this.#own.waiting;
+    return isAlone ? Math.min(Math.round(SHARED_SLICE_MS / last.ms), UNTIMED_STEPS_MAX) : 1;
+  }
+
+  #endSlice({ level, flow, startMs, count }: Slice, nowMs: number): void {
+    const { name } = flow.value;
+    const ms = Math.max(nowMs - startMs, CHARGE_MS_MIN);
+    const charge = Math.min(ms, count * CHARGE_MS_MAX);
+    this.#slice = undefined;
+    if (isStep(flow.value)) this.#lastSteps = { name, ms: ms / count };
+    level.value.charge(flow, charge);
+    this.#levels.charge(level, charge);
+    if (level.value.isEmpty) this.#queues.delete(name.level.name);
   }
 }
 

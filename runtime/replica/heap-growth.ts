@@ -57,7 +57,7 @@ export function limitHeapGrowth(): void {
 
 /**
  * Applies an API server's limit to this process: the larger the old generation, the less it may
- * grow. A small one and the young one keep V8's sizes, since limits there cost a tenth of the rate.
+ * grow. A small one and the young one keep V8's sizes, since limits there lower the rate.
  */
 export function limitApiServerHeap(): void {
   collectBuffersYoung();
@@ -65,6 +65,7 @@ export function limitApiServerHeap(): void {
   // With 0, V8 chooses.
   let current = 0;
   new PerformanceObserver(() => {
+    // Garbage counts too: the setting must be in force before the full collection that reads it.
     const bytes = getHeapStatistics().used_heap_size;
     const percent = API_GROWTH.find(({ fromBytes }) => bytes >= fromBytes)?.percent ?? 0;
     if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`);

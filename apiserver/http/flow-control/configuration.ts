@@ -18,7 +18,7 @@ const EXEMPT_WEIGHT_MIN = 100;
 const SEATS_MAX = 1e9;
 /** One flow can then hold 8/9 of a level's seats. */
 const FLOW_SEATS_PER_FREE_SEAT = 8;
-/** The levels that renew the Leases of Nodes and of the control plane's leaders. */
+/** The levels of the Nodes' Leases and status, and of the Leases of the control plane's leaders. */
 const RENEWING_LEVELS = new Set(['node-high', 'leader-election']);
 /**
  * Kubernetes' shares suit many threads, where renewals need only a part of the server. On one

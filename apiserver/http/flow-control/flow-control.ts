@@ -7,8 +7,8 @@
  * for exempt requests too. A request keeps its seat while it waits for its turn. A flood therefore
  * fills its seats and then its queue, however cheap each request is.
  *
- * Under overload, renewals of Leases go first, a request waits while it can still finish in time,
- * and one whose deadline has passed is dropped at its next turn.
+ * Under overload, renewals of Leases go first. A request waits while it can still finish in time,
+ * up to its queue's limit, and one whose deadline has passed is dropped at its next turn.
  *
  * Some requests take no seat, and so are never rejected: long-running ones, which would hold it
  * indefinitely (T30), and probes, whose failure would get a busy server restarted. A watch with
@@ -130,7 +130,7 @@ export class FlowControl {
   }
 
   async #serve(ticket: Ticket, next: Handler): Promise<ApiResponse> {
-    const { clock, limits, slowCalls } = this.#parts;
+    const { clock, slowCalls } = this.#parts;
     const { context, schema, flowName, kind, isLimited } = ticket;
     const meters = [this.#meterOf(schema)];
     if (isLimited && kind !== undefined) meters.push(this.#metrics.kinds[kind]);
@@ -148,27 +148,26 @@ export class FlowControl {
       return this.#rejection(context, seating.retryAfterSeconds);
     }
     // The seats of an administrator's level limit its calls of webhooks too.
-    const mayLeaveSeat = isLimited && schema.level.isDefault;
-    const forget = mayLeaveSeat
-      ? slowCalls.hold(context.signal, flowName, seating.release)
-      : undefined;
-    const { flow } = context;
-    const seat = { isKept: false };
+    const forWebhook = schema.level.isDefault ? seating.release : seating.releaseShared;
+    const forget =
+      isLimited && forWebhook ? slowCalls.hold(context.signal, flowName, forWebhook) : undefined;
+    const seat = { isKept: false, isLeft: false };
     const leave = (): void => {
-      if (flow instanceof WatchFlow) flow.endInitialEvents();
+      if (seat.isLeft) return;
+      seat.isLeft = true;
+      count(startedMs === undefined ? 'waiting' : 'executing', -1);
+      if (startedMs !== undefined) {
+        const ms = clock.monotonicMs() - startedMs;
+        for (const meter of meters) meter.executed(ms, context.info.verb === 'watch');
+      }
       seating.release();
     };
     context.keepSeat = () => {
-      seat.isKept = true;
-      // A client that reads slowly must not hold its seat for longer than other requests can.
-      const cancel = isLimited ? clock.after(limits.requestTimeoutMs, seating.release) : undefined;
-      return () => {
-        cancel?.();
-        leave();
-      };
+      seat.isKept = isLimited;
+      return this.#keep(ticket, leave);
     };
     try {
-      const turn = flow.turn(context.signal);
+      const turn = context.flow.turn(context.signal);
       if (turn !== undefined) await turn;
       startedMs = turn === undefined && seating === taken ? arrivedMs : clock.monotonicMs();
       count('waiting', -1);
@@ -176,14 +175,21 @@ export class FlowControl {
       for (const meter of meters) meter.dispatched(startedMs - arrivedMs);
       return await next(context);
     } finally {
-      count(startedMs === undefined ? 'waiting' : 'executing', -1);
-      if (startedMs !== undefined) {
-        const ms = clock.monotonicMs() - startedMs;
-        for (const meter of meters) meter.executed(ms, context.info.verb === 'watch');
-      }
       forget?.();
       if (!seat.isKept) leave();
     }
+  }
+
+  /** Returns what a watch calls after its initial events. */
+  #keep({ context: { flow }, isLimited }: Ticket, leave: () => void): () => void {
+    const { clock, limits } = this.#parts;
+    // A client that reads slowly must not hold its seat for longer than other requests can.
+    const cancel = isLimited ? clock.after(limits.requestTimeoutMs, leave) : undefined;
+    return () => {
+      if (flow instanceof WatchFlow) flow.endInitialEvents();
+      cancel?.();
+      leave();
+    };
   }
 
   #rejection({ info }: RequestContext, retryAfterSeconds: number): ApiResponse {
@@ -205,7 +211,7 @@ export class FlowControl {
   }
 
   #take({ context, schema: { level }, flowName, kind }: Ticket): Eventual<Seating> {
-    const { hasPriorityAndFairness, isTestServer, givenLimits } = this.#parts;
+    const { clock, hasPriorityAndFairness, isTestServer, givenLimits } = this.#parts;
     const { signal, user } = context;
     const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isDefault);
     const givenLength = givenLimits.requestsQueuedPerUserMax ?? givenLimits.requestsQueuedMax;
@@ -219,9 +225,11 @@ export class FlowControl {
         })
       : NO_SEAT;
     if (kind === undefined || this.#kindLevels.length === 0) return ofLevel;
-    return both(ofLevel, () =>
-      this.#kindSeats.take(kind, user.name, signal, { waitMsMax, excessMax }),
-    );
+    const endMs = clock.monotonicMs() + waitMsMax;
+    return both(ofLevel, () => {
+      const patience = { waitMsMax: endMs - clock.monotonicMs(), excessMax };
+      return this.#kindSeats.take(kind, user.name, signal, patience);
+    });
   }
 
   #meterOf(schema: FlowSchema): SchemaMeter {
@@ -281,5 +289,5 @@ async function both(taken: Eventual<Seating>, take: () => Eventual<Seating>): Pr
     second.release();
     first.release();
   };
-  return { kind: 'seated', release };
+  return { kind: 'seated', release, releaseShared: second.release };
 }

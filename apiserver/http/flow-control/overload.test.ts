@@ -86,6 +86,8 @@ t.test('a watch holds a seat until it has sent its initial events', async (t) =>
     const first = await open();
     t.equal(await statusOf(), 429, url);
     t.equal((await api.get(CACHED, as('jail'))).status, 429, 'lists share the seat');
+    const { text } = await api.get('/metrics');
+    t.match(text, 'current_executing_seats{priority_level="jail",flow_schema="jail"} 1\n');
     const resumed = `${CM}?watch=1&resourceVersion=${json.metadata.resourceVersion}`;
     t.equal(await statusOf(resumed), 200, 'a resumed watch needs none (T30)');
     t.equal((await first.next()).type, 'ADDED');
@@ -126,6 +128,7 @@ t.test("a request of an administrator's level keeps its seat at a slow webhook",
   const responded = new Promise<void>((resolve) => (respond = resolve));
   let calls = 0;
   const api = await startTestApi(t, {
+    limits: { writeRequestsInFlightMax: 1 },
     authorizer: ({ webhooks }) => ({
       authorize: async ({ verb }, signal) => {
         if (verb === 'delete') {
@@ -139,6 +142,7 @@ t.test("a request of an administrator's level keeps its seat at a slow webhook",
   await confine(api, 'jail', ONE_SEAT);
   const remove = (user: string) => api.call('DELETE', `${CM}/a`, { headers: as(user) });
   const waiting = [remove('jail'), remove('quiet')];
+  // The first gives up the server's one seat for writes.
   await api.until(() => Promise.resolve(calls === 2));
   api.clock.advance(1_000);
   const second = remove('jail');

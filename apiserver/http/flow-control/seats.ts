@@ -54,7 +54,12 @@ type Reason = 'concurrency-limit' | 'queue-full' | 'time-out' | 'cancelled';
 
 /** The outcome of a request for a seat. Only the first call of `release` counts. */
 export type Seating =
-  | { readonly kind: 'seated'; readonly release: () => void }
+  | {
+      readonly kind: 'seated';
+      readonly release: () => void;
+      /** Releases only the further seat that is shared among all levels, if there is one. */
+      readonly releaseShared?: () => void;
+    }
   | { readonly kind: 'rejected'; readonly reason: Reason; readonly retryAfterSeconds: number };
 
 /** What one request changes about the limits of its queue. */
