@@ -6,6 +6,7 @@
  *   → authentication → audit → impersonation → injected faults → priority and fairness
  *   → authorization → router (decoding, admission, store)
  */
+import { LRUCache } from 'lru-cache';
 import type { Flow, Level } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
@@ -68,7 +69,8 @@ export interface PipelineParts extends FlowControlParts {
 }
 
 interface TimedParts extends PipelineParts {
-  readonly common: CommonDeadline;
+  /** The deadlines of all requests with the same timeout. */
+  readonly deadlines: (timeoutMs: number) => CommonDeadline;
   readonly storeSilence: StoreSilence;
 }
 
@@ -83,14 +85,21 @@ const NOT_AUTHORIZED: RequestContext['authorize'] = () =>
 /** The level of requests that no stage has classified. */
 const UNCLASSIFIED: Level = { name: 'requests', weight: 100 };
 
+/** Clients use few different timeouts. An evicted one's timer still serves its requests. */
+const TIMEOUTS_MAX = 32;
+
 /** Builds the request pipeline, with `router` as its last stage. */
 export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   const meter = new RequestMeter(parts);
   const flowControl = new FlowControl(parts);
   const { clock, limits, storeSilentMs } = parts;
+  const deadlines = new LRUCache<number, CommonDeadline>({
+    max: TIMEOUTS_MAX,
+    memoMethod: (timeoutMs) => new CommonDeadline(clock, timeoutMs),
+  });
   const timed = {
     ...parts,
-    common: new CommonDeadline(clock, limits.requestTimeoutMs),
+    deadlines: (timeoutMs: number) => deadlines.memo(timeoutMs),
     storeSilence: new StoreSilence(clock, limits.storeSilenceMsMax, storeSilentMs),
   };
   const stages: readonly Stage[] = [
@@ -207,13 +216,13 @@ function shutdownGate(
 
 /** Responds with 504 if the request exceeds its timeout, and stops waiting for its work (K41). */
 function deadline(
-  { clock, limits, metrics, isKnown, common, storeSilence }: TimedParts,
+  { limits, metrics, isKnown, deadlines, storeSilence }: TimedParts,
   context: OpenContext,
   next: Handler,
 ): Promise<ApiResponse> {
   if (isLongRunning(context.info)) return next(context);
   const askedMs = requestedTimeoutMs(context) ?? Infinity;
-  const own = askedMs < limits.requestTimeoutMs ? new CommonDeadline(clock, askedMs) : common;
+  const own = deadlines(Math.min(askedMs, limits.requestTimeoutMs));
   // Deriving a signal costs a third of a GET on Node.js 20, and a GET has no write to cancel.
   const needsSignal = context.info.verb !== 'get' && context.request.abortsOnTimeout !== true;
   const { abort, release } = needsSignal ? cancellable(context) : NO_CANCELLATION;

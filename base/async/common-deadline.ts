@@ -62,13 +62,13 @@ export class CommonDeadline {
   #look(): void {
     this.#hasTimer = false;
     const nowMs = this.#clock.monotonicMs();
-    this.#forgetOver();
-    for (const due of this.#dues) {
-      const { expire, dueMs } = due;
-      if (dueMs > nowMs) {
-        this.#wait(dueMs - nowMs);
-        return;
-      }
+    // Under overload this runs every millisecond, so it must not visit the later operations.
+    const first = this.#dues.findIndex((due) => due.expire !== undefined && due.dueMs > nowMs);
+    const over = this.#dues.splice(0, first === -1 ? this.#dues.length : first);
+    const [next] = this.#dues;
+    if (next !== undefined) this.#wait(next.dueMs - nowMs);
+    for (const due of over) {
+      const { expire } = due;
       this.end(due);
       expire?.();
     }
