@@ -239,6 +239,7 @@ t.test('version, root, discovery and OpenAPI are served (K57 to K63)', async (t)
   t.ok((await api.get('/')).json.paths.includes('/openapi/v3'));
   t.match((await api.get('/api/v1')).json, { kind: 'APIResourceList' });
   t.match((await api.get('/openapi/v3')).json.paths['api/v1'], { serverRelativeURL: /hash=/ });
+  t.equal((await api.get('/version')).text.at(-1), '}');
   t.equal((await api.post('/version', {})).status, 405);
 });
 

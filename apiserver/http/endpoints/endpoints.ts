@@ -67,7 +67,10 @@ export function versionEndpoint(gates: FeatureGates): NonResourceEndpoint {
     if (context.info.path !== '/version') return Promise.resolve(undefined);
     const representation = representationFor(context, PLAIN);
     const response = documentResponse(context, representation, { status: 200, document });
-    return Promise.resolve(onlyGet(context.request, response));
+    // k8s: unlike other JSON responses, this one has no final newline.
+    const isJson = representation.mediaType === 'application/json';
+    const body = isJson ? (response.body as Uint8Array).subarray(0, -1) : response.body;
+    return Promise.resolve(onlyGet(context.request, { ...response, body }));
   };
 }
 
