@@ -212,7 +212,7 @@ t.test("an administrator's levels limit requests, on a test server too", async (
   }
 });
 
-t.test('a request waits for a seat for 0.7 of its timeout, and 15 s at most', async (t) => {
+t.test('a request waits for a seat while it can still finish, and 15 s at most', async (t) => {
   let release = (): void => undefined;
   const held = new Promise<void>((resolve) => (release = resolve));
   const authorize: Authorizer['authorize'] = async ({ user }) => {
@@ -224,14 +224,16 @@ t.test('a request waits for a seat for 0.7 of its timeout, and 15 s at most', as
   const seated = api.get(CACHED, as('slow'));
   await settle();
   const ended: string[] = [];
-  for (const timeout of ['10s', '5m'])
+  for (const timeout of ['1s', '10s', '5m'])
     void api
       .get(`${CACHED}&timeout=${timeout}`)
       .then(({ status }) => ended.push(`${timeout} ${status}`));
   for (const [ms, expected] of [
-    [6_999, []],
+    [699, []],
+    [1, ['1s 429']],
+    [7_799, []],
     [1, ['10s 429']],
-    [7_999, []],
+    [6_499, []],
     [1, ['5m 429']],
   ] as const) {
     await settle();

@@ -53,10 +53,10 @@ const KIND_LIMITS: readonly (keyof ApiServerLimits)[] = [
 const EXCESS_READS_MAX = 20_000;
 
 /**
- * A request may wait for a seat for this part of its timeout. The rest is for its turns and the
- * store. Rejecting it sooner adds load, since a rejection costs half a write, and is retried.
+ * What a seated request needs under overload, for its turns and the store: this long, or this part
+ * of a short timeout. Until then it waits, since a rejection costs half a write, and is retried.
  */
-const WAIT_SHARE = 0.7;
+const FINISH = { msMax: 1_500, share: 0.3 } as const;
 
 const NO_SEAT: Seating = { kind: 'seated', release: () => undefined };
 
@@ -216,8 +216,8 @@ export class FlowControl {
     const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isDefault);
     const givenLength = givenLimits.requestsQueuedPerUserMax ?? givenLimits.requestsQueuedMax;
     const excessMax = kind !== 'mutating' && givenLength === undefined ? EXCESS_READS_MAX : 0;
-    const timeoutMs = kind === undefined ? undefined : requestedTimeoutMs(context);
-    const waitMsMax = WAIT_SHARE * (timeoutMs ?? Infinity);
+    const timeoutMs = (kind === undefined ? undefined : requestedTimeoutMs(context)) ?? Infinity;
+    const waitMsMax = timeoutMs - Math.min(FINISH.share * timeoutMs, FINISH.msMax);
     const ofLevel = hasLimit
       ? this.#levelSeats.take(level.name, flowName, signal, {
           waitMsMax,
