@@ -1,5 +1,5 @@
 /** The settings of a process that runs a replica, however it was started. */
-import { limitHeapGrowth } from '../runtime/replica/heap-growth';
+import { limitHeapGrowth } from '../runtime/process-tuning';
 
 /** Call it before the first asynchronous file operation, which starts libuv's thread pool. */
 export function tuneReplicaProcess(): void {

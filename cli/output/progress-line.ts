@@ -1,7 +1,7 @@
 /** Progress of a long-running command. */
 import { RealClock } from '../../base/node';
 import { withExtendedTimeout } from '../../runtime/etcd/member/systemd';
-import { collectBuffersYoung } from '../../runtime/replica/heap-growth';
+import { collectBuffersYoung } from '../../runtime/process-tuning';
 import { describeProgress, loggedProgress, type OnProgress } from '../../store/backup/progress';
 
 /** A line on stderr that is updated in place. Prints nothing unless stderr is a terminal. */

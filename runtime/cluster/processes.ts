@@ -4,6 +4,7 @@ import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import { LOG_SETTINGS } from '../cluster-settings';
 import type { DataPaths } from '../data-dir/data-directory';
+import { API_SERVER_FLAGS, API_SERVER_MALLOC_ENV, REPLICA_MALLOC_ENV } from '../process-tuning';
 import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
 import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../store-settings';
 import type { ChildSpec } from './supervisor/child-process';
@@ -80,37 +81,13 @@ function withName(file: string, name: string): string {
   return `${file.slice(0, file.length - extension.length)}-${name}${extension}`;
 }
 
-/**
- * Each request frees many small blocks, which glibc would merge before every large allocation. Of
- * two settings the later one counts, so the user's own come last.
- */
-const GLIBC_TUNABLES = ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']
-  .concat(process.env['GLIBC_TUNABLES'] ?? [])
-  .join(':');
-
-/**
- * Under load, V8 takes some objects of a request for long-lived and allocates them in the old
- * generation, from where they keep the rest alive. Node.js does not start with a flag that V8 has
- * dropped, so only versions known to have this one get it.
- */
-const API_SERVER_FLAGS =
-  Number.parseInt(process.versions.node) <= 24 && !('Bun' in globalThis || 'Deno' in globalThis)
-    ? ['--no-allocation-site-pretenuring']
-    : [];
-
 /** Added to a replica's inherited environment; undefined removes a variable. */
 const REPLICA_ENV: ChildSpec['env'] = {
   // LevelDB's reads share libuv's pool with everything else that is asynchronous (R91).
   UV_THREADPOOL_SIZE: '16',
   // It trusts the cluster's own authority alone, and Node takes 0.1 s to read those of a system.
   NODE_EXTRA_CA_CERTS: undefined,
-  // Node reads sockets into pieces of 64 KiB, of which a few bytes may live on in the log, and the
-  // frames of many writes have half of that. With glibc's defaults what is free of them stays with
-  // the process, 80 MB after many writes.
-  MALLOC_ARENA_MAX: process.env['MALLOC_ARENA_MAX'] ?? '2',
-  MALLOC_MMAP_THRESHOLD_: process.env['MALLOC_MMAP_THRESHOLD_'] ?? '32768',
-  MALLOC_TRIM_THRESHOLD_: process.env['MALLOC_TRIM_THRESHOLD_'] ?? '131072',
-  GLIBC_TUNABLES,
+  ...REPLICA_MALLOC_ENV,
 };
 
 /** A process of either role; `args` are added to the common ones. */
@@ -126,7 +103,7 @@ function processSpec(
     name,
     role,
     args: () => [...flags, ...nodeArgs, role, '--data-dir', paths.root, ...log, ...args()],
-    env: role === 'replica' ? REPLICA_ENV : { GLIBC_TUNABLES },
+    env: role === 'replica' ? REPLICA_ENV : API_SERVER_MALLOC_ENV,
     logFile: join(paths.logs, `${name}.log`),
   };
 }

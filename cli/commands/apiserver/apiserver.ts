@@ -4,7 +4,7 @@ import {
   type StartApiServerOptions,
 } from '../../../runtime/apiserver/start-apiserver';
 import type { LogOptions } from '../../../runtime/options';
-import { limitApiServerHeap } from '../../../runtime/replica/heap-growth';
+import { limitApiServerHeap } from '../../../runtime/process-tuning';
 import { runService } from '../../run-service';
 
 /** Runs an API server until it is told to stop. */

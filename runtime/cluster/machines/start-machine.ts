@@ -3,6 +3,7 @@
  * own process and restarted if it exits. The machine is ready once its API server is and its own
  * replica has joined a quorum; the API server alone could be served by the other replicas.
  */
+import { deferred } from '../../../base/async/deferred';
 import { CommandError } from '../../../base/failure';
 import { formatAddress, type HostPort } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
@@ -79,8 +80,7 @@ function supervise(
   { clock, logger }: ServiceContext,
   defer: Defer,
 ): { readonly supervisor: Supervisor; readonly removed: Promise<never> } {
-  let reject: (error: Error) => void;
-  const removed = new Promise<never>((_resolve, rejectWith) => (reject = rejectWith));
+  const { promise: removed, reject } = deferred<never>();
   const supervisor = new Supervisor({
     clock,
     restart: true,

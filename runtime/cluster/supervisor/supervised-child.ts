@@ -10,6 +10,7 @@
  * failure, whenever the message changes, and then at the 8th, 16th, 32nd … try, not at each.
  * A child that was told to exit stays down until `start`.
  */
+import { backoff } from '../../../base/backoff';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { BackupStatus } from '../backups/status';
 import type { ChildPlaces } from './child-channel';
@@ -271,7 +272,7 @@ export class SupervisedChild {
   #delayMs(): number {
     if (this.#failures === 1 && this.isReady) return 0;
     const { firstMs, maxMs } = this.#backoff;
-    return Math.min(maxMs, firstMs * 2 ** Math.min(20, this.#failures - 1));
+    return backoff({ first: firstMs, max: maxMs }, this.#failures - 1);
   }
 
   #report(what: string): void {

@@ -5,7 +5,7 @@ import { keepOwner } from '../../../../base/node/keep-owner';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields, Logger } from '../../../../base/ports/logger';
-import { replicaThreadLimits } from '../../../replica/heap-growth';
+import { replicaThreadLimits } from '../../../process-tuning';
 import type { RaftLogger } from '../../raft/options';
 import type { Failure, MemberHost } from './member-host';
 import type { MemberPlan } from './plan';

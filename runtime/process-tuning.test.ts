@@ -1,11 +1,11 @@
-/** V8 obeys the limits on a replica's heap, and a user's flags win. */
+/** V8 obeys the limits on the heaps of replicas and API servers, and a user's flags win. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 
 const MIB = 1024 * 1024;
-const MODULE = `require(${JSON.stringify(join(__dirname, 'heap-growth.js'))})`;
+const MODULE = `require(${JSON.stringify(join(__dirname, 'process-tuning.js'))})`;
 
 /** Allocates 100 MiB that survive a collection each, and prints the largest semi-space. */
 const LOAD = `(async () => {

@@ -1,7 +1,7 @@
 /**
- * Limits the garbage that V8 lets a replica or an API server accumulate. A replica has about 30 MiB
- * of live objects, but V8 sizes its heap for the machine: under load, Node.js 24 grows the young
- * generation to 128 MiB, and both 20 and 24 grow the old one to four times what is live.
+ * The settings of V8 and malloc for keelson's own processes. Most limit garbage. A replica has
+ * about 30 MiB of live objects, but V8 sizes its heap for the machine: under load, Node.js 24 grows
+ * the young generation to 128 MiB, and both 20 and 24 grow the old one to four times what is live.
  *
  * A running process cannot set a maximum size, but V8 reads its growth factors each time it grows.
  * They change only under load, because any V8 flag invalidates the code caches that a start uses.
@@ -26,6 +26,38 @@ const API_GROWTH = [
  * and V8 at most doubles an old generation whose limit is below 2 GiB. The program's V8 flags win.
  */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 48, maxOldGenerationSizeMb: 2_000 };
+
+/**
+ * Each request frees many small blocks, which glibc would merge before every large allocation. Of
+ * two settings the later one counts, so the user's own come last.
+ */
+const GLIBC_TUNABLES = ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']
+  .concat(process.env['GLIBC_TUNABLES'] ?? [])
+  .join(':');
+
+/** The malloc settings of an API server. */
+export const API_SERVER_MALLOC_ENV: Readonly<Record<string, string>> = { GLIBC_TUNABLES };
+
+/**
+ * The malloc settings of a replica. Node.js reads sockets into buffers of 64 KiB, of which a few
+ * bytes may live on in the log. With glibc's defaults, the freed ones keep 80 MB in the process.
+ */
+export const REPLICA_MALLOC_ENV: Readonly<Record<string, string>> = {
+  MALLOC_ARENA_MAX: process.env['MALLOC_ARENA_MAX'] ?? '2',
+  MALLOC_MMAP_THRESHOLD_: process.env['MALLOC_MMAP_THRESHOLD_'] ?? '32768',
+  MALLOC_TRIM_THRESHOLD_: process.env['MALLOC_TRIM_THRESHOLD_'] ?? '131072',
+  GLIBC_TUNABLES,
+};
+
+/**
+ * Under load, V8 takes some objects of a request for long-lived and allocates them in the old
+ * generation, from where they keep the rest alive. Node.js does not start with a flag that V8 has
+ * dropped, so only versions known to have this one get it.
+ */
+export const API_SERVER_FLAGS: readonly string[] =
+  Number.parseInt(process.versions.node) <= 24 && !('Bun' in globalThis || 'Deno' in globalThis)
+    ? ['--no-allocation-site-pretenuring']
+    : [];
 
 /**
  * The limits of a replica's thread. They replace those of Node.js, so there are none if the program
