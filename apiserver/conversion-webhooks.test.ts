@@ -1,5 +1,6 @@
 /** Conversion webhooks through the whole API. `diff:kubernetes` compares them with upstream. */
 import t from 'tap';
+import { deferred } from '../base/async/deferred';
 import { utf8 } from '../base/encoding/bytes';
 import { objectAt, objectsAt, textAt } from './machinery/fields';
 import { BROKEN_CONVERTERS, withObjects } from './test-support/broken-converters';
@@ -92,6 +93,26 @@ t.test('K6: a watch misses no write that follows its 200, whatever serves it', a
       await watch.close();
     }
   }
+});
+
+t.test('K71: a watch gives up its seat while its first conversion hangs', async (t) => {
+  const { v1, v2, widget, respond } = await install();
+  await api.post(v1, widget('v1', 'a'));
+  const released = deferred();
+  respond(({ json }) => released.promise.then(() => convertWidgets(json)));
+  const watch = await api.watch(`${v2}?watch=1`, {
+    headers: { 'x-user': 'system:node:a,system:nodes' },
+  });
+  const event = watch.next();
+  const holds = async (seats: number) =>
+    (await api.get('/metrics')).text.includes(
+      `current_executing_seats{priority_level="system",flow_schema="system-nodes"} ${seats}\n`,
+    );
+  t.ok(await holds(1));
+  await api.until(() => holds(0));
+  released.resolve();
+  t.equal((await event).type, 'ADDED');
+  await watch.close();
 });
 
 t.test('every write is validated in its own version and stored converted', async (t) => {

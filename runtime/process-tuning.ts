@@ -69,8 +69,8 @@ export function replicaThreadLimits(): ResourceLimits {
 }
 
 /**
- * Applies a replica's limits to this process, which must not be a user's program. A generation that the
- * user has sized with a flag of Node.js is left alone.
+ * Applies a replica's limits to this process, which must not be a user's program. A generation
+ * that the user has sized with a flag of Node.js is left alone.
  */
 export function limitHeapGrowth(): void {
   const limitsYoung = mayLimitYoung();

@@ -103,7 +103,7 @@ async function convertBatch(
   events: readonly StorageWatchEvent[],
   reader: VersionReader,
   predicate: SelectionPredicate,
-  { signal, flow = AT_ONCE }: WatchRequest,
+  { signal, flow = AT_ONCE, beginConversion }: WatchRequest,
 ): Promise<readonly StorageWatchEvent[]> {
   const sources = events.flatMap((event) => {
     if (event.kind === 'bookmark') return [];
@@ -111,7 +111,8 @@ async function convertBatch(
     if (predicate.isEverything || event.previous === undefined) return [source];
     return [source, sourceOf(event.previous)];
   });
-  const objects = await reader.readShared(sources, signal, flow);
+  const endConversion = beginConversion?.();
+  const objects = await reader.readShared(sources, signal, flow).finally(endConversion);
   const converted = new Map(sources.map(({ stored }, index) => [stored, objects[index]]));
   const convert = (event: StorageWatchEvent): StorageWatchEvent | undefined => {
     if (event.kind === 'bookmark') return event;

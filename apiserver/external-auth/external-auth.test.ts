@@ -228,6 +228,26 @@ t.test('the token webhook is cached, retried, and asked after the providers', as
   t.equal(await who('one-more'), 'too many calls wait for the webhook');
 });
 
+t.test("one user's reviews leave the authorization webhook room for others", async (t) => {
+  const { remote, hook } = world();
+  const api = await startTestApi(t, {
+    authorizer: ({ webhooks }) =>
+      unionAuthorizer(mastersAuthorizer, webhookAuthorizer(hook, TTL, webhooks.slowCalls)),
+  });
+  let calls = 0;
+  remote.review = () => (calls++, new Promise(() => undefined));
+  const get = (user: string, name: number) =>
+    api.call('GET', `/api/v1/nodes/n${name}?timeout=30s`, {
+      headers: { 'x-user': user },
+    });
+  const flood = Array.from({ length: 520 }, (_, name) => get('noisy', name));
+  await api.until(() => Promise.resolve(calls === 520));
+  remote.review = () => Promise.resolve({ allowed: true });
+  t.equal((await get('quiet', 0)).status, 404);
+  api.clock.advance(30_000);
+  await Promise.all(flood);
+});
+
 t.test('a denial or failure of the authorization webhook ends the chain', async (t) => {
   const { clock, remote, hook } = world();
   const webhook = webhookAuthorizer(hook, TTL, new SlowCalls(clock));

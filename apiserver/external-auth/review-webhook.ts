@@ -39,6 +39,8 @@ const RETRY_DELAYS_MS = [500, 750, 1125, 1688];
 const TRANSIENT_STATUSES: readonly unknown[] = [429, 500, 504];
 /** Each call holds a connection, and anyone can cause one with a made-up token. */
 const CALLS_MAX = 500;
+/** For calls under flow control. Its limits must be reached first, since only they are fair. */
+const CONTROLLED_CALLS_MAX = 1_200;
 const CACHE_LIMITS = { max: 8_192, maxSize: 16 * 1024 * 1024 };
 
 /** The client of one webhook. */
@@ -62,7 +64,8 @@ export class ReviewWebhook<T> {
     const known = this.#cache.get(key);
     if (known !== undefined && this.#options.clock.monotonicMs() < known.untilMs) return known;
     let call = this.#calls.get(key);
-    if (call === undefined && this.#calls.size >= CALLS_MAX) {
+    const callsMax = beginWait === undefined ? CALLS_MAX : CONTROLLED_CALLS_MAX;
+    if (call === undefined && this.#calls.size >= callsMax) {
       return { failure: 'too many calls wait for the webhook' };
     }
     const endWait = beginWait?.();

@@ -28,8 +28,8 @@ export interface RequestContext {
   readonly signal: AbortSignal;
   /** Whose share of the thread the request uses. */
   readonly flow: Flow;
-  /** For a watch: keeps its seat until the result is called, after its initial events. */
-  readonly keepSeat: (() => () => void) | undefined;
+  /** For a watch: keeps its seat after the response has started. */
+  readonly keepSeat: (() => KeptSeat) | undefined;
   /** Tell the client how its request was classified, on failures too. */
   readonly flowHeaders: Readonly<Record<string, string>> | undefined;
   /** Replaces the freshness that a get or list asked for, to inject a stale read. */
@@ -39,6 +39,14 @@ export interface RequestContext {
   readonly observeWrite: WriteObserver | undefined;
   /** Asked before each object is stored. */
   readonly gateWrite: WriteGate | undefined;
+}
+
+/** The seat of a watch. */
+export interface KeptSeat {
+  /** Tracks a call of a webhook until the result is called, so that a slow one frees the seat. */
+  readonly beginCall: (webhook: string) => () => void;
+  /** To be called after the initial events, and at the end. */
+  readonly leave: () => void;
 }
 
 /** Observes or alters the events of a watch. `end` closes the watch, and aborts when it closes. */

@@ -75,6 +75,8 @@ export interface WatchRequest {
   readonly flow?: Flow | undefined;
   /** Called when the consumer has taken the initial events, if any, and asks for more. */
   readonly afterInitialEvents?: (() => void) | undefined;
+  /** Called before each wait for a conversion webhook, and its result after that wait. */
+  readonly beginConversion?: (() => () => void) | undefined;
   readonly signal: AbortSignal;
 }
 

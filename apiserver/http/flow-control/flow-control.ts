@@ -24,7 +24,7 @@ import { textResponse } from '../encoding/respond';
 import { isProbe } from '../endpoints/health';
 import { targetLabels } from '../filters/measure';
 import type { ApiMetrics } from '../filters/metrics';
-import type { Handler, OpenContext, RequestContext } from '../request-context';
+import type { Handler, KeptSeat, OpenContext, RequestContext } from '../request-context';
 import { isLongRunning } from '../request-info';
 import { requestedTimeoutMs } from '../requested-timeout';
 import { Classifier, type ClassifierParts } from './classifier';
@@ -148,7 +148,8 @@ export class FlowControl {
       return this.#rejection(context, seating.retryAfterSeconds);
     }
     // The seats of an administrator's level limit its calls of webhooks too.
-    const forWebhook = schema.level.isDefault ? seating.release : seating.releaseShared;
+    const release = kind === undefined ? () => leave() : seating.release;
+    const forWebhook = schema.level.isDefault ? release : seating.releaseShared;
     const forget =
       isLimited && forWebhook ? slowCalls.hold(context.signal, flowName, forWebhook) : undefined;
     const seat = { isKept: false, isLeft: false };
@@ -160,6 +161,7 @@ export class FlowControl {
         const ms = clock.monotonicMs() - startedMs;
         for (const meter of meters) meter.executed(ms, context.info.verb === 'watch');
       }
+      forget?.();
       seating.release();
     };
     context.keepSeat = () => {
@@ -175,20 +177,22 @@ export class FlowControl {
       for (const meter of meters) meter.dispatched(startedMs - arrivedMs);
       return await next(context);
     } finally {
-      forget?.();
       if (!seat.isKept) leave();
     }
   }
 
-  /** Returns what a watch calls after its initial events. */
-  #keep({ context: { flow }, isLimited }: Ticket, leave: () => void): () => void {
-    const { clock, limits } = this.#parts;
+  #keep({ context, isLimited }: Ticket, leave: () => void): KeptSeat {
+    const { clock, limits, slowCalls } = this.#parts;
+    const { flow, signal } = context;
     // A client that reads slowly must not hold its seat for longer than other requests can.
     const cancel = isLimited ? clock.after(limits.requestTimeoutMs, leave) : undefined;
-    return () => {
-      if (flow instanceof WatchFlow) flow.endInitialEvents();
-      cancel?.();
-      leave();
+    return {
+      beginCall: (webhook) => slowCalls.begin(webhook, signal),
+      leave: () => {
+        if (flow instanceof WatchFlow) flow.endInitialEvents();
+        cancel?.();
+        leave();
+      },
     };
   }
 

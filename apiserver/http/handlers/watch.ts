@@ -2,6 +2,7 @@
 import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { selectWatch } from '../../machinery/list-options';
+import { groupResourceName } from '../../machinery/object';
 import { notAcceptable } from '../../machinery/status';
 import { PROTOBUF_TYPE } from '../../schema';
 import { targetLabels } from '../filters/measure';
@@ -37,7 +38,7 @@ export async function handleWatch(
   checkPartialKind(form, 'object');
   const timeoutMs = lifetimeMs(options.timeoutSeconds, parts);
 
-  const leaveSeat = context.keepSeat?.();
+  const seat = context.keepSeat?.();
   const end = sharedAbortController();
   const abort = (): void => end.abort(ABORTED);
   const cancelTimeout = parts.clock.after(timeoutMs, abort);
@@ -48,7 +49,7 @@ export async function handleWatch(
   const release = (): void => {
     cancelTimeout();
     forget();
-    leaveSeat?.();
+    seat?.leave();
     parts.metrics.longRunning.add(labels, -1);
     context.signal.removeEventListener('abort', abort);
   };
@@ -62,7 +63,8 @@ export async function handleWatch(
       timeoutMs,
       trace: context.record,
       flow: context.flow,
-      afterInitialEvents: leaveSeat,
+      afterInitialEvents: seat?.leave,
+      beginConversion: seat && (() => seat.beginCall(groupResourceName(resource.definition))),
       signal: end.signal,
     });
     const events = context.tapWatch?.(source, end) ?? source;
