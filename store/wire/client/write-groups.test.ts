@@ -66,10 +66,12 @@ t.test("a busy caller's groups stay open for 40 ms, or until it is idle", async 
   const commits = new Set(store.sent.map(({ atMs }) => atMs)).size;
   t.ok(commits >= 9 && commits <= 11, `${commits} commits`);
   t.ok(Math.max(...store.heldMs) <= 41);
-  while (store.made - 1 - store.sent.at(-1)!.id < 8) await store.run(2, 2);
+  const held = (): number => store.made - 1 - store.sent.at(-1)!.id;
+  for (let write = 0; write < 40 && held() < 8; write++) await store.run(2, 2);
+  t.ok(held() >= 8);
   store.isBusy = false;
   await store.run(1);
-  t.equal(store.sent.at(-1)!.id, store.made - 1);
+  t.equal(held(), 0);
 });
 
 t.test('a slow stream and a single caller are never held', async (t) => {
