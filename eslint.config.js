@@ -91,7 +91,7 @@ module.exports = tseslint.config(
   },
   {
     // What a command does is loaded when it runs, and `require` is what the bundler follows.
-    files: ['bin/**', 'cli/**', 'runtime/**', 'examples/**', 'testing/**'],
+    files: ['bin/**', 'cli/**', 'runtime/**', 'examples/**', 'testing/**', 'tools/**'],
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {

@@ -6,18 +6,17 @@
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
+import { filesBelow } from './sources';
+import { isCurrent, removeStamp, runIfChanged } from './steps';
 
 /**
- * By the name of their bundle in `dist`. From the sources, unlike from CommonJS, esbuild can
- * put all modules in one scope, and drop unused ones (`sideEffects` in package.json).
+ * The entry points, by the name of their bundle in `dist`. From the sources, unlike from CommonJS,
+ * esbuild can put all modules in one scope, and drop unused ones (`sideEffects` in package.json).
  */
-const ENTRY_POINTS = {
+export const PROGRAMS: Readonly<Record<string, string>> = {
   'bin/main': 'cli/main.ts',
   'bin/worker': 'testing/worker/main.ts',
   // In place of the compiled modules.
-  'base/esm/html-tokenizer': 'base/esm/html-tokenizer.ts',
-  'base/esm/jose': 'base/esm/jose.ts',
-  'base/esm/salsa': 'base/esm/salsa.ts',
   'runtime/library/store/open-in-memory': 'runtime/library/store/open-in-memory.ts',
   'runtime/library/store/member/worker': 'runtime/library/store/member/worker.ts',
 };
@@ -30,10 +29,35 @@ const EXTERNAL_PACKAGES = [
   '@node-rs/crc32',
 ];
 
-/** Writes the bundles, and beside them the licences of the packages in them. */
-export function bundleCommand(): void {
+/** Writes the programs' bundles, and beside them the licences of the packages in them. */
+export function bundleProgramsIfChanged(productSources: readonly string[]): void {
+  runIfChanged('bundle', productSources, () => {
+    writeFileSync('dist/bin/licenses.txt', licenseText(bundle(PROGRAMS)));
+    chmodSync('dist/bin/keelson.js', 0o755);
+  });
+}
+
+/** Replaces outdated bundles by an error, so that nothing runs old code unnoticed. */
+export function disableStaleBundles(productSources: readonly string[]): void {
+  if (isCurrent('bundle', productSources)) return;
+  removeStamp('bundle');
+  for (const name of Object.keys(PROGRAMS)) {
+    writeFileSync(`dist/${name}.js`, `throw new Error('This bundle is stale: run npm run build');`);
+  }
+}
+
+/** Replaces each module of `base/esm` by a bundle of the package that it exports. */
+export function bundleEsmPackages(): void {
+  const sources = filesBelow('base/esm');
+  const entries = sources.map((path) => [path.replace(/\.ts$/, ''), path] as const);
+  const inputs = [...sources, 'tools/build/bundle.ts', 'tools/build/compile.ts'];
+  runIfChanged('esm', inputs, () => bundle(Object.fromEntries(entries)));
+}
+
+/** Returns the files that went into the bundles. */
+function bundle(entryPoints: Readonly<Record<string, string>>): readonly string[] {
   const { metafile } = buildSync({
-    entryPoints: ENTRY_POINTS,
+    entryPoints,
     outdir: 'dist',
     bundle: true,
     platform: 'node',
@@ -44,11 +68,10 @@ export function bundleCommand(): void {
     logLevel: 'warning',
     metafile: true,
   });
-  for (const bundle of Object.keys(metafile.outputs)) {
-    writeFileSync(bundle, toAscii(readFileSync(bundle, 'utf8')));
+  for (const output of Object.keys(metafile.outputs)) {
+    writeFileSync(output, toAscii(readFileSync(output, 'utf8')));
   }
-  writeFileSync('dist/bin/licenses.txt', licenseText(Object.keys(metafile.inputs)));
-  chmodSync('dist/bin/keelson.js', 0o755);
+  return Object.keys(metafile.inputs);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Remembers what each build step was last run on, so that an unchanged step is skipped. */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 
@@ -15,9 +15,30 @@ export function runIfChanged(name: string, inputs: readonly string[], step: () =
   const hash = hashFiles([...SHARED_INPUTS, ...inputs]);
   if (readStamp(name) === hash) return;
   // A step that fails halfway leaves output that matches neither the old inputs nor the new.
-  rmSync(join(STAMP_FOLDER, name), { force: true });
+  removeStamp(name);
   step();
   writeStamp(name, hash);
+}
+
+/** Whether the step has already succeeded on the same content of `inputs`. */
+export function isCurrent(name: string, inputs: readonly string[]): boolean {
+  const stamp = readStamp(name);
+  return stamp !== undefined && stamp === hashFiles([...SHARED_INPUTS, ...inputs]);
+}
+
+/** Makes the step run again at the next build. */
+export function removeStamp(name: string): void {
+  rmSync(join(STAMP_FOLDER, name), { force: true });
+}
+
+/** Runs `build`, then dates the stamps with its start. `ensure.js` looks for later changes. */
+export function stampWhenDone(names: readonly string[], build: () => void): void {
+  const start = new Date();
+  build();
+  for (const name of names) {
+    writeStamp(name, '');
+    utimesSync(join(STAMP_FOLDER, name), start, start);
+  }
 }
 
 /** `entry` and every project file that it imports, directly or not. */
