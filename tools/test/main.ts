@@ -1,60 +1,104 @@
 /** `npm test`: runs each compiled tap test file in its own process, several at a time. */
+import { once } from 'node:events';
 import { resolve } from 'node:path';
-import { Command, Option } from 'commander';
-import { inParallel } from '../../base/async/in-parallel';
-import { wholeNumber } from '../../cli/flags/parsers';
+import { setTimeout } from 'node:timers/promises';
 import { listSources } from '../build/sources';
-import { runCiTests, type CiFlags } from './ci/queue';
+import { areasNeededBy } from './areas';
+import { changedFiles, nextChange } from './changes';
+import { runStrictly, versionsFor } from './ci/strict';
+import { takeChildCpuSeconds } from './cpu-time';
+import { parseCommandLine } from './flags';
+import { ensureBuilt, needsBundles } from './needed-build';
+import { runQueue } from './queue';
 import { formatFile, formatSummary } from './report';
 import { runFile, type FileResult } from './run-file';
-import { needsWholeMachine, NoTestsError, selectTests } from './select';
-import { JOBS, settingsFor } from './settings';
+import { isQuick, selectTests, shardOf, UsageError } from './select';
+import { settingsFor } from './settings';
+import { committedTimings, latestTimings, saveTimings, slowestFirst } from './timings';
 
-interface Flags extends CiFlags {
-  readonly ci?: true;
-  readonly long?: true;
-  readonly grep?: string;
+/** An editor may save in several steps. */
+const SAVE_MS = 50;
+
+const { paths, flags } = parseCommandLine();
+const isLong = flags.long === true;
+const committed = committedTimings();
+
+function selectFiles(tests: readonly string[]): readonly string[] {
+  const changed = flags.changed ? changedFiles(flags.since) : undefined;
+  if (changed !== undefined) {
+    const areas = areasNeededBy(changed).join(', ') || 'none';
+    console.error(`Changed files: ${changed.length}. Areas that they need: ${areas}.`);
+  }
+  const size = isLong ? 'long' : flags.ci ? 'ci' : 'quick';
+  // npm runs scripts in the project root, and says in INIT_CWD where the command was typed.
+  const given = paths.map((path) => resolve(process.env['INIT_CWD'] ?? '.', path));
+  const files = selectTests(tests, { size, paths: given, areas: flags.area, changed }, committed);
+  const part = flags.shard === undefined ? files : shardOf(files, flags.shard, committed);
+  return slowestFirst(part, latestTimings());
 }
 
-async function runTests(paths: readonly string[], flags: Flags): Promise<FileResult[]> {
-  const isLong = flags.long === true;
-  const files = selectTests(listSources(), { paths, isLong });
-  const results: FileResult[] = [];
-  const run = async (file: string): Promise<void> => {
-    const settings = settingsFor(file, { isLong });
+/** Runs a file and prints its result. CI runs some files on two versions of Node.js. */
+async function runAndPrint(file: string): Promise<FileResult[]> {
+  const settings = settingsFor(file, { isLong, isQuick: isQuick(file, committed) });
+  if (!flags.ci) {
     if (flags.grep !== undefined) settings.env['TAP_GREP'] = `/${flags.grep}/`;
     const result = await runFile(file, settings);
-    results.push(result);
     console.log(formatFile(result));
-  };
-  const alone = files.filter((file) => needsWholeMachine(file, { isLong }));
-  const sharing = files.filter((file) => !alone.includes(file));
-  await inParallel(sharing, flags.jobs, run);
-  await inParallel(alone, 1, run);
+    return [result];
+  }
+  const results: FileResult[] = [];
+  for (const version of versionsFor(file)) {
+    const node = version === 'new' ? flags.newNode : undefined;
+    const result = await runStrictly(file, { ...settings, node }, flags.grace);
+    results.push(result);
+    const minutes = (process.uptime() / 60).toFixed(1).padStart(4);
+    console.log(`${minutes} min  ${version} Node.js  ${formatFile(result)}`);
+  }
   return results;
 }
 
-async function main(given: readonly string[], flags: Flags): Promise<void> {
-  // npm runs scripts in the project root, and says in INIT_CWD where the command was typed.
-  const paths = given.map((path) => resolve(process.env['INIT_CWD'] ?? '.', path));
-  const results = await (flags.ci ? runCiTests : runTests)(paths, flags);
+/** Returns whether the selected tests passed. No further file starts once `stop` is aborted. */
+async function runOnce(stop?: AbortSignal): Promise<boolean> {
+  const tests = listSources().filter((file) => file.endsWith('.test.ts'));
+  const files = selectFiles(tests);
+  if (flags.list) {
+    for (const file of files) console.log(file);
+    return true;
+  }
+  if (needsBundles(files) && !ensureBuilt()) return false;
+  // The time of git and the build belongs to no test.
+  takeChildCpuSeconds();
+  const results: FileResult[] = [];
+  await runQueue(files, { jobs: flags.jobs, isLong }, async (file) => {
+    if (!stop?.aborted) results.push(...(await runAndPrint(file)));
+  });
+  // Only a whole file at its usual size says how long it takes.
+  const whole = isLong || flags.grep !== undefined ? [] : results.filter(({ failed }) => !failed);
+  if (whole.length > 0) saveTimings(new Map(whole.map((each) => [each.file, each])), tests);
   console.log(formatSummary(results));
-  process.exitCode = results.some(({ failed }) => failed > 0) ? 1 : 0;
+  if (flags.grep !== undefined && results.every(({ passed, failed }) => passed + failed === 0)) {
+    throw new UsageError(`No top-level test that matches /${flags.grep}/ has run`);
+  }
+  return results.every(({ failed }) => failed === 0);
 }
 
-new Command('npm test --')
-  .argument('[path...]', 'test files or folders (default: all but the slow ones)')
-  .option('--long', 'run at full size, and include *.long.test.ts')
-  .option('--grep <pattern>', 'run only the top-level tests whose name matches')
-  .option('--jobs <n>', 'processes to run at a time', wholeNumber(1, 256), JOBS)
-  .addOption(
-    new Option('--ci', "run CI's files, and fail on skips and leaks").conflicts(['long', 'grep']),
-  )
-  .option('--new-node <program>', 'with --ci, the newer Node.js (default: this one)')
-  .option('--grace <seconds>', 'with --ci, time for processes to exit', wholeNumber(0, 600), 60)
-  .action(main)
-  .parseAsync()
-  .catch((error: unknown) => {
-    console.error(error instanceof NoTestsError ? error.message : error);
-    process.exitCode = 1;
-  });
+function printError(error: unknown): false {
+  console.error(error instanceof UsageError ? error.message : error);
+  return false;
+}
+
+async function runAtEachChange(): Promise<never> {
+  for (;;) {
+    const change = nextChange();
+    if (ensureBuilt('--no-bundles')) await runOnce(change).catch(printError);
+    if (!change.aborted) {
+      console.log('\nWaiting for a change. Ctrl-C ends this.');
+      await once(change, 'abort');
+    }
+    await setTimeout(SAVE_MS);
+  }
+}
+
+void (flags.watch ? runAtEachChange() : runOnce()).catch(printError).then((hasPassed) => {
+  process.exitCode = hasPassed ? 0 : 1;
+});

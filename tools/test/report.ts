@@ -23,7 +23,7 @@ export function formatSummary(results: readonly FileResult[]): string {
   const slowest = results
     .toSorted((a, b) => b.seconds - a.seconds)
     .slice(0, SLOWEST_FILES)
-    .map(({ file, seconds }) => `${seconds.toFixed(1).padStart(6)} s  ${file}`);
+    .map((each) => `${column(each.seconds)} ${column(each.cpuSeconds)}  ${each.file}`);
   const skipped = results.flatMap((each) => each.skipped.map((name) => `${each.file} > ${name}`));
   const failures = results.flatMap((each) =>
     each.failures.map(({ name }) => `${each.file} > ${name}`),
@@ -31,7 +31,7 @@ export function formatSummary(results: readonly FileResult[]): string {
   const total = (count: 'passed' | 'failed'): number =>
     results.reduce((sum, result) => sum + result[count], 0);
   return [
-    ...section('Slowest files:', results.length > 1 ? slowest : []),
+    ...section('Slowest files, with their wall and CPU time:', results.length > 1 ? slowest : []),
     ...section(
       'Skipped:',
       skipped.filter((name) => !name.includes(FILTERED_OUT)),
@@ -39,6 +39,10 @@ export function formatSummary(results: readonly FileResult[]): string {
     ...section('Failed (full output is in .tap/results/):', failures),
     `\n${total('passed')} passed, ${total('failed')} failed, ${skipped.length} skipped`,
   ].join('\n');
+}
+
+function column(seconds: number): string {
+  return `${seconds.toFixed(1).padStart(6)} s`;
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {

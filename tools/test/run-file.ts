@@ -5,13 +5,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { takeChildCpuSeconds } from './cpu-time';
 import { countTests, type TestCounts } from './results';
+import type { Timing } from './timings';
 
 /** What one file did. */
-export interface FileResult extends TestCounts {
+export interface FileResult extends TestCounts, Timing {
   readonly file: string;
-  readonly seconds: number;
   readonly stderr: string;
 }
 
@@ -20,7 +21,7 @@ export interface RunSettings {
   readonly env: NodeJS.ProcessEnv;
   readonly timeoutSeconds: number;
   /** The Node.js program; by default the one that is running. */
-  readonly node?: string;
+  readonly node?: string | undefined;
 }
 
 /** Runs the compiled form of the source `file`, and keeps its output in `.tap/results/`. */
@@ -34,7 +35,8 @@ export async function runFile(
   const outputs = [openSync(`${log}.tap`, 'w'), openSync(`${log}.stderr`, 'w')];
   const startMs = performance.now();
   const timeoutMs = timeoutSeconds * 1000;
-  const child = spawn(node, [join('dist', file.replace(/\.ts$/, '.js'))], {
+  const script = join('dist', file.replace(/\.ts$/, '.js'));
+  const child = spawn(resolve(node), [join(__dirname, 'start.js'), script], {
     env: { ...env, TAP: '1', TAP_TIMEOUT: String(timeoutSeconds) },
     stdio: ['ignore', ...outputs],
     timeout: timeoutMs,
@@ -46,13 +48,15 @@ export async function runFile(
   const killTimer = setTimeout(() => child.kill('SIGKILL'), timeoutMs * 1.1).unref();
   const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
   clearTimeout(killTimer);
+  const seconds = (performance.now() - startMs) / 1000;
+  const cpuSeconds = takeChildCpuSeconds();
 
   const stderr = readFileSync(`${log}.stderr`, 'utf8');
   const exitError = child.killed
     ? `the process did not exit within ${timeoutSeconds} s`
     : findExitError(signal ?? code, stderr);
   const counts = countTests(readFileSync(`${log}.tap`, 'utf8'), exitError);
-  return { ...counts, file, seconds: (performance.now() - startMs) / 1000, stderr };
+  return { ...counts, file, seconds, cpuSeconds, stderr };
 }
 
 function findExitError(status: string | number | null, stderr: string): string | undefined {

@@ -1,12 +1,12 @@
-/** The test runner selects the right files, counts tests, and never takes a failure for a pass. */
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+/** The test runner counts and times tests, and never takes a failure for a pass. */
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
 import { formatFile, formatSummary } from './report';
 import { countTests } from './results';
 import { runFile } from './run-file';
-import { selectTests } from './select';
 
 /** Counts what real tap prints for `code`. The exit code is withheld: the output must suffice. */
 function count(code: string) {
@@ -53,6 +53,7 @@ t.test('each way of failing fails its file and the run', (t) => {
       t.teardown(() => void setTimeout(globalThis.late, 50))`,
     setsExitCode: test('t.pass(); process.exitCode = 3'),
     neverResolves: test('await new Promise(() => {})'),
+    throwsInTimer: test(`await new Promise(() => setTimeout(() => { throw new Error('x') }))`),
     hasNoTest: '',
   };
   const { status, lines } = runCommand(createProject(t, bodies));
@@ -62,6 +63,72 @@ t.test('each way of failing fails its file and the run', (t) => {
     Object.keys(bodies).sort(),
   );
   t.end();
+});
+
+t.test('an uncaught error fails the test that runs, and the file goes on', async (t) => {
+  const hang = (code: string) => `await new Promise(() => setTimeout(() => { ${code} }))`;
+  const body = [
+    test(`t.teardown(() => console.error('cleaned up')); ${hang(`throw new Error('x')`)}`, 'a'),
+    test(`await ${test(hang(`Promise.reject(new Error('y'))`), 'inner')}`, 'b'),
+    test('t.pass()', 'c'),
+  ].join('\n');
+  t.chdir(createProject(t, { body }));
+  const result = await runFile('a/body.test.ts', { env: {}, timeoutSeconds: 100 });
+  t.has(result, { passed: 1, failed: 2, stderr: 'cleaned up\n' });
+  t.strictSame(
+    result.failures.map(({ name }) => name),
+    ['a > x', 'b > inner > y'],
+  );
+});
+
+t.test('a run records the times of its files, and the next starts with the slowest', (t) => {
+  const spin = `const start = process.cpuUsage(); while (process.cpuUsage(start).user < 1e6);`;
+  const child = `require('node:child_process').execFileSync(process.execPath, ['-e', '${spin}'])`;
+  const project = createProject(t, { a: test('t.pass()'), b: test(`${child}; t.pass()`) });
+  const order = () => runCommand(project, '--list').lines;
+  t.strictSame(order(), ['a/a.test.ts', 'a/b.test.ts']);
+  t.equal(runCommand(project, 'a/a.test.ts').status, 0);
+  t.strictSame(order(), ['a/b.test.ts', 'a/a.test.ts'], 'a file without a time is first');
+  t.equal(runCommand(project, 'a/b.test.ts').status, 0);
+  const saved = readFileSync(join(project, '.tap/timings.txt'), 'utf8');
+  const [, cpuSeconds] = /([\d.]+) +a\/b/.exec(saved) ?? [];
+  t.match(saved, 'a/a.test.ts');
+  if (process.platform === 'linux') t.ok(Number(cpuSeconds) >= 1, `a child counts: ${saved}`);
+  writeFileSync(join(project, '.tap/timings.txt'), '1.0 1.0 a/b.test.ts\n2.0 1.0 a/a.test.ts\n');
+  t.strictSame(order(), ['a/a.test.ts', 'a/b.test.ts']);
+  t.end();
+});
+
+t.test('a pattern that matches no test fails the run', (t) => {
+  const project = createProject(t, { a: test('t.pass()') });
+  t.equal(runCommand(project, '--grep', 'typo').status, 1);
+  t.end();
+});
+
+t.test('watch mode runs again after each save, also after a failed build', async (t) => {
+  const cwd = createProject(t, { a: '' });
+  const build = `const fs = require('node:fs'), code = fs.readFileSync('a/a.test.ts', 'utf8');
+    if (code === 'broken') process.exit(1);
+    fs.writeFileSync('dist/a/a.test.js', "const t = require('tap'); " + code);`;
+  mkdirSync(join(cwd, 'tools/build'), { recursive: true });
+  writeFileSync(join(cwd, 'tools/build/ensure.js'), build);
+  const save = (code: string) => {
+    writeFileSync(join(cwd, 'a/.new'), code);
+    renameSync(join(cwd, 'a/.new'), join(cwd, 'a/a.test.ts'));
+  };
+  save(test('t.fail()'));
+  const runner = spawn(process.execPath, [join(__dirname, 'main.js'), '--watch'], { cwd, env: {} });
+  t.teardown(() => runner.kill());
+  const saves = ['broken', test('t.pass()')];
+  const totals: string[] = [];
+  for await (const line of createInterface(runner.stdout)) {
+    if (line.includes(' passed, ')) totals.push(line);
+    if (!line.startsWith('Waiting')) continue;
+    const next = saves.shift();
+    if (next === undefined) break;
+    save(next);
+  }
+  t.strictSame(totals, ['0 passed, 1 failed, 0 skipped', '1 passed, 0 failed, 0 skipped']);
 });
 
 t.test('the files of the full store run last, and one at a time', (t) => {
@@ -134,7 +201,7 @@ t.test('a file that does not finish properly fails', (t) => {
 t.test('a failure is reported at its line in the TypeScript source', (t) => {
   const stderr = String(new Error('thrown here').stack);
   const counts = count(`t.test('a', (t) => t.rejects(Promise.resolve()))`);
-  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, stderr });
+  const report = formatFile({ ...counts, file: 'a.test.ts', seconds: 1, cpuSeconds: 1, stderr });
   const [, source = '', line] = /\((\S+runner\.test\.ts):(\d+):\d+\)/.exec(report) ?? [];
   t.match(readFileSync(source, 'utf8').split('\n')[Number(line) - 1], "Error('thrown here')");
   t.match(report, /^ +at: "?\[eval\]:1:\d+"?$/m, 'a position without a source map stays');
@@ -142,27 +209,12 @@ t.test('a failure is reported at its line in the TypeScript source', (t) => {
 });
 
 t.test('the summary names the slowest file first, and ends with the totals', (t) => {
-  const result = { passed: 2, failed: 0, skipped: [], failures: [], stderr: '' };
+  const result = { passed: 2, failed: 0, skipped: [], failures: [], stderr: '', cpuSeconds: 2 };
   const summary = formatSummary([
     { ...result, file: 'quick.test.ts', seconds: 1, skipped: ['a'] },
     { ...result, file: 'slow.test.ts', seconds: 9, failed: 3 },
   ]);
-  t.match(summary, /9\.0 s +slow\.test\.ts\n +1\.0 s +quick\.test\.ts/);
+  t.match(summary, /9\.0 s +2\.0 s +slow\.test\.ts\n +1\.0 s +2\.0 s +quick\.test\.ts/);
   t.match(summary, /\n4 passed, 3 failed, 1 skipped$/);
-  t.end();
-});
-
-t.test('paths select files and folders', (t) => {
-  const sources = ['a/x.ts', 'a/x.test.ts', 'ab/y.test.ts', 'c/z.long.test.ts'];
-  const select = (...paths: string[]) => selectTests(sources, { paths, isLong: false });
-  t.strictSame(select(), ['a/x.test.ts', 'ab/y.test.ts']);
-  t.strictSame(select('./a/', 'a/x.test.ts'), ['a/x.test.ts']);
-  t.strictSame(select('c/z.long.test.ts'), ['c/z.long.test.ts']);
-  t.equal(selectTests(sources, { paths: [], isLong: true }).length, 3);
-  const mixed = ['a/x.test.ts', 'testing/cluster/slow.test.ts'];
-  t.strictSame(selectTests(mixed, { paths: [], isLong: false }), ['a/x.test.ts']);
-  t.strictSame(selectTests(mixed, { paths: ['.'], isLong: false }), mixed.toReversed());
-  t.throws(() => select('c'), /only long tests/);
-  t.throws(() => select('a', 'typo'), /typo is neither/);
   t.end();
 });

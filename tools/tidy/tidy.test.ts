@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
+import { areasNeededBy, homeOf, ROWS } from '../test/areas';
 import { fileCycles, folderCycles } from './cycles';
 import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './layers';
 import { parseSource, readSources, type SourceFile } from './source-tree';
@@ -74,6 +75,26 @@ t.test('restricted modules are imported only by their designated files', (t) => 
     }
   }
   none(t, complaints, 'doors');
+  t.end();
+});
+
+t.test('a change of a file selects each area whose product code imports it', (t) => {
+  const importers = sources.filter(
+    ({ path, isTest }) => !isTest && !/^(bench|cluster-test|tools)\//.test(path),
+  );
+  const complaints = importers.flatMap(({ path, imports }) =>
+    imports
+      .filter(({ target }) => target && !areasNeededBy([target]).includes(homeOf(path)))
+      .map(({ target, line }) => `${path}:${line}: add '${homeOf(path)}' to the row of ${target}`),
+  );
+  none(t, complaints, 'tools/test/areas.ts follows the imports');
+  const paths = [...sources.map(({ path }) => path), 'docs/', 'examples/'];
+  const unused = ROWS.filter(([prefix]) => !paths.some((path) => path.startsWith(prefix)));
+  none(
+    t,
+    unused.map(([prefix]) => prefix),
+    'each row has a file',
+  );
   t.end();
 });
 

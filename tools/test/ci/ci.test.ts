@@ -4,9 +4,10 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { listSources } from '../../build/sources';
-import { isAmong, isLongFile, SLOW } from '../slow-files';
+import { ALONE, SENSITIVE_TO_LOAD } from '../queue';
+import { ALWAYS, isAmong, isLongFile, NEVER_QUICK, selectTests } from '../select';
 import { ALLOWED_SKIPS, NOT_IN_CI } from './exceptions';
-import { failUnlistedSkips, planTests, SENSITIVE_TO_LOAD } from './plan';
+import { failUnlistedSkips } from './strict';
 
 const tests = listSources().filter((file) => file.endsWith('.test.ts'));
 const onLinux = { skip: process.platform !== 'linux' && 'needs /proc' };
@@ -36,15 +37,22 @@ const detach = (code: string) => `require('node:child_process')
   .spawn(process.execPath, ['-e', '${code}'], { detached: true, stdio: 'ignore' }).unref()`;
 
 t.test('each test file runs once, or is long and listed with a reason', (t) => {
-  const { sensitive, others, alone } = planTests(tests, []);
+  const selected = selectTests(tests, { size: 'ci', paths: [] }, new Map());
   const listed = tests.filter((file) => isLongFile(file) && isAmong(file, Object.keys(NOT_IN_CI)));
-  t.strictSame([...sensitive, ...others, ...alone, ...listed].sort(), tests);
+  t.strictSame([...selected, ...listed].sort(), tests);
   t.end();
 });
 
 t.test('every listed path has a test', (t) => {
   const skipping = ALLOWED_SKIPS.map(({ path }) => path);
-  const paths = [...SLOW, ...SENSITIVE_TO_LOAD, ...Object.keys(NOT_IN_CI), ...skipping];
+  const paths = [
+    ALWAYS,
+    NEVER_QUICK,
+    ALONE,
+    SENSITIVE_TO_LOAD,
+    Object.keys(NOT_IN_CI),
+    skipping,
+  ].flat();
   const stale = paths.filter((path) => !tests.some((file) => file.startsWith(path)));
   t.strictSame(stale, []);
   t.end();
@@ -53,7 +61,15 @@ t.test('every listed path has a test', (t) => {
 t.test('a skip is allowed only in its file and for its reason', (t) => {
   const { path, says } = ALLOWED_SKIPS[0]!;
   const skipped = [`a: ${says}`, 'b: no etcd', 'c'];
-  const result = { passed: 0, failed: 0, skipped, failures: [], seconds: 0, stderr: '' };
+  const result = {
+    passed: 0,
+    failed: 0,
+    skipped,
+    failures: [],
+    seconds: 0,
+    cpuSeconds: 0,
+    stderr: '',
+  };
   t.has(failUnlistedSkips({ ...result, file: path }), { failed: 2, skipped: [skipped[0]] });
   t.has(failUnlistedSkips({ ...result, file: 'other.test.ts' }), { failed: 3 });
   t.end();

@@ -1,0 +1,125 @@
+/** The areas of the project: which tests each has, and which of them a change needs. */
+
+/** `commands` is `keelson up` and its relatives, and `base` also has the tools and benchmarks. */
+export const AREAS = [
+  'raft',
+  'store',
+  'etcd',
+  'library',
+  'apiserver',
+  'workloads',
+  'testing',
+  'commands',
+  'docs',
+  'base',
+] as const;
+
+/** An area's name, as `--area` takes it. */
+export type Area = (typeof AREAS)[number];
+
+type Row = readonly [prefix: string, home: Area, ...users: Area[]];
+
+/**
+ * The first prefix that a path starts with gives its row. A test belongs to the row's home. A
+ * change of any other file needs the home and the users. The tidy test checks that each area
+ * whose product code imports a file is among that file's users.
+ */
+export const ROWS: readonly Row[] = [
+  ['raft/core/', 'raft'],
+  ['raft/embedded/', 'raft', 'commands'],
+  ['raft/wal/', 'raft', 'store'],
+  ['raft/', 'raft', 'store', 'etcd', 'library', 'commands'],
+  ['runtime/library/raft/', 'raft', 'library'],
+  ['runtime/raft-entry', 'raft', 'docs'],
+  ['cluster-test/simulator/', 'raft'],
+  ['cluster-test/end-to-end/raft-library/', 'raft'],
+
+  ['store/etcd/', 'etcd', 'store'],
+  ['runtime/etcd/', 'etcd', 'store', 'apiserver', 'testing', 'commands'],
+  ['cli/commands/etcd/', 'etcd', 'commands'],
+  ['cluster-test/differential/etcd/', 'etcd'],
+  ['cluster-test/end-to-end/etcd-users/', 'etcd'],
+  ['cluster-test/end-to-end/commands/etcd', 'etcd'],
+  ['cluster-test/end-to-end/control-plane/kube-apiserver', 'etcd'],
+
+  ['store/client/values/', 'library', 'store'],
+  ['runtime/library/store/', 'library', 'commands'],
+  ['runtime/library/lost-directory', 'library'],
+  ['runtime/store-entry', 'library', 'docs'],
+  ['cluster-test/fault-injection/run/shared-directory', 'library'],
+
+  ['store/client/', 'store', 'library'],
+  ['store/watch/', 'store'],
+  ['store/lease/', 'store', 'etcd'],
+  ['store/mvcc/', 'store', 'etcd'],
+  ['store/backup/', 'store', 'etcd', 'commands'],
+  ['store/state/', 'store', 'etcd', 'commands'],
+  ['store/replica/', 'store', 'etcd', 'library', 'testing', 'commands'],
+  ['store/', 'store', 'etcd', 'library', 'apiserver', 'testing', 'commands'],
+  ['runtime/replica/', 'store', 'etcd', 'library', 'testing', 'commands'],
+  ['cluster-test/fault-injection/', 'store', 'raft', 'library', 'commands'],
+  ['cluster-test/end-to-end/failover/', 'store'],
+  ['cluster-test/end-to-end/full-store/', 'store'],
+  ['cluster-test/end-to-end/large-data/', 'store'],
+  ['cluster-test/end-to-end/limits/', 'store'],
+
+  ['apiserver/crd/', 'apiserver'],
+  ['apiserver/cacher/', 'apiserver', 'commands'],
+  ['apiserver/http/', 'apiserver', 'workloads'],
+  ['apiserver/registry/', 'apiserver', 'testing'],
+  ['apiserver/controllers/', 'apiserver', 'workloads', 'testing'],
+  ['apiserver/machinery/', 'apiserver', 'workloads', 'testing', 'commands', 'etcd'],
+  ['apiserver/', 'apiserver', 'workloads', 'testing', 'commands'],
+  ['runtime/apiserver/', 'apiserver', 'etcd', 'testing', 'commands'],
+  ['runtime/library/api/', 'apiserver'],
+  ['runtime/api-entry', 'apiserver', 'docs'],
+  ['cluster-test/differential/apiserver/', 'apiserver'],
+  ['cluster-test/long-turns/', 'apiserver'],
+  ['cluster-test/end-to-end/kubectl/', 'apiserver'],
+
+  ['workloads/', 'workloads', 'apiserver', 'testing', 'commands'],
+  ['testing/images/', 'workloads', 'testing', 'commands'],
+  ['cluster-test/differential/controllers/', 'workloads'],
+  ['cluster-test/end-to-end/operators/', 'workloads'],
+
+  ['testing/', 'testing', 'workloads', 'commands'],
+  ['runtime/memory/', 'testing', 'apiserver', 'commands'],
+  ['ui/', 'testing'],
+  ['cluster-test/end-to-end/browser/', 'testing'],
+  ['cluster-test/end-to-end/control-plane/', 'testing'],
+
+  ['docs/', 'docs'],
+  ['examples/', 'docs'],
+  ['cli/documented-commands', 'docs'],
+  ['cluster-test/upgrade/samples', 'docs'],
+  ['cluster-test/end-to-end/package/', 'docs'],
+  ['tools/generate-reference/', 'docs'],
+
+  ['bin/', 'commands'],
+  ['cli/', 'commands', 'etcd', 'docs'],
+  ['runtime/', 'commands', ...AREAS],
+  ['cluster-test/end-to-end/', 'commands'],
+  ['cluster-test/upgrade/', 'commands'],
+
+  ['bench/', 'base'],
+  ['cluster-test/mutants/', 'base'],
+  ['tools/release/', 'base'],
+  ['tools/test/', 'base'],
+  ['tools/tidy/', 'base'],
+];
+
+function rowOf(path: string): Row {
+  if (/^[^/]+\.md$/.test(path)) return [path, 'docs'];
+  return ROWS.find(([prefix]) => path.startsWith(prefix)) ?? [path, 'base', ...AREAS];
+}
+
+/** The area that a file belongs to. */
+export function homeOf(path: string): Area {
+  return rowOf(path)[1];
+}
+
+/** The areas that changes of these files need. A changed test needs only itself. */
+export function areasNeededBy(changed: readonly string[]): Area[] {
+  const rows = changed.filter((path) => !path.endsWith('.test.ts')).map(rowOf);
+  return AREAS.filter((area) => rows.some(([, ...areas]) => areas.includes(area)));
+}
