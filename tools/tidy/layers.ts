@@ -135,6 +135,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^(preact|uplot)/, /^ui\/page\//],
   [/^croner$/, /^workloads\/batch\/cron-job\/schedule\.ts$/],
   [/^csv-parse/, /^apiserver\/auth\/token-file\.ts$/],
+  [/^sorted-btree/, /^base\/collections\/ordered-map\.ts$/],
   [/^re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
   [/^node:fs(\/promises)?$/, /^base\/(node|files)\/|^store\/backup\/snapshot-file\.ts$/],

@@ -106,7 +106,8 @@ export class ClusterClock implements Clock {
   }
 
   #remove(timer: Timer): (() => void) | undefined {
-    const run = this.#timers.delete(timer);
+    const run = this.#timers.get(timer);
+    this.#timers.delete(timer);
     if (run !== undefined && !timer.isExpiry) this.#scheduled -= 1;
     return run;
   }
