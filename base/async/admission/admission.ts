@@ -12,6 +12,7 @@
  * A member admits the writes of all its clients. keelson's own client also admits its own before it
  * sends them, so that its pings and renewals do not wait behind them on its connection.
  */
+import { backoff } from '../../backoff';
 import type { Clock } from '../../ports/clock';
 import { FairQueue, type Place } from '../fair-queue';
 import { ProposalWindow } from './proposal-window';
@@ -27,7 +28,7 @@ const TIMEOUT_SHARE = 0.8;
 /** A full queue still takes a write if no more than this part of it would be served first. */
 const FULL_SHARE = 1 / 16;
 /** The pause after a rejection further on. It doubles until a write succeeds. */
-const BACKOFF_MS = { min: 100, max: 2_000 } as const;
+const BACKOFF_MS = { first: 100, max: 2_000 } as const;
 
 /** Who sends a write, and how long that client waits. */
 export interface Demand {
@@ -75,7 +76,7 @@ export class Admission<Write> {
   #lastProgress: Progress = { atMs: 0, done: 0 };
   /** Infinity until it is measured. */
   #bytesPerMs = Infinity;
-  #backoffMs = 0;
+  #pauses = 0;
   #pausedUntilMs = -Infinity;
   #isDrainDue = false;
   readonly #now: () => number;
@@ -117,7 +118,7 @@ export class Admission<Write> {
   /** The write was applied, which makes room for others. */
   applied({ position }: Pick<Ticket<Write>, 'position'>): void {
     this.#window.applied(position, this.#now);
-    this.#backoffMs = 0;
+    this.#pauses = 0;
     this.#drainSoon();
   }
 
@@ -130,8 +131,7 @@ export class Admission<Write> {
   backOff(): void {
     const nowMs = this.#now();
     if (nowMs < this.#pausedUntilMs) return;
-    this.#backoffMs = Math.min(BACKOFF_MS.max, Math.max(BACKOFF_MS.min, 2 * this.#backoffMs));
-    this.#pausedUntilMs = nowMs + this.#backoffMs;
+    this.#pausedUntilMs = nowMs + backoff(BACKOFF_MS, this.#pauses++);
   }
 
   /** The write must not be proposed any more. */

@@ -6,6 +6,7 @@
  *                                        | failure
  *                                        +-> report, wait 5 s, 10 s, ... at most the interval
  */
+import { backoff } from '../../../base/backoff';
 import { describeFailure } from '../../../base/failure';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { BackupDirectory } from './backup-directory';
@@ -44,16 +45,15 @@ export class BackupScheduler {
   /** Runs until `signal` aborts. Failures are reported, never thrown. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, schedule } = this.#options;
-    let retryMs = FIRST_RETRY_MS;
+    const retryMs = { first: FIRST_RETRY_MS, max: schedule.intervalMs };
+    let failures = 0;
     while (!signal.aborted) {
       try {
         await this.#step(signal);
-        retryMs = FIRST_RETRY_MS;
+        failures = 0;
       } catch (error) {
-        retryMs = Math.min(retryMs, schedule.intervalMs);
         this.#fail(describeFailure(error), signal);
-        await delay(clock, retryMs, signal);
-        retryMs *= 2;
+        await delay(clock, backoff(retryMs, failures++), signal);
       }
     }
   }
