@@ -5,7 +5,7 @@
  */
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
-import type { KvEngine } from '../../engine';
+import { chunksOf, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import {
@@ -143,15 +143,8 @@ export class KeyCounter {
   async #countCurrent(range: KeyRange, { snapshot, sweeps }: ReadView): Promise<number> {
     const iterator = iterateCurrent(this.#engine, sweeps, range, { snapshot, keysOnly: true });
     let count = 0;
-    try {
-      for (;;) {
-        const { length } = await iterator.next(1000);
-        if (length === 0) return count;
-        count += length;
-      }
-    } finally {
-      await iterator.close();
-    }
+    for await (const chunk of chunksOf(iterator)) count += chunk.length;
+    return count;
   }
 
   /**
