@@ -103,7 +103,9 @@ export const ROWS: readonly Row[] = [
 
   ['bench/', 'base'],
   ['cluster-test/mutants/', 'base'],
+  ['tools/coverage/', 'base'],
   ['tools/release/', 'base'],
+  ['.github/', 'base'],
   ['tools/test/', 'base'],
   ['tools/tidy/', 'base'],
 ];

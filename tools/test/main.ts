@@ -21,6 +21,11 @@ const SAVE_MS = 50;
 
 const { paths, flags } = parseCommandLine();
 const isLong = flags.long === true;
+/** Only a whole file, at its usual size and with its usual settings, says how long it takes. */
+const isTimed =
+  !isLong &&
+  flags.grep === undefined &&
+  !Object.keys(process.env).some((name) => name.startsWith('KEELSON_'));
 const committed = committedTimings();
 
 function selectFiles(tests: readonly string[]): readonly string[] {
@@ -72,9 +77,9 @@ async function runOnce(stop?: AbortSignal): Promise<boolean> {
   await runQueue(files, { jobs: flags.jobs, isLong }, async (file) => {
     if (!stop?.aborted) results.push(...(await runAndPrint(file)));
   });
-  // Only a whole file at its usual size says how long it takes.
-  const whole = isLong || flags.grep !== undefined ? [] : results.filter(({ failed }) => !failed);
-  if (whole.length > 0) saveTimings(new Map(whole.map((each) => [each.file, each])), tests);
+  const passed = results.filter(({ failed }) => failed === 0);
+  if (isTimed && passed.length > 0)
+    saveTimings(new Map(passed.map((each) => [each.file, each])), tests);
   console.log(formatSummary(results));
   if (flags.grep !== undefined && results.every(({ passed, failed }) => passed + failed === 0)) {
     throw new UsageError(`No top-level test that matches /${flags.grep}/ has run`);

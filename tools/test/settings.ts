@@ -12,6 +12,8 @@ export function settingsFor(
 ): RunSettings {
   // From Node.js 22 on. The default is below TMPDIR, which many tests replace with an empty folder.
   const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: resolve('.cache/compiled'), ...process.env };
+  // From `npm run coverage`. Set for the runner itself, it would also measure the build.
+  env['NODE_V8_COVERAGE'] ??= env['KEELSON_TEST_COVERAGE'];
   if (isLong) env['KEELSON_TEST_LONG'] = '1';
   if (isLong || isLongFile(file)) return { env, timeoutSeconds: TIMEOUT_SECONDS.long };
   // Only long tests download, and Node.js would parse the bundle at the start of every process.
