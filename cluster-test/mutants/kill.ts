@@ -41,7 +41,8 @@ export async function run(place: string, killer: Killer, limitSeconds: number): 
 }
 
 function commandOf(killer: Killer): readonly [script: string, ...flags: string[]] {
-  if (killer.kind === 'test') return [killer.file.replace(/ts$/, 'js')];
+  if (killer.kind === 'test')
+    return ['tools/test/start.js', join('dist', killer.file.replace(/ts$/, 'js'))];
   if (killer.kind === 'sim') {
     const flags = ['--seed=mutant.', '--jobs=1', '--bail', `--seeds=${killer.seeds}`];
     return ['cluster-test/simulator/main.js', ...flags];

@@ -6,21 +6,34 @@
  */
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
+import { changedFiles } from '../../tools/test/changes';
 import { integerFrom } from '../fault-injection/harness/number-flags';
+import { nameOf } from './kill';
 import { kill } from './kill-all';
+import type { Mutant } from './mutant';
 import { MUTANTS } from './mutants';
 
-const { only = '', jobs } = new Command('npm run mutants --')
+const {
+  only = '',
+  since,
+  jobs,
+} = new Command('npm run mutants --')
   .description('Patch known bugs into a copy of the build, and check that a test finds each.')
   .option('--only <text>', 'only the mutants whose name contains this')
+  .option('--since <commit>', 'only those whose code or killing test has changed since then')
   .option('--jobs <n>', 'mutants to run at a time', integerFrom(1), availableParallelism())
   .parse()
-  .opts<{ only?: string; jobs: number }>();
+  .opts<{ only?: string; since?: string; jobs: number }>();
 
-kill(
-  MUTANTS.filter(({ name }) => name.includes(only)),
-  { jobs },
-  (line) => process.stdout.write(`${line}\n`),
+const changed = since === undefined ? undefined : changedFiles(since);
+
+function isAffected({ patches, killers }: Mutant): boolean {
+  const files = [...patches.map(({ file }) => file), ...killers.map(nameOf)];
+  return changed === undefined || files.some((file) => changed.includes(file));
+}
+
+kill(MUTANTS.filter(({ name }) => name.includes(only)).filter(isAffected), { jobs }, (line) =>
+  process.stdout.write(`${line}\n`),
 ).then(
   ({ survived, unfit }) => {
     process.exitCode = survived + unfit === 0 ? 0 : 1;
