@@ -88,7 +88,7 @@ t.test('a change of a file selects each area whose product code imports it', (t)
       .map(({ target, line }) => `${path}:${line}: add '${homeOf(path)}' to the row of ${target}`),
   );
   none(t, complaints, 'tools/test/areas.ts follows the imports');
-  const paths = [...sources.map(({ path }) => path), 'docs/', 'examples/'];
+  const paths = [...sources.map(({ path }) => path), 'docs/', 'examples/', '.github/'];
   const unused = ROWS.filter(([prefix]) => !paths.some((path) => path.startsWith(prefix)));
   none(
     t,

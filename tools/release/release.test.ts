@@ -1,0 +1,51 @@
+/** The release checklist resumes, and repeats only what a late change affects. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import t from 'tap';
+import { isDue, runStep } from './checklist';
+import { releaseSteps, type Step } from './steps';
+
+t.test('a step is due until it passes, and again after a change that affects it', (t) => {
+  t.chdir(t.testdir({ '.gitignore': '.cache', code: 'false', page: '' }));
+  const git = (line: string) =>
+    execFileSync('git', `-c user.name=a -c user.email=a@example.com ${line}`.split(' '));
+  const commit = (file: string, text: string) => {
+    writeFileSync(file, text);
+    for (const line of ['add .', 'commit -qm change']) git(line);
+    return git('rev-parse HEAD').toString().trim();
+  };
+  const step: Step = {
+    name: 'a',
+    command: (passedAt) => `echo '# since ${passedAt}'; . ./code`,
+    isAffectedBy: (changed) => changed.includes('code'),
+  };
+  git('init -q');
+  t.throws(() => runStep(step), /Commit your changes/);
+  commit('code', 'false');
+  t.strictSame([runStep(step), isDue(step)], [false, true]);
+  const passed = commit('code', 'true');
+  t.strictSame([runStep(step), isDue(step)], [true, false]);
+  commit('page', 'edited');
+  t.notOk(isDue(step));
+  commit('code', 'true; true');
+  t.strictSame([isDue(step), runStep(step), isDue(step)], [true, true, false]);
+  t.equal(readFileSync('.cache/checklist/a.log', 'utf8'), `# since ${passed}\n`);
+  t.strictSame([runStep({ ...step, command: () => 'false' }), isDue(step)], [false, true]);
+  t.end();
+});
+
+t.test('a late fix repeats the steps of its areas', (t) => {
+  const due = (...changed: string[]) =>
+    releaseSteps('0.6.0')
+      .filter((step) => step.isAffectedBy(changed))
+      .map(({ name }) => name)
+      .join(' ');
+  t.equal(due(), '');
+  t.equal(due('CHANGELOG.md'), 'lint docs base mutants install');
+  t.equal(due('raft/core/paper.test.ts'), 'lint raft base mutants');
+  t.equal(
+    due('store/watch/hub.ts'),
+    'lint store base mutants simulator faults upgrades bench-work bench-builds',
+  );
+  t.end();
+});

@@ -1,0 +1,62 @@
+/** The checks of a release, and which changes make each of them due again. */
+import { AREAS, areasNeededBy, homeOf, type Area } from '../test/areas';
+
+/** One command of the checklist. */
+export interface Step {
+  readonly name: string;
+  /** A line for the shell. `passedAt` is the commit at which the step last passed, if it has. */
+  readonly command: (passedAt: string | undefined) => string;
+  /** Whether changes of these files make a result of the step out of date. */
+  readonly isAffectedBy: (changed: readonly string[]) => boolean;
+}
+
+const anyChange = (changed: readonly string[]): boolean => changed.length > 0;
+
+/** A change of a test repeats the tests of its area, but no benchmark. */
+function changeOf(areas: readonly Area[], { withTests }: { readonly withTests: boolean }) {
+  return (changed: readonly string[]): boolean =>
+    [...areasNeededBy(changed), ...(withTests ? changed.map(homeOf) : [])].some((area) =>
+      areas.includes(area),
+    );
+}
+
+/** The steps in their order. The benchmarks compare with `lastRelease`. */
+export function releaseSteps(lastRelease: string): readonly Step[] {
+  const step = (name: string, command: string, isAffectedBy: Step['isAffectedBy']): Step => ({
+    name,
+    command: () => command,
+    isAffectedBy,
+  });
+  const storeCode = changeOf(['raft', 'store'], { withTests: false });
+  const serverCode = changeOf(['raft', 'store', 'apiserver'], { withTests: false });
+  const upgrades = ['rolling', 'large-delete'].map((name) => `cluster-test/upgrade/${name}`);
+  const installs = ['install', 'runners'].map((name) => `cluster-test/end-to-end/package/${name}`);
+  const atFullSize = (files: readonly string[]): string =>
+    `npm run test:long -- ${files.map((file) => `${file}.long.test.ts`).join(' ')}`;
+  return [
+    step('lint', '.ci/run lint', anyChange),
+    // The area `base` has the tests of the repository's rules.
+    ...AREAS.map((area) =>
+      step(
+        area,
+        `.ci/run tests --area ${area}`,
+        area === 'base' ? anyChange : changeOf([area], { withTests: true }),
+      ),
+    ),
+    {
+      name: 'mutants',
+      command: (passedAt) => `npm run mutants${passedAt ? ` -- --since ${passedAt}` : ''}`,
+      isAffectedBy: anyChange,
+    },
+    step('simulator', 'npm run sim -- --minutes=3', storeCode),
+    step('faults', 'npm run cluster-test -- --minutes=5', serverCode),
+    step('upgrades', atFullSize(upgrades), changeOf(['store', 'commands'], { withTests: true })),
+    step(
+      'install',
+      atFullSize(installs),
+      changeOf(['docs', 'library', 'testing'], { withTests: true }),
+    ),
+    step('bench-work', `npm run bench -- work --beside ${lastRelease}`, serverCode),
+    step('bench-builds', `npm run bench -- builds --beside ${lastRelease}`, serverCode),
+  ];
+}
