@@ -1,4 +1,4 @@
-# The gate of .ci/run, split into lint and five shards of the tests.
+# The gate of .ci/run, split into lint, five shards of the tests, and the short run on etcd.
 name: CI
 
 on:

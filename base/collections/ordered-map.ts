@@ -43,8 +43,8 @@ interface TreeNode<K> {
 /** Larger nodes make the first write after a snapshot copy more, and save no memory. */
 const NODE_KEYS_MAX = 64;
 
-/** A sorted map with cheap snapshots. */
-export class OrderedMap<K, V> implements ReadonlyOrderedMap<K, V> {
+/** A sorted map with cheap snapshots. The tree can lose values once one of them is `undefined`. */
+export class OrderedMap<K, V extends object | string | number> implements ReadonlyOrderedMap<K, V> {
   readonly #compare: Compare<K>;
   #tree: BTree<K, V>;
 

@@ -7,8 +7,8 @@
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
 import { changedFiles } from '../../tools/test/changes';
+import { isAmong } from '../../tools/test/select';
 import { integerFrom } from '../fault-injection/harness/number-flags';
-import { nameOf } from './kill';
 import { kill } from './kill-all';
 import type { Mutant } from './mutant';
 import { MUTANTS } from './mutants';
@@ -25,11 +25,17 @@ const {
   .parse()
   .opts<{ only?: string; since?: string; jobs: number }>();
 
+/** What decides the verdict of a killer that is a run of the simulator or of real processes. */
+const CHECKERS = ['cluster-test/simulator/', 'cluster-test/fault-injection/check/'];
+
 const changed = since === undefined ? undefined : changedFiles(since);
 
 function isAffected({ patches, killers }: Mutant): boolean {
-  const files = [...patches.map(({ file }) => file), ...killers.map(nameOf)];
-  return changed === undefined || files.some((file) => changed.includes(file));
+  const paths = [
+    ...patches.map(({ file }) => file),
+    ...killers.flatMap((killer) => (killer.kind === 'test' ? killer.file : CHECKERS)),
+  ];
+  return changed?.some((file) => isAmong(file, paths)) ?? true;
 }
 
 kill(MUTANTS.filter(({ name }) => name.includes(only)).filter(isAffected), { jobs }, (line) =>

@@ -50,7 +50,7 @@ export function disableStaleBundles(productSources: readonly string[]): void {
 export function bundleEsmPackages(): void {
   const sources = filesBelow('base/esm');
   const entries = sources.map((path) => [path.replace(/\.ts$/, ''), path] as const);
-  const inputs = [...sources, 'tools/build/bundle.ts', 'tools/build/compile.ts'];
+  const inputs = [...sources, 'tools/build/bundle.ts'];
   runIfChanged('esm', inputs, () => bundle(Object.fromEntries(entries)));
 }
 

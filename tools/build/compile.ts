@@ -1,17 +1,22 @@
 /** Mirrors the sources into `dist/`: TypeScript is transpiled, and other files are copied. */
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { hashFiles, readStamp, writeStamp } from './steps';
+import { hashFiles, readStamp, removeStamp, writeStamp } from './steps';
 import { runTsc, TSC_MANIFEST } from './tsc';
 
 const TRANSPILE_CONFIG = 'dist/tsconfig.transpile.json';
 
+/** Empties `dist/` if there is no record of its content, since stale files could be packed. */
+export function removeUnknownOutput(): void {
+  if (readStamp('compile') !== undefined) return;
+  rmSync('dist', { recursive: true, force: true });
+  writeStamp('compile', '[]');
+}
+
 /** Compiles the sources that have changed, and removes the output of deleted ones. */
 export function compileSources(sources: readonly string[]): void {
-  const stamp = readStamp('compile');
-  // Without a record of what is in there, stale files could end up in the package.
-  if (stamp === undefined) rmSync('dist', { recursive: true, force: true });
-  const before = new Map(JSON.parse(stamp ?? '[]') as [path: string, hash: string][]);
+  removeUnknownOutput();
+  const before = new Map(JSON.parse(readStamp('compile') ?? '') as [path: string, hash: string][]);
   const shared = hashFiles(['tsconfig.json', TSC_MANIFEST, __filename]);
   const after = new Map(sources.map((path) => [path, shared + hashFiles([path])]));
 
@@ -20,6 +25,10 @@ export function compileSources(sources: readonly string[]): void {
   const deleted = [...before.keys()].filter((path) => !after.has(path));
   for (const path of [...outdated, ...deleted]) before.set(path, 'outdated');
   writeStamp('compile', JSON.stringify([...before]));
+
+  // Some bundles take the place of a compiled module, which is about to overwrite them.
+  if (outdated.some((path) => path.startsWith('base/esm/'))) removeStamp('esm');
+  if (outdated.some((path) => !path.endsWith('.test.ts'))) removeStamp('bundle');
 
   for (const output of deleted.flatMap(outputsOf)) rmSync(output, { force: true });
   transpile(outdated.filter(isTypeScript));

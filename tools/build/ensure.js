@@ -11,7 +11,7 @@ const OUTPUT = ['generated', 'failures', 'node_modules'];
 
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
-/** Why the installed packages are not those of the lock file, if they are not. */
+/** The reason to install, or undefined if the packages are those of the lock file. */
 function whyInstall() {
   const record = 'node_modules/.package-lock.json';
   if (!existsSync(record)) return 'node_modules is missing';
@@ -38,7 +38,7 @@ function findChange(path, sinceMs) {
   return status.ctimeMs >= sinceMs ? path : undefined;
 }
 
-/** Why `dist/` may be stale, if it may. A build that succeeds dates `stamp` with its start. */
+/** The reason to build, or undefined. A build that succeeds dates `stamp` with its start. */
 function whyBuild(stamp) {
   if (!existsSync('dist')) return 'it is missing';
   if (!existsSync(stamp)) return 'it is incomplete';

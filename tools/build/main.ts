@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { bundleEsmPackages, bundleProgramsIfChanged, disableStaleBundles } from './bundle';
-import { compileSources } from './compile';
+import { compileSources, removeUnknownOutput } from './compile';
 import { generateIfChanged } from './generate';
 import { bundlePageIfChanged } from './page';
 import { markShippedFiles } from './shipped';
@@ -44,6 +44,7 @@ function buildPackage(productSources: readonly string[], apiInputs: readonly str
   runIfChanged('shipped', shippedInputs, markShippedFiles);
 }
 
+removeUnknownOutput();
 generateIfChanged();
 stampWhenDone(bundles ? ['modules', 'complete'] : ['modules'], () => {
   const sources = listSources();

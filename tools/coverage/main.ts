@@ -27,7 +27,7 @@ function report(): number {
   const status = runNode([
     require.resolve('c8/bin/c8.js'),
     'report',
-    // With this, a file that no test has loaded counts too.
+    // Files that no test has loaded count too.
     '--all',
     '--src=dist',
     '--merge-async',
@@ -49,7 +49,8 @@ function report(): number {
 
 rmSync(REPORT, { recursive: true, force: true });
 const args = ['dist/tools/test/main.js', ...process.argv.slice(2)];
-const testStatus = runNode(args, { KEELSON_TEST_COVERAGE: RAW });
+// V8 counts less precisely in functions from the compile cache.
+const testStatus = runNode(args, { KEELSON_TEST_COVERAGE: RAW, NODE_DISABLE_COMPILE_CACHE: '1' });
 const reportStatus = existsSync(RAW) ? report() : 0;
 // The raw data of all tests takes gigabytes.
 rmSync(RAW, { recursive: true, force: true });

@@ -1,10 +1,12 @@
 /** Runs the steps that are due, and records in `.cache/checklist/` at which commit each passed. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { packageVersion } from '../../base/node/package-info';
 import { UsageError } from '../test/select';
 import type { Step } from './steps';
 
-const FOLDER = '.cache/checklist';
+/** Each version starts with no step passed. */
+const FOLDER = `.cache/checklist/${packageVersion()}`;
 
 function git(...args: readonly string[]): string {
   return execFileSync('git', args, { encoding: 'utf8', stdio: 'pipe', maxBuffer: Infinity });
@@ -31,10 +33,13 @@ export function isDue(step: Step): boolean {
   return step.isAffectedBy(changed.filter((path) => path !== ''));
 }
 
-/** Runs a step, with its output on the terminal and in a log. Returns whether it passed. */
-export function runStep(step: Step): boolean {
+/**
+ * Runs a step, with its output on the terminal and in a log, and returns whether it passed. With
+ * `isWhole`, the step does not build on an earlier result.
+ */
+export function runStep(step: Step, { isWhole = false } = {}): boolean {
   const commit = cleanCommit();
-  const command = step.command(passedAt(step));
+  const command = step.command(isWhole ? undefined : passedAt(step));
   mkdirSync(FOLDER, { recursive: true });
   const script = `set -o pipefail; { ${command}; } 2>&1 | tee ${FOLDER}/${step.name}.log`;
   const { status } = spawnSync('bash', ['-c', script], { stdio: 'inherit' });

@@ -15,7 +15,7 @@ function main(named: readonly string[], { list }: { readonly list?: true }): voi
   for (const step of list ? [] : chosen) {
     console.log(`\n== ${step.name}`);
     const startMs = performance.now();
-    if (!runStep(step)) {
+    if (!runStep(step, { isWhole: named.length > 0 })) {
       throw new UsageError(`The step ${step.name} failed. Commit a fix, and run this again.`);
     }
     console.log(

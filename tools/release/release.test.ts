@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
+import { packageVersion } from '../../base/node/package-info';
 import { isDue, runStep } from './checklist';
 import { releaseSteps, type Step } from './steps';
 
@@ -29,7 +30,10 @@ t.test('a step is due until it passes, and again after a change that affects it'
   t.notOk(isDue(step));
   commit('code', 'true; true');
   t.strictSame([isDue(step), runStep(step), isDue(step)], [true, true, false]);
-  t.equal(readFileSync('.cache/checklist/a.log', 'utf8'), `# since ${passed}\n`);
+  const log = () => readFileSync(`.cache/checklist/${packageVersion()}/a.log`, 'utf8');
+  t.equal(log(), `# since ${passed}\n`);
+  runStep(step, { isWhole: true });
+  t.equal(log(), '# since undefined\n');
   t.strictSame([runStep({ ...step, command: () => 'false' }), isDue(step)], [false, true]);
   t.end();
 });
@@ -45,7 +49,7 @@ t.test('a late fix repeats the steps of its areas', (t) => {
   t.equal(due('raft/core/paper.test.ts'), 'lint raft base mutants');
   t.equal(
     due('store/watch/hub.ts'),
-    'lint store base mutants simulator faults upgrades bench-work bench-builds',
+    'lint store base test-etcd mutants simulator faults upgrades bench-work bench-builds',
   );
   t.end();
 });

@@ -4,7 +4,7 @@ import { AREAS, areasNeededBy, homeOf, type Area } from '../test/areas';
 /** One command of the checklist. */
 export interface Step {
   readonly name: string;
-  /** A line for the shell. `passedAt` is the commit at which the step last passed, if it has. */
+  /** A line for the shell. `passedAt` is the commit of the result that is out of date, if any. */
   readonly command: (passedAt: string | undefined) => string;
   /** Whether changes of these files make a result of the step out of date. */
   readonly isAffectedBy: (changed: readonly string[]) => boolean;
@@ -43,6 +43,7 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
         area === 'base' ? anyChange : changeOf([area], { withTests: true }),
       ),
     ),
+    step('test-etcd', '.ci/run etcd', serverCode),
     {
       name: 'mutants',
       command: (passedAt) => `npm run mutants${passedAt ? ` -- --since ${passedAt}` : ''}`,

@@ -25,7 +25,7 @@ type Row = readonly [prefix: string, home: Area, ...users: Area[]];
  * whose product code imports a file is among that file's users.
  */
 export const ROWS: readonly Row[] = [
-  ['raft/core/', 'raft'],
+  ['raft/core/', 'raft', 'store'],
   ['raft/embedded/', 'raft', 'commands'],
   ['raft/wal/', 'raft', 'store'],
   ['raft/', 'raft', 'store', 'etcd', 'library', 'commands'],
@@ -88,6 +88,13 @@ export const ROWS: readonly Row[] = [
   ['cluster-test/end-to-end/browser/', 'testing'],
   ['cluster-test/end-to-end/control-plane/', 'testing'],
 
+  // Tests of other areas follow these pages.
+  ['README.md', 'docs', 'commands'],
+  ['docs/store/replacing-etcd.md', 'docs', 'etcd'],
+  ['docs/store/machines.md', 'docs', 'commands'],
+  ['docs/kubernetes/kind.md', 'docs', 'commands'],
+  ['docs/kubernetes/compatibility.md', 'docs', 'apiserver'],
+  ['examples/kind/', 'docs', 'commands'],
   ['docs/', 'docs'],
   ['examples/', 'docs'],
   ['cli/documented-commands', 'docs'],
@@ -111,8 +118,8 @@ export const ROWS: readonly Row[] = [
 ];
 
 function rowOf(path: string): Row {
-  if (/^[^/]+\.md$/.test(path)) return [path, 'docs'];
-  return ROWS.find(([prefix]) => path.startsWith(prefix)) ?? [path, 'base', ...AREAS];
+  const row = ROWS.find(([prefix]) => path.startsWith(prefix));
+  return row ?? (path.endsWith('.md') ? [path, 'docs'] : [path, 'base', ...AREAS]);
 }
 
 /** The area that a file belongs to. */

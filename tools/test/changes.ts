@@ -1,5 +1,6 @@
 /** Which files have changed: since a commit, or while the runner waits. */
 import { spawnSync } from 'node:child_process';
+import { setMaxListeners } from 'node:events';
 import { existsSync, watch } from 'node:fs';
 import { dirname } from 'node:path';
 import { filesBelow, listSources } from '../build/sources';
@@ -27,20 +28,28 @@ export function changedFiles(base: string | undefined): readonly string[] {
     git('diff', '-z', '--name-only', '--no-renames', common.trim()),
     git('ls-files', '-z', '--others', '--exclude-standard'),
   ];
+  if (lists.includes(undefined)) throw new Error('git cannot list the changed files');
   return lists.flatMap((list) => list?.split('\0') ?? []).filter((path) => path !== '');
 }
 
 /** A signal that is aborted at the next change of a source file or page. */
 export function nextChange(): AbortSignal {
   const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
   const others = ['docs', 'ui'].filter((folder) => existsSync(folder)).flatMap(filesBelow);
   // On Linux, a recursive watch of Node.js 20 loses a file that an editor has replaced.
   const folders = new Set(['.', ...[...listSources(), ...others].map((path) => dirname(path))]);
   for (const folder of folders) {
     if (folder.endsWith('/generated')) continue;
-    watch(folder, { signal: controller.signal }, (_event, name) => {
-      if (!NOT_SOURCE.test(name ?? '')) controller.abort();
-    });
+    try {
+      watch(folder, { signal: controller.signal }, (_event, name) => {
+        if (!NOT_SOURCE.test(name ?? '')) controller.abort();
+      });
+    } catch (error) {
+      // A folder that has just been removed is a change too.
+      if (existsSync(folder)) throw error;
+      controller.abort();
+    }
   }
   return controller.signal;
 }

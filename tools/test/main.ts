@@ -38,17 +38,21 @@ function selectFiles(tests: readonly string[]): readonly string[] {
   // npm runs scripts in the project root, and says in INIT_CWD where the command was typed.
   const given = paths.map((path) => resolve(process.env['INIT_CWD'] ?? '.', path));
   const files = selectTests(tests, { size, paths: given, areas: flags.area, changed }, committed);
+  for (const file of changed?.filter((each) => tests.includes(each) && !files.includes(each)) ??
+    []) {
+    console.error(`${file} has changed, but runs only with --long.`);
+  }
   const part = flags.shard === undefined ? files : shardOf(files, flags.shard, committed);
   return slowestFirst(part, latestTimings());
 }
 
 /** Runs a file and prints its result. CI runs some files on two versions of Node.js. */
-async function runAndPrint(file: string): Promise<FileResult[]> {
+async function runAndPrint(file: string, stop?: AbortSignal): Promise<FileResult[]> {
   const settings = settingsFor(file, { isLong, isQuick: isQuick(file, committed) });
   if (!flags.ci) {
     if (flags.grep !== undefined) settings.env['TAP_GREP'] = `/${flags.grep}/`;
-    const result = await runFile(file, settings);
-    console.log(formatFile(result));
+    const result = await runFile(file, { ...settings, stop });
+    if (!stop?.aborted) console.log(formatFile(result));
     return [result];
   }
   const results: FileResult[] = [];
@@ -62,7 +66,7 @@ async function runAndPrint(file: string): Promise<FileResult[]> {
   return results;
 }
 
-/** Returns whether the selected tests passed. No further file starts once `stop` is aborted. */
+/** Returns whether the selected tests passed. `stop` ends the run without a result. */
 async function runOnce(stop?: AbortSignal): Promise<boolean> {
   const tests = listSources().filter((file) => file.endsWith('.test.ts'));
   const files = selectFiles(tests);
@@ -75,8 +79,9 @@ async function runOnce(stop?: AbortSignal): Promise<boolean> {
   takeChildCpuSeconds();
   const results: FileResult[] = [];
   await runQueue(files, { jobs: flags.jobs, isLong }, async (file) => {
-    if (!stop?.aborted) results.push(...(await runAndPrint(file)));
+    if (!stop?.aborted) results.push(...(await runAndPrint(file, stop)));
   });
+  if (stop?.aborted) return false;
   const passed = results.filter(({ failed }) => failed === 0);
   if (isTimed && passed.length > 0)
     saveTimings(new Map(passed.map((each) => [each.file, each])), tests);

@@ -4,18 +4,18 @@ import { isAmong, isLongFile } from './select';
 
 /** Files that run last, with no other beside them. */
 export const ALONE: readonly string[] = [
-  // These fill gigabytes, and check that no election occurs.
+  // The files fill gigabytes, and check that no election occurs.
   'cluster-test/end-to-end/full-store/',
   // A member must join a state of 100 MB within a deadline, and with one election at most.
   'cluster-test/end-to-end/raft-library/large-state',
-  // These limit CPU time, which for cold code can double on a busy machine.
+  // The files limit CPU time, which for cold code can double on a busy machine.
   'cluster-test/long-turns/',
 ];
 
 const ALONE_AT_FULL_SIZE: readonly string[] = [
-  // It checks the delays of the real controllers, which are late on a busy machine.
+  // The test checks the delays of the real controllers, which are late on a busy machine.
   'cluster-test/differential/controllers/',
-  // It keeps two cores busy, and has a deadline.
+  // The campaign keeps two cores busy, and has a deadline.
   'cluster-test/fault-injection/power/power-cuts',
 ];
 

@@ -10,6 +10,9 @@ import { takeChildCpuSeconds } from './cpu-time';
 import { countTests, type TestCounts } from './results';
 import type { Timing } from './timings';
 
+/** The time that a stopped file gets for its teardown. */
+const STOP_MS = 5000;
+
 /** What one file did. */
 export interface FileResult extends TestCounts, Timing {
   readonly file: string;
@@ -22,12 +25,14 @@ export interface RunSettings {
   readonly timeoutSeconds: number;
   /** The Node.js program; by default the one that is running. */
   readonly node?: string | undefined;
+  /** Ends the file as its timeout would. */
+  readonly stop?: AbortSignal | undefined;
 }
 
 /** Runs the compiled form of the source `file`, and keeps its output in `.tap/results/`. */
 export async function runFile(
   file: string,
-  { env, timeoutSeconds, node = process.execPath }: RunSettings,
+  { env, timeoutSeconds, node = process.execPath, stop }: RunSettings,
 ): Promise<FileResult> {
   const log = join('.tap', 'results', file);
   mkdirSync(dirname(log), { recursive: true });
@@ -46,8 +51,14 @@ export async function runFile(
   for (const output of outputs) closeSync(output);
   // A process that is stuck in a loop cannot handle a signal.
   const killTimer = setTimeout(() => child.kill('SIGKILL'), timeoutMs * 1.1).unref();
+  const end = (): void => {
+    child.kill('SIGALRM');
+    setTimeout(() => child.kill('SIGKILL'), STOP_MS).unref();
+  };
+  stop?.addEventListener('abort', end);
   const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
   clearTimeout(killTimer);
+  stop?.removeEventListener('abort', end);
   const seconds = (performance.now() - startMs) / 1000;
   const cpuSeconds = takeChildCpuSeconds();
 

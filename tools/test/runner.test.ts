@@ -54,6 +54,7 @@ t.test('each way of failing fails its file and the run', (t) => {
     setsExitCode: test('t.pass(); process.exitCode = 3'),
     neverResolves: test('await new Promise(() => {})'),
     throwsInTimer: test(`await new Promise(() => setTimeout(() => { throw new Error('x') }))`),
+    throwsAfterFile: `${test('t.pass()')} t.teardown(() => void setTimeout(() => { throw 'x' }, 50))`,
     hasNoTest: '',
   };
   const { status, lines } = runCommand(createProject(t, bodies));
@@ -105,31 +106,39 @@ t.test('a pattern that matches no test fails the run', (t) => {
   t.end();
 });
 
-t.test('watch mode runs again after each save, also after a failed build', async (t) => {
-  const cwd = createProject(t, { a: '' });
-  const build = `const fs = require('node:fs'), code = fs.readFileSync('a/a.test.ts', 'utf8');
+t.test(
+  'watch mode runs again after each save, also after a failed build or amid a test that hangs',
+  async (t) => {
+    const cwd = createProject(t, { a: '' });
+    const build = `const fs = require('node:fs'), code = fs.readFileSync('a/a.test.ts', 'utf8');
     if (code === 'broken') process.exit(1);
     fs.writeFileSync('dist/a/a.test.js', "const t = require('tap'); " + code);`;
-  mkdirSync(join(cwd, 'tools/build'), { recursive: true });
-  writeFileSync(join(cwd, 'tools/build/ensure.js'), build);
-  const save = (code: string) => {
-    writeFileSync(join(cwd, 'a/.new'), code);
-    renameSync(join(cwd, 'a/.new'), join(cwd, 'a/a.test.ts'));
-  };
-  save(test('t.fail()'));
-  const runner = spawn(process.execPath, [join(__dirname, 'main.js'), '--watch'], { cwd, env: {} });
-  t.teardown(() => runner.kill());
-  const saves = ['broken', test('t.pass()')];
-  const totals: string[] = [];
-  for await (const line of createInterface(runner.stdout)) {
-    if (line.includes(' passed, ')) totals.push(line);
-    if (!line.startsWith('Waiting')) continue;
-    const next = saves.shift();
-    if (next === undefined) break;
-    save(next);
-  }
-  t.strictSame(totals, ['0 passed, 1 failed, 0 skipped', '1 passed, 0 failed, 0 skipped']);
-});
+    mkdirSync(join(cwd, 'tools/build'), { recursive: true });
+    writeFileSync(join(cwd, 'tools/build/ensure.js'), build);
+    const save = (code: string) => {
+      writeFileSync(join(cwd, 'a/.new'), code);
+      renameSync(join(cwd, 'a/.new'), join(cwd, 'a/a.test.ts'));
+    };
+    save(test('t.fail()'));
+    const runner = spawn(process.execPath, [join(__dirname, 'main.js'), '--watch'], {
+      cwd,
+      env: {},
+    });
+    t.teardown(() => runner.kill());
+    const hangs = test(`require('node:fs').writeFileSync('a/a.test.ts', "${test('t.pass()')}");
+    await new Promise(() => setInterval(() => {}, 1000))`);
+    const saves = ['broken', hangs];
+    const totals: string[] = [];
+    for await (const line of createInterface(runner.stdout)) {
+      if (line.includes(' passed, ')) totals.push(line);
+      if (!line.startsWith('Waiting')) continue;
+      const next = saves.shift();
+      if (next === undefined) break;
+      save(next);
+    }
+    t.strictSame(totals, ['0 passed, 1 failed, 0 skipped', '1 passed, 0 failed, 0 skipped']);
+  },
+);
 
 t.test('the files of the full store run last, and one at a time', (t) => {
   const script = `const t = require('tap'), { appendFileSync } = require('node:fs');

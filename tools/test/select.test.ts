@@ -51,7 +51,7 @@ t.test("a change selects its areas, its tests and the repository's rules", (t) =
       .map((file) => /(\w)\./.exec(file)?.[1])
       .join('');
   t.equal(select(), '');
-  t.equal(select('raft/core/log.ts'), 'bd');
+  t.equal(select('raft/embedded/node.ts'), 'bd');
   t.equal(select('raft/wal/wal.ts'), 'bcd');
   t.equal(select('store/c.test.ts', 'raft/deleted.test.ts'), 'cd');
   t.equal(select('README.md'), 'ad');

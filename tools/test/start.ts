@@ -5,7 +5,7 @@
  */
 import { runMain } from 'node:module';
 import { dirname, resolve } from 'node:path';
-import type { Base, Test } from 'tap';
+import type { Base } from 'tap';
 
 const TRACKER = require.resolve('async-hook-domain', {
   paths: [dirname(require.resolve('tap'))],
@@ -20,8 +20,8 @@ class Domain {
   destroy(): void {}
 }
 
-function innermost(test: Base): Base {
-  const child = [...((test as Partial<Test>).activeSubtests ?? [])].at(-1);
+function innermost(test: Base & { readonly activeSubtests?: ReadonlySet<Base> }): Base {
+  const child = [...(test.activeSubtests ?? [])].at(-1);
   return child === undefined ? test : innermost(child);
 }
 
@@ -29,6 +29,8 @@ require.cache[TRACKER] = { loaded: true, exports: { Domain } } as NodeJS.Module;
 
 // Node.js also reports an unhandled rejection here, unless the test listens for those.
 process.on('uncaughtException', (error, origin) => {
+  // After the last test, tap only prints the error.
+  process.exitCode = 1;
   const { t } = require('tap') as typeof import('tap');
   innermost(t).hookDomain.onerror(error, origin);
 });

@@ -2,7 +2,7 @@
  * The project rules that types and lint cannot check: layers, restricted imports, cycles and
  * wording. A failure names the file, the line and what to do instead.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
@@ -88,8 +88,10 @@ t.test('a change of a file selects each area whose product code imports it', (t)
       .map(({ target, line }) => `${path}:${line}: add '${homeOf(path)}' to the row of ${target}`),
   );
   none(t, complaints, 'tools/test/areas.ts follows the imports');
-  const paths = [...sources.map(({ path }) => path), 'docs/', 'examples/', '.github/'];
-  const unused = ROWS.filter(([prefix]) => !paths.some((path) => path.startsWith(prefix)));
+  const unused = ROWS.filter(
+    ([prefix]) =>
+      !existsSync(join(root, prefix)) && !sources.some(({ path }) => path.startsWith(prefix)),
+  );
   none(
     t,
     unused.map(([prefix]) => prefix),
