@@ -125,7 +125,7 @@ async function answered<T>({ clock, kv }: TestApi, answer: Promise<T>): Promise<
     await kv.currentRevision();
     clock.advance(1_000);
   }
-  throw new Error('Cannot wait any longer: there was no answer in 100 s');
+  throw new Error('Not within 100 virtual seconds: the response arrives');
 }
 
 const oneOf = (...texts: string[]): fc.Arbitrary<string> => fc.constantFrom(...texts);

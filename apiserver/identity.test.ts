@@ -81,12 +81,10 @@ t.test(
 
     await as(api, MASTER, ['DELETE', `${ACCOUNTS}/gone`]);
     await make(api, ACCOUNTS, { metadata: { name: 'gone' } });
-    t.ok(
-      await eventually(async () => (await whoIs(api, gone)).status === 401),
-      'an account of the same name is another one',
-    );
+    const isRejected = async (token: string) => (await whoIs(api, token)).status === 401;
+    await eventually('an account of the same name is another one', () => isRejected(gone));
     await as(api, MASTER, ['DELETE', `${secrets}/anchor`]);
-    t.ok(await eventually(async () => (await whoIs(api, bound)).status === 401));
+    await eventually('a token ends with its Secret', () => isRejected(bound));
     api.clock.advance(661_000);
     t.equal((await whoIs(api, short)).status, 401, 'ten minutes and the leeway are over');
   },

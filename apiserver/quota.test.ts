@@ -37,7 +37,10 @@ t.test('K74: writes are charged to a quota, and rejected when it is exhausted', 
     return (status as { readonly used?: unknown }).used;
   };
   const untilUsed = (name: string, wanted: object): Promise<void> =>
-    api.until(async () => JSON.stringify(await used(name)) === JSON.stringify(wanted));
+    api.until(
+      async () => JSON.stringify(await used(name)) === JSON.stringify(wanted),
+      `${name} has used ${JSON.stringify(wanted)}`,
+    );
   await make(api, PODS, pod('first', { resources: { requests: { cpu: '500m' } } }));
   const hard = { pods: '2', 'requests.cpu': '1', 'count/configmaps': '3' };
   await make(api, quotas, { metadata: { name: 'q' }, spec: { hard } });

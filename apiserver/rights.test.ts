@@ -283,23 +283,21 @@ t.test('a pod needs an existing service account, and gets its defaults (K74)', a
     message: /the integer value of priority \(8\) must not be provided in pod spec/,
   });
   const second = { metadata: { name: 'low' }, value: 1, globalDefault: true };
-  const refused = await eventually(async () => {
+  await eventually('a second default is refused', async () => {
     const { status } = await as(api, MASTER, ['POST', `${classes}?dryRun=All`], { body: second });
     return status === 403;
   });
-  t.ok(refused, 'there is one default');
   const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
   const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   const standard = { metadata: { name: 'standard', annotations }, provisioner: 'p' };
   await make(api, '/apis/storage.k8s.io/v1/storageclasses', standard);
-  const isFilled = await eventually(async () => {
+  await eventually('a claim gets the default class', async () => {
     const resources = { requests: { storage: '1Gi' } };
     const spec = { accessModes: ['ReadWriteOnce'], resources };
     const body = { metadata: { name: 'claim' }, spec };
     const { json } = await as(api, MASTER, ['POST', `${claims}?dryRun=All`], { body });
     return json.spec['storageClassName'] === 'standard';
   });
-  t.ok(isFilled);
 });
 
 t.test('approving and signing a certificate request need permissions (K46, K74)', async (t) => {

@@ -34,7 +34,7 @@ async function send(method: string, url: string, body?: object, user = MASTER) {
 }
 
 const until = (url: string, isDone: (object: JsonObject) => boolean) =>
-  api.until(async () => isDone(await send('GET', url)));
+  api.until(async () => isDone(await send('GET', url)), `${url}: ${String(isDone)}`);
 const untilGone = (url: string) => until(url, ({ code }) => code === 404);
 
 const pod = (name: string, spec = {}, metadata = {}) => ({

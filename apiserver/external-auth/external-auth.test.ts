@@ -5,6 +5,7 @@ import { SignJWT } from 'jose';
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { turnUntil } from '../../base/test-support/wait';
 import {
   allowAllAuthorizer,
   mastersAuthorizer,
@@ -286,11 +287,11 @@ t.test('requests that wait for the authorization webhook leave their seats', asy
   let respond: ((status: Json) => void) | undefined;
   remote.review = () => new Promise((resolve) => (respond = resolve));
   const waiting = api.get(path, { 'x-user': 'other' });
-  while (respond === undefined) await nextTurn();
+  await turnUntil(() => respond !== undefined);
   t.equal((await api.get(path)).status, 429);
   api.clock.advance(100);
   t.equal((await api.get(path)).status, 200);
-  respond({});
+  respond!({});
   t.equal((await waiting).status, 403);
 
   remote.review = () => Promise.resolve({});

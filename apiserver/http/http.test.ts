@@ -3,6 +3,7 @@ import t from 'tap';
 import { MetricsRegistry } from '../../base/metrics';
 import { readApiFile } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
+import { turnUntil } from '../../base/test-support/wait';
 import { loadBuiltinTypes } from '../schema';
 import { startTestApi } from '../test-support/test-api';
 import { readWrite } from './encoding/body';
@@ -170,7 +171,7 @@ t.test(
     t.match(headers, { 'content-encoding': 'gzip', vary: 'Accept, Accept-Encoding' });
     if (body instanceof Uint8Array) throw new Error('the answer is no stream');
     await body[Symbol.asyncIterator]().return?.();
-    while (!isOver) await new Promise((resolve) => setImmediate(resolve));
+    await turnUntil(() => isOver);
     t.pass('nobody reads, and the source has ended');
   },
 );
@@ -189,4 +190,16 @@ t.test('/statusz and /flagz are text, or an object if its kind is requested', as
   });
   t.match((await api.get('/flagz', as('Flagz'))).json, { flags: { listen: '127.0.0.1:6443' } });
   t.equal((await api.get('/flagz', as('Statusz'))).status, 406);
+});
+
+t.test("a test's wait that fails names its condition and the last response", async (t) => {
+  const api = await startTestApi(t);
+  let status: number | undefined;
+  const waiting = api.until(async () => {
+    status ??= (await api.get('/api/v1/namespaces/default')).status;
+    return status === 404;
+  });
+  await t.rejects(waiting, {
+    message: /status === 404.*; GET \S+\/default last returned 200 .*"phase":"Active"/,
+  });
 });

@@ -103,14 +103,15 @@ export async function make(api: TestApi, url: string, body: object): Promise<voi
 }
 
 const clock = new RealClock();
+const ATTEMPTS_MAX = 2_000;
 
 /** Polls until a condition holds, to let the authorizer's watch deliver a recent write. */
-export async function eventually(condition: () => Promise<boolean>): Promise<boolean> {
-  for (let attempt = 0; attempt < 200; attempt++) {
-    if (await condition()) return true;
+export async function eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    if (await condition()) return;
     await delay(clock, 0);
   }
-  return false;
+  throw new Error(`Not within ${ATTEMPTS_MAX} attempts: ${what}`);
 }
 
 /** Binds a ClusterRole to a user and waits until that takes effect. */
@@ -126,12 +127,14 @@ export async function grant(
   const place =
     namespace === undefined ? 'clusterrolebindings' : `namespaces/${namespace}/rolebindings`;
   await make(api, `${RBAC}/${place}`, { metadata: { name }, roleRef, subjects });
-  await eventually(async () => {
+  // Every user has two rules for reviews of its own rights.
+  const wanted = 2 + rules.filter((rule) => 'resources' in rule).length;
+  await eventually(`${user} has the rules of ${name}`, async () => {
     const spec = { namespace: namespace ?? 'default' };
     const answer = await as(api, user, ['POST', `${AUTHORIZATION}/selfsubjectrulesreviews`], {
       body: { spec },
     });
     const count = answer.status === 201 ? reviewed(answer).status.resourceRules.length : 0;
-    return count > 2 + rules.length - 1;
+    return count >= wanted;
   });
 }

@@ -8,6 +8,7 @@ import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { childSignal } from '../../base/async/child-signal';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
+import { sourceOf } from '../../base/test-support/wait';
 import { NamespaceLifecycle, type AdmissionPlugin } from '../admission';
 import {
   createApiServer,
@@ -144,6 +145,8 @@ export class TestApi {
   readonly server: ApiServer;
   /** Aborts the requests that were sent, since tests leave their watches open. */
   readonly #clients = new AbortController();
+  /** The newest response of `call`, which a wait that fails reports. */
+  #last: { readonly request: string; readonly answer: TestAnswer } | undefined;
 
   constructor(
     options: Partial<ApiServerOptions> = {},
@@ -215,7 +218,14 @@ export class TestApi {
     else for await (const chunk of body) chunks.push(chunk);
     const text = Buffer.concat(chunks).toString('utf8');
     const isJson = String(headers['content-type']).startsWith('application/json');
-    return { status, headers, text, json: (isJson ? JSON.parse(text) : {}) as TestDocument };
+    const answer = {
+      status,
+      headers,
+      text,
+      json: (isJson ? JSON.parse(text) : {}) as TestDocument,
+    };
+    this.#last = { request: `${method} ${url}`, answer };
+    return answer;
   }
 
   get(url: string, headers: Readonly<Record<string, string>> = {}): Promise<TestAnswer> {
@@ -250,8 +260,12 @@ export class TestApi {
     return this.call('DELETE', url, { body });
   }
 
-  /** Advances the clock in small steps, letting the server work, until `isSo` holds. */
-  async until(isSo: () => Promise<boolean>): Promise<void> {
+  /**
+   * Advances the clock in small steps, letting the server work, until `isSo` holds. A failure names
+   * `what`, and the last response that arrived during the wait.
+   */
+  async until(isSo: () => Promise<boolean>, what = sourceOf(isSo)): Promise<void> {
+    const before = this.#last;
     for (let turn = 0; turn < TURNS_MAX; turn++) {
       if (await isSo()) return;
       this.clock.advance(TURN_MS);
@@ -260,12 +274,14 @@ export class TestApi {
       // eslint-disable-next-line no-restricted-globals -- a turn of the event loop, not a time
       await new Promise((resolve) => setImmediate(resolve));
     }
-    throw new Error('Cannot wait any longer as nothing happens by itself');
+    const last = this.#last === before ? undefined : this.#last;
+    const seen = last === undefined ? '' : `; ${last.request} last returned ${shown(last.answer)}`;
+    throw new Error(`Not within ${TURNS_MAX * TURN_MS} virtual ms: ${what}${seen}`);
   }
 
   /** Waits until there is no such object. */
   untilGone(url: string): Promise<void> {
-    return this.until(async () => (await this.get(url)).status === 404);
+    return this.until(async () => (await this.get(url)).status === 404, `${url} is gone`);
   }
 
   /** Opens a watch; its events come out of the iterator one by one. */
@@ -285,6 +301,14 @@ export class TestApi {
     };
     return { answer, next, ended, close };
   }
+}
+
+/** The status and the start of the body, without `managedFields`, which would fill it. */
+function shown({ status, text, json }: TestAnswer): string {
+  const brief = JSON.stringify(json, (key, value: unknown) =>
+    key === 'managedFields' ? undefined : value,
+  );
+  return `${status} ${(brief === '{}' ? text : brief).slice(0, 2_000)}`;
 }
 
 /** A member of `system:masters`, for the header `x-user`. */

@@ -46,9 +46,12 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Polls until `condition` returns a value; throws at the deadline. */
+/**
+ * Polls until `condition` returns a value; throws at the deadline. If `what` is a function, it is
+ * called then, so that it can report the last state.
+ */
 export async function eventually<T>(
-  what: string,
+  what: string | (() => string),
   condition: () => T | undefined | Promise<T | undefined>,
   ms = 120_000,
 ): Promise<T> {
@@ -56,7 +59,9 @@ export async function eventually<T>(
   for (;;) {
     const value = await condition();
     if (value !== undefined && value !== false) return value;
-    if (Date.now() > deadline) throw new Error(`Not within ${ms} ms: ${what}`);
+    if (Date.now() > deadline) {
+      throw new Error(`Not within ${ms} ms: ${typeof what === 'string' ? what : what()}`);
+    }
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
@@ -109,7 +114,8 @@ export class ProcessCluster {
     };
     child.stdout?.on('data', collect);
     child.stderr?.on('data', collect);
-    await eventually('keelson up is ready', () => {
+    const what = (): string => `keelson up is ready; it printed: ${this.#output}`;
+    await eventually(what, () => {
       if (child.exitCode !== null) throw new Error(`keelson up ended: ${this.#output}`);
       const last = /export KUBECONFIG=|without an API server/;
       return last.test(this.#output) ? true : undefined;
@@ -159,8 +165,10 @@ export class ProcessCluster {
 
   /** The status, once all members respond and one of them is the leader. */
   async wholeStatus(): Promise<readonly StatusRow[]> {
-    return eventually('all members answer, and one leads', async () => {
-      const rows = await this.status();
+    let rows: readonly StatusRow[] = [];
+    const what = (): string => `all members answer, and one leads; status: ${JSON.stringify(rows)}`;
+    return eventually(what, async () => {
+      rows = await this.status();
       const leaders = rows.filter(({ role }) => role === 'leader');
       const isWhole = leaders.length === 1 && rows.every((row) => row.appliedIndex > 0);
       return isWhole ? rows : undefined;

@@ -10,6 +10,7 @@ import { BOOKMARK_PERIOD_MS } from '../../apiserver/storage/kv-watch';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { acceptWebSocket, RealClock } from '../../base/node';
 import type { Cancel } from '../../base/ports/clock';
+import { sourceOf } from '../../base/test-support/wait';
 import {
   createApiServer,
   type ListeningApiServer,
@@ -108,17 +109,31 @@ function send(method: string, path: string, body?: JsonObject) {
   });
 }
 
-async function until(isDone: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await isDone())) await setTimeout(50);
+/** The work is large, so the bound is a third of the limit of a long test. */
+async function until(
+  isDone: () => Promise<boolean> | boolean,
+  what = sourceOf(isDone),
+): Promise<void> {
+  const deadlineMs = Date.now() + 600_000;
+  while (!(await isDone())) {
+    if (Date.now() > deadlineMs) throw new Error(`Not within 10 minutes: ${what}`);
+    await setTimeout(50);
+  }
 }
 
 function untilText(path: string, wanted: RegExp): Promise<void> {
   const request = { origin, path, keepsText: true, mayFail: true };
-  return until(async () => wanted.test((await cluster.client.send(request)).text));
+  return until(
+    async () => wanted.test((await cluster.client.send(request)).text),
+    `${path} matches ${String(wanted)}`,
+  );
 }
 
 function untilGone(key: string): Promise<void> {
-  return until(async () => (await cluster.kv.get(utf8(`/registry/${key}`))).keyValue === undefined);
+  return until(
+    async () => (await cluster.kv.get(utf8(`/registry/${key}`))).keyValue === undefined,
+    `${key} is gone`,
+  );
 }
 
 /** The key at an index of the order in which objects are listed, and so deleted. */

@@ -4,6 +4,7 @@
  * only when the test ticks.
  */
 import { assert } from '../../base/assert';
+import { sourceOf } from '../../base/test-support/wait';
 import {
   RAFT_DEFAULTS,
   simpleConfState,
@@ -217,7 +218,7 @@ export class CoreNetwork implements CoreObserver {
       if (isReached()) return ticks;
       this.tickAll();
     }
-    throw new Error(`Cannot reach the condition: received ${ticksMax} ticks`);
+    throw new Error(`Not within ${ticksMax} ticks: ${sourceOf(isReached)}`);
   }
 
   /** Campaigns without waiting for a timeout. */

@@ -1,9 +1,9 @@
 /** A member whose settings list only itself, after others have joined it. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
+import { turnUntil } from '../../base/test-support/wait';
 import type { Revision } from '../../store';
 import type { RunningReplica } from './start-replica';
 import { planMembers, startMember } from './test-support/real-members';
@@ -11,8 +11,8 @@ import { planMembers, startMember } from './test-support/real-members';
 const directory = t.testdir();
 
 async function hasKey({ replica }: RunningReplica): Promise<void> {
-  while (!(await replica.kv.get(utf8('key'), { serializable: true })).keyValue)
-    await setImmediate();
+  const read = () => replica.kv.get(utf8('key'), { serializable: true });
+  await turnUntil(async () => (await read()).keyValue !== undefined, 'the key is replicated');
 }
 
 t.test('it rebuilds a lost state from the members that were added (S7)', async (t) => {
@@ -28,7 +28,7 @@ t.test('it rebuilds a lost state from the members that were added (S7)', async (
   await hasKey(
     await startMember(t, { ...common, name: 'm1', members: [first!, added], join: true }),
   );
-  while (!existsSync(file)) await setImmediate();
+  await turnUntil(() => existsSync(file));
   await founder.close();
   rmSync(join(common.dataDir, 'm0', 'state'), { recursive: true });
 

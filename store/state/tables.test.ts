@@ -1,11 +1,11 @@
 /** The alarms and members in the replicated state. */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { turnUntil } from '../../base/test-support/wait';
 import type { Alarm } from '../alarm';
 import type { CommandBody, CommandResult, OfferedMember } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
@@ -137,7 +137,7 @@ t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', as
       .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
   t.ok(diskBytes() > 400_000);
   read.reader.close();
-  while (diskBytes() > 100_000) await nextTurn();
+  await turnUntil(() => diskBytes() <= 100_000);
 });
 
 t.test('applies and flushes go on during the merges of a reclaim (S27)', async (t) => {

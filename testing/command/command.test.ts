@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
+import { pollUntil } from '../../base/test-support/wait';
 import { findProcess } from './process-table';
 import { startCommand, type CommandOptions, type RunningCommand } from './start-command';
 
@@ -75,6 +75,6 @@ void t.test('the processes and the directory go when the owner is killed', async
   t.same(pids.map(isAlive), [true, true]);
   owner.kill('SIGKILL');
   // The test's timeout bounds this.
-  while (existsSync(temporaryDirectory)) await sleep(10);
+  await pollUntil(() => !existsSync(temporaryDirectory));
   t.same(pids.map(isAlive), [false, false]);
 });

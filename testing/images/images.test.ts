@@ -5,9 +5,9 @@ import { chmodSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../base/node/package-info';
+import { pollUntil } from '../../base/test-support/wait';
 import { findKubectl } from '../../cluster-test/launch/kubectl';
 import { startKeelson, type Keelson } from '../index';
 import { podArguments } from './entry-point';
@@ -122,7 +122,7 @@ void t.test('a kit with images leaves no file when it is killed', async (t) => {
   const words = ['-e', script, builtPath('testing/index.ts')];
   t.equal(String(spawnSync(process.execPath, words, { env: { TMPDIR } }).stdout), '1\n');
   // The test's timeout bounds this.
-  while (readdirSync(TMPDIR).length > 0) await sleep(10);
+  await pollUntil(() => readdirSync(TMPDIR).length === 0);
 });
 
 async function logOfScript(k: Keelson, script: string) {

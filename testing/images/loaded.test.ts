@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { Pod } from '../../apiserver/controllers';
 import { builtPath } from '../../base/node/package-info';
+import { pollUntil } from '../../base/test-support/wait';
 import type { ContainerLaunch, PodIdentity } from '../../workloads';
 import { findProcess, listProcesses } from '../command/process-table';
 import { removeFolder } from '../command/remove-folder';
@@ -245,6 +245,6 @@ testAt(t, 'isolated', 'no process or file outlives a server that is killed', asy
   t.notMatch(fs.readFileSync('/proc/mounts', 'utf8'), 'keelson-pods-');
   server.kill('SIGKILL');
   // The test's timeout bounds this. A namespace and its mounts end with their last process.
-  while (family.some(findProcess)) await sleep(10);
+  await pollUntil(() => !family.some(findProcess));
   t.same(fs.readdirSync(TMPDIR), []);
 });

@@ -1,6 +1,7 @@
 /** Runs shell scripts as containers, at either level. */
 import { once, EventEmitter } from 'node:events';
 import type { Test } from 'tap';
+import { withTimeout } from '../../base/test-support/wait';
 import type { ContainerLaunch, ContainerMount, PodIdentity, VolumeFile } from '../../workloads';
 import { describeCaller, type CallerOptions } from './environment';
 import { loadImages } from './images';
@@ -58,9 +59,10 @@ export async function start(pod: Sandbox, launch: Partial<ContainerLaunch>) {
   const ended = container.exited.then((code) => ({ code, output: output.trim() }));
   /** Resolves with the first match in the output. */
   const printed = async (pattern: RegExp) => {
+    const what = (): string => `the container prints ${String(pattern)}; it printed: ${output}`;
     while (!pattern.test(output)) {
-      const result = await Promise.race([once(events, 'output'), ended]);
-      if ('code' in result && !pattern.test(output)) throw new Error(`It exited: ${output}`);
+      const result = await withTimeout(Promise.race([once(events, 'output'), ended]), what);
+      if ('code' in result && !pattern.test(output)) throw new Error(`Exited before ${what()}`);
     }
     return pattern.exec(output)?.[0] ?? '';
   };

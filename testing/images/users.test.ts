@@ -8,10 +8,10 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { Pod } from '../../apiserver/controllers';
 import { builtPath, packageRoot } from '../../base/node/package-info';
+import { pollUntil } from '../../base/test-support/wait';
 import type { ContainerEntry, ContainerLaunch, PodIdentity } from '../../workloads';
 import { DEFAULT_CAPABILITIES } from '../../workloads/kubelet/processes/security';
 import { discardFolder } from '../command/remove-folder';
@@ -314,7 +314,7 @@ async function testServers(t: Test) {
       const ended = await once(spawn(process.execPath, words, { env, stdio: 'inherit' }), 'exit');
       t.same(ended, ending === 'close' ? [0, null] : [null, 'SIGKILL']);
       // The test's timeout bounds this.
-      while (ending === 'kill' && fs.readdirSync(TMPDIR).length > 0) await sleep(20);
+      if (ending === 'kill') await pollUntil(() => fs.readdirSync(TMPDIR).length === 0);
       t.same(fs.readdirSync(TMPDIR), []);
     });
   }

@@ -40,7 +40,7 @@ async function start(
     return api.apply(`${widgets(version)}/a`, 'm', widget);
   };
   const untilStatus = (version: string, status: number) =>
-    api.until(async () => (await api.get(widgets(version))).status === status);
+    api.until(async () => (await api.get(widgets(version))).status === status, `status ${status}`);
   await api.post(CRDS, widgetDefinition(versionsOf('v1')));
   await untilStatus('v1', 200);
   await apply('v1');

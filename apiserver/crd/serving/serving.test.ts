@@ -38,7 +38,8 @@ async function conditionOf(api: TestApi, url: string, type: string) {
 }
 
 function untilCondition(api: TestApi, url: string, type: string, reason: string | undefined) {
-  return api.until(async () => (await conditionOf(api, url, type))?.['reason'] === reason);
+  const hasReason = async () => (await conditionOf(api, url, type))?.['reason'] === reason;
+  return api.until(hasReason, `${type} has the reason ${String(reason)}`);
 }
 
 async function store(api: TestApi, key: string, object: object) {

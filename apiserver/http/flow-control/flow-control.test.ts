@@ -263,8 +263,9 @@ t.test('the controller sets Dangling, and restores the defaults after a minute',
   const api = await startTestApi(t, { controllers: ['flow-control'], failAsKubernetes: true });
   const read = async (url: string): Promise<TestAnswer['json']> => (await api.get(url)).json;
   const untilDangling = (name: string, status: string): Promise<void> =>
-    api.until(async () =>
-      (await api.get(`${SCHEMAS}/${name}`)).text.includes(`"status":"${status}"`),
+    api.until(
+      async () => (await api.get(`${SCHEMAS}/${name}`)).text.includes(`"status":"${status}"`),
+      `Dangling is ${status}`,
     );
   await api.post(SCHEMAS, schemaOf('mine'));
   await untilDangling('mine', 'True');

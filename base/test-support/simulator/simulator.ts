@@ -93,7 +93,8 @@ export class Simulator {
     while (!condition()) {
       const next = this.#events.peek();
       if (next === undefined || next.atMs > endMs) {
-        throw new Error(`Seed ${this.seed}: not within ${withinMs} virtual ms: ${what}`);
+        const stuck = next === undefined ? ' (no event is pending)' : '';
+        throw new Error(`Seed ${this.seed}: not within ${withinMs} virtual ms: ${what}${stuck}`);
       }
       await this.step();
     }
@@ -106,7 +107,7 @@ export class Simulator {
       isSettled = true;
     };
     promise.then(settled, settled);
-    await this.runUntil('a promise settles', () => isSettled, withinMs);
+    await this.runUntil('the promise of runUntilSettled settles', () => isSettled, withinMs);
     return promise;
   }
 }

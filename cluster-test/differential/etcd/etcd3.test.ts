@@ -2,6 +2,7 @@
 import { Etcd3, type IKeyValue } from 'etcd3';
 import t from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
+import { pollUntil } from '../../../base/test-support/wait';
 import { startOracle, whyUnusable } from './etcd-oracle';
 import { startServedStore } from './keelson-store';
 
@@ -53,7 +54,7 @@ async function useClient(address: string): Promise<readonly unknown[]> {
   await see(campaign.resign());
   await see(client.cluster.memberList({}).then(({ members }) => members.length));
   await see(client.maintenance.alarm({}).then(({ alarms }) => alarms));
-  while (changes.length < 4) await new Promise((resolve) => setTimeout(resolve, 5));
+  await pollUntil(() => changes.length >= 4);
   seen.push(changes);
   await watcher.cancel();
   client.close();

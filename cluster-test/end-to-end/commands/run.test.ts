@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
+import { pollUntil } from '../../../base/test-support/wait';
 import { findProcess } from '../../../testing/command/process-table';
 import { ProcessTree } from '../../../testing/command/process-tree';
 import { LEVELS, testAt } from '../../../testing/images/test-support';
@@ -146,7 +146,7 @@ for (const victim of ['keelson', 'its parent']) {
     t.same([alive().length, existsSync(dataDir)], [3, true]);
     run.child.kill('SIGKILL');
     // The test's timeout bounds this.
-    while (alive().length > 0 || existsSync(dataDir)) await sleep(10);
+    await pollUntil(() => alive().length === 0 && !existsSync(dataDir));
   });
 }
 
@@ -182,10 +182,10 @@ for (const level of LEVELS) {
     const tree = new ProcessTree(root);
     const hasStarted = () => readdirSync(folder, { recursive: true }).join().includes('/started');
     // The test's timeout bounds these.
-    while (!hasStarted()) await sleep(10);
+    await pollUntil(hasStarted);
     t.ok(tree.members().length > 4);
     run.child.kill('SIGKILL');
-    while (tree.members().length > 0) await sleep(10);
+    await pollUntil(() => tree.members().length === 0);
     t.notMatch(readdirSync(folder).join(), /keelson-(pods|run)/);
     t.match(await run.ended, { stderr: `at the level "${level}"` });
   });

@@ -12,7 +12,9 @@ export async function waitFor(
       await attempt();
       return;
     } catch (error) {
-      if (Date.now() > deadline) throw new Error(`Not within ${ms} ms: ${what}`, { cause: error });
+      if (Date.now() > deadline) {
+        throw new Error(`Not within ${ms} ms: ${what}; last: ${String(error)}`, { cause: error });
+      }
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }

@@ -12,6 +12,7 @@ import { RealClock } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
 import type { Clock } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
+import { sourceOf, withTimeout } from '../../../base/test-support/wait';
 import { REMOVED_EXIT_CODE } from './child-channel';
 import type { ChildEvents, ChildSpec, RunningChild } from './child-process';
 import { Supervisor, type SupervisedProcess } from './supervisor';
@@ -72,7 +73,9 @@ class Watched {
   }
 
   async until(condition: () => boolean): Promise<void> {
-    while (!condition()) await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    const what = (): string => `${sourceOf(condition)}; it said: ${this.lines.join('\n')}`;
+    while (!condition())
+      await withTimeout(new Promise<void>((wake) => this.#waiters.push(wake)), what);
   }
 
   #wake(): void {

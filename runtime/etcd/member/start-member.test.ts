@@ -12,11 +12,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
+import { pollUntil } from '../../../base/test-support/wait';
 import { RAFT_PROFILES } from '../../../raft';
 import type { Revision } from '../../../store';
 import { Auth, Cluster, KV } from '../../../store/etcd/proto';
@@ -88,7 +88,7 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
 
 /** A name arrives with its member's handshake, which a quorum does not wait for. */
 async function untilListed(member: { names(): Promise<string[]> }, names: string): Promise<void> {
-  while ((await member.names()).join() !== names) await sleep(20);
+  await pollUntil(async () => (await member.names()).join() === names, `the members are ${names}`);
 }
 
 function writeEtcdData(dataDir: string, content: string): void {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { ManualClock } from '../../../base/test-support/manual-clock';
+import { turnUntil } from '../../../base/test-support/wait';
 import { loggedProgress } from '../../../store/backup/progress';
 import { withExtendedTimeout } from './systemd';
 
@@ -23,7 +24,7 @@ t.test('the timeout is extended only while the process works', async (t) => {
   await withExtendedTimeout(clock, work, () => cpuMs);
   cpuMs += 1_000;
   clock.advance(60_000);
-  while (process.getActiveResourcesInfo().includes('ProcessWrap')) await setImmediate();
+  await turnUntil(() => !process.getActiveResourcesInfo().includes('ProcessWrap'));
   t.equal(existsSync(log) && readFileSync(log, 'utf8'), 'EXTEND_TIMEOUT_USEC=90000000\n');
 });
 

@@ -94,7 +94,7 @@ t.test(
     })();
     await run(putMany(kv, 'meanwhile', 200));
     network.heal();
-    t.ok(await whenEqual(cluster), 'all are equal');
+    t.ok(await whenEqual(cluster), `all are equal: ${cluster.members.map(position).join(', ')}`);
     t.not(away.engines.current.location, generations, 'by a snapshot');
     t.equal(away.engines.count, 1, 'the old state is gone');
     await run(putMany(kv, 'after', 20));
@@ -130,7 +130,7 @@ t.test('a member that was down for long catches up, under writes', async (t) => 
   const writing = putMany(kv, 'later', 200);
   await cluster.start(away);
   await simulator.runUntilSettled(writing);
-  t.ok(await whenEqual(cluster), 'all are equal');
+  t.ok(await whenEqual(cluster), `all are equal: ${cluster.members.map(position).join(', ')}`);
   const own = cluster.client([away.address]).kv;
   const read = await simulator.runUntilSettled(own.get(utf8('later 199')));
   t.equal(read.keyValue?.modRevision, 421);

@@ -124,7 +124,10 @@ export async function until(
 ): Promise<void> {
   const deadline = Date.now() + WAIT_TIMEOUT_MS;
   for (let reply = await attempt(); !isDone(reply); reply = await attempt()) {
-    if (Date.now() > deadline) throw new Error(`timed out after ${failureOf(reply).message}`);
+    if (Date.now() > deadline) {
+      const last = failureOf(reply).message;
+      throw new Error(`Not within ${WAIT_TIMEOUT_MS} ms: ${String(isDone)}; last: ${last}`);
+    }
     await sleep(WAIT_INTERVAL_MS);
   }
 }
