@@ -108,8 +108,8 @@ export class Cacher implements Storage {
     this.#loader = new HistoryLoader({ resource, cache: this.#cache, flow, clock, limits });
     const progress = new ProgressRequester(() => this.#reflector.requestProgress());
     this.#freshness = new FreshnessGate({ cache: this.#cache, progress, clock, limits });
-    const parts = { resource, cache: this.#cache, freshness: this.#freshness, clock, limits };
-    this.#streams = new WatchStreams({ ...parts, readiness: this.#readiness });
+    const [cache, freshness, readiness] = [this.#cache, this.#freshness, this.#readiness];
+    this.#streams = new WatchStreams({ resource, cache, freshness, clock, limits, readiness });
   }
 
   /** Fills the cache and keeps it current until the signal aborts; watches then end cleanly. */

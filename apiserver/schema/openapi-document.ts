@@ -105,11 +105,18 @@ function addPaths<R extends DocumentedResource>(
   at(item, ['get', 'update', 'patch', 'delete']);
   for (const subresource of resource.subresources) {
     const schema = names.subresource(resource, subresource.name) ?? own;
-    const kinds = { kind: subresource.kind, bodySchema: schema, resultSchema: schema };
     const path = `${item}/${subresource.name}`;
     const parent = `${plural}/${subresource.name}`;
     const operations = subresource.verbs.map((verb) =>
-      operation({ resource, patchTypes, ...kinds, verb, parent }),
+      operation({
+        resource,
+        patchTypes,
+        kind: subresource.kind,
+        bodySchema: schema,
+        resultSchema: schema,
+        verb,
+        parent,
+      }),
     );
     paths[path] = { ...merged(operations), parameters: pathParameters(path) };
   }

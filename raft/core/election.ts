@@ -237,8 +237,16 @@ function askVotes(state: RaftState, { isTransfer }: { readonly isTransfer: boole
   // Sent to itself after the write, so that its own vote counts only once durable (R2).
   send(state, { kind: 'requestVoteResponse', from, to: from, term, isGranted: true, ...commit });
   for (const to of otherVoters(state)) {
-    const last = { lastIndex, lastTerm };
-    send(state, { kind: 'requestVote', from, to, term, ...last, isTransfer, ...commit });
+    send(state, {
+      kind: 'requestVote',
+      from,
+      to,
+      term,
+      lastIndex,
+      lastTerm,
+      isTransfer,
+      ...commit,
+    });
   }
 }
 

@@ -105,9 +105,9 @@ export class RaftNode {
       feed: (input) => this.#feed(input),
       onResume: (index) => this.#inbox.applied(index),
     });
-    const gates = { disk: this.#disk, catchUp: this.#catchUp, log: wal.log };
+    const [disk, catchUp] = [this.#disk, this.#catchUp];
     const holdTicksMax = 2 * settings.electionTimeoutTicks;
-    this.#inbox = new Inbox({ ...parts, ...gates, holdTicksMax });
+    this.#inbox = new Inbox({ ...parts, disk, catchUp, log: wal.log, holdTicksMax });
     // `run` reports the failure. Outside of `run` it must not be an unhandled rejection.
     this.#failed.promise.catch(() => undefined);
     void wal.whenFailed.then((cause) => this.#fail(syncFailure(cause)));

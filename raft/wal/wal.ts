@@ -250,8 +250,13 @@ export class Wal {
     assert(meta.confState.voters.length > 0, 'a snapshot carries its configuration (R42)');
     return new Promise((resolve, reject) => {
       void this.whenFailed.then(reject);
-      const save = { entries: [], mustSync: true, onDurable: resolve };
-      this.#commit.save({ ...save, hardState, snapshot: meta });
+      this.#commit.save({
+        entries: [],
+        mustSync: true,
+        onDurable: resolve,
+        hardState,
+        snapshot: meta,
+      });
     });
   }
 

@@ -129,7 +129,7 @@ async function assemble(
   const { network, originOf, clientUrls, scheme, peerUrlsOf, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
-  const level = { onWrite: metrics.onWrite, openFilesLimit: openFilesLimit(), probe: probeLevel };
+  const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
   const replica = await openReplica({
     config: {
@@ -151,7 +151,16 @@ async function assemble(
     credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
     createEngines: () =>
-      new LevelEngineSet({ disk, root: directory, clock, logger, quotaBytes, ...level }),
+      new LevelEngineSet({
+        disk,
+        root: directory,
+        clock,
+        logger,
+        quotaBytes,
+        onWrite: metrics.onWrite,
+        openFilesLimit: filesLimit,
+        probe: probeLevel,
+      }),
     waitsForSpace: true,
     logger,
   });

@@ -127,9 +127,10 @@ async function raise({ target, onStep }: MigrationOptions, revision: Revision): 
 }
 
 async function mark(target: TxnKv): Promise<void> {
-  const put = { kind: 'put', key: MARK, value: utf8('under way') } as const;
+  const value = utf8('under way');
+  const put = { kind: 'put', key: MARK, value, leaseId: NO_ID, withPrevious: false } as const;
   // The write is safe to repeat.
-  await repeated(() => target.txn(only({ ...put, leaseId: NO_ID, withPrevious: false })));
+  await repeated(() => target.txn(only(put)));
 }
 
 async function copy({ source, target, onStep }: MigrationOptions): Promise<number> {

@@ -154,7 +154,19 @@ export function decodeRevisionLog(
     const valueCrc = body.u32();
     const crcInput = body.bytes.subarray(0, body.offset);
     const head = sub === 0 ? { changeCount, logCrc: body.u32() } : undefined;
-    const change = { type, main, sub, key, createRevision, version, leaseId };
-    return { previousMain, previousSub, valueCrc, head, crcInput, ...change };
+    return {
+      previousMain,
+      previousSub,
+      valueCrc,
+      head,
+      crcInput,
+      type,
+      main,
+      sub,
+      key,
+      createRevision,
+      version,
+      leaseId,
+    };
   });
 }

@@ -77,8 +77,14 @@ export class SessionTable {
     assert(!this.#sessions.has(sessionId), 'an entry opens one session', { sessionId });
     this.#keepAtMost(false, sessionsMax - 1);
     this.#keepAtMost(true, sessionsMax);
-    const fresh = { lastIndex: sessionId, writes: 0, floor: 1, outcomes: new Map() };
-    this.#sessions.set(sessionId, { sessionId, token, ...fresh });
+    this.#sessions.set(sessionId, {
+      sessionId,
+      token,
+      lastIndex: sessionId,
+      writes: 0,
+      floor: 1,
+      outcomes: new Map(),
+    });
     this.#changed.add(sessionId);
   }
 

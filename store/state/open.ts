@@ -88,8 +88,19 @@ export async function openState(
   const installed = readInstalled(engine);
   const records = await readAll(engine, namespaceBounds(NAMESPACE.session));
   const sessions = SessionTable.decode(engine.location, records);
-  const memory = { leases, members, alarms, auth, sessions, sweeps };
-  return { schema, applied, flushed, compactDone: compactDone as Revision, ...memory, installed };
+  return {
+    schema,
+    applied,
+    flushed,
+    compactDone: compactDone as Revision,
+    leases,
+    members,
+    alarms,
+    auth,
+    sessions,
+    sweeps,
+    installed,
+  };
 }
 
 async function isEmpty(engine: KvEngine): Promise<boolean> {

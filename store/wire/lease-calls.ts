@@ -72,12 +72,13 @@ export class WireLeases implements LeaseClocks {
   }
 
   async keepAliveLease(leaseId: string, options?: RenewalOptions): Promise<LeaseRenewal> {
-    const body = { kind: 'keepAliveLease', leaseId, atLeader: this.#atLeader } as const;
+    const atLeader = this.#atLeader;
     const unchecked = options?.isUnchecked === true && {
       isUnchecked: true,
       authRevision: options.authRevision,
     };
-    const { revision, ttlSeconds } = await this.#ask({ ...body, ...unchecked }, 'lease');
+    const body = { kind: 'keepAliveLease', leaseId, atLeader, ...unchecked } as const;
+    const { revision, ttlSeconds } = await this.#ask(body, 'lease');
     return { revision, ttlSeconds };
   }
 

@@ -172,8 +172,9 @@ function loopbackAt(section: Section, name: string, warn: Warn): string {
 function portsOf({ section, name: node }: NodeEntry, warn: Warn): readonly PortMapping[] {
   return section.sections('extraPortMappings').flatMap((each) => {
     const host = loopbackAt(each, 'listenAddress', warn);
-    const ports = { port: portAt(each, 'hostPort'), nodePort: portAt(each, 'containerPort') };
-    if (/^(tcp)?$/i.test(each.text('protocol'))) return { host, node, ...ports };
+    const port = portAt(each, 'hostPort');
+    const nodePort = portAt(each, 'containerPort');
+    if (/^(tcp)?$/i.test(each.text('protocol'))) return { host, node, port, nodePort };
     warn(each.error('protocol', 'is not TCP, so the port is not mapped').message);
     return [];
   });

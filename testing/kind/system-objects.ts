@@ -74,7 +74,6 @@ function dnsObjects(plan: ClusterPlan): readonly JsonObject[] {
     dnsPolicy: 'Default',
     containers: [{ ...containerOf(plan, 'coredns'), ports }],
   };
-  const own = { 'kubernetes.io/name': 'CoreDNS', 'kubernetes.io/cluster-service': 'true' };
   return [
     configMap(SYSTEM, 'coredns', { Corefile: COREFILE }),
     deployment({ namespace: SYSTEM, name: 'coredns', labels }, 2, pod),
@@ -84,7 +83,12 @@ function dnsObjects(plan: ClusterPlan): readonly JsonObject[] {
       metadata: {
         namespace: SYSTEM,
         name: 'kube-dns',
-        labels: { ...labels, ...own, [SIMULATED_LABEL]: 'true' },
+        labels: {
+          ...labels,
+          'kubernetes.io/name': 'CoreDNS',
+          'kubernetes.io/cluster-service': 'true',
+          [SIMULATED_LABEL]: 'true',
+        },
       },
       spec: {
         selector: labels,

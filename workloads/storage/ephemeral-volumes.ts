@@ -54,9 +54,11 @@ function claimsOf(pod: Pod): Map<string, Draft<PersistentVolumeClaim>> {
   for (const { name, ephemeral } of pod.spec.volumes ?? []) {
     if (ephemeral?.volumeClaimTemplate === undefined) continue;
     const { metadata: { labels, annotations } = {}, spec } = ephemeral.volumeClaimTemplate;
-    const identity = { name: `${pod.metadata.name}-${name}`, namespace: pod.metadata.namespace };
+    const { namespace } = pod.metadata;
+    const claimName = `${pod.metadata.name}-${name}`;
     const ownerReferences = [controllerRef(pod)];
-    drafts.set(name, { metadata: { ...identity, labels, annotations, ownerReferences }, spec });
+    const metadata = { name: claimName, namespace, labels, annotations, ownerReferences };
+    drafts.set(name, { metadata, spec });
   }
   return drafts;
 }

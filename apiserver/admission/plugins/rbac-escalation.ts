@@ -88,8 +88,14 @@ export class RbacEscalation implements AdmissionPlugin {
     { user, namespace }: Write,
     role: { readonly resource: string; readonly name: string },
   ): Promise<boolean> {
-    const about = { group: RBAC_GROUP, version: 'v1', subresource: '', namespace };
-    const target = { kind: 'resource', ...about, ...role } as const;
+    const target = {
+      kind: 'resource',
+      group: RBAC_GROUP,
+      version: 'v1',
+      subresource: '',
+      namespace,
+      ...role,
+    } as const;
     return (await this.#parts.authorizer.authorize({ user, verb, target })).isAllowed;
   }
 

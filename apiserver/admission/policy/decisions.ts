@@ -50,8 +50,9 @@ export async function decide(
   // Built-in parameters come without their type, and only validating policies add it.
   const params = given.params && { ...objectAt(spec, 'paramKind'), ...given.params };
   const inputs = { ...given, params };
-  const owner = { name: policy.metadata.name ?? '', kind: 'policy', type: 'validate' } as const;
-  const isMet = await meetsConditions({ ...owner, spec }, request, view, inputs);
+  const { name = '' } = policy.metadata;
+  const owner = { name, kind: 'policy', type: 'validate', spec } as const;
+  const isMet = await meetsConditions(owner, request, view, inputs);
   if (isMet !== true) return isMet === false ? NO_DECISIONS : failed(isMet);
 
   const unauthorized = { ...inputs, hasAuthorizer: false };

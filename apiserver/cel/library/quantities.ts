@@ -13,10 +13,10 @@ function quantityOf(text: string): QuantityValue {
   const found = parseQuantity(text);
   if (found === undefined) throw new EvaluationError(quantityProblem(text.replace(/\s/g, '!')));
   const { nanos } = found;
-  const scale = compactScale(text);
+  const compact = compactScale(text);
   const isCapped = found.family === 'binary' && (nanos < 0n ? -nanos : nanos) === INT64_MAX * unit;
-  const form = { scale: scale ?? (isCapped ? 0 : NANO_SCALE), isCompact: scale !== undefined };
-  return { kind: 'quantity', nanos, ...form, isComputed: false };
+  const scale = compact ?? (isCapped ? 0 : NANO_SCALE);
+  return { kind: 'quantity', nanos, scale, isCompact: compact !== undefined, isComputed: false };
 }
 
 const INT64_MAX = 2n ** 63n - 1n;

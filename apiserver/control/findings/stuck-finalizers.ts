@@ -63,8 +63,9 @@ export class StuckFinalizers implements Detector {
     });
     const first = this.#terminating.get(key)?.first ?? sighting;
     const graceMs = 1000 * (numberAt(metadata, 'deletionGracePeriodSeconds') ?? 0);
-    const times = { graceEndMs: first.timeMs + graceMs, changedMs: sighting.timeMs };
-    this.#terminating.set(key, { resource, path, revision, first, finalizers, ...times });
+    const [graceEndMs, changedMs] = [first.timeMs + graceMs, sighting.timeMs];
+    const entry = { resource, path, revision, first, finalizers, graceEndMs, changedMs };
+    this.#terminating.set(key, entry);
   }
 
   /** Drops the objects that are gone without a write here, as through another API server. */

@@ -238,9 +238,9 @@ export class Informer {
   async #watch(signal: AbortSignal): Promise<void> {
     const resourceVersion = this.#resourceVersion;
     const query = { ...UNCONVERTED, resourceVersion, timeoutSeconds: String(WATCH_SECONDS) };
-    const request = { path: collectionPath(this.#resource), query, controller: CONTROLLER, signal };
-    const flow = this.#flow;
-    for await (const { type, object } of this.#parts.loopback.watch({ ...request, flow })) {
+    const path = collectionPath(this.#resource);
+    const request = { path, query, controller: CONTROLLER, signal, flow: this.#flow };
+    for await (const { type, object } of this.#parts.loopback.watch(request)) {
       this.#parts.activity.touch();
       this.#resourceVersion = object.metadata.resourceVersion ?? this.#resourceVersion;
       const key = keyOf(object);
@@ -281,11 +281,12 @@ export class Informer {
   async #readPages(signal: AbortSignal, take: (object: KubernetesObject) => void): Promise<string> {
     const path = collectionPath(this.#resource);
     const limit = String(this.#cached === undefined ? UNCACHED_PAGE_SIZE : PAGE_SIZE);
+    const flow = this.#flow;
     let page: ObjectMeta = {};
     do {
       const query = { ...UNCONVERTED, limit, ...continueOf(page) };
-      const request = { method: 'GET', path, query, controller: CONTROLLER, signal };
-      const list = await this.#parts.loopback.send({ ...request, flow: this.#flow });
+      const request = { method: 'GET', path, query, controller: CONTROLLER, signal, flow };
+      const list = await this.#parts.loopback.send(request);
       if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);
       await this.#flow.each(list['items'] as readonly KubernetesObject[], take, signal);
       page = list['metadata'] as ObjectMeta;

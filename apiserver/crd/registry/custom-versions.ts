@@ -84,8 +84,9 @@ export class CustomVersions implements ResourceVersions {
       webhook: webhook && {
         selectable: selectableFieldsOf({ isNamespaced, declared }),
         convert: async (objects, signal, flow) => {
-          const request = { crd: this.#crd, objects: objects.map(asStored), apiVersion, signal };
-          const converted = await this.#webhooks.convert({ ...request, flow });
+          const stored = objects.map(asStored);
+          const request = { crd: this.#crd, objects: stored, apiVersion, signal, flow };
+          const converted = await this.#webhooks.convert(request);
           const pruned: KubernetesObject[] = [];
           await flow.each(converted, (each) => pruned.push(this.#pruned(each)));
           return pruned;

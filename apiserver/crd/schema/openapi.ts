@@ -75,7 +75,6 @@ function selectable({ selectableFields }: DocumentedCustomResource): JsonObject 
 
 function listSchema(resource: DocumentedCustomResource, builtin: JsonObject): JsonObject {
   const { group, version, kind, listKind } = resource;
-  const items = { type: 'array', items: { $ref: prefix + nameOf(resource, kind) } };
   const description = `List of ${resource.resource}. More info: ${conventions}`;
   const { apiVersion, kind: kindOfList } = headProperties(builtin);
   return {
@@ -84,7 +83,7 @@ function listSchema(resource: DocumentedCustomResource, builtin: JsonObject): Js
     required: ['items'],
     properties: {
       apiVersion,
-      items: { ...items, description },
+      items: { type: 'array', items: { $ref: prefix + nameOf(resource, kind) }, description },
       kind: kindOfList,
       metadata: { allOf: [{ $ref: `${prefix}${meta}.ListMeta` }], default: {} },
     },

@@ -37,7 +37,7 @@ export async function handlePatch(
   const options = parseWriteOptions(context.request.query, 'PatchOptions');
   const type = bodyTypeOf(definition, info.subresource);
   const patch = await readPatch(context, parts, definition);
-  const change = { patch, type, fieldValidation: options.fieldValidation, resource };
+  const { fieldValidation } = options;
   const isDeletionStep = context.request.query.has('deletionStep') && parts.isOwn(context.request);
   const result = await store.update(
     info.name,
@@ -46,7 +46,9 @@ export async function handlePatch(
       mayCreate: false,
       isPatch: true,
       apply: (served = { metadata: {} }) =>
-        Promise.resolve(patched(context, parts, { ...change, served })),
+        Promise.resolve(
+          patched(context, parts, { patch, type, fieldValidation, resource, served }),
+        ),
     },
     { ...writeContext(context, options), isDeletionStep },
   );

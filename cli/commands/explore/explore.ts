@@ -51,8 +51,11 @@ export async function runExplore(
     }
     // An unwritable path should not cost a whole exploration.
     writeJunit(flags, formatJunitError(scenario, 'The search did not finish.'));
-    const options = { scenario, command, env: process.env, plans, steps, jobs, budgetMs };
-    const report = await explore({ ...options, ...valuesOf(VERSION_SETTINGS, flags) }, hooks);
+    const version = valuesOf(VERSION_SETTINGS, flags);
+    const report = await explore(
+      { scenario, command, env: process.env, plans, steps, jobs, budgetMs, ...version },
+      hooks,
+    );
     if (flags.hold !== true) deliver(report, flags);
     if (signal.aborted && flags.hold !== true) throw signal.reason;
   } catch (error) {

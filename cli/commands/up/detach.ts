@@ -40,10 +40,10 @@ export function startDetached(
   const log = openSync(logFile, 'a', 0o600);
   const readsInput = args.some((argument) => STANDARD_INPUT.test(argument));
   const words = [...process.execArgv, process.argv[1] as string, ...args];
-  const options = { detached: true, cwd, env: { ...env, [DETACHED_VARIABLE]: '1' } };
+  const childEnv = { ...env, [DETACHED_VARIABLE]: '1' };
   const child = withoutInherited(
     [readsInput ? 'inherit' : 'ignore', log, log, 'ipc'] as const,
-    (stdio) => spawn(process.execPath, words, { ...options, stdio }),
+    (stdio) => spawn(process.execPath, words, { detached: true, cwd, env: childEnv, stdio }),
     [...args.join(' ').matchAll(NAMED_DESCRIPTOR)].map(([, number]) => Number(number)),
   );
   closeSync(log);

@@ -96,8 +96,9 @@ export class ControlClient {
       ...this.#target.headers,
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
     };
-    const request = { url, method, headers, body: payload, signal, idleTimeoutMs };
-    return sendRequest({ ...request, agent: this.#agent }).catch((cause: unknown) => {
+    const agent = this.#agent;
+    const request = { url, method, headers, body: payload, signal, idleTimeoutMs, agent };
+    return sendRequest(request).catch((cause: unknown) => {
       const message = `Cannot reach the API server at ${server}: ${(cause as Error).message}`;
       const hint = unreachableHint === undefined ? '' : `. ${unreachableHint}`;
       throw new CommandError(message + hint, { cause });

@@ -59,9 +59,18 @@ export async function* checkPeerCertificates(
     const [host, port] = [hostOf(url), Number(new URL(url).port || 443)];
     const name = isIP(host) === 0 && { servername: host };
     const { ciphers, minVersion } = rules;
-    const options = { host, port, ...name, ca, cert, key, ciphers, minVersion };
     // The verdict is in `authorized`, which tells a bad certificate from a peer that is down.
-    const socket = connect({ ...options, rejectUnauthorized: false }).on('error', () => undefined);
+    const socket = connect({
+      host,
+      port,
+      ...name,
+      ca,
+      cert,
+      key,
+      ciphers,
+      minVersion,
+      rejectUnauthorized: false,
+    }).on('error', () => undefined);
     try {
       await once(socket, 'secureConnect', { signal: AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS) });
     } catch (error) {

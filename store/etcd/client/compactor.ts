@@ -45,11 +45,19 @@ export class EtcdCompactor {
     const { version, revision: target } = this.#seen;
     const range = { key: COMPACTION_KEY };
     const value = utf8(String(target));
-    const read = { revision: 0 as Revision, limit: 1, keysOnly: false, countOnly: false };
     const { succeeded, revision, results } = await kv.txn({
       compare: [{ range, operator: 'equal', target: 'version', number: version }],
       success: [{ kind: 'put', key: COMPACTION_KEY, value, leaseId: NO_ID, withPrevious: false }],
-      failure: [{ kind: 'range', range, ...read }],
+      failure: [
+        {
+          kind: 'range',
+          range,
+          revision: 0 as Revision,
+          limit: 1,
+          keysOnly: false,
+          countOnly: false,
+        },
+      ],
     });
     const [found] = results;
     const other = found?.kind === 'range' ? found.keyValues[0] : undefined;

@@ -106,8 +106,16 @@ function requestOf(operation: Operation): Given<RequestOp> {
     }
     case 'range': {
       const { range, revision, limit, keysOnly, countOnly, selection } = operation;
-      const options = { revision, limit, keysOnly, countOnly };
-      return { requestRange: { ...keysOf(range), ...options, ...selectionOf(selection) } };
+      return {
+        requestRange: {
+          ...keysOf(range),
+          revision,
+          limit,
+          keysOnly,
+          countOnly,
+          ...selectionOf(selection),
+        },
+      };
     }
     case 'txn':
       return { requestTxn: txnRequest(operation.txn) };

@@ -84,8 +84,15 @@ export function toPut(request: Of<typeof PutRequest>): Operation {
   requireKey(key);
   if (ignoreValue && value.length > 0) throw refusal('valueProvided');
   if (ignoreLease && leaseId !== NO_ID) throw refusal('leaseProvided');
-  const ignored = { ...(ignoreValue && { ignoreValue }), ...(ignoreLease && { ignoreLease }) };
-  return { kind: 'put', key, value, leaseId, withPrevious: request.prevKv, ...ignored };
+  return {
+    kind: 'put',
+    key,
+    value,
+    leaseId,
+    withPrevious: request.prevKv,
+    ...(ignoreValue && { ignoreValue }),
+    ...(ignoreLease && { ignoreLease }),
+  };
 }
 
 /** Validates a `DeleteRangeRequest` and converts it to a delete operation. */

@@ -146,8 +146,14 @@ async function receiveFrom(
   const { network, clock, config, engines, logger = nullLogger } = options;
   const { clusterId } = config;
   // A serializable snapshot suffices: without this member there may be no quorum to confirm one.
-  const source = { network, clock, ...peer, serializable: true, silenceMs: SILENCE_MS };
-  const reading = await openRemoteSnapshot({ ...source, withSessions: true });
+  const reading = await openRemoteSnapshot({
+    network,
+    clock,
+    ...peer,
+    serializable: true,
+    silenceMs: SILENCE_MS,
+    withSessions: true,
+  });
   try {
     const engine = await engines.replaceDamaged();
     try {

@@ -129,8 +129,15 @@ class WireClient implements AbortableKvClient {
 
   async list(range: KeyRange, options: ListOptions = {}): Promise<ListResult> {
     const { limit = 0, keysOnly = false, withCount = false, selection } = options;
-    const list = { range, read: this.#read(options), limit, keysOnly, withCount };
-    const body = { kind: 'list', ...list, ...(selection && { selection }) } as const;
+    const body = {
+      kind: 'list',
+      range,
+      read: this.#read(options),
+      limit,
+      keysOnly,
+      withCount,
+      ...(selection && { selection }),
+    } as const;
     const answer = await this.#ask(body, 'list', options.signal);
     const { revision, keyValues, more, count } = answer;
     return { revision, keyValues, more, count };

@@ -251,7 +251,6 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         );
       case 'list': {
         const { limit, keysOnly, withCount, selection } = body;
-        const wanted = { limit, keysOnly, withCount, ...(selection && { selection }) };
         const onPart: OnPart = (part) => {
           const response = { kind: 'listPart', ...part } as const;
           this.#inTurn(response, () => {
@@ -260,7 +259,14 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
           });
         };
         const streaming = body.acceptsParts === true && { onPart };
-        const options = { ...this.#readOptions(body.read), ...wanted, ...streaming };
+        const options = {
+          ...this.#readOptions(body.read),
+          limit,
+          keysOnly,
+          withCount,
+          ...(selection && { selection }),
+          ...streaming,
+        };
         return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
       }
       case 'count':

@@ -40,8 +40,15 @@ export function serveStatusOnly(
   const { clusterId, memberId } = status;
   const protocolVersion = PROTOCOL_VERSION;
   // It applies nothing, so a repeated write is safe here, and is sent on like any other.
-  const hello = { protocolVersion, clusterId, memberId, hasLeader: false, hasSessions: true };
-  write(0, { kind: 'hello', ...hello, takesLogin: true });
+  write(0, {
+    kind: 'hello',
+    protocolVersion,
+    clusterId,
+    memberId,
+    hasLeader: false,
+    hasSessions: true,
+    takesLogin: true,
+  });
   let isForeign = false;
   return {
     onFrame: (frame) => {

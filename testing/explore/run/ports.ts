@@ -34,6 +34,11 @@ export async function preparePorts(
     const local = withLocalWebhooks(object, serving);
     return local === object ? [] : [{ object: local, locate }];
   });
-  const env = { KEELSON_WEBHOOK_PORT: String(port), KEELSON_WEBHOOK_CERT_DIR: folder };
-  return { env: { ...own, ...env, TMPDIR: directory }, webhooks: { host, port }, manifests };
+  const env = {
+    ...own,
+    KEELSON_WEBHOOK_PORT: String(port),
+    KEELSON_WEBHOOK_CERT_DIR: folder,
+    TMPDIR: directory,
+  };
+  return { env, webhooks: { host, port }, manifests };
 }

@@ -148,10 +148,11 @@ class Run {
     const monitor = this.#monitor;
     const usualMs = baseline?.runs.map((run) => run.durationsMs.get(step.number) ?? 0) ?? [];
     const allowedMs = plan === undefined ? Infinity : Math.max(...usualMs);
-    const context = { testbed, recorder: this.#recorder, scenarioFile: scenario.file, env };
+    const recorder = this.#recorder;
+    const context = { testbed, recorder, scenarioFile: scenario.file, env, isRetry };
     try {
       monitor.running = undefined;
-      const running = (monitor.running = await beginStep(step, { ...context, isRetry }));
+      const running = (monitor.running = await beginStep(step, context));
       while (!(await running.isDone())) {
         const idleMs = await monitor.sample();
         // The step may be waiting for the operator.

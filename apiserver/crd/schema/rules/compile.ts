@@ -61,8 +61,16 @@ function compileRule(
 ): CompiledRule {
   if (self === undefined) {
     const problem = 'failed to convert to declType for CEL validation rules';
-    const nothing = { expression: undefined, message: undefined, messageProblem: undefined };
-    return { rule, problem, ...nothing, cost: 0, messageCost: 0, usesOldSelf: false };
+    return {
+      rule,
+      problem,
+      expression: undefined,
+      message: undefined,
+      messageProblem: undefined,
+      cost: 0,
+      messageCost: 0,
+      usesOldSelf: false,
+    };
   }
   const oldSelf = rule.optionalOldSelf === true ? typeNamed('optional', self) : self;
   const scope = new Map([
