@@ -4,7 +4,7 @@ import { aggregatedContentType } from '../http';
 import { textAt, valueAt } from '../machinery/fields';
 import type { GroupResource, Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
-import { everything, type Storage } from '../storage';
+import { wholeList, type Storage } from '../storage';
 import { NoProcessError, type ServiceReference, type ServiceResolver } from '../webhook';
 import type { Backend } from './api-service';
 import {
@@ -81,14 +81,8 @@ async function checkService(
   if (services.configuredAddress(reference) !== undefined) return undefined;
   const { namespace, name } = reference;
   const service = await storageOf(SERVICES).get(`${namespace}/${name}`, { kind: 'any' }, signal);
-  const { items } = await storageOf(ENDPOINT_SLICES).list({
-    scope: { namespace, name: undefined },
-    freshness: { kind: 'any' },
-    predicate: everything,
-    limit: 0,
-    continueToken: undefined,
-    signal,
-  });
+  const request = { ...wholeList({ kind: 'any' }, namespace), signal };
+  const { items } = await storageOf(ENDPOINT_SLICES).list(request);
   const slices = items.map(({ object }) => object).filter((each) => serviceNameOf(each) === name);
   const problem = serviceProblem(reference, service?.object, slices);
   if (problem === undefined || (await services.leadsToProcesses(reference, signal))) return problem;

@@ -17,12 +17,9 @@ import {
   type Revision,
   type WatchEvent,
 } from '../../store/index';
-import { revisionAfter, type KvResource } from '../storage/index';
+import { revisionAfter, WHOLE, type KvResource } from '../storage/index';
 import type { CacherLimits } from './limits';
 import type { WatchCache } from './watch-cache';
-
-/** The scope of a cache. */
-export const WHOLE = { namespace: undefined, name: undefined };
 
 /** What a fill reads and writes. */
 export interface FillOptions {

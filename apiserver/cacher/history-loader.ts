@@ -10,7 +10,7 @@ import { whenAborted } from '../../base/async/abortable';
 import type { Flow } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import type { KvWatch, Revision, WatchEvent } from '../../store/index';
-import { revisionAfter, type KvResource } from '../storage/index';
+import { revisionAfter, WHOLE, type KvResource } from '../storage/index';
 import { LATE_RESUME_MS } from './bookmarks';
 import { CacheEntry } from './cache-entry';
 import { ChangeEvent } from './change-event';
@@ -18,7 +18,6 @@ import type { CacherLimits } from './limits';
 import type { WatchCache } from './watch-cache';
 
 const READ_MS_MAX = 60_000;
-const WHOLE = { namespace: undefined, name: undefined };
 
 interface Parts {
   readonly resource: KvResource;

@@ -49,4 +49,5 @@ export {
   type ContinuePosition,
 } from './continue-token';
 export { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
+export { WHOLE, wholeList } from './whole-list';
 export { followObjects, type ObjectSink } from './follow-objects';

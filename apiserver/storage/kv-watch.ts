@@ -18,6 +18,7 @@ import type { Decoded } from './object-codec';
 import { isInScope } from './object-key';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 import type { StorageWatchEvent, StoredList, WatchRequest } from './storage';
+import { wholeList } from './whole-list';
 
 /** The event type for a selection, from whether the old and new states match it (K17). */
 export function changeKind(
@@ -60,10 +61,14 @@ async function positionOf(resource: KvResource, request: WatchRequest): Promise<
       const revision = await translated(resource.kv.currentRevision());
       return { resourceVersion: resourceVersionOf(revision), items: [] };
     }
-    case 'initialState': {
-      const page = { limit: 0, continueToken: undefined, freshness: start.freshness };
-      return listFromStore(resource, { scope, predicate, signal, flow, ...page });
-    }
+    case 'initialState':
+      return listFromStore(resource, {
+        ...wholeList(start.freshness),
+        scope,
+        predicate,
+        signal,
+        flow,
+      });
   }
 }
 

@@ -11,7 +11,7 @@ import { childSignal } from '../../../base/async/child-signal';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { GroupResource, KubernetesObject } from '../../machinery/object';
-import { everything, type Storage } from '../../storage';
+import { everything, WHOLE, wholeList, type Storage } from '../../storage';
 
 /** The API group of all configurations. */
 export const ADMISSION_GROUP = 'admissionregistration.k8s.io';
@@ -49,17 +49,12 @@ const LEASE_MS = 200;
 /** For clocks that run at different rates, and timers that fire early. */
 const LEASE_MARGIN_MS = 10;
 const WATCH_RETRY_MS = 1_000;
-const ALL = { scope: { namespace: undefined, name: undefined }, predicate: everything };
 
 /** Reads all configurations as the store has them now. */
 export async function readConfigurations(storageOf: StorageOf): Promise<Configurations> {
   const entries = RESOURCES.map(async (resource) => {
-    const { items } = await storageOf({ group: ADMISSION_GROUP, resource }).list({
-      ...ALL,
-      freshness: { kind: 'consistent' },
-      limit: 0,
-      continueToken: undefined,
-    });
+    const storage = storageOf({ group: ADMISSION_GROUP, resource });
+    const { items } = await storage.list(wholeList({ kind: 'consistent' }));
     return [resource, items.map(({ object }) => object)];
   });
   return Object.fromEntries(await Promise.all(entries)) as Configurations;
@@ -143,7 +138,8 @@ export class ConfigurationCache {
   async #watch(storage: Storage, signal: AbortSignal): Promise<void> {
     await storage.whenReady(signal);
     const events = await storage.watch({
-      ...ALL,
+      scope: WHOLE,
+      predicate: everything,
       start: { kind: 'initialState', freshness: { kind: 'any' } },
       bookmarks: true,
       initialEventsEnd: true,

@@ -1,6 +1,6 @@
 /** Lookups for plugins, served from the watch cache. */
 import type { KubernetesObject } from '../../machinery/object';
-import { everything, type Storage, type StoredList } from '../../storage';
+import { wholeList, type Storage, type StoredList } from '../../storage';
 
 /**
  * The object at a path. The cache may lag behind a create that was just acknowledged, so a miss is
@@ -18,13 +18,7 @@ export function find(
 
 /** All objects that the cache knows, in one namespace or everywhere, not yet parsed. */
 export function listAll(storage: Pick<Storage, 'list'>, namespace?: string): Promise<StoredList> {
-  return storage.list({
-    scope: { namespace, name: undefined },
-    freshness: { kind: 'any' },
-    predicate: everything,
-    limit: 0,
-    continueToken: undefined,
-  });
+  return storage.list(wholeList({ kind: 'any' }, namespace));
 }
 
 /** All cached objects, parsed. Meant for a resource with few objects. */

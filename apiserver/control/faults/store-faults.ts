@@ -4,7 +4,7 @@ import { isStoreError, type Kv } from '../../../store/index';
 import type { RequestContext } from '../../http';
 import { getFreshness, parseListOptions, selectList } from '../../machinery/list-options';
 import type { Storages } from '../../served-resources';
-import { everything, revisionOf, translated, type Freshness } from '../../storage';
+import { revisionOf, translated, wholeList, type Freshness } from '../../storage';
 
 /** Reading any key at a revision shows whether that is compacted. */
 const PROBE_KEY = utf8('/');
@@ -44,13 +44,7 @@ export async function compactNow(kv: Kv, storages: Storages): Promise<void> {
   const revision = await translated(kv.currentRevision());
   const caches = storages.readyCaches().map(async (cache) => {
     // An idle cache trails the store, and would keep serving watches from its old revision.
-    await cache.list({
-      scope: { namespace: undefined, name: undefined },
-      freshness: { kind: 'consistent' },
-      predicate: everything,
-      limit: 1,
-      continueToken: undefined,
-    });
+    await cache.list({ ...wholeList({ kind: 'consistent' }), limit: 1 });
     cache.forgetHistory();
   });
   await Promise.all(caches);

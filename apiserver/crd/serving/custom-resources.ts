@@ -14,7 +14,7 @@ import { compareVersions, hasCondition } from '../schema';
 import type { ServedResource } from '../../http';
 import { apiVersionOf, type GroupVersionResource } from '../../machinery/object';
 import type { ResourceDefinition } from '../../registry';
-import { everything, type Storage, type StoredObject } from '../../storage';
+import { everything, WHOLE, wholeList, type Storage, type StoredObject } from '../../storage';
 import { CustomResource, type CustomResourceParts } from './custom-resource';
 
 export interface CustomResourcesOptions extends CustomResourceParts {
@@ -42,7 +42,6 @@ interface Followed {
   readonly resource: CustomResource | undefined;
 }
 
-const WHOLE = { namespace: undefined, name: undefined };
 /** Delay before the CRD watch is reopened. It ends whenever its cache is rebuilt. */
 const WATCH_AGAIN_MS = 100;
 
@@ -133,14 +132,8 @@ export class CustomResources {
   /** Refreshes run in sequence, so that an older state never overwrites a newer one. */
   #refresh(): Promise<void> {
     const refreshed = this.#refreshed.then(async () => {
-      const { items } = await this.#options.definitions.list({
-        scope: WHOLE,
-        freshness: { kind: 'any' },
-        predicate: everything,
-        limit: 0,
-        continueToken: undefined,
-        flow: this.#options.flow,
-      });
+      const { definitions, flow } = this.#options;
+      const { items } = await definitions.list({ ...wholeList({ kind: 'any' }), flow });
       await this.#update(items);
     });
     this.#refreshed = refreshed.catch(() => undefined);

@@ -11,7 +11,7 @@ import { parseListOptions } from '../../machinery/list-options';
 import { apiVersionOf, groupResourceName } from '../../machinery/object';
 import { isApiError, tooManyRequests } from '../../machinery/status';
 import { findVersion, type ResourceVersions } from '../../registry';
-import { everything, type Storage, type StoredObject } from '../../storage';
+import { everything, WHOLE, type Storage, type StoredObject } from '../../storage';
 
 const PAGE_SIZE = 500;
 
@@ -76,7 +76,7 @@ export class UnmigratedObjects {
     let continueToken: string | undefined;
     do {
       const page = await this.#storage.list({
-        scope: { namespace: undefined, name: undefined },
+        scope: WHOLE,
         freshness: { kind: continueToken === undefined ? 'any' : 'consistent' },
         predicate: everything,
         limit: PAGE_SIZE,

@@ -14,7 +14,7 @@ import { objectAt } from '../../machinery/fields';
 import { isJsonObject } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import { ApiError, isApiError, resourceVersionConflict, uidConflict } from '../../machinery/status';
-import { everything, type StoredObject } from '../../storage';
+import { wholeList, type StoredObject } from '../../storage';
 import type { DeletionRequest } from '../delete-object';
 import type { RegistryStore } from '../registry-store';
 import type { WriteContext } from '../store-parts';
@@ -145,14 +145,8 @@ async function budgetsOf(
   pod: KubernetesObject,
   context: WriteContext,
 ): Promise<readonly KubernetesObject[]> {
-  const { items } = await budgets.list({
-    scope: { namespace: context.namespace, name: undefined },
-    freshness: { kind: 'consistent' },
-    predicate: everything,
-    limit: 0,
-    continueToken: undefined,
-    signal: context.signal,
-  });
+  const { namespace, signal } = context;
+  const { items } = await budgets.list({ ...wholeList({ kind: 'consistent' }, namespace), signal });
   return items.map(({ object }) => object).filter((budget) => covers(budget, pod));
 }
 

@@ -4,7 +4,7 @@
  * watches. Rewinding the store instead would make a watch miss events silently.
  */
 import type { ControlParts } from '../../../apiserver/control';
-import { everything, type ListRequest } from '../../../apiserver/storage';
+import { wholeList, type ListRequest } from '../../../apiserver/storage';
 import type { ClusterClock } from '../clock/cluster-clock';
 import type { MemoryStore } from '../memory-store';
 import type { SoleLeader } from '../sole-leader';
@@ -28,13 +28,7 @@ export interface RestoreTarget {
 
 const CRDS = 'apiextensions.k8s.io/customresourcedefinitions';
 
-const CONSISTENT_LIST: ListRequest = {
-  scope: { namespace: undefined, name: undefined },
-  freshness: { kind: 'consistent' },
-  predicate: everything,
-  limit: 1,
-  continueToken: undefined,
-};
+const CONSISTENT_LIST: ListRequest = { ...wholeList({ kind: 'consistent' }), limit: 1 };
 
 /** Makes the store and the clock equal to `target`. */
 export async function restore(server: RestoreDependencies, target: RestoreTarget): Promise<void> {

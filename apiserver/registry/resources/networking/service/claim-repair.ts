@@ -10,7 +10,7 @@ import type { Flow, Work } from '../../../../../base/async/scheduler';
 import type { Logger } from '../../../../../base/ports/logger';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { isApiError } from '../../../../machinery/status';
-import { everything, type Storage, type StoredObject } from '../../../../storage';
+import { wholeList, type Storage, type StoredObject } from '../../../../storage';
 import { heldBy, isClaimOf, isManaged, isServiceClaim, type ClaimStore } from './claim-store';
 
 type Repair = () => Promise<void>;
@@ -130,13 +130,7 @@ async function listAll(
   storage: Storage,
   signal: AbortSignal | undefined,
 ): Promise<readonly StoredObject[]> {
-  const { items } = await storage.list({
-    scope: { namespace: undefined, name: undefined },
-    freshness: { kind: 'consistent' },
-    predicate: everything,
-    limit: 0,
-    continueToken: undefined,
-    ...(signal && { signal }),
-  });
+  const request = { ...wholeList({ kind: 'consistent' }), ...(signal && { signal }) };
+  const { items } = await storage.list(request);
   return items;
 }
