@@ -3,6 +3,7 @@
  * and through which subresource. They are parsed only on writes, and serialized in a canonical
  * order so that equal ownership yields equal bytes (K44).
  */
+import { textAt } from '../machinery/fields';
 import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { parseTime } from '../machinery/time';
@@ -56,28 +57,24 @@ function readEntry(item: Json, index: number): ManagedEntry | string {
   if (operation !== 'Apply' && operation !== 'Update') {
     return 'operation must be `Apply` or `Update`';
   }
-  const apiVersion = textOf(entry['apiVersion']);
+  const apiVersion = textAt(entry, 'apiVersion');
   if (apiVersion === '') return 'apiVersion must not be empty';
   if (fieldsType !== 'FieldsV1') {
     const place = `in managed fields entry ${String(index)}`;
-    const type = textOf(fieldsType);
+    const type = textAt(fieldsType);
     if (type === '') return `missing fieldsType ${place}`;
     return `invalid fieldsType ${JSON.stringify(type)} ${place}`;
   }
   const fields = fieldsV1 === undefined ? {} : readFieldSet(fieldsV1);
   if (fields === undefined) return 'error decoding set: fieldsV1 is no set of fields';
   return {
-    manager: textOf(entry['manager']),
+    manager: textAt(entry, 'manager'),
     operation,
     apiVersion,
-    subresource: textOf(entry['subresource']),
+    subresource: textAt(entry, 'subresource'),
     time: typeof time === 'string' ? time : undefined,
     fields,
   };
-}
-
-function textOf(value: Json | undefined): string {
-  return typeof value === 'string' ? value : '';
 }
 
 /** k8s: an empty list, or a list of one empty entry, resets ownership. */

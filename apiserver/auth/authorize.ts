@@ -1,4 +1,5 @@
 /** The authorization stage (K66, K72): `system:masters` first, then the configured authorizers. */
+import { escapeForbiddenText } from '../machinery/status';
 import type {
   AuthorizationAttributes,
   AuthorizationDecision,
@@ -80,7 +81,7 @@ export function refusalText(attributes: AuthorizationAttributes, reason: string)
   const { user, verb, target } = attributes;
   const tail = reason === '' ? '' : `: ${reason}`;
   if (target.kind === 'nonResource') {
-    return escapeHtml(`User "${user.name}" cannot ${verb} path "${target.path}"`) + tail;
+    return escapeForbiddenText(`User "${user.name}" cannot ${verb} path "${target.path}"`) + tail;
   }
   const resource =
     target.subresource === '' ? target.resource : `${target.resource}/${target.subresource}`;
@@ -89,10 +90,5 @@ export function refusalText(attributes: AuthorizationAttributes, reason: string)
   const text =
     `User "${user.name}" cannot ${verb} resource "${resource}" ` +
     `in API group "${target.group}" ${where}`;
-  return escapeHtml(text) + tail;
-}
-
-/** The message quotes names chosen by the client, so it is HTML-escaped as in Kubernetes (K39). */
-function escapeHtml(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+  return escapeForbiddenText(text) + tail;
 }

@@ -14,14 +14,6 @@ export interface Impersonation {
   readonly demands: readonly AuthorizationAttributes[];
 }
 
-/** The parsed impersonation headers. */
-interface Asked {
-  readonly name: string;
-  readonly uid: string;
-  readonly groups: readonly string[];
-  readonly extra: Readonly<Record<string, readonly string[]>>;
-}
-
 const PREFIX = 'impersonate-';
 const EXTRA_PREFIX = `${PREFIX}extra-`;
 
@@ -35,7 +27,7 @@ export function impersonationOf(
 ): Impersonation | 'withoutUser' | undefined {
   const names = Object.keys(headers).filter((name) => name.startsWith(PREFIX));
   if (names.length === 0) return undefined;
-  const asked: Asked = {
+  const asked: UserInfo = {
     name: headers['impersonate-user'] ?? '',
     uid: headers['impersonate-uid'] ?? '',
     groups: valuesOf(headers['impersonate-group']),
@@ -64,7 +56,7 @@ function extraKey(encoded: string): string {
 }
 
 /** Adds the implicit groups: those of a service account, and authenticated or unauthenticated. */
-function groupsOf({ name, groups }: Asked): readonly string[] {
+function groupsOf({ name, groups }: UserInfo): readonly string[] {
   const { authenticatedGroup, unauthenticatedGroup, anonymousUser } = WELL_KNOWN;
   const account = parseServiceAccountUser(name);
   const own =
@@ -76,7 +68,7 @@ function groupsOf({ name, groups }: Asked): readonly string[] {
   return isSaid ? own : [...own, authenticatedGroup];
 }
 
-function demandsOf(asked: Asked, requester: UserInfo): readonly AuthorizationAttributes[] {
+function demandsOf(asked: UserInfo, requester: UserInfo): readonly AuthorizationAttributes[] {
   const demand = (
     resource: string,
     name: string,

@@ -83,6 +83,11 @@ function find(value: Json | undefined, path: readonly string[]): Json | undefine
   return found ?? undefined;
 }
 
+/** The condition of this type in an object's status. */
+export function conditionOf(object: Json, type: string): JsonObject | undefined {
+  return objectsAt(object, 'status', 'conditions').find((each) => each['type'] === type);
+}
+
 /** The object without some of its fields. */
 export function withoutFields(object: JsonObject, ...names: readonly string[]): JsonObject {
   return Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)));

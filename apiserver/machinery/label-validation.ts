@@ -11,6 +11,7 @@ import {
   tooLongField,
   type FieldError,
 } from './field-error';
+import { textAt } from './fields';
 import { isJsonArray, isJsonObject } from './json';
 import { labelsSatisfy, type LabelRequirement } from './label-selector';
 import { labelKeyProblems, labelValueProblems } from './name-validation';
@@ -67,7 +68,7 @@ export function expressionErrors(expression: JsonObject, at: string): readonly F
     const detail = 'not a valid selector operator';
     errors.push(invalidField(`${at}.operator`, operator ?? '', detail));
   }
-  const key = textOf(expression['key']);
+  const key = textAt(expression, 'key');
   for (const problem of labelKeyProblems(key)) {
     errors.push(invalidField(`${at}.key`, key, problem));
   }
@@ -96,8 +97,8 @@ export function selectorMatches(selector: JsonObject, labels: Json | undefined):
       values: [value],
     })),
     ...expressionsOf(selector).map((each): LabelRequirement => ({
-      key: textOf(each['key']),
-      operator: operators[textOf(each['operator'])] ?? 'exists',
+      key: textAt(each, 'key'),
+      operator: operators[textAt(each, 'operator')] ?? 'exists',
       values: textsOf(each['values']),
     })),
   ];
@@ -111,13 +112,9 @@ function expressionsOf(selector: JsonObject): readonly JsonObject[] {
 
 function textEntries(map: Json | undefined): readonly (readonly [string, string])[] {
   if (!isJsonObject(map)) return [];
-  return Object.entries(map).map(([key, value]) => [key, textOf(value)]);
+  return Object.entries(map).map(([key, value]) => [key, textAt(value)]);
 }
 
 function textsOf(list: Json | undefined): readonly string[] {
-  return isJsonArray(list) ? list.map(textOf) : [];
-}
-
-function textOf(value: Json | undefined): string {
-  return typeof value === 'string' ? value : '';
+  return isJsonArray(list) ? list.map((item) => textAt(item)) : [];
 }

@@ -6,6 +6,20 @@
 import { parseTrustedJson } from './json';
 import type { Json, JsonObject, KubernetesObject, ObjectMeta } from './object';
 
+/** Kubernetes' description of the column `Name`. */
+export const NAME_DESCRIPTION =
+  'Name must be unique within a namespace. Is required when creating resources, although some ' +
+  'resources may allow a client to request the generation of an appropriate name ' +
+  'automatically. Name is primarily intended for creation idempotence and configuration ' +
+  'definition. Cannot be updated. More info: https://kubernetes.io/docs/concepts/overview/' +
+  'working-with-objects/names#names';
+
+/** Kubernetes' description of the column `Age`. */
+export const AGE_DESCRIPTION =
+  'CreationTimestamp is a timestamp representing the server time when this object was created. ' +
+  'It is not guaranteed to be set in happens-before order across separate operations. Clients ' +
+  'may not set this value. It is represented in RFC3339 form and is in UTC.';
+
 /** One column of a table (K36). */
 export interface TableColumn {
   readonly name: string;

@@ -5,7 +5,7 @@
  */
 import type { ScalePaths } from '../crd/schema';
 import { invalidField } from '../machinery/field-error';
-import { objectAt, valueAt } from '../machinery/fields';
+import { listAt, objectAt, textAt, valueAt } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { GroupVersionKind, Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { internalError, invalid } from '../machinery/status';
@@ -121,15 +121,17 @@ function selectorText(selector: Json | undefined): string {
   const { matchLabels, matchExpressions } = selector;
   const isLabelSelector = isJsonObject(matchLabels) || Array.isArray(matchExpressions);
   const labels = isLabelSelector ? (isJsonObject(matchLabels) ? matchLabels : {}) : selector;
-  const terms = Object.entries(labels).map(([key, value]) => `${key}=${textOf(value)}`);
+  const terms = Object.entries(labels).map(([key, value]) => `${key}=${textAt(value)}`);
   for (const expression of asObjects(matchExpressions)) terms.push(expressionText(expression));
   const keyOf = (term: string): string => /[^!= ]+/.exec(term)?.[0] ?? '';
   return terms.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)).join(',');
 }
 
 function expressionText({ key, operator, values }: JsonObject): string {
-  const list = Array.isArray(values) ? (values as readonly Json[]).map(textOf).sort() : [];
-  const name = textOf(key);
+  const list = listAt(values)
+    .map((value) => textAt(value))
+    .sort();
+  const name = textAt(key);
   switch (operator) {
     case 'In':
       return `${name} in (${list.join(',')})`;
@@ -140,10 +142,6 @@ function expressionText({ key, operator, values }: JsonObject): string {
     default:
       return `!${name}`;
   }
-}
-
-function textOf(value: Json | undefined): string {
-  return typeof value === 'string' ? value : '';
 }
 
 function asObjects(value: Json | undefined): readonly JsonObject[] {

@@ -4,6 +4,7 @@
  * cannot: `$patch: replace|delete|merge`, `$deleteFromPrimitiveList/f`, `$setElementOrder/f`,
  * `$retainKeys`. k8s: apimachinery/pkg/util/strategicpatch.
  */
+import { withoutFields } from '../machinery/fields';
 import { canonicalJson, isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
 import { setField } from '../../base/encoding/json-parser';
 import type { GroupVersionKind, Json, JsonObject } from '../machinery/object';
@@ -70,7 +71,7 @@ class Merger {
     schema: StructuralSchema | undefined,
   ): JsonObject {
     const directive = patch[patchDirective];
-    if (directive === 'replace') return this.#cleaned(without(patch, patchDirective), schema);
+    if (directive === 'replace') return this.#cleaned(withoutFields(patch, patchDirective), schema);
     if (directive === 'delete') return {};
     if (directive !== undefined && directive !== 'merge') {
       throw new PatchMistake(`unknown patch type "${stringifyJson(directive)}" in map`);
@@ -207,7 +208,7 @@ class Merger {
 
   /** The value of a patch with nothing to merge into: without directives and nulls. */
   #cleaned(patch: JsonObject, schema: StructuralSchema | undefined): JsonObject {
-    return this.mergeMap({}, without(patch, patchDirective), schema);
+    return this.mergeMap({}, withoutFields(patch, patchDirective), schema);
   }
 
   #fieldSchema(schema: StructuralSchema | undefined, name: string): StructuralSchema | undefined {
@@ -256,8 +257,4 @@ function deleteItems(merged: Record<string, Json>, name: string, values: Json | 
     name,
     list.filter((item) => !deleted.has(canonicalJson(item))),
   );
-}
-
-function without(object: JsonObject, name: string): JsonObject {
-  return Object.fromEntries(Object.entries(object).filter(([each]) => each !== name));
 }

@@ -81,7 +81,7 @@ async function readPoint(
   );
   checkNotOlder(request, revision);
   const found = keyValue === undefined ? [] : [decodePair(resource, keyValue)];
-  const items = found.filter((item) => matches(request, item)).map(({ encoded }) => encoded);
+  const items = found.filter((item) => isSelected(request, item)).map(({ encoded }) => encoded);
   resource.metrics?.storeLists.increment([resource.resource.resource]);
   const at = plan.revision === NO_REVISION ? revision : plan.revision;
   const resourceVersion = resourceVersionOf(at);
@@ -157,13 +157,17 @@ function* takeMatching(
   for (const pair of page.keyValues) {
     if (request.limit > 0 && items.length >= request.limit) return true;
     const item = decodePair(resource, pair);
-    if (matches(request, item)) items.push(item.encoded);
+    if (isSelected(request, item)) items.push(item.encoded);
     yield;
   }
   return false;
 }
 
-function matches({ scope, predicate }: ListRequest, { encoded, parsed }: Decoded): boolean {
+/** Whether an object is in the scope of a list or watch, and satisfies its predicate. */
+export function isSelected(
+  { scope, predicate }: Pick<ListRequest, 'scope' | 'predicate'>,
+  { encoded, parsed }: Decoded,
+): boolean {
   if (!isInScope(encoded.path, scope)) return false;
   return predicate.isEverything || predicate.matches(parsed);
 }

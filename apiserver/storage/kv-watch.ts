@@ -12,10 +12,8 @@ import {
 } from '../../store/index';
 import { expired } from '../machinery/status';
 import { toApiError, translated, WATCH_TOO_OLD } from './errors';
-import { listFromStore } from './kv-list';
+import { isSelected, listFromStore } from './kv-list';
 import { decodePair, flowOf, type KvResource } from './kv-resource';
-import type { Decoded } from './object-codec';
-import { isInScope } from './object-key';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 import type { StorageWatchEvent, StoredList, WatchRequest } from './storage';
 import { wholeList } from './whole-list';
@@ -162,9 +160,4 @@ function seenThrough(
   const object = kind === 'deleted' ? previous?.encoded.withRevision(revision) : current?.encoded;
   if (object === undefined) return undefined;
   return kind === 'modified' ? { kind, object, previous: previous?.encoded } : { kind, object };
-}
-
-function isSelected({ scope, predicate }: WatchRequest, { encoded, parsed }: Decoded): boolean {
-  if (!isInScope(encoded.path, scope)) return false;
-  return predicate.isEverything || predicate.matches(parsed);
 }

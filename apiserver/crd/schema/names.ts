@@ -3,7 +3,7 @@
  * establishing_controller.go). A name belongs to the first CRD in its group that was given it. A
  * CRD that requests a taken name keeps its current ones and reports `NamesAccepted: False`.
  */
-import { objectAt, objectsAt } from '../../machinery/fields';
+import { conditionOf, objectAt, objectsAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import { readNames, type ResourceNames } from './definition';
@@ -92,10 +92,6 @@ const invalidCaBundle: DefinitionCondition = {
   reason: 'InvalidCABundle',
   message: 'The conversion webhook CABundle is invalid',
 };
-
-function conditionOf(definition: KubernetesObject, type: string): JsonObject | undefined {
-  return objectsAt(definition, 'status', 'conditions').find((each) => each['type'] === type);
-}
 
 /** Returns its argument if it already has these names, which avoids a needless write. */
 function withNames(definition: KubernetesObject, names: JsonObject): KubernetesObject {

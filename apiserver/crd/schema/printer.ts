@@ -1,7 +1,13 @@
 /** The table of a custom resource (K36): its name, then the columns its definition has. */
 import { stringifyJson } from '../../machinery/json';
 import { JsonNumber, type Json } from '../../machinery/object';
-import type { TableCells, TableColumn, TablePrinter } from '../../machinery/table';
+import {
+  AGE_DESCRIPTION,
+  NAME_DESCRIPTION,
+  type TableCells,
+  type TableColumn,
+  type TablePrinter,
+} from '../../machinery/table';
 import { humanDuration, parseTime } from '../../machinery/time';
 import type { PrinterColumn } from './definition';
 import { parseJsonPath, type JsonPath } from './json-path';
@@ -10,12 +16,7 @@ const nameColumn: TableColumn = {
   name: 'Name',
   type: 'string',
   format: 'name',
-  description:
-    'Name must be unique within a namespace. Is required when creating resources, although some ' +
-    'resources may allow a client to request the generation of an appropriate name ' +
-    'automatically. Name is primarily intended for creation idempotence and configuration ' +
-    'definition. Cannot be updated. More info: https://kubernetes.io/docs/concepts/overview/' +
-    'working-with-objects/names#names',
+  description: NAME_DESCRIPTION,
   priority: 0,
 };
 
@@ -24,10 +25,7 @@ const ageColumn: PrinterColumn = {
   name: 'Age',
   type: 'date',
   format: '',
-  description:
-    'CreationTimestamp is a timestamp representing the server time when this object was created. ' +
-    'It is not guaranteed to be set in happens-before order across separate operations. Clients ' +
-    'may not set this value. It is represented in RFC3339 form and is in UTC.',
+  description: AGE_DESCRIPTION,
   priority: 0,
   jsonPath: '.metadata.creationTimestamp',
 };

@@ -1,10 +1,10 @@
 /**
  * Checks an eviction against a PodDisruptionBudget (k8s: registry/core/pod/storage/eviction.go).
  */
-import { numberAt, objectAt, objectsAt, textAt, valueAt } from '../../machinery/fields';
+import { conditionOf, numberAt, objectAt, textAt, valueAt } from '../../machinery/fields';
 import { isJsonObject } from '../../machinery/json';
 import { selectorMatches } from '../../machinery/label-validation';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import type { KubernetesObject } from '../../machinery/object';
 import { ApiError, forbidden } from '../../machinery/status';
 import { withStatusCondition } from './conditions';
 
@@ -12,10 +12,6 @@ const DISRUPTED_PODS_MAX = 2000;
 
 const count = (budget: KubernetesObject, field: string): number =>
   numberAt(budget, 'status', field) ?? 0;
-
-function conditionOf(object: KubernetesObject, type: string): JsonObject | undefined {
-  return objectsAt(object, 'status', 'conditions').find((found) => found['type'] === type);
-}
 
 /** An empty selector covers every pod, and an absent one none. */
 export function covers(budget: KubernetesObject, pod: KubernetesObject): boolean {

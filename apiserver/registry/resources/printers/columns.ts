@@ -2,7 +2,13 @@
 import type { Accessor } from '../../../machinery/field-names';
 import { isJsonObject } from '../../../machinery/json';
 import type { Json, KubernetesObject } from '../../../machinery/object';
-import type { TableCells, TableColumn, TablePrinter } from '../../../machinery/table';
+import {
+  AGE_DESCRIPTION,
+  NAME_DESCRIPTION,
+  type TableCells,
+  type TableColumn,
+  type TablePrinter,
+} from '../../../machinery/table';
 import { humanDuration, parseTime } from '../../../machinery/time';
 import { listAt, objectAt, textAt, valueAt } from '../fields';
 
@@ -29,23 +35,8 @@ export function wide(name: string): TableColumn {
 }
 
 function descriptionOf(name: string): string {
-  if (name === 'Name') {
-    return (
-      'Name must be unique within a namespace. Is required when creating resources, although some ' +
-      'resources may allow a client to request the generation of an appropriate name ' +
-      'automatically. Name is primarily intended for creation idempotence and configuration ' +
-      'definition. Cannot be updated. More info: https://kubernetes.io/docs/concepts/overview/' +
-      'working-with-objects/names#names'
-    );
-  }
-  if (name === 'Age') {
-    return (
-      'CreationTimestamp is a timestamp representing the server time when this object was ' +
-      'created. It is not guaranteed to be set in happens-before order across separate ' +
-      'operations. Clients may not set this value. It is represented in RFC3339 form and is in ' +
-      'UTC.'
-    );
-  }
+  if (name === 'Name') return NAME_DESCRIPTION;
+  if (name === 'Age') return AGE_DESCRIPTION;
   return `${name} of the object.`;
 }
 
