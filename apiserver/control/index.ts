@@ -1,5 +1,6 @@
 /** keelson's own routes under `/keelson/v1/` (layer 8). See docs/kubernetes/faults.md. */
 export { Control, type ControlOptions, type ControlParts } from './control';
+export { matchValues } from './match';
 export { oneOf } from './query';
 export type { ControlRequest, ControlRoute } from './route';
 export { controlNotFound } from './route-table';

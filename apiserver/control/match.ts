@@ -90,12 +90,7 @@ export async function parseMatch(
   const values: Values = {};
   for (const [name, value] of Object.entries(match)) {
     const field = oneOf('match option', name, MATCH_FIELDS);
-    const list = isJsonArray(value) ? value : [value];
-    const texts = list.filter((each) => typeof each === 'string');
-    if (texts.length === 0 || texts.length < list.length) {
-      throw badRequest(`match.${field} must be a string or a non-empty list of strings`);
-    }
-    values[field] = texts;
+    values[field] = matchValues(field, value);
   }
   for (const verb of values.verb ?? []) oneOf('verb', verb, VERBS);
   for (const pattern of [values.namespace, values.name, values.user].flat()) {
@@ -123,4 +118,12 @@ async function resourceKeys(
     oneOf(`${name} subresource`, subresource, [...new Set(known)]);
   }
   return found.map(({ group, resource }) => `${group}/${resource}/${subresource}`);
+}
+
+/** The strings of a match option, which is one string or a list. Throws a 400. */
+export function matchValues(field: string, value: Json | undefined): string[] {
+  const list = isJsonArray(value) ? value : [value];
+  const texts = list.filter((each) => typeof each === 'string');
+  if (texts.length > 0 && texts.length === list.length) return texts;
+  throw badRequest(`match.${field} must be a string or a non-empty list of strings`);
 }

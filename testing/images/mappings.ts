@@ -1,8 +1,9 @@
 /** Turns the values of `--image` into commands that work from any directory. */
-import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { basename, dirname, extname, resolve } from 'node:path';
 import { splitWords } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
+import { isExecutable } from '../../base/node/is-executable';
 import { IMAGE_PATTERN } from '../../workloads';
 import type { Caller } from './environment';
 import { statOf } from './paths';
@@ -130,15 +131,6 @@ function isMissingScript(word: string, cwd: string): boolean {
   const isInFolder = /^\/.+\//.test(word) && isExistingPath(dirname(word));
   const isOwn = isInFolder || /^\.\.?\//.test(word);
   return isOwn && extname(word) !== '' && !isExistingPath(resolve(cwd, word));
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }
 
 /** A bare word is a path only if it names a file: `run` may be a folder and a subcommand. */

@@ -5,11 +5,12 @@
 import {
   checkOptions,
   integerOption,
+  matchValues,
   oneOf,
   type ActionOptions,
   type OptionType,
 } from '../../apiserver/control';
-import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
+import { isJsonObject } from '../../apiserver/machinery/json';
 import { parseLabelSelector } from '../../apiserver/machinery/label-selector';
 import { labelErrors } from '../../apiserver/machinery/label-validation';
 import { fieldErrorsText } from '../../apiserver/machinery/field-error';
@@ -134,11 +135,7 @@ export function parsePodRule(body: JsonObject): PodRuleSpec {
 }
 
 function checkPatterns(field: string, value: Json | undefined): void {
-  const list = isJsonArray(value) ? value : [value];
-  const texts = list.filter((each) => typeof each === 'string');
-  if (texts.length === 0 || texts.length < list.length) {
-    throw badRequest(`match.${field} must be a string or a non-empty list of strings`);
-  }
+  const texts = matchValues(field, value);
   // A regular expression or a stray space would silently match nothing.
   const allowed = field === 'image' ? IMAGE_PATTERN : /^[a-z\d.*-]+$/;
   const wrong = texts.find((text) => !allowed.test(text));

@@ -1,9 +1,9 @@
 /** Runs the credential plugin of a kubeconfig's `exec` user (client.authentication.k8s.io). */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, statSync } from 'node:fs';
 import { basename, delimiter, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import type { JsonObject } from '../../../../apiserver/machinery/object';
+import { isExecutable } from '../../../../base/node/is-executable';
 import { parseSection, type Section } from './section';
 
 /** A token, a client certificate with its key as PEM, or both. */
@@ -112,15 +112,6 @@ function findProgram(command: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   const names = process.platform === 'win32' ? [command, `${command}.exe`] : [command];
   return folders.flatMap((folder) => names.map((name) => resolve(folder, name))).find(isExecutable);
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
 }
 
 function readOutput(stdout: string, apiVersion: string): Issued {
