@@ -1,4 +1,5 @@
 /** `pods/log` (K46). A pod without a node has an empty log; one on a simulated Node has its own. */
+import { pipeline } from 'node:stream/promises';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { forbiddenField, invalidField, type FieldError } from '../../machinery/field-error';
 import { listAt, textAt } from '../../machinery/fields';
@@ -9,8 +10,7 @@ import { containerNames } from '../../registry';
 import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts, ServedResource } from '../served-resource';
 import { upgradeOf } from '../server/request-head';
-import { logStream } from '../streams/log-stream';
-import { negotiate } from '../streams/negotiate';
+import { negotiate, type StreamService } from '../streams/negotiate';
 
 /** Checks the options and the container as Kubernetes does before it would ask the node. */
 export async function handlePodLog(
@@ -33,6 +33,22 @@ export async function handlePodLog(
   }
   if (upgradeOf(request) !== 'websocket') return response;
   return negotiate(context, parts, logStream(response.body));
+}
+
+/** Sends a log over a WebSocket: its bytes in messages, after an empty one. */
+function logStream(body: ApiResponse['body']): StreamService {
+  async function* messages(isBase64: boolean): AsyncGenerator<Uint8Array | string> {
+    yield '';
+    for await (const chunk of body instanceof Uint8Array ? [body] : body) {
+      if (chunk.length > 0) yield isBase64 ? Buffer.from(chunk).toString('base64') : chunk;
+    }
+  }
+  return {
+    websocket: ['binary.k8s.io', 'base64.binary.k8s.io', ''],
+    spdy: [],
+    serve: ({ connection, protocol }) =>
+      pipeline(messages(protocol.startsWith('base64')), connection.resume()),
+  };
 }
 
 const INTEGER_OPTIONS = [

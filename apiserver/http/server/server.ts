@@ -22,8 +22,8 @@ import { hasOnlyInvalidCertificate, peerOf, type CertifiedSocket } from './clien
 import { withinLimit, type ConnectionGuard } from './connection-guard';
 import { ConnectionResets } from './connection-reset';
 import { Http1Exchange } from './http1-exchange';
-import { Http1Request } from './http1-request';
 import { Http2Connections } from './http2-connections';
+import { Http1Request } from './request-head';
 import { TokenRequests, type RequestSelector } from './token-requests';
 import {
   isSwitching,
