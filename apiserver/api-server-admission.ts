@@ -17,7 +17,6 @@ interface Server {
   readonly isStarted: () => boolean;
 }
 
-/** A server's admission. */
 export interface Admission {
   readonly admission: AdmissionChain;
   /** Makes a handler acknowledge a webhook configuration or policy only once it is in force. */

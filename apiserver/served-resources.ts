@@ -40,7 +40,6 @@ import {
   type StorageMetrics,
 } from './storage';
 
-/** The dependencies and settings that all storages share. */
 export interface StoragesOptions {
   readonly kv: Kv;
   readonly clock: Clock;

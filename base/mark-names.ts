@@ -133,5 +133,4 @@ export const MARK_NAMES = [
   'wall-clock jump ignored',
 ] as const;
 
-/** The name of a coverage mark. */
 export type MarkName = (typeof MARK_NAMES)[number];

@@ -35,7 +35,6 @@ const GLIBC_TUNABLES = ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256'
   .concat(process.env['GLIBC_TUNABLES'] ?? [])
   .join(':');
 
-/** The malloc settings of an API server. */
 export const API_SERVER_MALLOC_ENV: Readonly<Record<string, string>> = { GLIBC_TUNABLES };
 
 /**

@@ -2,7 +2,6 @@
 import { keyIn, type Lister, type Pod, type Volume } from '../apiserver/controllers';
 import { claimsOf } from './scheduler';
 
-/** The keys of a Pod's claims. */
 export function claimKeysOf(pod: Pod): readonly string[] {
   return claimsOf(pod).map(({ name }) => keyIn(pod.metadata.namespace, name));
 }

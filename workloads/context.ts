@@ -16,7 +16,6 @@ export interface WorkloadOptions {
   readonly runtime?: PodRuntime | undefined;
 }
 
-/** The dependencies of a simulated controller. */
 export interface SimulationContext extends ControllerContext, WorkloadHost {
   readonly workloads: WorkloadOptions;
 }

@@ -15,12 +15,10 @@ export interface Notice {
   readonly action?: string | undefined;
 }
 
-/** A notice of type Normal. */
 export function normal(reason: string, message: string): Notice {
   return { type: 'normal', reason, message };
 }
 
-/** A notice of type Warning. */
 export function warning(reason: string, message: string): Notice {
   return { type: 'warning', reason, message };
 }

@@ -30,9 +30,7 @@ export interface ProbeResult {
   readonly hasOpenapi?: boolean;
 }
 
-/** The resource of Services. */
 export const SERVICES = { group: '', resource: 'services' };
-/** The resource of EndpointSlices. */
 export const ENDPOINT_SLICES = { group: 'discovery.k8s.io', resource: 'endpointslices' };
 
 /** Each resolves the Service again, so one dead endpoint among several rarely fails the check. */

@@ -82,7 +82,6 @@ export class MergeTypes {
     this.#lookup = lookup;
   }
 
-  /** The type of a schema. */
   of(schema: StructuralSchema): MergeType {
     const known = this.#made.get(schema);
     if (known !== undefined) return known;

@@ -75,7 +75,6 @@ function pushTo<T>(lists: Map<string, T[]>, key: string, value: T): void {
   else known.push(value);
 }
 
-/** The resource patterns that cover a resource. */
 function patternsFor(resource: string): readonly string[] {
   const slash = resource.indexOf('/');
   return slash === -1 ? ['*', resource] : ['*', resource, `*${resource.slice(slash)}`];

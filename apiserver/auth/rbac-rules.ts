@@ -57,7 +57,6 @@ export function bindingOf(object: KubernetesObject): Binding {
   };
 }
 
-/** Whether a rule allows a request. */
 export function ruleAllows(rule: PolicyRule, attributes: AuthorizationAttributes): boolean {
   const { verb, target } = attributes;
   if (!has(rule.verbs, verb)) return false;

@@ -10,7 +10,6 @@ export interface ServiceAccountName {
 
 const PREFIX = 'system:serviceaccount:';
 
-/** The user name of a service account. */
 export function serviceAccountUser({ namespace, name }: ServiceAccountName): string {
   return `${PREFIX}${namespace}:${name}`;
 }

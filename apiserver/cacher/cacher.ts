@@ -52,7 +52,6 @@ import { leaveRevision, TokenAges } from './token-ages';
 import { WatchCache, type DecodeFailure, type Processed } from './watch-cache';
 import { WatchStreams } from './watch-streams';
 
-/** The backing storage and dependencies of a cacher. */
 export interface CacherOptions {
   /** The resource in the store; the cacher writes through it and falls back to it. */
   readonly storage: KvStorage;
@@ -63,7 +62,6 @@ export interface CacherOptions {
   readonly faultPoint?: FaultPoint;
 }
 
-/** The watch cache of one resource. */
 export class Cacher implements Storage {
   readonly resource: GroupResource;
   readonly #storage: KvStorage;

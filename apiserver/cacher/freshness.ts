@@ -14,7 +14,6 @@ import type { WatchCache } from './watch-cache';
 
 const RECENT_MS = 1_000;
 
-/** The freshness of one cache. */
 export class FreshnessGate {
   readonly #cache: WatchCache;
   readonly #progress: ProgressRequester;

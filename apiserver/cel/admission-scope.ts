@@ -23,7 +23,6 @@ function object(name: string, texts: string, others: Readonly<Record<string, Typ
   return objectType(`kubernetes.${name}`, [...fields, ...Object.entries(others)]);
 }
 
-/** The type of a user. */
 export const USER_INFO = object('UserInfo', 'username uid', {
   groups: strings,
   extra: typeNamed('map', string, strings),

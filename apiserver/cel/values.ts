@@ -187,7 +187,6 @@ export function noSuchOverload(): EvaluationError {
 /** Counts work, and throws when the budget is exceeded. */
 export type Spend = (cost: number) => void;
 
-/** Whether a value is a list. */
 export function isList(value: CelValue): value is CelList {
   return Array.isArray(value);
 }
@@ -254,7 +253,6 @@ export function charactersOf(text: string): readonly string[] {
   return Array.from(text);
 }
 
-/** The number of characters in a text. */
 export function characterCount(text: string): number {
   if (!/[\ud800-\udbff]/.test(text)) return text.length;
   let count = 0;

@@ -30,7 +30,6 @@ import { TrackedWatch } from './observation/tracked-watch';
 import type { ControlRoute } from './route';
 import { RouteTable } from './route-table';
 
-/** What additional routes are given. */
 export interface ControlParts extends ControlDependencies {
   /** Removes all faults, fails the requests they hold, and clears the request log and findings. */
   readonly resetControl: () => void;

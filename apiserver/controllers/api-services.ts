@@ -9,7 +9,6 @@ import { keyOf, kindOf, watch, type Controller, type ControllerContext } from '.
 
 const API_SERVICES = kindOf('apiregistration.k8s.io/v1', 'APIService', 'apiservices');
 
-/** The `api-services` controller. */
 export function apiServices({ client, lister }: ControllerContext): Controller {
   const needing = lister(DEFINITIONS).index('apiService', serviceNamesOf);
   return {

@@ -24,7 +24,6 @@ const UNUSED = {
   message: 'No pods are currently referencing this PVC',
 };
 
-/** The `claim-usage` controller. */
 export function claimUsage(
   { client, lister, clock }: ControllerContext,
   { types }: { readonly types: BuiltinTypes },

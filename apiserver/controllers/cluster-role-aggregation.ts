@@ -14,7 +14,6 @@ import {
   type PolicyRule,
 } from './framework';
 
-/** The `cluster-role-aggregation` controller. */
 export function clusterRoleAggregation({ client, lister }: ControllerContext): Controller {
   const roles = lister(CLUSTER_ROLES);
   const aggregated = roles.index('aggregated', (role) => (role.aggregationRule ? [''] : []));

@@ -109,7 +109,6 @@ export interface ControllersOptions extends BuiltinParts {
   readonly cacheOf?: CacheOf | undefined;
 }
 
-/** The controllers of one API server. */
 export class Controllers {
   readonly #options: ControllersOptions;
   readonly #end = new AbortController();

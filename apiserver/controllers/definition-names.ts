@@ -10,7 +10,6 @@ import { conversionCaErrors } from '../registry';
 import { DEFINITIONS, type DefinitionSummary } from './definitions';
 import { keyOf, watchChanges, type Controller, type ControllerContext } from './framework';
 
-/** The `definition-names` controller. */
 export function definitionNames({ client, lister, clock }: ControllerContext): Controller {
   const definitions = lister(DEFINITIONS);
   const inGroup = definitions.index('group', ({ spec }) => [spec.group]);

@@ -23,7 +23,6 @@ import { collectionPath, laneOf } from './resource-table';
 /** Objects are often deleted in bursts, so one delayed check covers a whole burst. */
 const LOOK_AGAIN_MS = 50;
 
-/** The `definition-removal` controller. */
 export function definitionRemoval(context: ControllerContext): Controller {
   const { client, resources, queue } = context;
   /** CRDs that wait for their objects' finalizers, or for their resource to be served. */

@@ -31,7 +31,6 @@ import { isApiError } from '../machinery/status';
 import { formatMicroTime } from '../machinery/time';
 import { isQuotaAlarm } from '../registry';
 
-/** Dependencies of the election, and this server's identity in it. */
 export interface ElectionOptions {
   readonly client: Pick<Loopback, 'send'>;
   readonly flow: Flow;

@@ -38,7 +38,6 @@ const [CHECK, RESTORE] = ['/check', '/restore'];
 const RESTORE_AFTER_MS = 60_000;
 const STATUS_MANAGER = 'api-priority-and-fairness-config-consumer-v1';
 
-/** The `flow-control` controller. */
 export function flowControl(
   { client, lister, queue, clock }: ControllerContext,
   { types }: { readonly types: BuiltinTypes },

@@ -2,7 +2,6 @@
 import { isNotReadyTaint } from '../admission';
 import { conditionOf, NODES, type Controller, type ControllerContext } from './framework';
 
-/** The `node-taints` controller. */
 export function nodeTaints({ client, lister }: ControllerContext): Controller {
   const nodes = lister(NODES);
   return {

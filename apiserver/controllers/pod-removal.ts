@@ -19,7 +19,6 @@ import {
   type Pod,
 } from './framework';
 
-/** The `pod-removal` controller. */
 export function podRemoval({ client, lister, clock }: ControllerContext): Controller {
   const pods = lister(PODS);
   /** By uid. Counted from when the deletion was seen: another clock may have set its timestamp. */

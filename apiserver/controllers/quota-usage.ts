@@ -24,7 +24,6 @@ import { collectionPath, UNCONVERTED } from './resource-table';
 const QUIET_MS = 50;
 const WAIT_MS_MAX = 1_000;
 
-/** The `quota-usage` controller. */
 export function quotaUsage(context: ControllerContext): Controller {
   const { client, clock, queue } = context;
   const quotas = context.lister(RESOURCE_QUOTAS);

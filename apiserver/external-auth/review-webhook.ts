@@ -19,7 +19,6 @@ export interface ReviewWebhookOptions extends CallParts {
   readonly signal: AbortSignal;
 }
 
-/** One kind of review. */
 export interface ReviewKind<T> {
   readonly group: string;
   readonly kind: string;

@@ -46,7 +46,7 @@ export interface FeatureGates {
   isSuperseded(): boolean;
 }
 
-/** What a user chooses. */
+/** The Kubernetes version and the feature gates that a user chooses. */
 export interface FeatureSettings {
   /**
    * The version to serve, such as `1.34`, `1.34.x`, `v1.34.3+k3s1` or `latest`. Default: `1.36`.

@@ -43,7 +43,6 @@ import { errorResponse, textResponse, withHeaders } from './encoding/respond';
 import { StoreSilence } from './filters/store-silence';
 import { Warnings } from './encoding/warnings';
 
-/** Dependencies of the pipeline's stages. */
 export interface PipelineParts extends FlowControlParts {
   readonly clock: Clock;
   readonly random: Random;

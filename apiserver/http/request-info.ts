@@ -45,7 +45,6 @@ export interface NonResourceRequestInfo {
   readonly path: string;
 }
 
-/** The verb and target of a request. */
 export type RequestInfo = ResourceRequestInfo | NonResourceRequestInfo;
 
 /** Subresources of a namespace itself; anything else after its name is a resource inside it. */

@@ -28,7 +28,6 @@ export interface PodLogRequest {
 /** Serves a log in a kubelet's place. Resolves with undefined for a Node that it does not cover. */
 export type PodLogSource = (request: PodLogRequest) => Promise<ApiResponse | undefined>;
 
-/** What all handlers share. */
 export interface HandlerParts {
   readonly clock: Clock;
   readonly random: Random;

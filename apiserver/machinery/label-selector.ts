@@ -223,7 +223,6 @@ export function parseLabelSelector(text: string): readonly LabelRequirement[] {
   }
 }
 
-/** Whether `labels` satisfy one requirement. */
 export function labelsSatisfy(
   labels: Readonly<Record<string, string>>,
   requirement: LabelRequirement,

@@ -66,7 +66,6 @@ export interface TableRequest {
   readonly nowMs: number;
 }
 
-/** Makes a `Table` document. */
 export function tableOf(request: TableRequest): JsonObject {
   const rows = request.objects.map((object) => tableRow(request, object));
   return { ...tableHead(request), rows };
@@ -79,7 +78,6 @@ export function tableHead(request: Omit<TableRequest, 'objects'>): JsonObject {
   return { kind: 'Table', apiVersion: `meta.k8s.io/${version}`, metadata, columnDefinitions };
 }
 
-/** The row of one object. */
 export function tableRow(
   { printer, includeObject, version, nowMs }: Omit<TableRequest, 'objects'>,
   item: TableItem,

@@ -34,7 +34,6 @@ export interface StoreParts {
   };
 }
 
-/** The request a write belongs to. */
 export interface WriteContext {
   /** Empty for cluster scope. */
   readonly namespace: string;

@@ -16,7 +16,6 @@ import { specFinalizerErrors, validateMetadata, validateMetadataUpdate } from '.
 
 type FieldErrors = readonly FieldError[];
 
-/** The errors of a new object. */
 export function createErrors(
   definition: ResourceDefinition,
   object: KubernetesObject,

@@ -30,7 +30,6 @@ export function findVersion(
   return all.find((each) => apiVersionOf(each) === apiVersion);
 }
 
-/** The versions of a built-in resource. */
 export function builtinVersions(all: readonly ResourceDefinition[]): ResourceVersions {
   return {
     all,

@@ -21,7 +21,6 @@ import type { StructuralSchema } from './structural-schema';
 export type BuiltinVerb =
   'create' | 'delete' | 'deletecollection' | 'get' | 'list' | 'patch' | 'update' | 'watch';
 
-/** A subresource of the generated table. */
 export interface BuiltinSubresource {
   readonly name: string;
   readonly kind: GroupVersionKind;
@@ -30,7 +29,6 @@ export interface BuiltinSubresource {
   readonly gate?: FeatureGate | undefined;
 }
 
-/** A resource of the generated table. */
 export interface BuiltinResource {
   readonly group: string;
   readonly version: string;

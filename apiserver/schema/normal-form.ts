@@ -60,7 +60,7 @@ function itemInForm(type: GoType, item: Json, form: ObjectForm): Json {
   return inForm(type, item, form) ?? inForm(type, zeroValue(type), form);
 }
 
-/** Null for a value that is not set, or not of its type. */
+/** Converts a value to `form`. Returns null if it is not set, or not of its type. */
 function inForm(type: GoType, value: Json, form: ObjectForm): Json {
   if (value === null) return null;
   if (type.kind === 'struct') return isJsonObject(value) ? toForm(type, value, form) : null;

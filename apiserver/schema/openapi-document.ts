@@ -43,7 +43,6 @@ export interface SchemaNames<R extends DocumentedResource> {
   subresource(resource: R, subresource: string): string | undefined;
 }
 
-/** The resources and schemas from which a document is built. */
 export interface DocumentParts<R extends DocumentedResource> {
   readonly title: string;
   readonly resources: readonly R[];
@@ -54,7 +53,6 @@ export interface DocumentParts<R extends DocumentedResource> {
   readonly patchTypes: readonly string[];
 }
 
-/** The document of one group version. */
 export function openapiDocument<R extends DocumentedResource>(parts: DocumentParts<R>): JsonObject {
   const { title, schemas } = parts;
   const paths: JsonRecord = {};

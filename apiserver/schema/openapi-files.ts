@@ -6,7 +6,6 @@ import type { JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from './builtin-types';
 import { encodeOpenapiV2 } from './openapi-v2-protobuf';
 
-/** The files of `/openapi/v2`. */
 export const OPENAPI_V2_FILES = {
   json: 'openapi/v2.json',
   protobuf: 'openapi/v2.protobuf.base64',

@@ -8,7 +8,6 @@ import { badRequest, type ApiError } from '../machinery/status';
 
 const VERSION = 'meta.k8s.io/v1';
 
-/** The position of the next page. */
 export interface ContinuePosition {
   /** The revision of the list's first page; -1 means the newest (K13). */
   readonly revision: number;
@@ -16,7 +15,6 @@ export interface ContinuePosition {
   readonly start: string;
 }
 
-/** The token of a position. */
 export function encodeContinueToken({ revision, start }: ContinuePosition): string {
   return Buffer.from(JSON.stringify({ v: VERSION, rv: revision, start })).toString('base64url');
 }

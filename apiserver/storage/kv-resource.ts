@@ -19,7 +19,6 @@ import {
 } from './value-format';
 import { plainValues, type ValueTransformer } from './value-transformer';
 
-/** The description of a resource, and the dependencies of its storage. */
 export interface KvStorageOptions {
   readonly kv: Kv;
   readonly clock: Clock;

@@ -6,7 +6,6 @@
 import type { Clock } from '../../base/ports/clock';
 import type { Kv } from '../../store/index';
 
-/** Limits on the sharing of a lease. */
 export interface ObjectLeaseLimits {
   readonly objectsPerLeaseMax: number;
   readonly shareFraction: number;

@@ -30,7 +30,6 @@ export const PORT: Rule = {
   accepts: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= 65_535,
 };
 
-/** True or false. */
 export const BOOLEAN: Rule = oneOf(true, false);
 
 export const FUNCTION: Rule = {

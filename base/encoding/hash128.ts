@@ -35,12 +35,10 @@ export function hash128(bytes: Uint8Array, lanes: Hash128): void {
   finish(lanes, bytes.length);
 }
 
-/** `sum += hash`. */
 export function addHash128(sum: Hash128, hash: Hash128): void {
   for (let lane = 0; lane < 4; lane++) sum[lane] = (sum[lane] as number) + (hash[lane] as number);
 }
 
-/** `sum -= hash`. */
 export function subtractHash128(sum: Hash128, hash: Hash128): void {
   for (let lane = 0; lane < 4; lane++) sum[lane] = (sum[lane] as number) - (hash[lane] as number);
 }

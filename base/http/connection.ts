@@ -22,7 +22,6 @@ import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from '.
 import { Http2Stream, type StreamOptions, type StreamReader } from './stream';
 import { SocketRelay } from './wrap-socket';
 
-/** Limits and callbacks of a connection. */
 export interface Http2ConnectionOptions extends SessionLimits {
   readonly clock: Clock;
   /** Closes the connection after this long without a request. Default: never. */
@@ -49,7 +48,6 @@ const LINGER_MS = 1_000;
 
 const ignore = (): void => undefined;
 
-/** One client connection. */
 export class Http2Connection {
   readonly #socket: Duplex;
   readonly #options: Http2ConnectionOptions;

@@ -33,7 +33,6 @@ export interface SessionLimits {
   readonly windowBytes?: number;
 }
 
-/** Returns the options of a server session. */
 export function sessionOptions(limits: SessionLimits): ServerOptions & NewerOptions {
   return {
     settings: {

@@ -22,7 +22,6 @@ export interface StreamReader {
   onClose(): void;
 }
 
-/** What a stream needs of its connection. */
 export interface StreamOptions {
   readonly clock: Clock;
   readonly onQueued: (bytes: number) => void;

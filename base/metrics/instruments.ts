@@ -5,7 +5,6 @@
 import * as prom from 'prom-client';
 import { readSeries, readTexts } from './sync-read';
 
-/** Options common to all metric types. */
 export interface MetricOptions {
   readonly name: string;
   readonly help: string;

@@ -84,7 +84,6 @@ function leaveUnmasked(key: Buffer): void {
   key.fill(0);
 }
 
-/** A network of WebSockets. */
 export class WsNetwork implements Network {
   #security: WsNetworkOptions['security'];
   readonly #redirects: WsNetworkOptions['redirects'];

@@ -12,7 +12,6 @@ import type { MessageDescriptor } from './descriptor';
 const DEPTH_MAX = 1_000;
 const START_GROUP = 3;
 
-/** How a message is decoded. */
 export interface DecodeOptions {
   /** The offset of the message in the input. */
   readonly start?: number;

@@ -7,7 +7,6 @@ export type FieldKind =
   | { readonly name: 'enum'; readonly values: Readonly<Record<string, number>> }
   | { readonly name: 'message'; readonly type: MessageDescriptor };
 
-/** One field of a message. */
 export interface FieldDescriptor {
   readonly number: number;
   readonly protoName: string;
@@ -19,7 +18,6 @@ export interface FieldDescriptor {
   readonly zero: unknown;
 }
 
-/** A message type. */
 export interface MessageDescriptor {
   /** With its package. */
   readonly name: string;

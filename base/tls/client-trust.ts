@@ -8,7 +8,6 @@ import type { Server, TLSSocket } from 'node:tls';
 import { leadsTo, peerChainOf } from './peer-chain';
 import { certificatesIn } from './trust-anchors';
 
-/** The clients of one server. */
 export class ClientTrust {
   #authority: string;
   #anchors: readonly X509Certificate[] = [];

@@ -12,7 +12,6 @@ import { intervalMs } from './parsers';
 const ALL = [...CLIENT_KINDS, ...WORKLOAD_KINDS];
 const KINDS = [...ALL, ...DIFFERENCE_KINDS];
 
-/** What {@link findingOptions} set. */
 export interface FindingFlags {
   /** True for the kinds about clients. */
   readonly failOnFindings?: true | readonly FindingKind[];

@@ -2,7 +2,6 @@
 import { escapeControls, escapeLines } from '../../base/encoding/escape-controls';
 import { renderTable } from '../../base/table';
 
-/** Prints one line. */
 export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }

@@ -47,7 +47,6 @@ import { withMemberSnapshot } from './member-snapshot';
 import { withMemberStorage, withStoppedMember } from './offline-member';
 import { findMemberDirectory } from './restore-source';
 
-/** Options of every restore. */
 export interface RestoreSettings {
   readonly dataDir: string;
   /** 0 continues at the snapshot's revision, with its history. */

@@ -30,7 +30,6 @@ export interface SnapshotSummary {
   readonly kept?: string;
 }
 
-/** How a snapshot is saved. */
 export interface SaveSettings {
   readonly serializable?: boolean;
   readonly force?: boolean;

@@ -25,7 +25,6 @@ import type { ServiceContext } from '../service';
 import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { loadConfigFile } from './config-file';
 
-/** An audit log on a disk. */
 export interface FileAuditLog extends AuditLog {
   /** Resolves when all lines are with the system. */
   close(): Promise<void>;

@@ -9,7 +9,7 @@ import { pkiPaths } from '../pki/pki';
 import type { SERVICE_ACCOUNT_SETTINGS } from '../settings';
 import type { ServedApi } from './serve-api';
 
-/** The flags that name the files. */
+/** The flags that name the files of the service account keys. */
 export type ServiceAccountOptions = StoreOptions & OptionsOf<typeof SERVICE_ACCOUNT_SETTINGS>;
 
 /** The tokens, and a way to end a listener's requests when the key of their token is removed. */

@@ -9,7 +9,7 @@ import { pkiPaths } from '../pki/pki';
 import type { TLS_SETTINGS } from '../settings';
 import type { ServeApiOptions, ServedApi, ServingCertificates } from './serve-api';
 
-/** The flags that name the files. */
+/** The flags that name the files of the certificates. */
 export type ServingOptions = StoreOptions &
   OptionsOf<typeof TLS_SETTINGS> &
   Pick<ServeApiOptions, 'advertise'>;

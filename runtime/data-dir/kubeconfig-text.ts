@@ -1,6 +1,5 @@
 /** Renders a kubeconfig for one client certificate. */
 
-/** What a kubeconfig says. */
 export interface KubeconfigOptions {
   readonly authority: string;
   readonly certificate: string;

@@ -32,7 +32,6 @@ export interface MemberFile {
   readonly wasForced?: boolean | undefined;
 }
 
-/** Reads the file of a member's directory. */
 export function readMemberFile(directory: string): MemberFile | 'missing' | 'damaged' {
   let text: string;
   try {

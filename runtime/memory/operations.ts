@@ -7,7 +7,6 @@ import { ApiError } from '../../apiserver/machinery/status';
 import type { WebhookClient } from '../../apiserver/webhook';
 import { delay, type Clock } from '../../base/ports/clock';
 
-/** The parts of a server that operations wait for. */
 export interface OperationParts {
   /** The real one. */
   readonly clock: Clock;
@@ -16,7 +15,6 @@ export interface OperationParts {
   readonly idle: (signal: AbortSignal) => Promise<void>;
 }
 
-/** What an interruptible operation is given. */
 export interface Interruptible {
   readonly signal: AbortSignal;
   /** Resolves with whether the controllers became idle. It outlasts the timeout of any webhook. */

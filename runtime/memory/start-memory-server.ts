@@ -57,7 +57,6 @@ export interface MemoryServerOptions extends Partial<ServeApiOptions> {
     ((apiAddress: () => string) => PodRuntime & { close(): Promise<void> }) | undefined;
 }
 
-/** A running in-memory server. */
 export interface MemoryServer extends RunningService {
   readonly url: string;
   readonly api: ApiServer;

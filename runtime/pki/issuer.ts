@@ -18,7 +18,6 @@ export interface IssuerOptions {
   readonly renewAll?: boolean;
 }
 
-/** One batch. */
 export class Issuer {
   readonly #options: IssuerOptions;
   readonly #pending: { readonly path: CertificatePaths; readonly pair: CertifiedKey }[] = [];

@@ -15,7 +15,7 @@ export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
   readonly bcryptCost?: number;
 }
 
-/** What the face speaks for. */
+/** The replica that the etcd API serves, and the API's settings. */
 export interface EtcdFaceOptions extends DownloadParts {
   readonly replica: Replica;
   readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'limits'>;

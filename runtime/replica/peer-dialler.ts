@@ -10,7 +10,6 @@ export type FirstUrls = Readonly<Record<string, readonly string[]>>;
 /** Addresses come from the member table and from admitted peers, so this is rarely reached. */
 const REMEMBERED_MAX = 256;
 
-/** What a {@link PeerDialler} dials with. */
 export interface PeerDiallerParts {
   readonly networks: Readonly<Record<PortUrl['scheme'], Pick<Network, 'dial'>>>;
   /** This member's peer ports. */

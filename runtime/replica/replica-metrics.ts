@@ -13,7 +13,6 @@ import type { Replica, ReplicaFigures } from '../../store/replica';
 import { EtcdCallMetrics } from './etcd-call-metrics';
 import { asEtcdId, networkMetrics } from './network-metrics';
 
-/** What is read at a scrape. */
 export interface MeteredReplica {
   readonly replica: Pick<Replica, 'figures' | 'status' | 'peers'>;
   readonly traffic: () => readonly Traffic[];

@@ -66,7 +66,6 @@ export interface ReplicaTuning extends Pick<
   readonly login?: LoginOptions;
 }
 
-/** A replica that is up. */
 export interface RunningReplica extends RunningService {
   readonly replica: Replica;
 }

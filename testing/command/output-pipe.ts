@@ -7,7 +7,6 @@ import { once } from 'node:events';
 import { closeSync, constants, openSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 
-/** An open pipe. */
 export interface Pipe {
   /** The command's end. Close it once the command has it. */
   readonly descriptor: number;

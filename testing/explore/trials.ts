@@ -18,7 +18,6 @@ import { stateAfter } from './model/state';
 import { shortTimeline, type ExploreFinding, type PlanResult } from './report/report';
 import type { RunPool } from './run/pool';
 
-/** What {@link Trials} works with. */
 export interface TrialsOptions {
   readonly scenario: Scenario;
   readonly clean: CleanRuns;

@@ -10,7 +10,6 @@ export type Origin =
   | { readonly kind: 'mapped'; readonly mapping: Mapping }
   | { readonly kind: 'loaded'; readonly image: LoadedImage };
 
-/** Options of a {@link Catalog}. */
 export interface CatalogOptions {
   readonly mappings: readonly Mapping[];
   readonly dir: ImageDir | undefined;

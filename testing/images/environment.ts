@@ -18,7 +18,6 @@ export interface Caller {
   readonly userNamespace?: readonly string[] | undefined;
 }
 
-/** Options of {@link describeCaller}. */
 export interface CallerOptions {
   /** The base of relative paths. */
   readonly cwd?: string;

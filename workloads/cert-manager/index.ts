@@ -39,7 +39,6 @@ const LEASES = 'leases.coordination.k8s.io';
 const REAL_LEASE = 'cert-manager-controller';
 const INSTALL = 'install';
 
-/** The `cert-manager` controller. */
 export function certManager(context: ControllerContext, pki: CertificateIssuer): Controller {
   const { client, queue, logger } = context;
   /** The objects to reconcile, by path, each with the paths that its last reconcile read. */

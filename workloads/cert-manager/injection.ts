@@ -25,7 +25,6 @@ export const INJECTED_KINDS: readonly Kind[] = [
   API_SERVICES,
 ];
 
-/** Whether an object has one of the annotations. */
 export function wantsCa({ metadata: { annotations = {} } }: KubernetesObject): boolean {
   return FROM_CERTIFICATE in annotations || FROM_SECRET in annotations;
 }

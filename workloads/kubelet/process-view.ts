@@ -51,7 +51,7 @@ export interface ProcessView {
     | undefined;
 }
 
-/** The pulls for the run with this count. */
+/** The state of the image pulls for the run that has this `restartCount`. */
 export type PullAttempt = { readonly restartCount: number } & (
   | { readonly kind: 'pulling' }
   | { readonly kind: 'pulled'; readonly images: readonly string[] }

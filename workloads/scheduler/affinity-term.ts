@@ -43,7 +43,6 @@ export function coversNamespace(
   );
 }
 
-/** Whether the term selects a Pod. */
 export function selectsPod(
   term: AffinityTerm,
   { namespace = '', labels = {} }: { readonly namespace?: string; readonly labels?: Labels },

@@ -98,7 +98,7 @@ function planProvisioning(claim: PersistentVolumeClaim, { provisioner }: Storage
   return { kind: 'update', object: annotated(claim, marks), notice };
 }
 
-/** For a claim that names its volume. */
+/** Plans the next step of a claim that names its volume. */
 function planNamed(claim: PersistentVolumeClaim, volume: PersistentVolume | undefined): Step {
   if (volume === undefined) return NONE;
   if (isReservedFor(volume, claim)) return planBinding(claim, volume);

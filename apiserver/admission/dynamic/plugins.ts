@@ -48,7 +48,6 @@ const PLUGINS = {
 
 type Name = keyof typeof PLUGINS;
 
-/** Returns the webhook and policy plugins by name. */
 export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlugin> {
   let dispatchers: Dispatchers | undefined;
   const load = (): Dispatchers =>

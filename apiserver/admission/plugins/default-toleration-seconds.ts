@@ -11,7 +11,6 @@ const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'
 const EFFECT = 'NoExecute';
 const TOLERATION_SECONDS = 300;
 
-/** The DefaultTolerationSeconds plugin. */
 export const defaultTolerationSeconds: AdmissionPlugin = {
   name: 'DefaultTolerationSeconds',
   resources: ['pods'],

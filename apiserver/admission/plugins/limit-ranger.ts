@@ -7,7 +7,6 @@ import { findAll } from './lookup';
 import { isNewPod } from './pods';
 import { reasonsAsOne, refusal } from './refusal';
 
-/** The LimitRanger plugin. */
 export class LimitRanger implements AdmissionPlugin {
   readonly name = 'LimitRanger';
   readonly resources = ['pods', 'persistentvolumeclaims'];

@@ -17,7 +17,6 @@ const ACCESS_REVIEWS: ReadonlySet<string> = new Set(['localsubjectaccessreviews'
 /** What the plugin reads: the namespaces' storage. */
 export type NamespaceReader = Pick<Storage, 'get'>;
 
-/** The NamespaceLifecycle plugin. */
 export class NamespaceLifecycle implements AdmissionPlugin {
   readonly name = 'NamespaceLifecycle';
   readonly #namespaces: NamespaceReader;

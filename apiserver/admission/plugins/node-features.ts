@@ -17,7 +17,6 @@ const FEATURES: Readonly<Record<string, (pod: KubernetesObject) => Json | undefi
       .map(({ resources = {} }) => resources),
 };
 
-/** The NodeDeclaredFeatureValidator plugin. */
 export function nodeDeclaredFeatureValidator(nodes: Pick<Storage, 'get'>): AdmissionPlugin {
   return {
     name: 'NodeDeclaredFeatureValidator',

@@ -10,7 +10,6 @@ export function isNotReadyTaint({ key, effect }: JsonObject): boolean {
   return key === NOT_READY.key && effect === NOT_READY.effect;
 }
 
-/** The TaintNodesByCondition plugin. */
 export const taintNodesByCondition: AdmissionPlugin = {
   name: 'TaintNodesByCondition',
   resources: ['nodes'],

@@ -10,7 +10,6 @@ import { find } from './lookup';
 /** The message shows CPU in millicores and memory in bytes. */
 const NANOS_PER_UNIT = { cpu: 1_000_000n, memory: 1_000_000_000n };
 
-/** The PodResizeValidator plugin. */
 export function podResizeValidator(nodes: Pick<Storage, 'get'>): AdmissionPlugin {
   return {
     name: 'PodResizeValidator',

@@ -40,7 +40,6 @@ const POD_PARTS: ReadonlySet<string> = new Set(['', 'ephemeralcontainers', 'resi
 /** k8s: at most this many pods are checked when a namespace gets a stricter standard. */
 const PODS_MAX = 3_000;
 
-/** What the plugin reads. */
 export interface PodSecurityParts {
   readonly namespaces: Pick<Storage, 'get'>;
   readonly pods: Pick<Storage, 'list'>;
@@ -48,7 +47,6 @@ export interface PodSecurityParts {
   readonly scheduler?: Scheduler | undefined;
 }
 
-/** The PodSecurity plugin. */
 export class PodSecurity implements AdmissionPlugin {
   readonly name = 'PodSecurity';
   readonly resources = ['namespaces', ...TEMPLATES.keys()];

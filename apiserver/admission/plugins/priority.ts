@@ -12,7 +12,6 @@ import { refusal } from './refusal';
 
 const PREEMPT = 'PreemptLowerPriority';
 
-/** The Priority plugin. */
 export class Priority implements AdmissionPlugin {
   readonly name = 'Priority';
   readonly resources = ['pods', 'priorityclasses.scheduling.k8s.io'];

@@ -30,7 +30,6 @@ const CHARGED: ReadonlySet<string> = new Set(['pods/resize', 'persistentvolumecl
 /** Aborts the store's retry loop when there is nothing to write. */
 class NothingToCharge extends Error {}
 
-/** The ResourceQuota plugin. */
 export class ResourceQuota implements AdmissionPlugin {
   readonly name = 'ResourceQuota';
   readonly #parts: ResourceQuotaParts;

@@ -11,7 +11,6 @@ import { refusal } from './refusal';
 const OTHER_OVERHEAD = "Pod's Overhead doesn't match RuntimeClass's defined Overhead";
 const OWN_OVERHEAD = 'Pod Overhead set without corresponding RuntimeClass defined Overhead';
 
-/** The RuntimeClass plugin. */
 export class RuntimeClass implements AdmissionPlugin {
   readonly name = 'RuntimeClass';
   readonly resources = ['pods'];

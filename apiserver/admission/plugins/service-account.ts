@@ -25,7 +25,6 @@ const DEFAULT_NAME = 'default';
 /** About as long as Kubernetes retries the lookup. */
 const DEFAULT_WAIT_MS = 1_500;
 
-/** The ServiceAccount plugin. */
 export class ServiceAccount implements AdmissionPlugin {
   readonly name = 'ServiceAccount';
   readonly resources = ['pods'];

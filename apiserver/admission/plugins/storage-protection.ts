@@ -9,7 +9,6 @@ export const PROTECTION_FINALIZERS: ReadonlyMap<string, string> = new Map([
   ['volumeattributesclasses.storage.k8s.io', 'kubernetes.io/vac-protection'],
 ]);
 
-/** The StorageObjectInUseProtection plugin. */
 export const storageObjectInUseProtection: AdmissionPlugin = {
   name: 'StorageObjectInUseProtection',
   resources: [...PROTECTION_FINALIZERS.keys()],

@@ -19,7 +19,6 @@ import { serviceAccountUser } from '../service-account-name';
 import type { ServiceAccountTokens, TokenClaims, TokenReference } from '../service-account-tokens';
 import type { Review, ReviewRequest } from './review';
 
-/** Dependencies for issuing tokens. */
 export interface TokenRequestParts {
   readonly tokens: ServiceAccountTokens;
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get'>;

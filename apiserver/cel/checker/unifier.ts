@@ -12,7 +12,6 @@ const NEVER_NULL = ['bool', 'bytes', 'double', 'int', 'uint', 'list', 'map', 'st
 const TYPE_SIZE_MAX = 2_000;
 const STEPS_MAX = 10_000_000;
 
-/** Whether a type is a variable. */
 export function isVariable({ name }: Type): boolean {
   return name.startsWith('_var');
 }

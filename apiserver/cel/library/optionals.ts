@@ -20,7 +20,6 @@ function present({ value }: Optional): CelValue {
   return value;
 }
 
-/** Whether a value is the zero value of its type. */
 function isZero(value: CelValue): boolean {
   // k8s: the lists and maps of a custom resource do not say whether they are empty.
   if (schemaOf(value) !== undefined) return false;

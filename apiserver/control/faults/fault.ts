@@ -24,7 +24,6 @@ export interface FaultStatus {
   readonly held: readonly HeldRequest[];
 }
 
-/** What a fault is created from. */
 export interface FaultOptions {
   readonly id: string;
   readonly spec: FaultSpec;

@@ -43,7 +43,6 @@ const FAULTS = {
   },
 } as const;
 
-/** The `broken-migration` detector. */
 export class BrokenMigrations implements Detector {
   /** Explains why a CRD, a namespace or an owner is never deleted. */
   onOwnFailure(response: Seen, scope: DetectorScope): void {

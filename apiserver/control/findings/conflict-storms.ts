@@ -7,7 +7,6 @@ import { sightingKey } from './sighting';
 import { clientName, clipped, seconds, targetName } from './wording';
 import type { SeenWrite } from './write-effects';
 
-/** The `conflict-storm` detector. */
 export class ConflictStorms implements Detector {
   readonly #bursts = new Bursts(STORM.windowMs);
 

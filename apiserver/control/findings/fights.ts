@@ -14,7 +14,6 @@ const REVERTS_MIN = 8;
 const REVERTS_WITH_TOOL_MIN = 40;
 const TOOL = /^(kubectl($|-)|helm$|keelson-testing$)/;
 
-/** The `fight` detector. */
 export class Fights implements Detector {
   readonly #bursts = new Bursts(WINDOW_MS);
 

@@ -20,7 +20,6 @@ const TIMESTAMP_RESOLUTION_MS = 1000;
 
 const EXISTS: IdleWrite = { effect: 'nothing', field: '', text: 'it already exists' };
 
-/** The `hot-loop` detector. */
 export class HotLoops implements Detector {
   /** Idle writes that still cause watch events, to which other clients may react. */
   readonly #churnCount = new RecentCount();

@@ -8,7 +8,6 @@ import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { sightingKey, type Sighting } from './sighting';
 import { clientName, clipped, seconds, targetName, times } from './wording';
 
-/** The `relist-storm` detector. */
 export class RelistStorms implements Detector {
   readonly #bursts = new Bursts(STORM.windowMs);
   /** What has happened since each watch was last open. */

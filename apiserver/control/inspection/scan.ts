@@ -6,7 +6,6 @@ import type { ControlDependencies } from '../dependencies';
 import type { Catalog } from './catalog';
 import type { WriteAuthors } from './write-authors';
 
-/** What the inspection routes read. */
 export interface InspectionSources extends ControlDependencies {
   readonly authors: WriteAuthors;
 }

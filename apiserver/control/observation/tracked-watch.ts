@@ -9,7 +9,6 @@ import { noteFault, subjectOf } from '../subject';
 import { EventDelay } from './event-delay';
 import type { RequestLog } from './request-log';
 
-/** What a tracked watch wraps. */
 export interface TrackedWatchOptions {
   readonly id: number;
   readonly context: RequestContext;

@@ -29,7 +29,6 @@ const [BATCH_MS, BATCH_PODS_MIN] = [100, 500];
 /** Clients can write any eviction time, and one far ahead would overflow a timer. */
 const RECHECK_MS_MAX = 2 * 60_000;
 
-/** The `disruption-budgets` controller. */
 export function disruptionBudgets(context: ControllerContext): Controller {
   const { client, clock, resources, queue, flow, signal } = context;
   const budgets = context.lister(BUDGETS);

@@ -68,7 +68,6 @@ export type CacheOf = (
   resource: ResourceDefinition,
 ) => Pick<Cacher, 'positionCovering'> | undefined;
 
-/** The dependencies that all informers share. */
 export interface InformerParts {
   readonly loopback: Loopback;
   readonly whenPopulated?: WhenPopulated | undefined;
@@ -92,7 +91,6 @@ const CONTROLLER = 'informers';
 /** The key of the waits that any event may end. */
 const ANY_KEY = '';
 
-/** The informer of one resource. */
 export class Informer {
   readonly whenListed: Promise<void>;
   readonly #resource: ResourceDefinition;

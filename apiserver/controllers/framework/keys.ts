@@ -9,12 +9,10 @@ export interface Ref {
   };
 }
 
-/** The key of an object. */
 export function keyOf({ metadata }: Ref): string {
   return keyIn(metadata.namespace, metadata.name ?? '');
 }
 
-/** The key of a name in a namespace. */
 export function keyIn(namespace: string | undefined, name: string): string {
   return namespace === undefined || namespace === '' ? name : `${namespace}/${name}`;
 }

@@ -19,7 +19,6 @@ export function controllerRef({ apiVersion, kind, metadata }: StoredObject): Own
   return { apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true };
 }
 
-/** Whether `owner` is the object's controller. */
 export function isControlledBy(object: StoredObject, owner: StoredObject): boolean {
   return controllerOf(object)?.uid === owner.metadata.uid;
 }
@@ -46,7 +45,6 @@ export function conditionOf<Condition extends { readonly type: string }>(
   return object.status.conditions?.find((condition) => condition.type === type);
 }
 
-/** Whether the Pod has the condition Ready. */
 export function isPodReady(pod: Pod): boolean {
   return conditionOf(pod, 'Ready')?.status === 'True';
 }

@@ -22,7 +22,6 @@ export interface Requeue {
 // eslint-disable-next-line @typescript-eslint/no-invalid-void-type -- most work never requeues
 export type ReconcileResult = Requeue | undefined | void;
 
-/** Dependencies, concurrency and work function of a queue. */
 export interface WorkQueueOptions {
   /** For the log. */
   readonly name?: string;

@@ -42,7 +42,6 @@ type OwnerState = 'present' | 'absent' | 'waiting';
 /** An owner's dependents by key segment, for the resources in which the graph may lack some. */
 type ReadDependents = ReadonlyMap<string, readonly GraphNode[]>;
 
-/** The `garbage-collection` controller. */
 export class GarbageCollector implements Controller, Observer {
   readonly observes = this;
   readonly workers = WORKERS;

@@ -17,7 +17,6 @@ export interface OwnerReference {
   readonly blockOwnerDeletion?: boolean;
 }
 
-/** One object of the graph. */
 export interface GraphNode {
   readonly resource: ResourceDefinition;
   readonly uid: string;

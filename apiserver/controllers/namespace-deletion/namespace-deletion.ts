@@ -40,7 +40,6 @@ const LOOK_AGAIN_MS = 50;
 /** No informer follows aggregated objects, so they are polled. */
 const AGGREGATED_POLL_MS = 2_000;
 
-/** The `namespace-deletion` controller. */
 export class NamespaceDeletion implements Controller, Observer {
   readonly watches = [
     watchChanges(NAMESPACES, (_, current) =>

@@ -15,7 +15,6 @@ const APPLY = {
   fieldManager: 'validatingadmissionpolicy-status',
 } as const;
 
-/** The `policy-status` controller. */
 export function policyStatus(
   { client, lister, resources }: ControllerContext,
   { types }: { readonly types: BuiltinTypes },

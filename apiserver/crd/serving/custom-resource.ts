@@ -17,7 +17,6 @@ import type { BuiltinTypes } from '../../schema';
 import type { Storage } from '../../storage';
 import { UnmigratedObjects } from './unmigrated-objects';
 
-/** The dependencies that all custom resources share. */
 export interface CustomResourceParts {
   readonly types: BuiltinTypes;
   readonly logger: Logger;

@@ -43,7 +43,6 @@ export interface ParseOptions extends BodyType {
   readonly types: BuiltinTypes;
 }
 
-/** Options for decoding a parsed body into a typed object. */
 export interface DecodeOptions extends ParseOptions {
   readonly fieldValidation: FieldValidation;
   /** `body` by default. */

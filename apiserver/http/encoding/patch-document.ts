@@ -20,7 +20,6 @@ import type { RequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
 import { readBytes } from './body';
 
-/** A patch, parsed. */
 export type Patch = { readonly duplicateFields: readonly string[] } & (
   | { readonly type: 'json'; readonly operations: readonly JsonPatchOperation[] }
   | { readonly type: 'merge' | 'strategic'; readonly document: JsonObject }
@@ -47,7 +46,6 @@ export function patchTypeOf({ request }: RequestContext, { custom }: ResourceDef
   return type;
 }
 
-/** Reads and parses the body. */
 export async function readPatch(
   context: RequestContext,
   parts: HandlerParts,

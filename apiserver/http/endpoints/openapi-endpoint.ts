@@ -9,10 +9,8 @@ import { encodeJson } from '../../machinery/json';
 import type { JsonObject } from '../../machinery/object';
 import type { BuiltinOpenapiDocument } from '../../schema';
 
-/** Reads a generated file by name. */
 export type ReadApiFile = (name: string) => string;
 
-/** One document of the index. */
 export interface OpenapiDocument {
   /** `api/v1`, `apis/apps/v1`. */
   readonly path: string;

@@ -23,7 +23,6 @@ type MediaType = 'application/json' | typeof protobufType;
 /** The members of each object, in JSON. */
 type EncodedPart = Readonly<Record<keyof OpenapiV2Part, Uint8Array>>;
 
-/** Dependencies of the OpenAPI v2 endpoint. */
 export interface OpenapiV2Options {
   readonly readApiFile: ReadApiFile;
   /** Returns the currently served documents of custom resources. */

@@ -27,7 +27,6 @@ export interface AuditLog {
   readonly write: (line: string) => boolean;
 }
 
-/** Dependencies of the audit stage. */
 export interface AuditParts {
   readonly clock: Clock;
   readonly limits: ApiServerLimits;

@@ -15,7 +15,6 @@ import {
   type ResourceRequestInfo,
 } from '../request-info';
 
-/** Dependencies of the measuring stage. */
 export interface MeasureParts {
   readonly logger: Logger;
   readonly metrics: ApiMetrics;

@@ -9,7 +9,6 @@ import { followObjects, type ObjectSink, type Storage } from '../../storage';
 import type { RequestContext } from '../request-context';
 import { flowConfiguration, type FlowConfiguration, type FlowSchema } from './configuration';
 
-/** Dependencies of the classifier. */
 export interface ClassifierParts {
   readonly clock: Clock;
   readonly logger: Logger;

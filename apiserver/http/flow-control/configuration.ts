@@ -26,7 +26,6 @@ const RENEWING_LEVELS = new Set(['node-high', 'leader-election']);
  */
 const RENEWAL_FACTOR = 20;
 
-/** A priority level. */
 export interface PriorityLevel extends LevelLimits {
   readonly uid: string;
   /** The level's share of the thread for lists, watches and deletes of collections. */

@@ -60,7 +60,6 @@ const FINISH = { msMax: 1_500, share: 0.3 } as const;
 
 const NO_SEAT: Seating = { kind: 'seated', release: () => undefined };
 
-/** Dependencies and settings of the stage. */
 export interface FlowControlParts extends ClassifierParts {
   readonly scheduler: Scheduler;
   readonly metrics: ApiMetrics;
@@ -83,7 +82,6 @@ interface Ticket {
   readonly isLimited: boolean;
 }
 
-/** The flow control of one API server. */
 export class FlowControl {
   readonly #parts: FlowControlParts;
   readonly #classifier: Classifier;

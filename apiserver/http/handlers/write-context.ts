@@ -4,7 +4,6 @@ import { withMetadata, type ResourceDefinition, type WriteContext } from '../../
 import type { ResourceRequestContext } from '../request-context';
 import { fieldManagerOf, type WriteOptions } from '../encoding/write-options';
 
-/** Builds the registry's context for a write. */
 export function writeContext(
   context: ResourceRequestContext,
   { isDryRun, sent }: Pick<WriteOptions, 'isDryRun' | 'sent'>,

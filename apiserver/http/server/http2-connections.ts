@@ -19,7 +19,6 @@ import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
 import { ResponseBudget } from './response-budget';
 import type { TokenRequests } from './token-requests';
 
-/** Options shared by all connections. */
 export interface Http2ConnectionsOptions {
   readonly handle: ApiHandler;
   readonly clock: Clock;
@@ -39,7 +38,6 @@ const rejectImpersonation: ApiHandler = (request) => {
   return Promise.resolve(errorResponse({ request }, badRequest(text)));
 };
 
-/** The HTTP/2 connections of one server. */
 export class Http2Connections {
   readonly #options: Http2ConnectionsOptions;
   readonly #connections = new Set<Http2Connection>();

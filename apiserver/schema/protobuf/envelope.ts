@@ -18,7 +18,6 @@ import { FieldReader, FieldWriter } from './codec';
 import { transcode } from './transcode';
 import { writeMessage } from './write-message';
 
-/** The result of parsing an object. */
 export type ProtobufParseResult =
   | {
       readonly kind: 'parsed';

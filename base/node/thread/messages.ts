@@ -1,13 +1,13 @@
 /** The messages between a test and a worker thread that serves its calls. */
 
-/** From the test. */
+/** A call that the test sends to the thread. */
 export interface Call {
   readonly callId: number;
   readonly method: string;
   readonly args: readonly unknown[];
 }
 
-/** From the thread. */
+/** What the thread sends to the test: the outcome of a call, or a line of a server's log. */
 export type Reply =
   | { readonly kind: 'result'; readonly callId: number; readonly value: unknown }
   | { readonly kind: 'error'; readonly callId: number; readonly error: Error }

@@ -6,7 +6,6 @@ import { bundleDirectory } from '../../../runtime/cluster/machines/admin-directo
 import { hostOf } from '../../../runtime/cluster/machines/plan';
 import { print, printJson, printTable } from '../../output/print';
 
-/** Flags of `keelson certs`. */
 export interface CertsFlags {
   readonly dataDir: string;
   readonly output?: 'json' | 'table';

@@ -15,7 +15,6 @@ import { SUBJECTS } from '../../../cluster-test/fault-injection/power/subjects';
 import { runClusterTest } from '../../../cluster-test/fault-injection/run/cluster-test';
 import { reportFailure } from '../../output/failure';
 
-/** The flags. */
 export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 'profile'> {
   readonly minutes: number;
   readonly seed?: string;

@@ -22,7 +22,7 @@ function ignored(type: FlagType, ...equivalents: string[]): FlagRow {
   return { treatment: 'ignored', type, equivalents };
 }
 
-/** By the name of the flag. */
+/** The flags of etcd and how keelson treats each, by the flag's name. */
 export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'advertise-client-urls': honoured('string', 'http://localhost:2379'),
   'auth-token': honoured('string', 'simple'),

@@ -15,7 +15,6 @@ import { formatReport } from '../../../testing/explore/report/text';
 import { reportFailure } from '../../output/failure';
 import { print, printJson } from '../../output/print';
 
-/** The command's flags. */
 export interface ExploreFlags extends GivenOptions<typeof VERSION_SETTINGS> {
   readonly plan?: readonly string[];
   readonly hold?: boolean;

@@ -12,14 +12,12 @@ interface FaultList {
   readonly items: readonly FaultStatus[];
 }
 
-/** `keelson fault add`. */
 export async function runFaultAdd(action: string, flags: ControlFlags): Promise<void> {
   const body = { action, match: pick(flags, MATCH_FIELDS), ...pick(flags, FAULT_OPTIONS) };
   const fault = await connect(flags).call<FaultStatus>('POST', 'faults', { body });
   report(flags, fault, fault.id);
 }
 
-/** `keelson fault list`. */
 export async function runFaultList(flags: ControlFlags): Promise<void> {
   const list = await connect(flags).call<FaultList>('GET', 'faults');
   if (flags.output === 'json' || list.items.length === 0) {
@@ -37,26 +35,22 @@ export async function runFaultList(flags: ControlFlags): Promise<void> {
   printTable(['ID', 'ACTION', 'FIRED', 'HELD', 'MATCH', 'OPTIONS'], rows);
 }
 
-/** `keelson fault wait`. */
 export async function runFaultWait(id: number, flags: ControlFlags): Promise<void> {
   const options = { query: pick(flags, ['fired', 'held', 'timeoutMs']), idleTimeoutMs: 0 };
   const fault = await connect(flags).call<FaultStatus>('GET', `faults/${id}/wait`, options);
   report(flags, fault, `Fault ${id} has fired ${plural(fault.fired, 'time')}.`);
 }
 
-/** `keelson fault release`. */
 export async function runFaultRelease(id: number, flags: ControlFlags): Promise<void> {
   const result = await connect(flags).call<{ released: number }>('POST', `faults/${id}/release`);
   report(flags, result, `Released ${plural(result.released, 'request')}.`);
 }
 
-/** `keelson fault remove`. */
 export async function runFaultRemove(id: number, flags: ControlFlags): Promise<void> {
   const fault = await connect(flags).call<FaultStatus>('DELETE', `faults/${id}`);
   report(flags, fault, `Removed fault ${id}, which fired ${plural(fault.fired, 'time')}.`);
 }
 
-/** `keelson fault clear`. */
 export async function runFaultClear(flags: ControlFlags): Promise<void> {
   const list = await connect(flags).call<FaultList>('DELETE', 'faults');
   report(flags, list, `Removed ${plural(list.items.length, 'fault')}.`);

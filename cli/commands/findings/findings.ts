@@ -12,7 +12,6 @@ import { findControlTarget, type TargetOptions } from '../../../runtime/client/c
 import type { FindingFlags } from '../../flags/finding-flags';
 import { print, printJson } from '../../output/print';
 
-/** The flags of the command. */
 export interface FindingsFlags extends TargetOptions, FindingFlags {
   readonly acrossResets?: boolean;
   readonly output: 'text' | 'json';

@@ -11,7 +11,6 @@ import { findControlTarget, type TargetOptions } from '../../../runtime/client/c
 import { print } from '../../output/print';
 import { formatHistory } from './format';
 
-/** The command's flags. */
 export interface HistoryFlags extends TargetOptions {
   readonly namespace?: string;
   readonly reveal?: boolean;

@@ -13,7 +13,6 @@ export interface KindSettings extends ApiFeatureOptions, ImageOptions, FindingFl
   readonly cwd?: string;
 }
 
-/** The flags of the command. */
 export interface KindFlags extends KindSettings {
   readonly dir?: string;
   readonly go?: boolean;

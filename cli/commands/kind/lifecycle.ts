@@ -78,7 +78,6 @@ export async function deleteCluster(call: Call): Promise<void> {
   if (await remove(call)) throw new CommandError(FAILED);
 }
 
-/** `kind delete clusters`. */
 export async function deleteClusters(call: Call): Promise<void> {
   const { flags, operands, say } = call;
   if (!flags.all && operands.length === 0) throw new CommandError('no cluster names provided');

@@ -9,7 +9,6 @@ import type { StoreOptions } from '../../../runtime/options';
 import { print } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';
 
-/** Flags of every `keelson lease` command. */
 export interface LeaseFlags extends StoreOptions {
   readonly output: 'json' | 'text';
 }

@@ -17,14 +17,12 @@ import { removalNotice } from './removal-notice';
 /** About 5 s. */
 const RETRIES_PER_NOTICE = 25;
 
-/** Flags of every `keelson member` command. */
 export interface MemberFlags extends StoreOptions {
   readonly output: 'json' | 'table' | 'text';
 }
 
 const COLUMNS = ['id', 'name', 'address', 'role', 'status', 'lag'] as const;
 
-/** Prints the members. */
 export async function runMemberList(flags: MemberFlags): Promise<void> {
   const rows = memberRows(await listMembers(flags));
   if (flags.output === 'json') printJson(rows);

@@ -13,14 +13,12 @@ import { createKvClient } from '../../../store/wire';
 import { etcdUrls } from '../../flags/parsers';
 import { ProgressLine } from '../../output/progress-line';
 
-/** The flags of `keelson migrate`. */
 export interface MigrateFlags extends Omit<EtcdServers, 'etcdServers'> {
   readonly from: string;
   readonly to: string;
   readonly beginAnew?: boolean;
 }
 
-/** An open store. */
 type OpenStore = TxnKv & { close(): void };
 
 /** Copies, and prints one line in the end. */

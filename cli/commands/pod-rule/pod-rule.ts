@@ -9,7 +9,6 @@ interface RuleList {
   readonly items: readonly PodRuleStatus[];
 }
 
-/** `keelson pod-rule add`. */
 export async function runRuleAdd(action: string, flags: ControlFlags): Promise<void> {
   const match = pick(flags, ['image', 'namespace', 'name', 'container', 'labels']);
   const body = { action, match, ...pick(flags, ['exitCode', 'ms', 'times', 'logs', 'message']) };
@@ -23,7 +22,6 @@ export async function runRuleAdd(action: string, flags: ControlFlags): Promise<v
   process.stderr.write(`Rule ${rule.id} matches ${pods} now. It also applies to later ones.\n`);
 }
 
-/** `keelson pod-rule list`. */
 export async function runRuleList(flags: ControlFlags): Promise<void> {
   const list = await connect(flags).call<RuleList>('GET', 'pod-rules');
   if (flags.output === 'json' || list.items.length === 0) {
@@ -39,13 +37,11 @@ export async function runRuleList(flags: ControlFlags): Promise<void> {
   printTable(['ID', 'ACTION', 'MATCH', 'OPTIONS'], rows);
 }
 
-/** `keelson pod-rule remove`. */
 export async function runRuleRemove(id: number, flags: ControlFlags): Promise<void> {
   const rule = await connect(flags).call<PodRuleStatus>('DELETE', `pod-rules/${id}`);
   report(flags, rule, `Removed rule ${id}.`);
 }
 
-/** `keelson pod-rule clear`. */
 export async function runRuleClear(flags: ControlFlags): Promise<void> {
   const list = await connect(flags).call<RuleList>('DELETE', 'pod-rules');
   report(flags, list, `Removed ${plural(list.items.length, 'rule')}.`);

@@ -4,7 +4,6 @@ import { findControlTarget, type TargetOptions } from '../../../runtime/client/c
 import type { SnapshotInfo } from '../../../runtime/memory/reset/snapshots';
 import { print } from '../../output/print';
 
-/** The flags of the command. */
 export interface ResetFlags extends TargetOptions {
   readonly snapshot?: string;
   readonly save?: boolean;

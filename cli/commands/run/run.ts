@@ -25,7 +25,6 @@ import { imagesLine, imagesOf } from '../up/images';
 import { loggingContext, withStandardInput } from '../up/memory';
 import { SignalRelay } from './signal-relay';
 
-/** The flags of the command. */
 export interface RunFlags
   extends
     Omit<MemoryClusterOptions, 'dataDir' | 'apiservers' | 'restart'>,

@@ -14,10 +14,8 @@ export interface SnapshotOutputFlags {
   readonly output: 'text' | 'json';
 }
 
-/** The flags of `keelson snapshot save`. */
 export type SnapshotSaveFlags = StoreOptions & SnapshotOutputFlags & SaveSettings;
 
-/** The flags of `keelson snapshot convert`. */
 export type SnapshotConvertFlags = Pick<SnapshotSaveFlags, 'output' | 'force'>;
 
 /** Saves a snapshot and prints its summary. */

@@ -10,7 +10,6 @@ import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';
 import { undecodableLines } from '../../output/undecodable';
 
-/** The flags of `keelson status`. */
 export interface StatusFlags extends StoreOptions {
   readonly output: 'json' | 'table';
 }

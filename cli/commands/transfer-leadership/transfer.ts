@@ -3,7 +3,6 @@ import { CommandError } from '../../../base/failure';
 import { transferLeadership, type TransferOptions } from '../../../runtime/admin/transfer';
 import { print, printJson } from '../../output/print';
 
-/** The flags of `keelson transfer-leadership`. */
 export interface TransferFlags extends TransferOptions {
   readonly output: 'json' | 'text';
 }

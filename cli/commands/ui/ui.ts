@@ -6,7 +6,6 @@ import { startUiServer } from '../../../runtime/client/ui/ui-server';
 import type { UiTargets } from '../../../runtime/client/ui/upstream';
 import { print } from '../../output/print';
 
-/** The command's flags. */
 export interface UiFlags extends TargetOptions {
   readonly port?: number;
 }

@@ -4,7 +4,7 @@ import { onParentGone, onTerminalGone } from '../../../runtime/cluster/superviso
 import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached } from './detach';
 
-/** The flags that add a way. */
+/** The flags that add a way to stop the process. */
 export interface StopFlags {
   readonly exitOnStdinClose?: boolean;
 }

@@ -19,7 +19,6 @@ import { onStopRequest, stopHint, type StopFlags } from './stopping';
 
 const FLUSH_TIMEOUT_MS = 1_000;
 
-/** The flags of the command. */
 export interface UpFlags extends MemoryClusterOptions, ImageOptions, StopFlags {
   readonly detach?: boolean;
   readonly memory?: boolean;

@@ -10,7 +10,6 @@ import { inspectLog, type LogReport, type RepairResult, type SegmentReport } fro
 import { repairMemberWal } from '../../../runtime/admin/repair-wal';
 import { warningLogger } from '../../output/warning-logger';
 
-/** The flags of `keelson wal repair`. */
 export interface WalRepairFlags {
   readonly acceptLoss?: boolean;
   readonly from?: readonly string[];

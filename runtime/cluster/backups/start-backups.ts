@@ -17,7 +17,6 @@ export interface StartBackupsOptions extends Omit<BackupSchedulerOptions, 'files
   readonly preferredEndpoint?: string;
 }
 
-/** Scheduled backups that are running. */
 export interface RunningBackups {
   /** Interrupts a running backup, and briefly waits for its partial file to be removed. */
   close(): Promise<void>;

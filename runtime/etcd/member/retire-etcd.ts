@@ -26,7 +26,7 @@ export function hasEtcdData(dataDir: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
 }
 
-/** Whether `member` is the file. */
+/** Whether a notice file stands in place of etcd's `member` folder. */
 export function hasNotice(dataDir: string): boolean {
   return existsSync(join(dataDir, 'member')) && !hasEtcdData(dataDir);
 }

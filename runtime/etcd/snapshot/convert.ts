@@ -17,7 +17,6 @@ import { readEtcdState } from './etcd-state';
 import type { Origin } from './origin';
 import { checkStopped, findDatabase } from './stopped-etcd';
 
-/** How a file of etcd is converted. */
 export interface ConvertOptions {
   /** A directory to create for temporary files. It is removed afterwards. */
   readonly scratch: string;

@@ -13,7 +13,6 @@ import { encodeEtcdFile } from './etcd-file';
 const NO_SPACE_REMEDY =
   "Free space on the member's disk, or use keelson snapshot save, which needs none there.";
 
-/** What downloads need of their member. */
 export interface DownloadParts {
   readonly disk: ScratchDisk;
   readonly clock: Clock;

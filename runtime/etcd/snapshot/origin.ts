@@ -20,7 +20,6 @@ export const ORIGIN_END = 4096;
 
 const MARKER = 'keelson backup ';
 
-/** Encodes the note. */
 export function encodeOrigin(origin: Origin): Uint8Array {
   return Buffer.from(`${MARKER}${JSON.stringify(origin)}\n`);
 }

@@ -6,7 +6,6 @@ import type { ClusterClock } from './cluster-clock';
 /** A run of a CronJob is one step of about 20 writes. */
 export const STEPS_MAX = 500;
 
-/** What an advance works with. */
 export interface AdvanceParts {
   readonly clock: ClusterClock;
   /** Resolves with false if the controllers do not become idle in time. */

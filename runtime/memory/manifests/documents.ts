@@ -6,7 +6,6 @@ import { parseYaml } from '../../../apiserver/machinery/yaml';
 import { utf8 } from '../../../base/encoding/bytes';
 import { manifestError, type Locate } from './manifest';
 
-/** A parsed document. */
 export interface ManifestDocument {
   readonly value: Json;
   readonly locate: Locate;

@@ -10,14 +10,12 @@ import type { MemoryStore } from '../memory-store';
 import type { SoleLeader } from '../sole-leader';
 import { changesBetween, type Changes, type State } from './changes';
 
-/** The parts of the server that a restore works on. */
 export interface RestoreDependencies extends ControlParts {
   readonly store: MemoryStore;
   readonly leader: SoleLeader;
   readonly clusterClock: ClusterClock;
 }
 
-/** What to return to. */
 export interface RestoreTarget {
   readonly state: State;
   /** How far the cluster's clock is to be ahead of real time. */

@@ -26,7 +26,6 @@ const POINT_ACTIONS = {
 /** An operator that loops while it cannot see its own writes would never go quiet. */
 const HIDDEN_REPEATS_MAX = 15;
 
-/** What a disturber acts on. */
 export interface DisturberParts {
   readonly testbed: Testbed;
   readonly recorder: Recorder;

@@ -9,7 +9,6 @@ import type { Process, ProcessOptions } from './process';
 import { runScenario } from './run';
 import { Testbed } from './testbed';
 
-/** What all jobs share. */
 export interface JobsOptions extends Omit<ProcessOptions, 'temporaryDirectory'> {
   readonly scenario: Scenario;
   readonly origin: Origin;

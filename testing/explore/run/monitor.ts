@@ -10,7 +10,6 @@ import type { Recorder } from './recorder';
 import type { RunningStep } from './steps';
 import type { Testbed } from './testbed';
 
-/** What a monitor observes. */
 export interface MonitorParts {
   readonly scenario: Scenario;
   readonly testbed: Testbed;

@@ -19,7 +19,6 @@ export interface Launcher {
   whyUnready(signal: AbortSignal): Promise<string | undefined>;
 }
 
-/** What an {@link Operator} works with. */
 export interface OperatorParts {
   readonly launcher: Launcher;
   readonly testbed: Testbed;

@@ -2,7 +2,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { startCommand, type CommandExit, type RunningCommand } from '../../command/start-command';
 
-/** What a process is started with. */
 export interface ProcessOptions {
   readonly command: readonly string[];
   readonly cwd: string | undefined;

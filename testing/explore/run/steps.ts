@@ -26,7 +26,6 @@ export interface RunningStep {
   details(): readonly string[];
 }
 
-/** What steps need. */
 export interface StepContext {
   readonly testbed: Testbed;
   readonly recorder: Recorder;

@@ -12,7 +12,6 @@ import { compressionOf } from './compression';
 /** A part of a file that the stream holds. The rest of the file is zeros. */
 type Extent = readonly [offset: number, length: number];
 
-/** One entry. */
 export interface TarEntry {
   /** `special` is a device or a named pipe. */
   readonly type: 'file' | 'folder' | 'symlink' | 'link' | 'special';
@@ -37,7 +36,7 @@ const ZEROS = Buffer.alloc(BLOCK_BYTES);
 const METADATA_BYTES_MAX = 2 ** 20;
 /** In the year 2262, where Go's nanoseconds end. containerd turns a later time into 1970. */
 const TIME_MS_MAX = 2 ** 63 / 1e6;
-/** By the type flag. */
+/** The type of an entry, by the type flag of its header. */
 const TYPES: Readonly<Record<string, TarEntry['type']>> = {
   '\0': 'file',
   0: 'file',

@@ -24,7 +24,7 @@ import {
   TERMINAL_OPTIONS,
 } from './terminal';
 
-/** A container that runs. */
+/** The running container in which a command is executed. */
 export interface ExecTarget {
   readonly plan: ProcessPlan;
   readonly programs: Bubblewrap;

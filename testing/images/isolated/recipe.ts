@@ -4,7 +4,6 @@ import type { Mount } from '../volumes';
 import type { RealUsers } from './real-users';
 import type { User } from './user';
 
-/** What a recipe is made from. */
 export interface RecipeParts {
   /** With the mounts that each container gets. */
   readonly container: Container;

@@ -50,7 +50,7 @@ export function serveTcp(socket: Socket, lookup: Lookup): void {
   });
 }
 
-/** Undefined for bytes that are no query. */
+/** Encodes the response to a DNS query. Returns undefined if the bytes are no query. */
 function respond(bytes: Buffer, lookup: Lookup, bytesMax?: number): Buffer | undefined {
   const dns = codec();
   try {

@@ -14,7 +14,6 @@ export type Query<R extends RouteName> = {
   [P in keyof InspectionRoutes[R]['query']]: InspectionRoutes[R]['query'][P] | undefined;
 };
 
-/** A route's response. */
 export type Result<R extends RouteName> = InspectionRoutes[R]['response'];
 
 /** Three heartbeats of the change stream. */

@@ -70,7 +70,6 @@ export function hasAllClaims(set: StatefulSet, { metadata, spec }: Pod): boolean
   });
 }
 
-/** Returns the Pod of an ordinal. */
 export function newPod(
   set: StatefulSet,
   ordinal: number,

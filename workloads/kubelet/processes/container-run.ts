@@ -19,7 +19,6 @@ import type { ProbeTarget } from './probe-attempt';
 import { runProbes } from './probes';
 import type { RunLog } from './run-log';
 
-/** What a run belongs to. */
 export interface RunParts {
   readonly pod: Pod;
   readonly spec: Container;

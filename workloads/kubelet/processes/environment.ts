@@ -12,7 +12,6 @@ import type { Referenced } from '../references';
 /** Looks up the Secrets and ConfigMaps of the Pod's namespace. */
 export type Sources = Pick<Referenced, 'Secret' | 'ConfigMap'>;
 
-/** What variables are taken from. */
 export interface EnvironmentParts extends Placement {
   readonly sources: Sources;
   /** The Services of the Pod's namespace. */

@@ -16,7 +16,6 @@ import { projectionsOf, volumeFiles, type VolumeParts } from './volume-files';
  */
 const TOKEN_CHECK_MS = 500;
 
-/** The volumes of one Pod. */
 export class PodVolumes {
   readonly #context: SimulationContext;
   readonly #claims: ClaimData;

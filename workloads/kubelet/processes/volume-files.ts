@@ -11,7 +11,6 @@ import type { VolumeFile } from '../../pod-runtime';
 import { fieldValue, resourceValue, type Placement } from '../downward-api';
 import type { Sources } from './environment';
 
-/** What files are taken from. */
 export interface VolumeParts extends Placement {
   readonly sources: Sources;
   readonly tokenOf: (projection: ServiceAccountTokenProjection) => string;

@@ -147,7 +147,6 @@ export const containerCells: Accessor<readonly string[]> = (
   return [texts('name'), texts('image')];
 };
 
-/** The condition of a type. */
 export function conditionOf(object: Json, type: string): Json | undefined {
   return listAt(object, 'status', 'conditions').find((each) => textAt(each, 'type') === type);
 }

@@ -5,7 +5,6 @@ import { ageColumn, ageOf, column, countAt, nameColumn } from './columns';
 
 const counts = [column('Desired', 'integer'), column('Available', 'integer')];
 
-/** The printer of a resource's Scale. */
 export function scalePrinter({ custom }: ResourceDefinition): TablePrinter {
   return {
     columns:

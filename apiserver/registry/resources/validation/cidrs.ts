@@ -72,7 +72,6 @@ export const canonicalCidr = untilError(
   canonicalForm((value) => parseCidr(value)?.canonical),
 );
 
-/** An IP address in its canonical form. */
 export const canonicalAddress = untilError(ipAddress, canonicalForm(canonicalIp));
 
 /** Warns of a valid CIDR that is not in its canonical form. */

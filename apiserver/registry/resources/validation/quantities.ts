@@ -97,7 +97,6 @@ export function amountErrors(name: string, quantity: Json, at: string): FieldErr
   return isCounted && !isWhole ? [invalidField(at, quantity, 'must be an integer')] : [];
 }
 
-/** A quantity that is not negative. */
 export const notNegative: Check = (value, at) =>
   amountOf(value) < 0n ? [invalidField(at, value, 'must be greater than or equal to 0')] : [];
 

@@ -21,7 +21,6 @@ import { podSpecGatesAt } from './pod/gated-fields';
 import { podOptions, type PodOptions } from './pod/spec/options';
 import { hostNameWarnings, podWarnings } from './pod/warnings/pod-warnings';
 
-/** Drops the gated fields of `spec.template`. */
 export const dropGatedTemplateFields = dropping(podSpecGatesAt('spec', 'template', 'spec'));
 
 /** How to validate `spec.template` of an object that replaces `old`. */

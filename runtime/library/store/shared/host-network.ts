@@ -26,7 +26,6 @@ import type { SharedDirectory } from './shared-directory';
 /** After a failed start, the other processes have this long to take the lock. */
 const PAUSE_MS = 2_000;
 
-/** What a {@link HostNetwork} needs. */
 export interface HostNetworkOptions {
   readonly directory: SharedDirectory;
   readonly clock: Clock;

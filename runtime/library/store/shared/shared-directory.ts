@@ -29,7 +29,6 @@ const NETWORK_FILE_SYSTEMS = new Map([
   [0x0bd00bd0, 'Lustre'],
 ]);
 
-/** An open directory. */
 export interface SharedDirectory {
   readonly path: string;
   readonly folder: string;

@@ -75,7 +75,6 @@ export const statefulSetDefaults = ensured(
   each('volumeClaimTemplates', claimTemplate),
 );
 
-/** Defaults a ReplicaSet's replicas and template. */
 export const replicaSetDefaults = ensured('spec', templateDefaults, absent({ replicas: 1 }));
 
 /** The defaults of a ReplicaSet, plus labels and a selector taken from the template. */

@@ -18,7 +18,6 @@ import { firstCommonIndex, indexSet } from './indexes';
 import { invalidWithoutValue } from './job-policies';
 import { isIndexed } from './job-spec';
 
-/** Whether a job's status has a condition of this type and value. */
 export function hasJobCondition(status: JsonObject, type: string, value = 'True'): boolean {
   return objectsAt(status, 'conditions').some(
     (found) => found['type'] === type && found['status'] === value,

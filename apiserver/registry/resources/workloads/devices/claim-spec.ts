@@ -121,7 +121,6 @@ export function requestReference(devices: Json | undefined): Check {
   };
 }
 
-/** The spec of a ResourceClaim. */
 export const deviceClaimSpec = (gates: FeatureGates, origin: Origin): Check =>
   fields({
     devices: (devices, at) => {

@@ -30,7 +30,7 @@ function totalCount(sets: Json | undefined, at: string): ReturnType<Check> {
   return count > COUNTERS_MAX ? [invalidField(at, count, detail)] : [];
 }
 
-/** Checks a device. */
+/** Checks the `consumesCounters` of a device. */
 export function consumedCounters(gates: FeatureGates): Check {
   return fields({ consumesCounters: counterSets(gates, 'counterSet', 2) });
 }

@@ -127,7 +127,6 @@ export const deviceConfiguration = fields({
   opaque: required(fields({ driver: driverName, parameters: driverData })),
 });
 
-/** The effect of a device's taint. */
 export function deviceTaintEffect(gates: FeatureGates): Check {
   return oneOf(
     'NoExecute',

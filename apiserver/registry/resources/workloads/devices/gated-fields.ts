@@ -47,7 +47,6 @@ export const dropGatedSliceFields = dropping([
   ),
 ]);
 
-/** For a DeviceClass. */
 export const dropGatedClassFields = dropping([
   gated('DRAExtendedResource', inside('spec', without('extendedResourceName'))),
 ]);
@@ -105,7 +104,6 @@ export const dropGatedClaimFields = dropping([
   ),
 ]);
 
-/** For a ResourceClaimTemplate. */
 export const dropGatedClaimTemplateFields = dropping([
   gated('DRAConsumableCapacity', inside('spec', claimedCapacity)),
   ...claimSpecGates.map((feature) => ({ ...feature, drop: inside('spec', feature.drop) })),

@@ -30,7 +30,6 @@ export function containersOf(spec: Json | undefined, at = 'spec'): readonly Loca
   return found;
 }
 
-/** The names of all containers of a spec. */
 export function containerNames(spec: Json | undefined): readonly string[] {
   return containersOf(spec).map(({ container }) => textAt(container, 'name'));
 }

@@ -98,7 +98,6 @@ const podSpecGates = [
   gated('VolumeBindMountOptions', inContainers(each('volumeMounts', without('bindMountOptions')))),
 ] as const;
 
-/** The gates of the pod spec at a path. */
 export function podSpecGatesAt(...path: readonly FieldName[]): readonly GatedFields[] {
   return podSpecGates.map((feature) => ({
     ...feature,
@@ -106,7 +105,6 @@ export function podSpecGatesAt(...path: readonly FieldName[]): readonly GatedFie
   }));
 }
 
-/** For a pod's spec. */
 export const dropGatedPodFields = dropping(podSpecGatesAt('spec'));
 
 const ofStatus = (...names: readonly FieldName[]): Fill => inside('status', without(...names));

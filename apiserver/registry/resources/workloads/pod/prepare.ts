@@ -74,7 +74,6 @@ function specWithAppArmor(pod: KubernetesObject, context: StrategyContext): Json
   return all(...containerLists.map((list) => each(list, copy)))(spec);
 }
 
-/** The status of a new pod. */
 export function initialStatus(pod: KubernetesObject, { now, gates }: StrategyContext): JsonObject {
   const kept = dropGatedPodFields(pod, undefined, { gates });
   const spec = withPodLevelDefaults(objectAt(kept, 'spec'), gates);
