@@ -3,7 +3,7 @@ import type { HttpsTrust } from '../../base/ports/https-client';
 import type { Registration } from '../http';
 import { isTrueAt, numberAt, objectsAt, textAt, valueAt } from '../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
-import { decodeCaBundle, type ServiceReference } from '../webhook';
+import { decodeCaBundle, serviceReferenceOf, type ServiceReference } from '../webhook';
 
 /** The server behind an APIService. */
 export interface Backend {
@@ -20,11 +20,7 @@ export function backendOf({ spec }: KubernetesObject): Backend | undefined {
   return {
     group: textAt(spec, 'group'),
     version: textAt(spec, 'version'),
-    service: {
-      namespace: textAt(service, 'namespace'),
-      name: textAt(service, 'name'),
-      port: numberAt(service, 'port') ?? 443,
-    },
+    service: serviceReferenceOf(service),
     trust: {
       caBundle: decodeCaBundle(textAt(spec, 'caBundle')),
       insecureSkipVerify: isTrueAt(spec, 'insecureSkipTLSVerify'),

@@ -2,7 +2,7 @@
  * The terms by which watches and changes find each other: an object's path, or the value of an
  * indexed field. A watch that has such a term sees only changes that have it too.
  */
-import { pointPath, type SelectableField, type WatchRequest } from '../storage/index';
+import { pointPath, type KvResource, type WatchRequest } from '../storage/index';
 import type { ChangeEvent } from './change-event';
 
 /** A key of an index, and a value. */
@@ -16,10 +16,7 @@ export class ExactTerms {
   readonly #isNamespaced: boolean;
   readonly #fields: readonly string[];
 
-  constructor(resource: {
-    readonly isNamespaced: boolean;
-    readonly selectable: readonly SelectableField[];
-  }) {
+  constructor(resource: Pick<KvResource, 'isNamespaced' | 'selectable'>) {
     this.#isNamespaced = resource.isNamespaced;
     this.#fields = resource.selectable.filter(({ isIndexed }) => isIndexed).map(({ name }) => name);
   }

@@ -50,26 +50,21 @@ interface Opened {
   readonly snapshotAt: Revision;
 }
 
+interface WatchStreamsParts {
+  readonly resource: KvResource;
+  readonly cache: WatchCache;
+  readonly freshness: FreshnessGate;
+  readonly readiness: Readiness;
+  readonly clock: Clock;
+  readonly limits: CacherLimits;
+}
+
 /** The watchers of one cache. */
 export class WatchStreams {
-  readonly #parts: {
-    readonly resource: KvResource;
-    readonly cache: WatchCache;
-    readonly freshness: FreshnessGate;
-    readonly readiness: Readiness;
-    readonly clock: Clock;
-    readonly limits: CacherLimits;
-  };
+  readonly #parts: WatchStreamsParts;
   readonly #dispatcher: Dispatcher;
 
-  constructor(parts: {
-    readonly resource: KvResource;
-    readonly cache: WatchCache;
-    readonly freshness: FreshnessGate;
-    readonly readiness: Readiness;
-    readonly clock: Clock;
-    readonly limits: CacherLimits;
-  }) {
+  constructor(parts: WatchStreamsParts) {
     this.#parts = parts;
     this.#dispatcher = new Dispatcher(parts.cache.terms);
   }

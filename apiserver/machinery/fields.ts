@@ -85,7 +85,7 @@ function find(value: Json | undefined, path: readonly string[]): Json | undefine
 
 /** The condition of this type in an object's status. */
 export function conditionOf(object: Json, type: string): JsonObject | undefined {
-  return objectsAt(object, 'status', 'conditions').find((each) => each['type'] === type);
+  return objectsAt(object, 'status', 'conditions').find((each) => textAt(each, 'type') === type);
 }
 
 /** The object without some of its fields. */

@@ -11,4 +11,4 @@ export {
 } from './service-resolver';
 export { LOAD_BALANCER_NETWORK, SIMULATED_LABEL } from './simulated-addresses';
 export type { SlowCalls } from './slow-calls';
-export { decodeCaBundle, urlTarget, type Target } from './target';
+export { decodeCaBundle, serviceReferenceOf, urlTarget, type Target } from './target';

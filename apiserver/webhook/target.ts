@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import type { HttpsTrust } from '../../base/ports/https-client';
 import { numberAt, textAt } from '../machinery/fields';
-import type { JsonObject } from '../machinery/object';
+import type { Json, JsonObject } from '../machinery/object';
 import { quoted } from '../machinery/status';
 import { WebhookError } from './response';
 import type { Endpoint } from './service-addresses';
@@ -29,6 +29,12 @@ export function decodeCaBundle(base64: string): string {
   return Buffer.from(base64, 'base64').toString();
 }
 
+/** Reads the field `service` of a `clientConfig` or an APIService. */
+export function serviceReferenceOf(service: Json | undefined): ServiceReference {
+  const port = numberAt(service, 'port') ?? 443;
+  return { namespace: textAt(service, 'namespace'), name: textAt(service, 'name'), port };
+}
+
 /** Parses a `clientConfig`, once per object. Throws a `WebhookError` for an unusable URL. */
 export function targetOf(clientConfig: JsonObject): Target {
   const known = targets.get(clientConfig);
@@ -46,11 +52,7 @@ export function targetOf(clientConfig: JsonObject): Target {
 }
 
 function serviceLocation({ service }: JsonObject): Omit<Target, 'trust'> {
-  const destination = {
-    namespace: textAt(service, 'namespace'),
-    name: textAt(service, 'name'),
-    port: numberAt(service, 'port') ?? 443,
-  };
+  const destination = serviceReferenceOf(service);
   const serverName = serviceHostName(destination);
   const authority = `${serverName}:${destination.port}`;
   return { destination, serverName, authority, path: textAt(service, 'path') };

@@ -1,12 +1,12 @@
 /** CertificateSigningRequests (k8s: certificates/validation, registry/certificates). */
 import { pathField } from '../../../machinery/field-selector';
-import { numberAt, objectAt, textAt, withoutFields } from '../../../machinery/fields';
+import { conditionOf, numberAt, objectAt, textAt, withoutFields } from '../../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
 import { humanDuration } from '../../../machinery/time';
 import type { StrategyContext } from '../../strategy';
 import type { GatedKind } from '../builtin-kind';
-import { ageColumn, ageOf, column, conditionOf, nameColumn, none } from '../printers/columns';
+import { ageColumn, ageOf, column, nameColumn, none } from '../printers/columns';
 import { onCreate } from '../validation/change';
 import { all, each, fields, number, oneOf, orEmpty, required, textThat } from '../validation/check';
 import { uniqueItems } from '../validation/lists';

@@ -2,6 +2,7 @@
 import { duplicateField, invalidField, requiredField } from '../../../machinery/field-error';
 import { pathField } from '../../../machinery/field-selector';
 import {
+  conditionOf,
   isTrueAt,
   listAt,
   objectAt,
@@ -21,7 +22,6 @@ import {
   ageColumn,
   ageOf,
   column,
-  conditionOf,
   joined,
   nameColumn,
   none,

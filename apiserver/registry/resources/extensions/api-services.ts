@@ -1,10 +1,10 @@
 /** APIServices (k8s: kube-aggregator, apiregistration/validation). */
 import { invalidField } from '../../../machinery/field-error';
-import { objectAt, textAt } from '../../../machinery/fields';
+import { conditionOf, objectAt, textAt } from '../../../machinery/fields';
 import type { JsonObject } from '../../../machinery/object';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import { column, conditionOf, printer } from '../printers/columns';
+import { column, printer } from '../printers/columns';
 import { always } from '../validation/change';
 import {
   all,

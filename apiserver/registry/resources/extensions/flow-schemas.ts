@@ -1,22 +1,14 @@
 /** FlowSchemas (k8s: flowcontrol/validation). */
 import { invalidField, unsupportedField } from '../../../machinery/field-error';
 import type { FieldName } from '../../../machinery/field-names';
-import { listAt, objectAt, textAt, textsAt } from '../../../machinery/fields';
+import { conditionOf, listAt, objectAt, textAt, textsAt } from '../../../machinery/fields';
 import { dnsLabelProblems } from '../../../machinery/name-validation';
 import type { KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
 import { BOOTSTRAP_FLOW_SCHEMAS, hasSpecOf, isMandatory } from '../../bootstrap/flow-control';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
-import {
-  ageColumn,
-  ageOf,
-  column,
-  conditionOf,
-  countAt,
-  nameColumn,
-  none,
-} from '../printers/columns';
+import { ageColumn, ageOf, column, countAt, nameColumn, none } from '../printers/columns';
 import { always, validations, type Validation } from '../validation/change';
 import {
   all,

@@ -147,10 +147,6 @@ export const containerCells: Accessor<readonly string[]> = (
   return [texts('name'), texts('image')];
 };
 
-export function conditionOf(object: Json, type: string): Json | undefined {
-  return listAt(object, 'status', 'conditions').find((each) => textAt(each, 'type') === type);
-}
-
 /** The number at a path, or 0 if it is absent. */
 export const countAt: Accessor<number> = (object: Json | undefined, ...path: readonly string[]) => {
   const value = valueAt(object, ...path);

@@ -2,7 +2,14 @@
 import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
-import { isTrueAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
+import {
+  conditionOf,
+  isTrueAt,
+  numberAt,
+  objectAt,
+  textAt,
+  valueAt,
+} from '../../../../machinery/fields';
 import { isJsonObject } from '../../../../machinery/json';
 import { labelSelectorErrors, selectorMatches } from '../../../../machinery/label-validation';
 import { dnsLabelProblems, labelValueProblems } from '../../../../machinery/name-validation';
@@ -14,7 +21,7 @@ import type { StrategyContext } from '../../../strategy';
 import type { GatedKind } from '../../builtin-kind';
 import { absent, ensured, inside, without } from '../../defaults/fill';
 import { gated } from '../../gated-fields';
-import { between, column, conditionOf, countAt, printer, unknown } from '../../printers/columns';
+import { between, column, countAt, printer, unknown } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { allChanges, immutable, type ChangeCheck } from '../../validation/change';
 import { all, collect, fields, required, when, type FieldErrors } from '../../validation/check';

@@ -3,6 +3,7 @@ import type { FeatureGates } from '../../../../features';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import type { TableCells, TablePrinter } from '../../../../machinery/table';
 import {
+  conditionOf,
   isTrueAt,
   listAt,
   numberAt,
@@ -10,7 +11,7 @@ import {
   textAt,
   valueAt,
 } from '../../../../machinery/fields';
-import { column, conditionOf, countAt, none, printer, since, wide } from '../../printers/columns';
+import { column, countAt, none, printer, since, wide } from '../../printers/columns';
 
 /** Ready, Status, Restarts, Age; IP, Node, Nominated Node, Readiness Gates. */
 export const podPrinter = (gates: FeatureGates): TablePrinter => ({
