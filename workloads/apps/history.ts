@@ -6,6 +6,7 @@
  */
 import { utf8 } from '../../base/encoding/bytes';
 import {
+  claimOwned,
   CONTROLLER_REVISIONS,
   controllerRef,
   keyIn,
@@ -75,15 +76,16 @@ function newRevision(
 }
 
 /**
- * Makes the owner's template its highest revision: a new one or, in a rollback, an old one. For an
- * owner that is being deleted, a missing one is not stored: the garbage collector would delete it.
+ * Claims the owner's revisions, and makes its template the highest: a new one or, in a rollback, an
+ * old one. For an owner that is being deleted, a missing one is not stored: the garbage collector
+ * would delete it.
  */
 export async function recordTemplate(
   { client, gates }: Pick<SimulationContext, 'client' | 'gates'>,
   revisions: Lister<ControllerRevision>,
   owner: Owner,
-  owned: readonly ControllerRevision[],
 ): Promise<History> {
+  const owned = await claimOwned(client, revisions, owner);
   const sorted = owned.toSorted((a, b) => a.revision - b.revision || byAge(a, b));
   const found = sorted.findLast((each) => hasTemplate(each, owner));
   const old = sorted.filter((each) => each !== found);

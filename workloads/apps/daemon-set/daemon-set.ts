@@ -66,12 +66,7 @@ export function daemonSetController(context: SimulationContext): Controller {
         daemons.forget(key);
         return undefined;
       }
-      const history = await recordTemplate(
-        context,
-        revisions,
-        set,
-        await claimOwned(client, revisions, set),
-      );
+      const history = await recordTemplate(context, revisions, set);
       const owned = await claimOwned(client, pods, set);
       const observed = { set, nodes: nodes.all(), pods: owned, history, nowMs: clock.wallMs() };
       const availability = {

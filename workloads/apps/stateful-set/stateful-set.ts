@@ -61,12 +61,7 @@ export function statefulSetController(context: SimulationContext): Controller {
       const set = sets.get(key);
       if (set === undefined) return undefined;
       if (isOrphaning(set)) return observeDeletion(set);
-      const history = await recordTemplate(
-        context,
-        revisions,
-        set,
-        await claimOwned(client, revisions, set),
-      );
+      const history = await recordTemplate(context, revisions, set);
       const owned = await claimOwned(client, pods, set, (pod) => ordinalOf(set, pod) !== undefined);
       const observed = { set, pods: byOrdinal(set, owned), history, gates, nowMs: clock.wallMs() };
       try {
