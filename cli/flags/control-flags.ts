@@ -1,7 +1,14 @@
 /** Flags of the commands that call the `/keelson/v1/` routes. */
-import { Option } from 'commander';
+import { Option, type Command } from 'commander';
 import { DATA_DIR_VARIABLE } from '../../runtime/cluster-settings';
-import { dataDirOption } from './flags';
+import { dataDirOption, outputOption } from './flags';
+
+/** Adds a subcommand that has `--output` and the flags of `TargetOptions`. */
+export function addControlCommand(group: Command, name: string, description: string): Command {
+  const command = group.command(name).description(description).addOption(outputOption());
+  for (const option of controlOptions()) command.addOption(option);
+  return command;
+}
 
 /** The flags of `TargetOptions`. */
 export function controlOptions(): readonly Option[] {

@@ -1,8 +1,7 @@
 /** `keelson fault …`: its commands, flags and help. */
 import { InvalidArgumentError, type Command } from 'commander';
 import type { FaultSpec } from '../../../apiserver/control';
-import { controlOptions } from '../../flags/control-flags';
-import { outputOption } from '../../flags/flags';
+import { addControlCommand } from '../../flags/control-flags';
 import { commaList, wholeNumber } from '../../flags/parsers';
 import { termList } from '../../output/help';
 import type { ControlFlags } from '../control-output';
@@ -52,11 +51,8 @@ export function registerFault(program: Command): void {
         'Needs a server started with --memory or --enable-faults, and cluster-admin.',
     );
   const commands = (): typeof import('./fault') => require('./fault') as typeof import('./fault');
-  const add = (name: string, description: string): Command => {
-    const command = fault.command(name).description(description).addOption(outputOption());
-    for (const option of controlOptions()) command.addOption(option);
-    return command;
-  };
+  const add = (name: string, description: string): Command =>
+    addControlCommand(fault, name, description);
   withFaultFlags(add('add', 'Add a fault and print its ID.'))
     .argument('<action>', 'one of the actions below')
     .addHelpText('after', ACTIONS_HELP)

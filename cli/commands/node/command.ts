@@ -1,7 +1,6 @@
 /** `keelson node …`: its commands, flags and help. */
 import type { Command } from 'commander';
-import { controlOptions } from '../../flags/control-flags';
-import { outputOption } from '../../flags/flags';
+import { addControlCommand } from '../../flags/control-flags';
 import type { ControlFlags } from '../control-output';
 
 const COMMANDS = [
@@ -22,9 +21,7 @@ export function registerNode(program: Command): void {
         'cluster-admin.',
     );
   for (const [verb, description] of COMMANDS) {
-    const command = group.command(verb).description(description).addOption(outputOption());
-    for (const option of controlOptions()) command.addOption(option);
-    command
+    addControlCommand(group, verb, description)
       .argument('<name>', 'such as keelson-node-1')
       .action(async (name: string, flags: ControlFlags) =>
         (require('./node') as typeof import('./node')).runNode(verb, name, flags),

@@ -1,8 +1,7 @@
 /** `keelson pod-rule …`: its commands, flags and help. */
 import type { Command } from 'commander';
 import type { PodRuleSpec } from '../../../workloads';
-import { controlOptions } from '../../flags/control-flags';
-import { outputOption } from '../../flags/flags';
+import { addControlCommand } from '../../flags/control-flags';
 import { commaList, wholeNumber } from '../../flags/parsers';
 import { termList } from '../../output/help';
 import type { ControlFlags } from '../control-output';
@@ -42,11 +41,8 @@ export function registerPodRule(program: Command): void {
     );
   const commands = (): typeof import('./pod-rule') =>
     require('./pod-rule') as typeof import('./pod-rule');
-  const add = (name: string, description: string): Command => {
-    const command = group.command(name).description(description).addOption(outputOption());
-    for (const option of controlOptions()) command.addOption(option);
-    return command;
-  };
+  const add = (name: string, description: string): Command =>
+    addControlCommand(group, name, description);
   withRuleFlags(add('add', 'Add a rule and print its ID, and how many Pods it matches.'))
     .argument('<action>', 'one of the actions below')
     .addHelpText('after', ACTIONS_HELP)
