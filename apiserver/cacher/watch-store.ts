@@ -13,11 +13,12 @@ import {
   namespaceOfPath,
   pointPath,
   scopePrefix,
+  type KvResource,
   type LabelRequirement,
+  type Scope,
   type SelectableField,
   type SelectionPredicate,
 } from '../storage/index';
-import type { Scope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 import {
   countAfter,
@@ -61,10 +62,7 @@ export class WatchStore {
   readonly #fields = new ValueIndex<Slot>();
   readonly #namespaces = new Map<string, number>();
 
-  constructor(options: {
-    readonly isNamespaced: boolean;
-    readonly selectable: readonly SelectableField[];
-  }) {
+  constructor(options: Pick<KvResource, 'isNamespaced' | 'selectable'>) {
     this.#isNamespaced = options.isNamespaced;
     this.#indexedFields = options.selectable.filter(({ isIndexed }) => isIndexed);
   }

@@ -37,6 +37,12 @@ export const FUNCTION: Rule = {
   accepts: (value) => typeof value === 'function',
 };
 
+/** A duration or a size. */
+export const POSITIVE: Rule = {
+  expected: 'a positive number',
+  accepts: (value) => typeof value === 'number' && value > 0,
+};
+
 /** A timeout. */
 export const DURATION: Rule = {
   expected: 'a number of milliseconds',

@@ -1,7 +1,13 @@
 /** `explore` for a test. It runs in a worker thread, which keeps real timers. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkFields, isRecord, STRING, STRINGS } from '../../base/arguments/check-fields';
+import {
+  checkFields,
+  isRecord,
+  POSITIVE,
+  STRING,
+  STRINGS,
+} from '../../base/arguments/check-fields';
 import { rulesOf, type GivenOptions } from '../../base/arguments/settings';
 import { builtPath } from '../../base/node/package-info';
 import { VERSION_SETTINGS } from '../../runtime/settings';
@@ -90,9 +96,6 @@ function checkOptions(options: ExploreOptions): void {
       expected: 'an integer from 1 to 64',
       accepts: (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= 64,
     },
-    budgetMs: {
-      expected: 'a positive number',
-      accepts: (value) => typeof value === 'number' && value > 0,
-    },
+    budgetMs: POSITIVE,
   });
 }

@@ -1,5 +1,5 @@
 /** The options of `openStore`, and the rules of those that every form takes. */
-import type { Rule } from '../../../base/arguments/check-fields';
+import { POSITIVE, type Rule } from '../../../base/arguments/check-fields';
 import type { NetworkOptions } from '../raft/create-network';
 import type { RaftLogger } from '../raft/options';
 
@@ -63,12 +63,6 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
 
 /** Options of `openStore`. Without `directory`, the store is in memory. */
 export type OpenStoreOptions = CommonOptions | DurableOptions;
-
-/** A duration or a size. */
-export const POSITIVE: Rule = {
-  expected: 'a positive number',
-  accepts: (value) => typeof value === 'number' && value > 0,
-};
 
 export const COMMON_RULES: Readonly<Record<keyof CommonOptions, Rule>> = {
   requestTimeoutMs: POSITIVE,

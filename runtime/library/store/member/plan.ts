@@ -5,6 +5,7 @@ import {
   checkArgument,
   checkFields,
   isOptions,
+  POSITIVE,
   SIGNAL,
   STRING,
   type Rule,
@@ -23,7 +24,7 @@ import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
 import { NAME, NETWORK_RULES, openNetwork, type NetworkOptions } from '../../raft/create-network';
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
-import { COMMON_RULES, historyKeptMsOf, POSITIVE, type DurableOptions } from '../open-options';
+import { COMMON_RULES, historyKeptMsOf, type DurableOptions } from '../open-options';
 
 /** All that the member's thread needs, as plain data. */
 export interface MemberPlan {
