@@ -1,12 +1,9 @@
 /** The receiver of a snapshot logs how far it has come, in an installation and in a rebuild. */
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
-import { installNativeCrc32 } from '../../../base/node';
 import type { LogFields } from '../../../base/ports/logger';
 import type { Revision } from '../../kv';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-
-installNativeCrc32();
 
 /** The sender has an estimate after 16 MiB. */
 const [KEYS, VALUE_BYTES] = [50, 500_000];
