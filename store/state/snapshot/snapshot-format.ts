@@ -113,7 +113,9 @@ export function encodeEnd(counts: RecordCounts): Uint8Array {
 
 /** Parses a stream that arrives in pieces. Throws a `RangeError` on malformed input. */
 export class SnapshotStreamParser {
-  #rest: Uint8Array = new Uint8Array(0);
+  /** The parts of an incomplete item, and the bytes that it is known to lack. */
+  #rest: Uint8Array[] = [];
+  #missingBytes = 0;
   #isAtEnd = false;
   #taken = 0;
   #offset = 0;
@@ -130,7 +132,13 @@ export class SnapshotStreamParser {
 
   /** Yields the items that this piece completes, as views. The piece must never change. */
   *take(piece: Uint8Array): Generator<StreamItem> {
-    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+    // Joining the parts of a large record again for each piece would take quadratic time.
+    if (piece.length < this.#missingBytes) {
+      this.#rest.push(copyBytes(piece));
+      this.#missingBytes -= piece.length;
+      return;
+    }
+    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([...this.#rest, piece]);
     const reader = new VarintReader(bytes);
     let start = 0;
     for (;;) {
@@ -144,7 +152,8 @@ export class SnapshotStreamParser {
       yield item;
     }
     this.#taken += start;
-    this.#rest = copyBytes(bytes.subarray(start));
+    this.#rest = start < bytes.length ? [copyBytes(bytes.subarray(start))] : [];
+    this.#missingBytes = reader.offset - bytes.length;
   }
 }
 
@@ -183,11 +192,12 @@ function length(reader: VarintReader, max: number): number | undefined {
   return value;
 }
 
+/** The next bytes; undefined if some are missing, and the reader is then that far past the end. */
 function raw(reader: VarintReader, bytes: number): Uint8Array | undefined {
   const start = reader.offset;
-  if (start + bytes > reader.bytes.length) return undefined;
   reader.offset += bytes;
-  return reader.bytes.subarray(start, start + bytes);
+  if (reader.offset > reader.bytes.length) return undefined;
+  return reader.bytes.subarray(start, reader.offset);
 }
 
 /** The error for a corrupt snapshot. `what` describes the defect, and is also in `details`. */

@@ -15,6 +15,7 @@ import {
   snapshotParts,
 } from '../../mvcc';
 import type { CommandBody } from '../../command';
+import { encodeEnd, encodeRecords, SnapshotStreamParser } from './snapshot-format';
 import { StateImport } from './state-import';
 import { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, CONF, put, remove } from '../test-support';
@@ -377,4 +378,22 @@ t.test('a state remembers its snapshot until the Raft log has the mark (R44)', a
   t.equal(store.installedSnapshot(), undefined);
   const again = await StateStore.open({ engine: engine.fork(), clusterId: CLUSTER });
   t.equal(again.installedSnapshot(), undefined);
+});
+
+t.test('the pieces of a large record are joined once, when the last one arrives', (t) => {
+  const record = { key: utf8('k'), value: new SeededRandom('large').bytes(100_000) };
+  const stream = encodeRecords([record]);
+  const parser = new SnapshotStreamParser();
+  const joins = t.capture(Buffer, 'concat', Buffer.concat.bind(Buffer));
+  const items = [];
+  for (let start = 0; start < stream.length; start += 1_000)
+    items.push(...parser.take(stream.subarray(start, start + 1_000)));
+  t.equal(joins().length, 1);
+  t.same(
+    items.map((item) => item.kind === 'record' && equalBytes(item.value, record.value)),
+    [true],
+  );
+  t.match([...parser.take(encodeEnd(new Map()))], [{ kind: 'end' }]);
+  t.ok(parser.isAtEnd);
+  t.end();
 });
