@@ -35,7 +35,8 @@ async function leaveBehind(cluster: Cluster, id: MemberId, prefix: string): Prom
   const reached = cluster.list(id).index;
   for (let i = 0; leader.wal.retained.index <= reached + 1; i++) {
     for (let k = 0; k < 5; k++) void leader.node.propose(utf8(`${prefix}-${i}-${k}`));
-    await cluster.simulator.runFor(20);
+    // The log is kept for a minute for a member that was catching up. Few writes fill that wait.
+    await cluster.simulator.runFor(i < 200 ? 20 : 1_000);
   }
 }
 
