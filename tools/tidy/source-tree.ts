@@ -55,7 +55,11 @@ export function readSources(root: string): readonly SourceFile[] {
 
 /** Parses one file, resolving its imports against the `known` paths. */
 export function parseSource(path: string, text: string, known: Set<string>): SourceFile {
-  const ast = ts.createSourceFile(path, text, ts.ScriptTarget.ES2022, true);
+  // No rule needs the nodes of doc comments or a node's parent, and both take time to build.
+  const ast = ts.createSourceFile(path, text, {
+    languageVersion: ts.ScriptTarget.ES2022,
+    jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+  });
   return { path, text, ast, imports: importsOf(ast, path, known), isTest: isTestPath(path) };
 }
 
@@ -86,20 +90,23 @@ function collect(root: string, folder: string, paths: string[]): void {
 function importsOf(ast: ts.SourceFile, path: string, known: Set<string>): readonly ImportOf[] {
   const found: ImportOf[] = [];
   const add = (node: ts.Node, specifier: string): void => {
-    const line = ast.getLineAndCharacterOfPosition(node.getStart()).line + 1;
+    const line = ast.getLineAndCharacterOfPosition(node.getStart(ast)).line + 1;
     found.push({ specifier, target: resolve(path, specifier, known), line });
   };
+  // Each use of `ts.` runs two getters, and there are millions of nodes.
+  const { forEachChild, isCallExpression, isImportTypeNode } = ts;
+  const { isImportDeclaration, isExportDeclaration } = ts;
   const visit = (node: ts.Node): void => {
-    if ((ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) && node.moduleSpecifier) {
+    if ((isImportDeclaration(node) || isExportDeclaration(node)) && node.moduleSpecifier) {
       if (ts.isStringLiteral(node.moduleSpecifier)) add(node, node.moduleSpecifier.text);
-    } else if (ts.isCallExpression(node) && isModuleLoader(node.expression)) {
+    } else if (isCallExpression(node) && isModuleLoader(node.expression)) {
       const [argument] = node.arguments;
       if (argument !== undefined && ts.isStringLiteral(argument)) add(node, argument.text);
-    } else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
+    } else if (isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
       const { literal } = node.argument;
       if (ts.isStringLiteral(literal)) add(node, literal.text);
     }
-    ts.forEachChild(node, visit);
+    forEachChild(node, visit);
   };
   visit(ast);
   return found;

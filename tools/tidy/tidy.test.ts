@@ -160,6 +160,7 @@ t.test('every file says what it is for', (t) => {
 t.test('no long lines, generic file names or leftovers', (t) => {
   const complaints: string[] = [];
   const namesForNothing = /(^|\/)(src|packages|lib|utils?|common|helpers?|types)(\/|\.ts$)/;
+  const leftOver = new RegExp(`\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X'].join('|')})\\b`);
   for (const file of sources) {
     // The one exception: `types.ts` is the conventional name for Raft's core types.
     if (namesForNothing.test(file.path) && file.path !== 'raft/core/types.ts') {
@@ -170,7 +171,6 @@ t.test('no long lines, generic file names or leftovers', (t) => {
       const isData = /https?:\/\/|['"`].{60,}['"`]/.test(line) || file.path.endsWith('.test.ts');
       if (line.length > 100 && !isData && !line.startsWith('import '))
         complaints.push(`${where} has ${String(line.length)} columns`);
-      const leftOver = new RegExp(`\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X'].join('|')})\\b`);
       if (leftOver.test(line) && !/issue \d+/.test(line)) complaints.push(`${where} left over`);
       if (/@ts-(ignore|nocheck)/.test(line) && !file.path.startsWith('tools/tidy')) {
         complaints.push(`${where} switches the compiler off`);
@@ -236,5 +236,5 @@ t.test('the lock file names no host, so that it installs from any registry', (t)
 });
 
 function lineOf(file: SourceFile, node: ts.Node): number {
-  return file.ast.getLineAndCharacterOfPosition(node.getStart()).line + 1;
+  return file.ast.getLineAndCharacterOfPosition(node.getStart(file.ast)).line + 1;
 }

@@ -56,11 +56,11 @@ function proseOf(ast: ts.SourceFile): ReadonlyMap<number, string> {
     ts.forEachLeadingCommentRange(ast.text, node.pos, add);
     ts.forEachTrailingCommentRange(ast.text, node.end, add);
     if (ts.isMemberName(node) && node.text !== ALLOWED_NAME) {
-      prose.set(node.getStart(), splitNames(node.text));
+      prose.set(node.getStart(ast), splitNames(node.text));
     }
-    if (ts.isCallExpression(node) && node.expression.getText() === 't.test') {
+    if (ts.isCallExpression(node) && node.expression.getText(ast) === 't.test') {
       const [title] = node.arguments;
-      if (title !== undefined) add(title.getStart(), title.end);
+      if (title !== undefined) add(title.getStart(ast), title.end);
     }
     ts.forEachChild(node, visit);
   };
