@@ -4,7 +4,6 @@
  */
 import { createRequire } from 'node:module';
 import { createSigningKey, readApiFile } from '../../base/node';
-import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { childSignal } from '../../base/async/child-signal';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
@@ -27,7 +26,8 @@ import type { ApiRequest, ApiResponse } from '../machinery/api-handler';
 import { requestEntityTooLarge } from '../machinery/status';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { STILL_CLOCK } from '../../base/test-support/still-clock';
-import { ModelKv, type ModelWrite } from '../storage/test-support/model-kv';
+import { ModelKv } from '../storage/test-support/model-kv';
+import { copyDefaults, keepDefaults } from './default-objects';
 import type { EtcdTestKv, TestKv } from './etcd-test-kv';
 
 /** The optional parts of a test request. */
@@ -119,24 +119,8 @@ const isOnEtcd = process.env['KEELSON_TEST_STORAGE'] === 'etcd';
  * real store needs more turns.
  */
 const [TURN_MS, TURNS_MAX] = isOnEtcd ? [2, 25_000] : [10, 5_000];
-/**
- * The default roles and bindings as the first server of this process stored them. Later servers
- * start with a copy, because writing them takes longer than most tests.
- */
-let defaults: readonly ModelWrite[] = [];
-/** Each server has its own seed, or its objects would get the uids of those defaults. */
+/** Each server has its own seed, or its objects would get the uids of the copied defaults. */
 let servers = 0;
-
-async function keepDefaults(kv: TestKv): Promise<void> {
-  if (defaults.length > 0) return;
-  const segments = ['clusterrolebindings', 'clusterroles', 'rolebindings', 'roles'];
-  const found = segments.map(async (segment) => {
-    const start = utf8(`/registry/${segment}/`);
-    const { keyValues } = await kv.list({ start, end: prefixRangeEnd(start) });
-    return keyValues.map(({ key, value }) => ({ key, value }));
-  });
-  defaults = (await Promise.all(found)).flat();
-}
 
 /** A started server with its store and clock. */
 export class TestApi {
@@ -321,10 +305,14 @@ export async function startTestApi(
 ): Promise<TestApi> {
   const clock = options.clock instanceof ManualClock ? options.clock : new ManualClock();
   const kv = await openTestKv(clock);
-  await kv.commit(defaults);
-  const api = new TestApi(options, clock, kv);
+  const isCopied = await copyDefaults(kv, options);
+  const api = new TestApi(
+    isCopied ? { ...options, bootstrap: ['keptObjects'] } : options,
+    clock,
+    kv,
+  );
   await api.server.start(options.address);
-  if (options.kv === undefined) await keepDefaults(kv);
+  if (!isCopied) await keepDefaults(kv, options);
   t.teardown(async () => {
     await api.close();
     if ('close' in kv) (kv as EtcdTestKv).close();
