@@ -1,6 +1,6 @@
 /**
  * The samples of store-client.md and values.md, also those of each release, compile against the
- * built declarations. `upgrade/samples.long.test.ts` runs them.
+ * built declarations. `upgrade/samples-programs.long.test.ts` runs them.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

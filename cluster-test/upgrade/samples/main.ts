@@ -11,6 +11,7 @@ import { pathToFileURL } from 'node:url';
 import * as raft from '../../../runtime/raft-entry';
 import * as client from '../../../runtime/store-entry';
 import * as kit from '../../../testing';
+import { ProcessCluster } from '../../launch/process-cluster';
 import { kitStandIns } from './kit-stand-ins';
 
 type Step = () => unknown;
@@ -30,7 +31,15 @@ async function raftStandIns(code: string, cleanups: Step[]): Promise<object> {
   return { ...stateMachine, members, node };
 }
 
-async function storeStandIns(cleanups: Step[]): Promise<object> {
+/** A store in `.keelson`. It has an API server only if the page uses the kit's `cluster`. */
+async function storeStandIns(code: string, cleanups: Step[]): Promise<object> {
+  if (!/\bcluster\./.test(code)) {
+    const dataDir = '.keelson';
+    const flags = ['--replicas=1', '--apiservers=0'];
+    const replica = await ProcessCluster.start(flags, { dataDir, node: [process.execPath] });
+    cleanups.push(() => replica.destroy());
+    return { store: client.connectStore({ dataDir }) };
+  }
   const cluster = await kit.startCluster({ replicas: 1, dataDir: '.keelson', controllers: false });
   cleanups.push(() => cluster.stop());
   return { cluster, store: client.connectStore({ dataDir: cluster.dataDir }) };
@@ -38,12 +47,14 @@ async function storeStandIns(cleanups: Step[]): Promise<object> {
 
 async function runSamples(files: readonly string[], cleanups: Step[]): Promise<void> {
   const provide = (names: object): object => Object.assign(globalThis, names);
-  const page = files.map((file) => readFileSync(file, 'utf8')).join('\n');
+  const modules = files.map((file) => readFileSync(file, 'utf8'));
+  const page = modules.join('\n');
   provide({ assert, https, ...raft, ...client, ...kit, runMyOperator: () => undefined });
   process.env['BOOTSTRAP'] = '1';
   provide({ handler: () => undefined });
   for (const [name, steps] of Object.entries(hooks)) provide({ [name]: steps.push.bind(steps) });
-  if (page.includes('connectStore(')) provide(await storeStandIns(cleanups));
+  const lacksStore = modules.some((code) => /\bstore\./.test(code) && !/\bstore = /.test(code));
+  if (lacksStore || page.includes('connectStore(')) provide(await storeStandIns(page, cleanups));
   if (page.includes('startRaftNode(')) provide(await raftStandIns(page, cleanups));
 
   for (const file of files) {

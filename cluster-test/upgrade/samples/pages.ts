@@ -24,6 +24,26 @@ export function readPages(): readonly Page[] {
   ];
 }
 
+/** The pages but the tutorials, whose blocks depend on each other. */
+export function readSamplePages(): readonly Page[] {
+  return readPages().filter(({ path }) => !path.endsWith('/tutorial.md'));
+}
+
+/** Leaves out each sample whose steps are the first steps of another. Of equals the first stays. */
+export function withoutPrefixes<T>(
+  samples: readonly T[],
+  stepsOf: (sample: T) => readonly string[],
+): T[] {
+  const all = samples.map((sample) => ({ sample, steps: stepsOf(sample) }));
+  const isCovered = (steps: readonly string[], index: number): boolean =>
+    all.some(
+      (other, i) =>
+        (i < index || other.steps.length > steps.length) &&
+        steps.every((step, at) => step === other.steps[at]),
+    );
+  return all.filter(({ steps }, index) => !isCovered(steps, index)).map(({ sample }) => sample);
+}
+
 /** Each distinct sample, with the first page that has it. */
 export function distinct<T>(
   pages: readonly Page[],

@@ -18,7 +18,8 @@ export function moduleOf(sample: string, ports: ReadonlyMap<string, unknown>): s
     )
     .replace(/^((?:await |\().*); +\/\/ (\d+)(?::.*)?$/gm, 'assert.equal($1, $2);')
     .replace(PORT, (port) => String(ports.get(port)));
-  const compilerOptions = { target: ts.ScriptTarget.ES2022, verbatimModuleSyntax: true };
+  const target = ts.ScriptTarget.ES2022;
+  const compilerOptions = { target, verbatimModuleSyntax: true, removeComments: true };
   return ts.transpileModule(checked, { compilerOptions, fileName: 'sample.mts' }).outputText;
 }
 

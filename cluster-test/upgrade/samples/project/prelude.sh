@@ -3,32 +3,23 @@ set -eo pipefail
 project=$PWD
 export HOME=$project KUBECONFIG=$project/.keelson/kubeconfig
 
-# `up` runs in the background, and on a free port.
+# Follows each command. `set -e` alone ignores the failure of `a` in `a && b`.
+succeeded() {
+  return $?
+}
+
+# `up` runs in the background, on a free port, and with the flags in `up_flags`.
 keelson() {
-  if [[ $1 == up ]]; then set -- "$@" --detach --port 0; fi
+  if [[ $1 == up ]]; then set -- "$@" --detach --port 0 $up_flags; fi
   "$NODE" "$KEELSON" "$@"
 }
 
 # Never the default endpoint, which may be another server's.
 etcdctl() {
   if [[ $1 != --endpoints ]]; then
+    local pki=$project/.keelson/pki
+    local -x ETCDCTL_CACERT=$pki/store-ca.crt ETCDCTL_CERT=$pki/store-client.crt ETCDCTL_KEY=$pki/store-client.key
     set -- --endpoints "$(jq -r .etcd.endpoints "$project/.keelson/up.json" | cut -d, -f1)" "$@"
   fi
   command etcdctl "$@"
-}
-
-running_cluster() {
-  keelson up
-  local pki=$project/.keelson/pki
-  export ETCDCTL_CACERT=$pki/store-ca.crt ETCDCTL_CERT=$pki/store-client.crt ETCDCTL_KEY=$pki/store-client.key
-}
-
-stopped_cluster() {
-  keelson up
-  keelson down
-}
-
-memory_server() {
-  keelson up --memory --workloads --manifests config/crd --manifests objects.yaml
-  kubectl get configmaps --as operator --as-group system:masters
 }
