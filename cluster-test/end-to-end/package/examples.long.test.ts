@@ -11,6 +11,7 @@ import { packageRoot, packageVersion } from '../../../base/node/package-info';
 import { npm } from '../../launch/fixtures/cache';
 import { ALL_RELEASES, releaseManual, whyUnavailable } from '../../upgrade/release';
 import { findHelm, findKubectl, newestKubectl, run } from '../../launch/kubectl';
+import { bundleKubernetesClient } from './kubernetes-client';
 
 const CURRENT = join(packageRoot(), 'examples');
 const LAST_SHELL_OUTPUT = 'configmaps "settings" not found';
@@ -24,6 +25,7 @@ t.test('the examples pass on the packed tarball', async (t) => {
   cpSync(CURRENT, project, { recursive: true, filter });
   npm(packageRoot(), 'pack', '--ignore-scripts', '--pack-destination', project);
   npm(project, 'install', '--no-save', '--prefer-offline', `./keelson-${packageVersion()}.tgz`);
+  await bundleKubernetesClient(project, project);
   symlinkSync(findKubectl(), join(project, 'node_modules', '.bin', 'kubectl'));
   symlinkSync(findHelm(newestKubectl), join(project, 'node_modules', '.bin', 'helm'));
 

@@ -9,11 +9,11 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { build } from 'esbuild';
 import t, { type Test } from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
 import { run } from '../../launch/kubectl';
 import { eventually, KEELSON, keelson } from '../../launch/process-cluster';
+import { bundleKubernetesClient } from './kubernetes-client';
 
 const TIMEOUT_MS = 600_000;
 /** The project gets its packages from this checkout, so npm has nothing to do. */
@@ -54,23 +54,6 @@ function newProject(t: Test): string {
   return project;
 }
 
-/** The operator starts dozens of times, and one file loads much faster than hundreds. */
-async function installKubernetesClient(project: string): Promise<void> {
-  const name = '@kubernetes/client-node';
-  await build({
-    absWorkingDir: packageRoot(),
-    entryPoints: [name],
-    outfile: join(project, 'node_modules', name, 'index.js'),
-    platform: 'node',
-    bundle: true,
-    minifyWhitespace: true,
-    format: 'esm',
-    banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
-  });
-  const manifest = JSON.stringify({ type: 'module', main: 'index.js' });
-  fs.writeFileSync(join(project, 'node_modules', name, 'package.json'), manifest);
-}
-
 function shell(cwd: string, script: string) {
   const env = { NODE: process.execPath, KEELSON };
   return run('bash', ['-ec', `${PRELUDE}\n${script}`], { cwd, env, ms: TIMEOUT_MS });
@@ -91,7 +74,7 @@ t.test('the search finds the bug of the operator, and none after the fix', async
   const [fix, fixInGo] = blocksOf(page, 'diff');
   const script = [...setUp!.map(({ command }) => command), 'pwd'].join('\n');
   const project = newProject(t);
-  await installKubernetesClient(project);
+  await bundleKubernetesClient(packageRoot(), project);
   const folder = (await shell(project, script)).stdout.trim();
   t.strictSame(blocksOf(page, 'yaml'), [read(folder, 'scenario.yaml')]);
 
