@@ -92,8 +92,7 @@ async function openStoredData(t: Test, released: string, files: string[]): Promi
 
   await t.test('the snapshot', async (t) => {
     const restored = join(folder, 'restored');
-    const flags = [`--data-dir=${restored}`, '--replicas=1'];
-    await outputOf(KEELSON, 'snapshot', 'restore', snapshot, ...flags);
+    await outputOf(KEELSON, 'snapshot', 'restore', snapshot, `--data-dir=${restored}`);
     // Without an API server at first, which would write keys of its own.
     const cluster = await ProcessCluster.start(['--apiservers=0'], { dataDir: restored });
     t.teardown(() => cluster.destroy());
