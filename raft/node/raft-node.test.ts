@@ -5,8 +5,10 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import { ListStorage, RaftCluster as Cluster } from '../test-support/raft-cluster';
-import type { Index, MemberId } from '../core';
+import { ListMachine, ListStorage, RaftCluster as Cluster } from '../test-support/raft-cluster';
+import type { Index, MemberId, Term } from '../core';
+import { checkStart } from './start-rule';
+import type { AppliedState } from './state-machine';
 
 t.test('three members elect, replicate, lose their leader and come back (R1, R32)', async (t) => {
   const cluster = new Cluster('three', 3);
@@ -354,4 +356,24 @@ t.test('writes in sequence need no timer, which a test may have faked', async (t
   leader.process.clock.after = () => () => undefined;
   for (let i = 0; i < 300; i++) await cluster.put(leader, String(i));
   t.equal(cluster.list(leader.node.status().id).items.length, 300);
+});
+
+t.test('a store that its log does not continue is rejected at start (R44)', async (t) => {
+  const cluster = new Cluster('unrelated', 1);
+  const id = cluster.ids[0]!;
+  await cluster.startAll();
+  const life = await cluster.untilLeader();
+  await cluster.put(life, 'x');
+  const { index, term, confState } = cluster.list(id);
+  const startWith = (applied: AppliedState) => () => {
+    const stateMachine = new ListMachine(Object.assign(new ListStorage(), applied), life.process);
+    return checkStart({ stateMachine, wal: life.wal, initialVoters: [] });
+  };
+  const code = 'RAFT_LOG_DAMAGED';
+  const ofAnotherTerm = startWith({ index, term: (term + 1) as Term, confState });
+  t.throws(ofAnotherTerm, { code, message: `the log holds one of term ${term}` });
+  await cluster.simulator.runUntilSettled(life.wal.releaseUpTo(index));
+  const beforeTheLog = startWith({ index: (index - 1) as Index, term, confState });
+  t.throws(beforeTheLog, { code, message: 'entries between them are missing' });
+  t.strictSame(startWith({ index, term, confState })(), confState);
 });

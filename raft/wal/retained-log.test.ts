@@ -168,3 +168,28 @@ t.test('a full disk takes the retained log, and writes go on', async (t) => {
   await last.machine.simulator.runFor(100);
   t.equal(opened.reserve, 'ok', 'and at a start');
 });
+
+t.test('an I/O error fails one read, and not the later reads or removals', async (t) => {
+  const { machine, wal } = await released('read error');
+  machine.disk.conditions.nextToFail = 'read';
+  t.strictSame(await readAfter(machine, wal, 0), ['unreadable']);
+  t.match(wal.retained.causeOfLoss(0), /unreadable: .*EIO/);
+  t.equal((await readAfter(machine, wal, 70)).length, 40);
+  await machine.simulator.runUntilSettled(wal.retained.dropAll());
+  t.strictSame(retainedPaths(machine), []);
+});
+
+t.test('a released segment is removed if the disk is too full to rename it', async (t) => {
+  const { machine, wal } = await released('rename');
+  for (let i = 121; i <= 160; i++) await machine.save(wal, [entry(i, 1, 900)], hardState(1, i - 1));
+  const [oldest] = wal.segmentNames();
+  machine.disk.beforeChange = (operation, path) => {
+    if (operation !== 'rename' || path !== `wal/${oldest}`) return;
+    throw Object.assign(new Error('no space'), { code: 'ENOSPC' });
+  };
+  await machine.simulator.runUntilSettled(wal.releaseRetaining(150 as Index));
+  t.notOk(machine.disk.paths().includes(`wal/${oldest}`));
+  t.equal(wal.retained.index, 150, 'no entry before the gap is offered');
+  await machine.save(wal, [entry(161)], hardState(1, 160));
+  t.equal((await reopen(machine, 150)).log.lastIndex(), 161);
+});

@@ -9,8 +9,19 @@ import {
   LOG_MEMBER as MEMBER,
   LogMachine as Machine,
 } from '../test-support/log-machine';
-import type { Index } from '../core';
-import { decodeSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment';
+import { simpleConfState, type Index } from '../core';
+import { entryRecord, snapshotRecord } from './batch';
+import type { Seal } from './payload';
+import { RECORD_TYPE } from './record';
+import { Replay } from './replay';
+import {
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+  SEGMENT_HEADER_BYTES,
+  type ScannedBatch,
+  type ScannedRecord,
+} from './segment';
+import { StableLog } from './stable-log';
 import type { Wal } from './wal';
 import { contents, refusal } from './test-support';
 
@@ -245,4 +256,39 @@ t.test('close waits for the segments that are being released', async (t) => {
   await machine.simulator.runUntilSettled(wal.close());
   t.equal(machine.disk.paths().filter((path) => path.endsWith('.wal')).length, 1);
   await released;
+});
+
+t.test('a batch with valid checksums that contradicts the log is rejected', (t) => {
+  const batchOf = (records: ScannedRecord[], changes: Partial<Seal> = {}): ScannedBatch => {
+    const { index: lastIndex, term: lastTerm } = records.at(-1)!;
+    const end = { firstIndex: 1, lastIndex, lastTerm, hardState: hardState(3, 1) };
+    const seal = { batch: 1, recordCount: records.length, ...end, ...changes };
+    return { start: 4096, chainBefore: 0, records, seal };
+  };
+  const record = (index: number, term: number) => entryRecord(entry(index, term));
+  const position = (index: number, term: number) =>
+    snapshotRecord({ ...entry(index, term), confState: simpleConfState([]) });
+  const replayAfterTwoEntries = (batch: ScannedBatch): number => {
+    const replay = new Replay(new StableLog());
+    replay.apply('first', batchOf([position(0, 0), record(1, 1), record(2, 2)]));
+    replay.apply('second', batch);
+    return replay.end.lastIndex;
+  };
+  t.equal(replayAfterTwoEntries(batchOf([position(2, 2), record(3, 2)])), 3);
+  const defects = {
+    'has an entry without an index': batchOf([record(0, 2)]),
+    'leaves a gap before index 4': batchOf([record(4, 2)]),
+    'lowers the term of its entries at index 3': batchOf([record(3, 1)]),
+    'has a record of unknown type 6': batchOf([{ ...record(3, 2), type: RECORD_TYPE.claim }]),
+    'follows index 5, which is not the end': batchOf([position(5, 2), record(6, 2)]),
+    'ends at index 3, its seal says 4': batchOf([record(3, 2)], { lastIndex: 4 }),
+    'lowers the term.': batchOf([record(3, 2)], { hardState: hardState(2, 1) }),
+    'has an entry above its term': batchOf([record(3, 4)]),
+    'commits beyond its end': batchOf([record(3, 2)], { hardState: hardState(3, 4) }),
+  };
+  for (const [defect, batch] of Object.entries(defects)) {
+    const expected = { code: 'RAFT_LOG_DAMAGED', message: `of second ${defect}` };
+    t.throws(() => replayAfterTwoEntries(batch), expected, defect);
+  }
+  t.end();
 });
