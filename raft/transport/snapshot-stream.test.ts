@@ -9,6 +9,7 @@ import type { Link } from '../../base/ports/network';
 import { SeededRandom } from '../../base/ports/random';
 import type { Term } from '../core';
 import { A, B, CHUNK, meta, Net } from '../test-support/snapshot-net';
+import { decodeHello, encodeHello } from './codec';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './snapshot-codec';
 
 function equal(one: Uint8Array, other: Uint8Array): boolean {
@@ -229,5 +230,58 @@ t.test('a slow receiver is waited for, and a stuck one is given up (R45)', async
     const result = net.send(a, net.snapshot(new Uint8Array(CHUNK)));
     t.match(await net.simulator.runUntilSettled(result), { kind }, `${writeMs}, ${finishMs} ms`);
     if (kind === 'failed') t.ok(net.simulator.nowMs < 26_000, 'after five times `resumeMs`');
+  }
+});
+
+t.test('a link that breaks while the sink finishes delivers the snapshot once', async (t) => {
+  for (const reconnects of ['before the end', 'after the end']) {
+    const net = new Net(reconnects);
+    const { a, b } = await net.start();
+    b.finishMs = 1_000;
+    const result = net.send(a, net.snapshot(new Uint8Array(3 * CHUNK)));
+    await net.simulator.runUntil('all is written', () => b.bytes().length === 3 * CHUNK);
+    await net.simulator.runFor(100);
+    net.link!.close(4_999, 'it broke');
+    if (reconnects === 'after the end') {
+      net.network.partition([A], [B]);
+      await net.simulator.runUntil('the sink has finished', () => b.complete.length > 0);
+      net.network.heal();
+    }
+    t.same(await net.simulator.runUntilSettled(result), { kind: 'delivered' }, reconnects);
+    t.strictSame([b.kept.length, b.complete.length], [1, 1]);
+  }
+});
+
+t.test('a stream fails as soon as its receiver has lost the first chunks (R45)', async (t) => {
+  const net = new Net('forgotten');
+  const { a, b } = await net.start();
+  b.writeMs = 10;
+  const result = net.send(a, net.snapshot(new Uint8Array(50 * CHUNK)));
+  await net.simulator.runUntil('some chunks are written', () => b.bytes().length >= 10 * CHUNK);
+  const peers = [A, B].map((id) => ({ id, address: `${id}:1`, name: id }));
+  b.transport.setPeers([]);
+  b.transport.setPeers(peers);
+  t.equal(b.kept[0]!.state, 'aborted', 'the snapshot of a removed peer is discarded');
+  const ended = await net.simulator.runUntilSettled(result);
+  t.match(ended, { kind: 'failed', reason: /lost its partial snapshot/ });
+  t.equal(b.complete.length, 0);
+});
+
+t.test('a snapshot link checks the hello as a Raft link does (N2)', async (t) => {
+  for (const changes of [
+    { memberId: '00000000000000cc' },
+    { clusterId: '00000000000000c2' },
+    { expectedPeerId: A },
+  ]) {
+    const net = new Net('stranger');
+    const { a, b } = await net.start();
+    net.meddle = (hello) => {
+      net.meddle = (frame) => frame;
+      return encodeHello({ ...decodeHello(hello), ...changes });
+    };
+    const result = net.send(a, net.snapshot(new Uint8Array(CHUNK)));
+    const ended = await net.simulator.runUntilSettled(result);
+    t.match(ended, { kind: 'failed', reason: /handshake rejected/ }, JSON.stringify(changes));
+    t.equal(b.kept.length, 0);
   }
 });
