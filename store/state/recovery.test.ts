@@ -6,7 +6,14 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { CommandBody } from '../command';
 import { MemoryEngine, readAll, type EngineGate } from '../engine';
-import { journalKey, META_KEYS, NAMESPACE, namespaceBounds } from '../mvcc';
+import {
+  journalKey,
+  META_KEYS,
+  NAMESPACE,
+  namespaceBounds,
+  putMetaCounter,
+  RecordWriter,
+} from '../mvcc';
 import { StateStore } from '.';
 import { ALL, at, Bench, CONF, LEASE, put, remove, seeded } from './test-support';
 
@@ -146,7 +153,7 @@ t.test('S6 with syncEveryBatch nothing that was applied can be lost', async (t) 
   t.equal(bench.engine.unsyncedBatches, 1);
 });
 
-t.test('data of another cluster or a later layout is rejected and left unchanged', async (t) => {
+t.test('data of another cluster is rejected and left unchanged', async (t) => {
   const { engine } = await seeded();
   const clusterId = '00000000000000c2';
   await t.rejects(StateStore.open({ engine, clusterId }), {
@@ -154,6 +161,14 @@ t.test('data of another cluster or a later layout is rejected and left unchanged
     message: /belongs to cluster 00000000000000c1, not cluster 00000000000000c2/,
   });
   t.equal(await (await Bench.open(engine)).keys(), 'a=3 b=2');
+});
+
+t.test('a later layout is rejected, and not taken for corruption', async (t) => {
+  const { engine } = await seeded();
+  const batch = engine.batch();
+  putMetaCounter(new RecordWriter(), batch, META_KEYS.schema, 99);
+  await batch.write({ sync: true });
+  await t.rejects(Bench.open(engine), { code: 'STORE_INVALID', message: /layout version 99/ });
 });
 
 t.test('a gap after the last flush is detected at open (S5)', async (t) => {
@@ -233,6 +248,25 @@ t.test('each flipped byte of each stored value is detected', async (t) => {
     }
   }
   t.ok(flips > 300, `${String(flips)} flips`);
+});
+
+t.test('stale records with valid checksums are detected at open (S5)', async (t) => {
+  const bench = await Bench.open();
+  await bench.apply(put('a', '1'));
+  const [early, other] = [bench.engine.fork(), await Bench.open()];
+  await bench.apply(put('a', '2'));
+  await bench.store.flush();
+  await bench.apply(put('a', '3'));
+  await other.apply(put('a', '1'), remove('absent'));
+  await other.apply(put('a', '3'));
+  for (const [key, source, message] of [
+    [META_KEYS.applied, early, /at applied index 1 .* but index 2 .* already durable/],
+    [journalKey(3), other.engine, /the journal chain is broken at record 3/],
+  ] as const) {
+    const engine = bench.engine.fork();
+    engine.corrupt(key, source.getSync(key));
+    await t.rejects(Bench.open(engine), { code: 'STORE_CORRUPT', message });
+  }
 });
 
 /** Runs everything that is not blocked on the engine's gate. */

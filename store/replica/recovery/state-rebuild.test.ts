@@ -253,3 +253,15 @@ t.test('a member without peers fails to start, and names the remedy', async (t) 
   t.ok(hasCode(error, 'STORE_CORRUPT'));
   t.match((error as Error).message, /keelson snapshot restore/);
 });
+
+t.test('an empty state is rebuilt if the log no longer begins at index 1 (S7)', async (t) => {
+  const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
+  const config = { retention, flushEntries: 5, walSegmentBytes: 16 * 1024 };
+  const cluster = await withKeys('emptied late', 3, 40, config);
+  const member = await follower(cluster);
+  await cluster.stop(member);
+  member.engines = new MemoryEngineSet();
+  await cluster.start(member);
+  t.ok((await statusOf(cluster, member)).rebuiltMs > 0);
+  t.ok(await areEqual(cluster));
+});

@@ -329,3 +329,17 @@ t.test('what is applied during a transfer is not in it, and not lost', async (t)
   await away.applier.apply(entries(snapshot.meta.index, later), snapshot.meta.confState);
   t.equal(await hashOf(away), await hashOf(source));
 });
+
+t.test('a snapshot with a bad header or without its end leaves no engine (R46)', async (t) => {
+  const { source, away } = await world('incomplete', 110);
+  const snapshot = await source.applier.snapshot();
+  t.teardown(() => snapshot.close());
+  const { id, meta, header } = snapshot;
+  const damaged = header.map((byte, i) => (i === header.length - 1 ? byte ^ 1 : byte));
+  await t.rejects(away.applier.receive(id, meta, damaged), { code: 'STORE_CORRUPT' });
+  t.equal(away.engines.count, 1);
+  const sink = await away.applier.receive(id, meta, header);
+  await sink.write((await snapshot.next(1_000))!);
+  await t.rejects(sink.finish(), { code: 'STORE_CORRUPT', message: /unexpected end of data/ });
+  t.equal(away.engines.count, 1);
+});
