@@ -6,7 +6,7 @@ import { MemoryEngine, readAll } from '../engine';
 import { decodeMetaCounter, META_KEYS, NAMESPACE, namespaceBounds, SESSION_LIMITS } from '../mvcc';
 import type { Session, WriteId } from '../write-id';
 import { StateImport, StateRestore, StateStore, type ExportContent } from '.';
-import { at, Bench, CLUSTER, put } from './test-support';
+import { at, Bench, CLUSTER, LEASE, put } from './test-support';
 
 const { establishedWrites, outcomesMax, outcomesPerSessionMax } = SESSION_LIMITS;
 
@@ -206,3 +206,17 @@ t.test(
     t.equal(await restored.keys(), 'a=2');
   },
 );
+
+t.test('a lease grant that is repeated after a restart gets its first lease (S54)', async (t) => {
+  const bench = await Bench.open();
+  const session = await open(bench);
+  const grant = (leaseId: string) =>
+    write(session, 1, 1, { kind: 'leaseGrant', leaseId, ttlSeconds: 300 });
+  await bench.one(grant(LEASE));
+  const restarted = await Bench.open(bench.engine.fork());
+  t.match(await restarted.one(grant('00000000000000bb')), {
+    kind: 'repeat',
+    outcome: { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 300 },
+  });
+  t.equal([...restarted.store.leases()].length, 1);
+});
