@@ -6,6 +6,7 @@ import { RealClock } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import type { Revision, TxnKv } from '..';
 import { MemoryEngine } from '../engine';
+import { storeError } from '../errors';
 import { openLocalStore } from '../replica';
 import { migrate, type Migrated, type MigrationStep } from './migration';
 
@@ -101,4 +102,38 @@ t.test('a write to the source fails the migration, but a lease expiry does not',
   };
   const late = run(source, last, { onStep: atTheEnd });
   await t.rejects(late, /\/registry\/pods\/ns\/late was changed/, 'also while it is compared');
+});
+
+t.test('a write to the target fails the migration', async (t) => {
+  const source = await openStore(t, 'source');
+  await put(source, '/registry/pods/ns/a', 'original');
+  for (const [key, message] of [
+    ['/registry/pods/ns/a', /another client wrote \/registry\/pods\/ns\/a/],
+    ['/registry/pods/ns/b', /differ in pods \(1 keys in the source, 2 in the target/],
+  ] as const) {
+    const target = await openStore(t, 'target');
+    const onStep = ({ name }: MigrationStep): void => {
+      if (name === 'copying') void put(target, key, 'foreign');
+    };
+    await t.rejects(run(source, target, { onStep }), message);
+    await t.rejects(run(source, target), /interrupted migration/, 'it does not pass for complete');
+  }
+});
+
+t.test('a copy whose response is lost is attempted up to five times', async (t) => {
+  const source = await openStore(t, 'source');
+  await put(source, '/registry/pods/ns/a', 'original');
+  const losing = async (losses: number): Promise<TxnKv> => {
+    const target = await openStore(t, 'target');
+    const optimisticPut = target.optimisticPut.bind(target);
+    let attempts = 0;
+    target.optimisticPut = async (...given) => {
+      const result = await optimisticPut(...given);
+      if (++attempts > losses) return result;
+      throw storeError('STORE_CONNECTION_LOST', 'the response is lost');
+    };
+    return target;
+  };
+  t.equal((await run(source, await losing(4))).keys, 1);
+  await t.rejects(run(source, await losing(5)), { code: 'STORE_CONNECTION_LOST' });
 });
