@@ -1,6 +1,6 @@
 /** What a native client cannot get around: by timing, by another's session, or by a second login. */
 import t from 'tap';
-import { utf8 } from '../../../base/encoding/bytes';
+import { keyAfter, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { realCredentials, RealClock, WsNetwork } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
@@ -9,6 +9,7 @@ import type { Test } from 'tap';
 import type { AuthChange } from '../../auth';
 import { MemoryEngine } from '../../engine';
 import { storeError } from '../../errors';
+import type { Revision } from '../../kv';
 import { openLocalStore } from '../../replica';
 import { SERVED } from '../../test-support/etcd-member';
 import type { WriteAttempt } from '../../write-id';
@@ -138,4 +139,19 @@ t.test("a user's lease call for the leader is not forwarded", async (t) => {
   const ask = (atLeader: boolean) => send(served, 'eve', { kind: 'leaseList', atLeader });
   t.match(await ask(true), { kind: 'leaseList' });
   t.match(await ask(false), { failure: { message: 'forwarded' } });
+});
+
+t.test('a watch that cannot be authorized without a leader stays unopened', async (t) => {
+  const served = await serve(t);
+  await served.kv.changeAuth({ kind: 'userRevokeRole', user: 'eve', role: 'a' });
+  served.kv.currentRevision = () => Promise.reject(storeError('RAFT_NO_LEADER', 'no leader'));
+  const watch = {
+    kind: 'watch',
+    range: { start: key, end: keyAfter(key) },
+    startRevision: 0 as Revision,
+    filter: { noPuts: false, noDeletes: false, noPrevious: false },
+    fragments: false,
+  } as const;
+  const expected = { kind: 'watchEnded', failure: { code: 'STORE_STOPPED', message: 'no leader' } };
+  t.match(await send(served, 'eve', watch), expected);
 });
