@@ -1,6 +1,7 @@
 /** Watches that resume on a cache that was filled after their last event, and bookmarks (K14, K15). */
 import t, { type Test } from 'tap';
-import type { KeyRange, Revision } from '../../store/index';
+import { utf8 } from '../../base/encoding/bytes';
+import type { KeyRange, Revision, WatchEvent } from '../../store/index';
 import {
   createPods,
   deletePod,
@@ -160,4 +161,41 @@ t.test('the periodic bookmarks of one second share a request to the store', asyn
     t.same(await watch.arrived(), ['bookmark 7']);
   }
   t.equal(kv.calls.progress - before, 1);
+});
+
+t.test('a past with an undecodable value is 410, and not a watch with a gap', async (t) => {
+  const subject = await makeCached();
+  t.teardown(subject.close);
+  const { storage, kv } = subject;
+  const key = utf8('/registry/pods/ns/bad');
+  await createPods(storage, 'ns/a');
+  kv.commit([{ key, value: utf8('not an object') }]);
+  kv.commit([{ key, value: undefined }]);
+  await createPods(storage, 'ns/b');
+  const other = await subject.another();
+  t.match(await failureOf((await WatchReader.from(other, '2')).next()), { code: 410 });
+  t.same(await (await WatchReader.from(other, '4')).arrived(), ['added ns/b 5']);
+});
+
+t.test('a change whose previous state etcd has compacted is 410', async (t) => {
+  for (const kind of ['put', 'delete']) {
+    const { kv, other, codeFrom } = await restarted(t);
+    const strip = (event: WatchEvent): WatchEvent =>
+      event.kind === kind ? { ...event, previous: undefined } : event;
+    const watch = kv.watch.bind(kv);
+    kv.watch = (...given) => {
+      const whole = watch(...given);
+      return {
+        requestProgress: () => whole.requestProgress(),
+        close: () => whole.close(),
+        async *[Symbol.asyncIterator]() {
+          for await (const batch of whole) {
+            yield batch.kind === 'events' ? { ...batch, events: batch.events.map(strip) } : batch;
+          }
+        },
+      };
+    };
+    t.equal(await codeFrom('3'), 410, kind);
+    t.same(await (await WatchReader.from(other, '6')).arrived(), ['added ns/c 7']);
+  }
 });
