@@ -113,10 +113,6 @@ export class BatchBuffer {
     this.#chain = chain;
   }
 
-  get length(): number {
-    return this.#length;
-  }
-
   get recordCount(): number {
     return this.#count;
   }
