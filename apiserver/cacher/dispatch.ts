@@ -39,10 +39,6 @@ export class Dispatcher {
     this.#terms = terms;
   }
 
-  get size(): number {
-    return this.#all.size;
-  }
-
   watchers(): readonly CacheWatcher[] {
     return [...this.#all];
   }
