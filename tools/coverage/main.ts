@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
+import { filesBelow } from '../build/sources';
 import { formatByFolder, type Lines } from './folders';
 
 const REPORT = '.tap/coverage';
@@ -23,6 +24,14 @@ function runNode(args: readonly string[], env: NodeJS.ProcessEnv = {}): number {
   return spawnSync(process.execPath, args, options).status ?? 1;
 }
 
+/** The compiled files that have no code. Nothing loads them, so all their lines would be missed. */
+function typeOnlyFiles(): readonly string[] {
+  const notCode = /\/\*[^]*?\*\/|\/\/.*|"use strict";|.*"__esModule".*/g;
+  return FOLDERS.flatMap((folder) => filesBelow(`dist/${folder}`)).filter(
+    (path) => path.endsWith('.js') && readFileSync(path, 'utf8').replace(notCode, '').trim() === '',
+  );
+}
+
 function report(): number {
   const status = runNode([
     require.resolve('c8/bin/c8.js'),
@@ -36,7 +45,7 @@ function report(): number {
     '--reporter=html',
     '--reporter=json-summary',
     ...FOLDERS.map((folder) => `--include=dist/${folder}/**/*.js`),
-    ...NOT_PRODUCT.map((pattern) => `--exclude=${pattern}`),
+    ...[...NOT_PRODUCT, ...typeOnlyFiles()].map((pattern) => `--exclude=${pattern}`),
   ]);
   if (status !== 0) return status;
   const text = readFileSync(`${REPORT}/coverage-summary.json`, 'utf8');

@@ -24,7 +24,9 @@ export function formatSummary(results: readonly FileResult[]): string {
     .toSorted((a, b) => b.seconds - a.seconds)
     .slice(0, SLOWEST_FILES)
     .map((each) => `${column(each.seconds)} ${column(each.cpuSeconds)}  ${each.file}`);
-  const skipped = results.flatMap((each) => each.skipped.map((name) => `${each.file} > ${name}`));
+  const skipped = results
+    .flatMap((each) => each.skipped.map((name) => `${each.file} > ${name}`))
+    .filter((name) => !name.includes(FILTERED_OUT));
   const failures = results.flatMap((each) =>
     each.failures.map(({ name }) => `${each.file} > ${name}`),
   );
@@ -32,10 +34,7 @@ export function formatSummary(results: readonly FileResult[]): string {
     results.reduce((sum, result) => sum + result[count], 0);
   return [
     ...section('Slowest files, with their wall and CPU time:', results.length > 1 ? slowest : []),
-    ...section(
-      'Skipped:',
-      skipped.filter((name) => !name.includes(FILTERED_OUT)),
-    ),
+    ...section('Skipped:', skipped),
     ...section('Failed (full output is in .tap/results/):', failures),
     `\n${total('passed')} passed, ${total('failed')} failed, ${skipped.length} skipped`,
   ].join('\n');

@@ -176,7 +176,7 @@ t.test('each file has its own process, and gets the flags', (t) => {
     ${test('t.fail()')} t.teardown(() => (globalThis.ran = true))`;
   const project = createProject(t, { first: body, 'second.long': body });
   const { status, lines } = runCommand(project, 'a', '--long', '--jobs', '1', '--grep', 'chosen');
-  t.strictSame([status, lines.at(-1)], [0, '2 passed, 0 failed, 2 skipped']);
+  t.strictSame([status, lines.at(-1)], [0, '2 passed, 0 failed, 0 skipped']);
   t.end();
 });
 
