@@ -4,10 +4,9 @@
  *
  *   npm run mutants -- --only=vote --jobs=1      names that contain "vote", one at a time
  */
+import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { changedFiles } from '../../tools/test/changes';
-import { isAmong } from '../../tools/test/select';
 import { integerFrom } from '../fault-injection/harness/number-flags';
 import { kill } from './kill-all';
 import type { Mutant } from './mutant';
@@ -28,6 +27,11 @@ const {
 /** What decides the verdict of a killer that is a run of the simulator or of real processes. */
 const CHECKERS = ['cluster-test/simulator/', 'cluster-test/fault-injection/check/'];
 
+function changedFiles(commit: string): readonly string[] {
+  const args = ['diff', '--name-only', '--no-renames', '--end-of-options', commit, '--'];
+  return execFileSync('git', args, { encoding: 'utf8' }).split('\n');
+}
+
 const changed = since === undefined ? undefined : changedFiles(since);
 
 function isAffected({ patches, killers }: Mutant): boolean {
@@ -35,7 +39,7 @@ function isAffected({ patches, killers }: Mutant): boolean {
     ...patches.map(({ file }) => file),
     ...killers.flatMap((killer) => (killer.kind === 'test' ? killer.file : CHECKERS)),
   ];
-  return changed?.some((file) => isAmong(file, paths)) ?? true;
+  return changed?.some((file) => paths.some((path) => file.startsWith(path))) ?? true;
 }
 
 kill(MUTANTS.filter(({ name }) => name.includes(only)).filter(isAffected), { jobs }, (line) =>

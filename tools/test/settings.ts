@@ -12,7 +12,7 @@ export function settingsFor(
 ): RunSettings {
   // From Node.js 22 on. The default is below TMPDIR, which many tests replace with an empty folder.
   const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: resolve('.cache/compiled'), ...process.env };
-  // `npm run coverage` uses a variable of its own, so that the runner and the build are not measured.
+  // `npm run coverage` has its own variable, so that the runner and the build are not measured.
   env['NODE_V8_COVERAGE'] ??= env['KEELSON_TEST_COVERAGE'];
   if (isLong) env['KEELSON_TEST_LONG'] = '1';
   if (isLong || isLongFile(file)) return { env, timeoutSeconds: TIMEOUT_SECONDS.long };

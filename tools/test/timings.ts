@@ -48,7 +48,7 @@ export function saveTimings(measured: Timings, tests: readonly string[]): void {
   writeFileSync(LOCAL, `${HEADER}\n${lines.join('')}`);
 }
 
-/** Files without a timing first, then the slowest, so that none is left running alone at the end. */
+/** Files without a timing first, then the slowest, so that none is left running at the end. */
 export function slowestFirst(files: readonly string[], timings: Timings): string[] {
   const secondsOf = (file: string): number => timings.get(file)?.seconds ?? Number.MAX_VALUE;
   return files.toSorted((a, b) => secondsOf(b) - secondsOf(a));
