@@ -29,7 +29,7 @@ export interface ApiServerParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
-  /** Runs whatever grows with the number of objects. */
+  /** Runs in slices all work whose cost grows with the number of objects. */
   readonly scheduler: Scheduler;
   readonly gates: FeatureGates;
   /** The objects of a built-in resource, through the watch cache; fails for an unknown one. */
@@ -50,7 +50,7 @@ export type Loop = (signal: AbortSignal) => Promise<void>;
 
 export interface ApiServerOptions extends FeatureSettings {
   readonly kv: Kv;
-  /** A request then waits for the server's reaction to earlier writes, unless that is large. */
+  /** If true, a request first waits for a bounded amount of the work that earlier writes caused. */
   readonly isStoreInMemory?: boolean;
   readonly clock: Clock;
   /**

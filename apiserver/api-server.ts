@@ -192,7 +192,7 @@ async function followVersion(
   await controllers.stop();
 }
 
-/** Each loop begins by reading its objects, so they take turns. */
+/** Starts the loops one per scheduler turn, because each begins by reading its objects. */
 async function startLoops(
   loops: readonly Beside[],
   { scheduler, background }: { scheduler: Scheduler; background: Background },

@@ -7,8 +7,8 @@ export interface ApiServerLimits {
   /** The largest request body (K30). */
   readonly requestBodyBytesMax: number;
   /**
-   * The priority levels divide the sum of this and the next among them (K71). If any of these five
-   * is set, or priority and fairness is off, it also limits the reads served at once.
+   * The priority levels share the sum of this and `writeRequestsInFlightMax` (K71). It also limits
+   * concurrent reads if either or a queue limit below is set, or priority and fairness is off.
    */
   readonly readRequestsInFlightMax: number;
   /** Like `readRequestsInFlightMax`, for writes. */

@@ -46,9 +46,9 @@ export interface LoopbackRequest {
    * controllers reach the objects of a CRD even if an APIService claims its group version.
    */
   readonly mayProxy?: boolean;
-  /** Whose time it uses. Without one, it is classified as a client's request is. */
+  /** The scheduler flow to charge. If absent, the request is classified like a client's. */
   readonly flow?: Flow | undefined;
-  /** Any number of requests may share one. */
+  /** Aborts the request. Any number of requests may share one signal. */
   readonly signal: AbortSignal;
 }
 
@@ -78,7 +78,7 @@ export class Loopback implements Authenticator {
     return this.#own.get(request) === 'local';
   }
 
-  /** Whether a controller or its informers sent a request, which a fault may have copied. */
+  /** Whether a controller or its informers sent a request. Also works on a copy made by a fault. */
   isController(user: UserInfo, request: ApiRequest): boolean {
     return this.isOwnUser(user) && request.headers['user-agent'] !== 'keelson-apiserver';
   }

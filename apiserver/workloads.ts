@@ -69,7 +69,7 @@ export type ProcessFilter = (
 /** Lets a test observe and disturb the local processes. Without a filter, a call means all. */
 export interface ProcessControl {
   list(): readonly ProcessInfo[];
-  /** Calls the listener after each start, exit and change of readiness. Returns its removal. */
+  /** Calls the listener on each start, exit and readiness change, until the result is called. */
   onChange(listener: () => void): () => void;
   /** Sends SIGKILL, and resolves after the exits. A restart that follows has no backoff. */
   kill(filter?: ProcessFilter): Promise<void>;

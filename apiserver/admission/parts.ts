@@ -43,11 +43,11 @@ export interface AdmissionParts {
   readonly logger?: Logger;
   readonly scheduler?: Scheduler;
   readonly metrics?: MetricsRegistry;
-  /** Without it, webhooks are skipped with a warning to the client. */
+  /** Calls webhooks. If absent, webhooks are skipped with a warning to the client. */
   readonly webhooks?: WebhookClient | undefined;
   /** Skips a webhook that has no process behind it, with a warning to the client. */
   readonly skipSimulatedWebhooks?: boolean | undefined;
-  /** Without it, every write reads the configurations. */
+  /** The cached configurations. If absent, every write reads them from storage. */
   readonly configurations?: ConfigurationCache;
   /** Selects the writes that the server cannot run without. No webhook or policy sees them. */
   readonly isEssential?: (attributes: AdmissionAttributes) => boolean;

@@ -43,7 +43,7 @@ export class InvocationLog {
     return this.#phase.round === 0 || this.#outdated.has(key);
   }
 
-  /** Call this after `objectChanged`: its own change does not reinvoke a webhook. */
+  /** Records a call. Must follow `objectChanged`, or a webhook's own change would reinvoke it. */
   invoked(key: string, reinvocationPolicy: string): void {
     if (reinvocationPolicy === 'IfNeeded') this.#reinvocable.add(key);
   }

@@ -25,7 +25,7 @@ export interface ProbeOptions {
 /** The outcome of a check. */
 export interface ProbeResult {
   readonly availability: Availability;
-  /** For aggregated discovery; undefined if they could not be read. */
+  /** The backend's resources, for aggregated discovery; undefined if they could not be read. */
   readonly resources?: readonly JsonObject[] | undefined;
   readonly hasOpenapi?: boolean;
 }
@@ -33,7 +33,7 @@ export interface ProbeResult {
 export const SERVICES = { group: '', resource: 'services' };
 export const ENDPOINT_SLICES = { group: 'discovery.k8s.io', resource: 'endpointslices' };
 
-/** Each resolves the Service again, so one dead endpoint among several rarely fails the check. */
+/** Attempts per check. Each resolves the Service again, so one dead endpoint rarely fails it. */
 const ATTEMPTS = 5;
 
 /** The name of the Service that an EndpointSlice belongs to. */

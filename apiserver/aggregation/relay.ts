@@ -21,7 +21,7 @@ export function rejectUpgrade({ request }: RequestContext, backends: string): vo
   }
 }
 
-/** The pipeline's deadline ends with the response headers; this covers the body too. */
+/** A signal that ends a relay, body included. The pipeline's deadline ends with the headers. */
 export function lifetimeOf(
   { info, signal }: RequestContext,
   { watches, clock, limits }: RelayOptions,

@@ -19,7 +19,7 @@ export type FieldSet = JsonObject;
 /** A field that is in the set, with none below it. */
 export const MEMBER: FieldSet = {};
 
-/** The set without fields; at the root it looks like {@link MEMBER} elsewhere. */
+/** The empty set. It has the same JSON as {@link MEMBER}, but occurs only at the root. */
 export const NO_FIELDS: FieldSet = {};
 
 const self = '.';

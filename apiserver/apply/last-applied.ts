@@ -39,7 +39,7 @@ export function withLastApplied(object: JsonObject, configuration: JsonObject): 
   return isTooLong ? withAnnotation(object, undefined) : updated;
 }
 
-/** Annotations that are null are left out, but empty ones stay. */
+/** Removes the last-applied annotation. Drops `annotations` if it is null, but not if empty. */
 function withoutAnnotation(configuration: JsonObject): JsonObject {
   const metadata = objectAt(configuration, 'metadata');
   if (metadata['annotations'] !== null) return withAnnotation(configuration, undefined);

@@ -17,7 +17,7 @@ export function withoutNewerFields(type: MergeType, object: KubernetesObject): K
   return known(type, object) as KubernetesObject;
 }
 
-/** `object`, which replaces `stored`, with the newer fields of that and their owners. */
+/** Copies the newer fields of `stored`, and their owners, into the `object` that replaces it. */
 export function withNewerFields(
   type: MergeType,
   object: KubernetesObject,
@@ -62,7 +62,7 @@ function known({ list, map, scalar }: MergeType, value: Json): Json {
   return result;
 }
 
-/** A newer field stays for as long as what contains it does. */
+/** Puts the newer fields of `stored` back into `value`, wherever their parent still exists. */
 function restored(type: MergeType, value: Json | undefined, stored: Json): Json | undefined {
   const shown = known(type, stored);
   if (shown === stored) return value;

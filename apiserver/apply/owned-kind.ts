@@ -17,7 +17,7 @@ export interface VersionForm {
 
 /** A resource, seen through the subresource that a request writes. */
 export interface OwnedKind {
-  /** If the version no longer exists it throws, or is undefined to have its entries dropped. */
+  /** Looks up a version. For a removed one it throws, or returns undefined to drop its entries. */
   version(apiVersion: string): VersionForm | undefined;
   /** Whether an apply makes all of Kubernetes' conversions, and so fails if one of them does. */
   readonly convertsAsKubernetes?: boolean | undefined;

@@ -60,7 +60,7 @@ function changesFor(
   );
 }
 
-/** One version after the other. Only one that a CRD has to convert to makes the write wait. */
+/** Calls `changesIn` once per version of the owners, in turn. Waits only for a CRD's conversion. */
 function byVersion(
   kind: OwnedKind,
   owners: readonly Owner[],

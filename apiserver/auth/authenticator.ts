@@ -14,7 +14,7 @@ export type AuthenticationResult =
   | { readonly kind: 'rejected'; readonly reason?: string }
   | { readonly kind: 'notMine' };
 
-/** The answer of all but one authenticator to each request. */
+/** The shared result of an authenticator that does not recognise the credential. */
 export const NOT_MINE: Promise<AuthenticationResult> = Promise.resolve({ kind: 'notMine' });
 
 /** One authentication method, such as client certificates or bearer tokens. */

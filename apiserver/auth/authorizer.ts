@@ -55,7 +55,7 @@ export interface HeldRules {
 
 /** Decides whether requests are allowed. */
 export interface Authorizer {
-  /** `signal` is that of the request, if the check decides whether it is served at all. */
+  /** Pass the request's `signal` only for the check that decides whether the request is served. */
   authorize(
     attributes: AuthorizationAttributes,
     signal?: AbortSignal,

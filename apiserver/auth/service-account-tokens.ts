@@ -130,7 +130,6 @@ export class ServiceAccountTokens {
     return { keys };
   }
 
-  /** The algorithms of the keys. */
   get algorithms(): readonly string[] {
     return [...new Set([...this.#keys.accepted.values()].map(({ algorithm }) => algorithm))];
   }

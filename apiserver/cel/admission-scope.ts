@@ -97,7 +97,7 @@ export function admissionScope(environment: AdmissionEnvironment): Map<string, T
 
 const DECLARABLE = /^(bool|bytes|double|duration|int|null|string|timestamp|uint|list|map)$/;
 
-/** The type that a variable has for its users, given that of its expression. */
+/** The type that other expressions see for a variable, given the type of its own expression. */
 export function variableType({ name, of }: Type): Type {
   return DECLARABLE.test(name) ? typeNamed(name, ...of.map(variableType)) : dyn;
 }

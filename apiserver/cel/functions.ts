@@ -84,7 +84,7 @@ export function declaredOverloads(name: string): readonly Overload[] {
   return declared.get(name) ?? [];
 }
 
-/** What a call by name can reach at run time, where methods and functions are the same. */
+/** The overloads that a call can reach at run time, where methods and functions are the same. */
 export function allOverloads(name: string): readonly Overload[] {
   const other = name.startsWith('.') ? name.slice(1) : `.${name}`;
   return [...declaredOverloads(name), ...declaredOverloads(other), ...(undeclared.get(name) ?? [])];

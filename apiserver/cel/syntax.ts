@@ -129,7 +129,7 @@ export function failureText(expression: string, error: ExpressionError): string 
     : `compilation failed: ${errorText(expression, error)}`;
 }
 
-/** Each problem repeats its line, which can be the whole expression. */
+/** Bounds an error message, in which each problem repeats a line that can be the whole text. */
 const ERROR_TEXT_LENGTH_MAX = 100_000;
 
 /** k8s: each problem, with the line that it is in and a mark under its place. */
@@ -160,7 +160,7 @@ export interface Macro {
   readonly body: Node;
 }
 
-/** Names of macros, with the numbers of arguments behind the variables. */
+/** Names of macros, each with the numbers of arguments that may follow its variables. */
 const macros: ReadonlyMap<string, readonly number[]> = new Map([
   ['all', [1]],
   ['exists', [1]],

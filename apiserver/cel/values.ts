@@ -76,11 +76,11 @@ export interface Duration {
 export interface QuantityValue {
   readonly kind: 'quantity';
   readonly nanos: bigint;
-  /** Kubernetes holds digits and this power of ten, and some results depend on the split. */
+  /** The power of ten that Kubernetes stores beside the digits. Some results depend on it. */
   readonly scale: number;
-  /** Whether it holds the digits in an int64. */
+  /** Whether Kubernetes stores the digits in an int64. */
   readonly isCompact: boolean;
-  /** Whether `add` or `sub` returned it. */
+  /** Whether the quantity is a result of `add` or `sub`. */
   readonly isComputed: boolean;
 }
 
@@ -234,7 +234,7 @@ export function textCost(value: CelValue): number {
   return typeof value === 'string' || value instanceof Uint8Array ? value.length / 10 : 0;
 }
 
-/** A function that its signature protects from arguments of other types. */
+/** The code of a library function. It is called only with arguments that fit its signature. */
 export type Implementation = (...args: never[]) => CelValue;
 
 /** A function that counts its own work, which may exceed the size of its arguments. */

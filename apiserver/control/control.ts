@@ -54,7 +54,7 @@ export class Control implements Interceptor {
   readonly #routes: ControlRoute[];
   readonly #stopping = new AbortController();
   readonly #log: RequestLog;
-  /** Apart, so that a rollout does not push the requests of clients out. */
+  /** The controllers' requests, logged apart so that a rollout does not evict those of clients. */
   readonly #controllerLog: RequestLog;
   readonly #writes: WriteStats;
   readonly #authors: WriteAuthors;

@@ -101,7 +101,7 @@ export class RouteTable {
     }
   }
 
-  /** The pipeline has authorized the URL, but monitoring roles often allow every URL. */
+  /** Requires cluster-admin. Authorizing the URL is too weak: monitoring roles often allow all. */
   async #requireClusterAdmin(user: UserInfo, path: string): Promise<void> {
     const decision = await this.#authorizer.authorize({ user, verb: '*', target: ALL_RESOURCES });
     if (decision.isAllowed && user.name !== WELL_KNOWN.anonymousUser) return;

@@ -49,7 +49,7 @@ const RENEW_MS = 1_500;
 const LONE_DURATION_MS = 30_000;
 const LONE_RENEW_MS = 10_000;
 const CANDIDATE_MS = 500;
-/** A stale Lease costs a conflict or a needless takeover at worst. */
+/** Reads the Lease from the cache. A stale one costs a conflict or a needless takeover at worst. */
 const FROM_CACHE = { resourceVersion: '0' };
 
 /** One server's part in the election. */
@@ -159,7 +159,7 @@ export class Election {
     return this.#claim(body, this.#send(options));
   }
 
-  /** The Lease that `write` stores. In a full store, the claim itself, due for renewal. */
+  /** Returns the written Lease. If the store is full, returns `claim` and makes a renewal due. */
   async #claim(claim: KubernetesObject, write: Promise<Json>): Promise<KubernetesObject> {
     try {
       return (await write) as KubernetesObject;

@@ -106,7 +106,7 @@ function autoUpdateOf({ metadata }: KubernetesObject): boolean | undefined {
   return /^(0|f|F|false|False|FALSE)$/.test(text) ? false : undefined;
 }
 
-/** Without the annotation, a spec that has been edited is the administrator's. */
+/** The writes that restore a default object. Without the annotation, an edited spec is kept. */
 function restoring(client: Client, stored: Lister<Stored>, wanted: KubernetesObject): Write[] {
   const found = stored.get(wanted.metadata.name ?? '');
   if (found === undefined) return [() => client.create(stored.kind, wanted)];

@@ -33,7 +33,7 @@ const PROTECTED: readonly Kind[] = [CLAIMS, VOLUMES, CLASSES];
 
 /** The `storage-protection` controller. A key is a kind, a space and the object's key. */
 export function storageProtection({ client, lister }: ControllerContext): Controller {
-  /** The uid of an object that uses the key's. Unknown during a check: any change repeats that. */
+  /** By key, the uid of an object that uses it. Undefined in a check, so any change requeues. */
   const usedBy = new Map<string, string | undefined>();
   const watchKind = (kind: Kind): Watch =>
     watchChanges(kind, (previous, current) => {

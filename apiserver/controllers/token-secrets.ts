@@ -34,7 +34,7 @@ export function tokenSecrets(
     ({ object }) => object.metadata.name === 'kube-root-ca.crt',
   );
   const authority = textAt(certificates?.object, 'data', 'ca.crt');
-  /** The key of each such Secret's account. */
+  /** By the key of each token Secret, the key of its ServiceAccount. */
   const accounts = new Map<string, string>();
   return {
     observes: {

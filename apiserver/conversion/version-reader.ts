@@ -41,7 +41,7 @@ export interface Source {
  */
 export type SourceState = 'current' | 'deleted' | 'dryRun';
 
-/** An object as a source. */
+/** Pairs a stored object with the key under which its conversion is cached. */
 export function sourceOf(stored: StoredObject, state: SourceState = 'current'): Source {
   const key = state === 'dryRun' ? undefined : `${state}/${stored.resourceVersion}/${stored.path}`;
   return { stored, key };

@@ -51,7 +51,7 @@ export class IssuerKeys {
   readonly #closed = new AbortController();
   #keys = createLocalJWKSet({ keys: [] });
   #keysUrl: string | undefined;
-  /** Resolves with the reason if it fails. */
+  /** The fetch in flight. Resolves with the reason if it fails. */
   #fetching: Promise<string | undefined> | undefined;
   #lastFetchMs = -Infinity;
   #cancelRefresh: Cancel | undefined;

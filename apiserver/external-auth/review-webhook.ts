@@ -38,7 +38,7 @@ const RETRY_DELAYS_MS = [500, 750, 1125, 1688];
 const TRANSIENT_STATUSES: readonly unknown[] = [429, 500, 504];
 /** Each call holds a connection, and anyone can cause one with a made-up token. */
 const CALLS_MAX = 500;
-/** For calls under flow control. Its limits must be reached first, since only they are fair. */
+/** Replaces `CALLS_MAX` under flow control, whose own limits are fair and so must apply first. */
 const CONTROLLED_CALLS_MAX = 1_200;
 const CACHE_LIMITS = { max: 8_192, maxSize: 16 * 1024 * 1024 };
 

@@ -42,7 +42,7 @@ function change(context: OpenContext, needed: Change | undefined): void {
   context.warnings.add(`keelson accepts this request, but Kubernetes ${verdict}`);
 }
 
-/** What follows `/proxy/` belongs to the Pod. */
+/** Collapses doubled slashes in a path, except after `/proxy/`, where it belongs to the Pod. */
 function doubledSlashes({ path }: ApiRequest): Change | undefined {
   if (!path.includes('//') || !/^\/+apis?(\/|$)/.test(path)) return undefined;
   const [own = '', ...proxied] = path.split('/proxy/');
@@ -97,7 +97,7 @@ const contentType: Repair = (context, { verb }) => {
   return { headers: { ...headers, 'content-type': type }, verdict: 'rejects its Content-Type' };
 };
 
-/** Spares the usual clients a second negotiation. */
+/** The usual `Accept` headers, which need no repair and so skip a second negotiation. */
 const PLAIN_ACCEPT =
   /^(application\/vnd\.kubernetes\.protobuf, ?)?(application\/json|\*\/\*)(, ?\*\/\*)?$/;
 

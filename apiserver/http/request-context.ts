@@ -26,11 +26,11 @@ export interface RequestContext {
   readonly authorize: (verb: string) => Promise<void>;
   /** Aborted when the client is gone or the deadline has passed. */
   readonly signal: AbortSignal;
-  /** Whose share of the thread the request uses. */
+  /** The scheduler flow that the request's work is charged to. */
   readonly flow: Flow;
   /** For a watch: keeps its seat after the response has started. */
   readonly keepSeat: (() => KeptSeat) | undefined;
-  /** Tell the client how its request was classified, on failures too. */
+  /** Response headers that tell the client how its request was classified, on failures too. */
   readonly flowHeaders: Readonly<Record<string, string>> | undefined;
   /** Replaces the freshness that a get or list asked for, to inject a stale read. */
   readonly freshness: Freshness | undefined;

@@ -45,7 +45,7 @@ export function checkBuiltinRoute(
   checkNames(definition, info);
 }
 
-/** None if there is no such path. */
+/** The verbs that a built-in resource serves at a path; none if there is no such path. */
 function builtinVerbsAt(
   definition: ResourceDefinition,
   info: ResourceRequestInfo,

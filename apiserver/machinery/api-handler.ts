@@ -28,7 +28,7 @@ export interface ApiRequest {
   readonly signal: AbortSignal;
   /** Whether the sender also aborts `signal` on a 504, so that a deadline needs no other signal. */
   readonly abortsOnTimeout?: true;
-  /** Whose time one of the server's own requests uses. */
+  /** The scheduler flow to charge; set only on the server's own requests. */
   readonly flow?: Flow | undefined;
 }
 

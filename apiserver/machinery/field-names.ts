@@ -86,7 +86,7 @@ type Child<Value, Name> = string extends Name
     ? Value[Name & keyof Value]
     : never;
 
-/** A map key says nothing about its value, even if a field has the same name. */
+/** The names allowed below `Name`. Below a map key any is, even if a field has the key's name. */
 type Below<Name, Siblings> = string extends Siblings
   ? string
   : Name extends FieldName

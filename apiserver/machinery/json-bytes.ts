@@ -3,7 +3,7 @@
 export const QUOTE = 0x22;
 export const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
-/** Without bit 5, braces equal brackets. */
+/** Masking out bit 5 turns `{` and `}` into `[` and `]`, so one comparison finds both. */
 const [CASE_MASK, OPENING, CLOSING] = [~0x20, 0x5b, 0x5d];
 
 /** The offset after the value that begins at `start`. */

@@ -122,7 +122,7 @@ export function hidesAnnotations(type: {
   return FIELD_ANNOTATIONS.has(`${type.apiVersion}/${type.kind}`);
 }
 
-/** Kubernetes takes partial metadata from its internal types, which do not have them. */
+/** The metadata without {@link FIELD_ANNOTATIONS}, which Kubernetes' partial metadata lacks. */
 function unversionedMetadata({
   apiVersion = '',
   kind = '',

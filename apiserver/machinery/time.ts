@@ -7,7 +7,7 @@ const dayMs = 86_400_000;
 /** The calendar repeats after this many days, which are 400 years. */
 const eraDays = 146_097;
 
-/** A write asks for the present time more than once, and so do the other writes of its second. */
+/** Caches the last formatted second, which each write in that second needs more than once. */
 let lastFormatted = { second: NaN, text: '' };
 
 /** `2026-01-31T12:00:00Z` of milliseconds since 1970; fractions are cut off. */
@@ -155,7 +155,7 @@ function twoParts(large: number, largeUnit: string, small: number, smallUnit: st
   return `${String(large)}${largeUnit}${tail}`;
 }
 
-/** Whole eras are counted apart, because a long grace period exceeds the range of `Date`. */
+/** Formats days since 1970. Eras are counted apart: a long grace period exceeds `Date`'s range. */
 function dateText(days: number): string {
   const era = Math.floor(days / eraDays);
   // eslint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock

@@ -112,7 +112,7 @@ async function removeOrMark(
   }
 }
 
-/** The request that marks an object for cleanup never removes it. */
+/** Whether the request that marks an object also removes it. With a `cleanup`, it never does. */
 function isRemovedWhenMarked({ definition }: StoreParts, marked: KubernetesObject): boolean {
   return definition.strategy.cleanup === undefined && mayBeRemoved(definition, marked);
 }
@@ -137,7 +137,7 @@ async function removeMarked(
   }
 }
 
-/** Preconditions are checked here, because the store's error messages differ from k8s' (K39). */
+/** Passed to storage. This file checks preconditions itself, to give Kubernetes' messages (K39). */
 const NO_PRECONDITIONS: Preconditions = { uid: undefined, resourceVersion: undefined };
 
 /** Placeholder for an object that has disappeared: the next attempt responds with 404. */
@@ -195,7 +195,7 @@ function decider(
   };
 }
 
-/** Kubernetes does not admit a repeated deletion during a grace period or a namespace's cleanup. */
+/** Whether a grace period or a namespace's cleanup runs, so a repeated delete skips admission. */
 function isWindingDown({ definition }: StoreParts, object: KubernetesObject): boolean {
   if (specFinalizers(definition, object).length > 0) return true;
   return (object.metadata.deletionGracePeriodSeconds ?? 0) > 0;

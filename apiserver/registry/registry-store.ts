@@ -99,7 +99,7 @@ export class RegistryStore {
     return deleteCollection(this.#parts, list, request, context);
   }
 
-  /** Storage names its own group, which is not the request's for the Events of `events.k8s.io`. */
+  /** Puts the request's group into storage's errors. They differ for `events.k8s.io`. */
   #inOwnGroup<Result>(write: Promise<Result>): Promise<Result> {
     const { definition } = this;
     if (definition.storageGroup === undefined) return write;
@@ -113,7 +113,7 @@ export class RegistryStore {
     });
   }
 
-  /** The result of a write, which is in the hub version, in that of the request. */
+  /** Converts the result of a write from the hub version to the request's. */
   #served(stored: StoredObject): StoredObject {
     const conversion = builtinConversion(this.definition);
     if (conversion === undefined) return stored;

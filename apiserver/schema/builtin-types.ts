@@ -98,7 +98,7 @@ export interface BuiltinTypes {
   /** `1.36` */
   readonly kubernetesVersion: string;
   readonly gates: FeatureGates;
-  /** For a version before the default one: the types of that, in which objects are stored. */
+  /** The default version's types, in which objects are stored. Set only for an earlier version. */
   readonly stored: BuiltinTypes | undefined;
   readonly resources: readonly BuiltinResource[];
   readonly openapi: readonly BuiltinOpenapiDocument[];
@@ -126,7 +126,7 @@ export function loadBuiltinTypes(source: BuiltinTypesSource): BuiltinTypes {
   return typesOf(source, gates, gates.kubernetesVersion);
 }
 
-/** A file as another version has it, or without `version` as the default one has it. */
+/** The content of a generated file for `version`, or else for the default version. */
 function inVersion(file: unknown, version: KubernetesVersion | undefined): unknown {
   const { others, ...base } = file as JsonObject & { others: Record<string, JsonObject> };
   return version === undefined ? base : applyMergePatch(base, others[version] ?? {});
@@ -193,7 +193,7 @@ function typeNameOf(file: BuiltinMessagesFile, { apiVersion, kind }: TypeMeta): 
   );
 }
 
-/** Clients send it under the group version of what they delete. */
+/** The schema name of DeleteOptions, which clients send under the group version of their target. */
 const deleteOptions = 'io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions';
 
 function kindKey(kind: GroupVersionKind): string {

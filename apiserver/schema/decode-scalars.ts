@@ -94,7 +94,7 @@ function decodeTime(text: string, kind: 'time' | 'microTime'): string | null {
   throw new InvalidValue(timeProblem(text, kind === 'time' ? 'seconds' : 'micros'));
 }
 
-/** Past decoding, a `JsonNumber` is always an int64. */
+/** Turns each `JsonNumber` that is not an int64 into a double, so later code sees no other. */
 function withPlainNumbers(value: Json): Json {
   if (value instanceof JsonNumber) return isInt64(value) ? value : Number(value.text);
   if (isJsonArray(value)) return value.map(withPlainNumbers);

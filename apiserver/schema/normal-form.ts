@@ -91,7 +91,7 @@ function mapInForm(type: GoType, map: JsonObject, form: ObjectForm): Json {
   return draft ?? map;
 }
 
-/** Embedded JSON and bytes can be large, and have always been checked by decoding. */
+/** A scalar in canonical form, or null. Embedded JSON and bytes may be large: they are trusted. */
 function scalarInForm(type: ScalarType, value: Json): Json {
   if (type.kind === 'raw') return value;
   if (type.kind === 'bytes') return typeof value === 'string' ? withoutSpareBits(value) : null;

@@ -61,7 +61,7 @@ function schemaOfContent(content: JsonObject): JsonObject {
   return first === undefined ? {} : { schema: schemaOf(objectAt(first, 'schema')) };
 }
 
-/** Version 2 has the type of a parameter beside its name. */
+/** Converts a parameter to v2, which has its type beside its name and not in `schema`. */
 function parameter(item: JsonObject): JsonObject {
   return { ...withoutFields(item, 'schema'), ...objectAt(item, 'schema') };
 }
@@ -90,7 +90,7 @@ const SAME_IN_BOTH: ReadonlySet<string> = new Set([
 const KINDS = 'x-kubernetes-group-version-kind';
 const IS_OPEN = 'x-kubernetes-preserve-unknown-fields';
 
-/** kubectl would reject the unknown fields of a kind that lists any properties. */
+/** Converts a definition. An open kind loses its properties, or kubectl would reject others. */
 function definition(schema: JsonObject): JsonObject {
   if (!isTrueAt(schema, IS_OPEN) || schema[KINDS] === undefined) return schemaOf(schema);
   const selectable = 'x-kubernetes-selectable-fields';

@@ -21,7 +21,7 @@ import {
   type ValueTransformer,
 } from './value-transformer';
 
-/** How a value begins that another configuration could read: encrypted, protobuf or JSON. */
+/** The prefixes of values that another configuration could read: encrypted, protobuf or JSON. */
 const OBJECT_PREFIXES = ['k8s', '{'].map((prefix) => utf8(prefix));
 
 /** The key material for sealing and opening a value. */

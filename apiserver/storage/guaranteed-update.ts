@@ -39,8 +39,8 @@ async function read(resource: KvResource, path: string): Promise<Known> {
 }
 
 /**
- * Copies the cache's object, which its history keeps for minutes. What is parsed from that one
- * would survive until a full garbage collection, because young collections ignore weak references.
+ * Starts from a copy of the cache's object. The history keeps the original for minutes, so its
+ * parsed form would last until a full garbage collection: young ones ignore weak references.
  */
 function guessed(guess: EncodedObject): Known {
   return { current: guess.withRevision(guess.revision), isFresh: false };

@@ -70,7 +70,7 @@ export function isDecodeFailure(message: string): boolean {
   return message.includes(UNDECODABLE);
 }
 
-/** Whether it is also one that another encryption configuration may fix. */
+/** Whether a message is that of a decode failure which another encryption configuration may fix. */
 export function isDecryptFailure(message: string): boolean {
   return isDecodeFailure(message) && message.endsWith(UNDECRYPTABLE);
 }

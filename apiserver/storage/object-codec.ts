@@ -83,7 +83,7 @@ export class EncodedObject implements StoredObject {
     return [own.subarray(start, at), shared, own.subarray(at)];
   }
 
-  /** The JSON of its metadata, in the same way. */
+  /** The JSON of the metadata alone, in pieces, without joining a split object. */
   metadata(): readonly Uint8Array[] {
     const bytes = this.#bytes;
     const own = bytes instanceof Uint8Array ? bytes : bytes.own;

@@ -23,7 +23,6 @@ export class ObjectKeys {
     this.#prefixLength = utf8(this.prefix).length;
   }
 
-  /** The key of an object. */
   keyOf(path: string): Uint8Array {
     return Buffer.from(this.prefix + path);
   }

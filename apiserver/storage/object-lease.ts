@@ -20,7 +20,7 @@ const DEFAULT_LIMITS: ObjectLeaseLimits = {
 
 interface SharedLease {
   readonly leaseId: Promise<string>;
-  /** In wall time, which follows a cluster clock that is advanced or reset. */
+  /** When sharing began, in wall time, which follows a cluster clock that is advanced or reset. */
   readonly sharedFromMs: number;
   readonly sharedUntilMs: number;
   objects: number;

@@ -38,7 +38,7 @@ export function quotaExemptionOf(update: Replacement): QuotaExemption | undefine
   return isLease && nextBytes <= NOTE_BYTES_MAX ? 'upkeep' : undefined;
 }
 
-/** Only such a write is worth the move to format 3, which is final. */
+/** Whether a write advances a deletion. Only that is worth the move to format 3, which is final. */
 function advancesDeletion(previous: KubernetesObject, next: KubernetesObject): boolean {
   if (!isTerminating(next)) return false;
   const { deletionGracePeriodSeconds, finalizers = [] } = next.metadata;
@@ -57,7 +57,7 @@ function isTerminating({ metadata }: KubernetesObject): boolean {
   return metadata.deletionTimestamp !== undefined;
 }
 
-/** Counts what a deletion may wait for: finalizers, owner references, and blocking ones again. */
+/** Counts what a deletion may wait for: finalizers and owner references, blocking ones twice. */
 function holdsOf({ metadata }: KubernetesObject): number {
   const { finalizers = [], ownerReferences } = metadata;
   const owners = Array.isArray(ownerReferences) ? ownerReferences.filter(isJsonObject) : [];
@@ -73,7 +73,7 @@ function growsOnlyNotes(previous: KubernetesObject, next: KubernetesObject): boo
   );
 }
 
-/** The notes are where controllers report progress: status, managedFields and other metadata. */
+/** The sizes of the content, and of each note: the status, managedFields and other metadata. */
 function sizesOf({ status, metadata, ...content }: KubernetesObject): {
   readonly content: number;
   readonly notes: readonly number[];

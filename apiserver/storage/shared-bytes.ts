@@ -27,7 +27,7 @@ const end = Buffer.from('},"manager":');
 
 /** Below this the bookkeeping would cost as much as it saves. */
 const sharedBytesMin = 512;
-/** Most objects of a kind come from few templates. */
+/** The most shared parts that are remembered. Most objects of a kind come from few templates. */
 const placesMax = 1024;
 
 /** Restores the original bytes. */

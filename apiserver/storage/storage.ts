@@ -47,7 +47,7 @@ export interface ListRequest {
   /** The `continue` parameter as sent; undefined on the first page. */
   readonly continueToken: string | undefined;
   readonly trace?: ReadTrace;
-  /** Whose time the list uses; by default that of background work. */
+  /** The scheduler flow that the list is charged to; by default that of background work. */
   readonly flow?: Flow | undefined;
   readonly signal?: AbortSignal;
 }
@@ -71,7 +71,7 @@ export interface WatchRequest {
   /** When the caller will end the stream: a last bookmark comes 2 s before (K15). */
   readonly timeoutMs?: number;
   readonly trace?: ReadTrace;
-  /** Whose time the initial events use; by default that of background work. */
+  /** The scheduler flow that initial events are charged to; by default that of background work. */
   readonly flow?: Flow | undefined;
   /** Called when the consumer has taken the initial events, if any, and asks for more. */
   readonly afterInitialEvents?: (() => void) | undefined;
@@ -132,7 +132,7 @@ export interface PendingWrite extends Pick<ObservedWrite, 'resource' | 'path'> {
 /** Delays a write, or fails it by rejecting. Called again if the write then loses a race. */
 export type WriteGate = (write: PendingWrite) => Promise<void>;
 
-/** Time to live for objects that expire (events). */
+/** The options of a write. `ttlSeconds` is for objects that expire (events). */
 export interface WriteOptions {
   readonly ttlSeconds?: number;
   /** Go through all steps but write nothing (K51). */

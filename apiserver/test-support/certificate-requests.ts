@@ -14,7 +14,7 @@ export const MASTERS_REQUEST =
   '/z7LQiHDJIt3oAAwCgYIKoZIzj0EAwIDRwAwRAIgKq2ex8mU3cNh8KhITJm75iIkLFyiftBjHpOHLRWmPfICIHaX' +
   'jMZ/02NGonove2WlYUHSMK1ji9ZbmdjUicwBjz5q';
 
-/** The `spec.request` of such a request. */
+/** Wraps the base64 of a certificate request in PEM, encoded as `spec.request` takes it. */
 export function pemRequest(content: string): string {
   const type = 'CERTIFICATE REQUEST';
   return btoa(`-----BEGIN ${type}-----\n${content}\n-----END ${type}-----\n`);

@@ -9,7 +9,7 @@ import type { TestKv } from './etcd-test-kv';
 
 type Options = Partial<ApiServerOptions>;
 
-/** The segments of their keys. */
+/** The key segments under which the default objects are stored. */
 const SEGMENTS = [
   'apiregistration.k8s.io',
   'clusterrolebindings',
@@ -24,7 +24,7 @@ const SEGMENTS = [
 
 const kept = new Map<string | undefined, readonly ModelWrite[]>();
 
-/** Names what the objects depend on; undefined if the server must write its own. */
+/** A key for the options that the defaults depend on; undefined if they cannot be copied. */
 function variantOf(options: Options): string | undefined {
   const { kv, keyPrefix, encryption, bootstrap, kubernetesVersion, featureGates } = options;
   if ((kv ?? keyPrefix ?? encryption ?? bootstrap) !== undefined) return undefined;

@@ -101,7 +101,6 @@ const allowing: Authorizer = { authorize: () => Promise.resolve({ isAllowed: tru
 /** An open watch. */
 export interface TestWatch {
   readonly answer: ApiResponse;
-  /** The next event. */
   readonly next: () => Promise<TestDocument>;
   /** Whether the stream ends here, cleanly. */
   readonly ended: () => Promise<boolean>;

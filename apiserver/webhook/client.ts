@@ -37,7 +37,7 @@ interface Call {
 }
 
 interface Dependencies {
-  /** Without it every call fails. */
+  /** Sends the requests. If undefined, every call fails. */
   readonly https: HttpsClient | undefined;
   readonly services: Pick<ServiceResolver, 'resolve' | 'verify'>;
   readonly clock: Clock;

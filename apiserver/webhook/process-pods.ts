@@ -28,7 +28,7 @@ export function runsProcess(pods: ProcessPods, pod: Json | undefined): boolean {
   );
 }
 
-/** Whether a Service selects such Pods. Templates count, because a Pod may be about to appear. */
+/** Whether a Service selects Pods with a process. Templates count: a Pod may be about to appear. */
 export async function selectsProcesses(
   pods: ProcessPods,
   service: Json | undefined,

@@ -46,7 +46,7 @@ interface Snapshot {
 }
 
 const LEASE_MS = 200;
-/** For clocks that run at different rates, and timers that fire early. */
+/** Added to the wait for leases to expire, since clocks drift and timers may fire early. */
 const LEASE_MARGIN_MS = 10;
 const WATCH_RETRY_MS = 1_000;
 

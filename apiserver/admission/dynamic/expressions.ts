@@ -122,7 +122,7 @@ export class Expressions {
     return scope.set('variables', this.#lazyVariables(variables));
   }
 
-  /** A variable is evaluated when it is first used, and only then can it fail. */
+  /** The value of `variables`. Each is evaluated on first use, and only then can it fail. */
   #lazyVariables(variables: readonly JsonObject[]): CelMap {
     const texts = new Map(
       variables.map((each) => [textAt(each, 'name'), textAt(each, 'expression')]),
@@ -148,7 +148,7 @@ export class Expressions {
   }
 }
 
-/** Which names an expression may use was checked when it was written. */
+/** Declares every name: which ones an expression may use was checked when it was written. */
 const TYPES = admissionScope({ hasParams: true, hasPatchTypes: true }).set('variables', dyn);
 const COMPILED_MAX = 10_000;
 const caches = new WeakMap<FeatureGates, Map<string, CompiledExpression | Error>>();

@@ -83,8 +83,8 @@ export function dynamicPlugins(parts: AdmissionParts): Record<Name, AdmissionPlu
 const byRequest = new WeakMap<object, Promise<Configurations>>();
 
 /**
- * Undefined if the write is exempt from the plugin. A request asks once: on a slow store, a lease
- * would expire between any two of its plugins.
+ * The configurations for a write; undefined if it is exempt from the plugin. They are read once per
+ * request: on a slow store, the snapshot's lease would expire between any two of its plugins.
  */
 function configurationsFor(
   parts: AdmissionParts,

@@ -32,7 +32,7 @@ export class AdmissionRequest {
   readonly namespace: string;
   #object: KubernetesObject | undefined;
   #kind: GroupVersionKind;
-  /** By `apiVersion`. */
+  /** The new object in each version that it was converted to, by `apiVersion`. */
   readonly #objects = new Map<string, KubernetesObject>();
   readonly #oldObjects = new Map<string, KubernetesObject>();
   readonly #marshalled = new WeakMap<KubernetesObject, JsonObject>();

@@ -108,7 +108,7 @@ const hostPorts: Judge = (pod) => {
   return used(pod, (container) => portsOf(container).length > 0, { reason: 'hostPort', what });
 };
 
-/** `containers "a", "b" use …`. */
+/** The violation `containers "a", "b" use …`; undefined if no container satisfies `isUser`. */
 function used(
   pod: CheckedPod,
   isUser: (container: JsonObject) => boolean,

@@ -30,12 +30,12 @@ function judgesOf({ level, version }: Standard, server: KubernetesVersion): read
     .filter((judge) => judge !== undefined);
 }
 
-/** `hostPort, privileged`: for many pods at once. */
+/** Lists only the reasons, for a warning about many pods: `hostPort, privileged`. */
 export function reasonsText(violations: readonly Violation[]): string {
   return violations.map(({ reason }) => reason).join(', ');
 }
 
-/** `hostPort (container "a" uses hostPort 80), …`: for one pod. */
+/** Lists reasons and details, for one pod: `hostPort (container "a" uses hostPort 80), …`. */
 export function violationsText(violations: readonly Violation[]): string {
   return violations.map(({ reason, detail }) => `${reason} (${detail})`).join(', ');
 }

@@ -80,7 +80,7 @@ function merged(
   return mergeConfiguration(type, object, configuration);
 }
 
-/** Merging would replace these values whole, and silently drop what the user put there. */
+/** The paths of atomic maps and lists, which a merge would replace whole, losing user data. */
 function atomicPaths({ map, list }: MergeType, value: Json | undefined, path: string): string[] {
   if (map !== undefined && isJsonObject(value)) {
     const inner = Object.entries(value).flatMap(([name, field]) =>

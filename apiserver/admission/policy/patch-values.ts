@@ -20,7 +20,7 @@ export class JsonConverter {
     this.#patchType = patchType;
   }
 
-  /** Below a constructor, each other one must be named after its field path: `typePath`. */
+  /** `typePath` is the name that a constructor here must have: its field path, `Object.spec`. */
   convert(value: CelValue, typePath?: string): Json {
     this.#charge(typeof value === 'string' ? value.length + 2 : 2);
     // k8s merges the Go values of a configuration, and knows neither of these.

@@ -93,7 +93,7 @@ function subjectOf(spec: JsonObject): UserInfo {
   };
 }
 
-/** k8s names no kind in these errors. */
+/** Throws a 422 if there are errors. As in Kubernetes, it names no kind. */
 function reject(errors: readonly FieldError[]): void {
   if (errors.length > 0) {
     throw invalid(

@@ -13,7 +13,7 @@ export interface ReviewRequest {
   /** From the URL; empty unless the review is a subresource. */
   readonly name: string;
   readonly gates: FeatureGates;
-  /** Runs validating admission, for a token request: it completes the object first. */
+  /** Runs validating admission. A token request calls it once it has filled in its defaults. */
   readonly admit: (object: KubernetesObject) => Promise<void>;
 }
 

@@ -156,7 +156,7 @@ class Checker {
     return dyn;
   }
 
-  /** Items that do not fit make it `dyn`. Whether a literal may mix types is checked later. */
+  /** The type of a literal's items; `dyn` if they differ. Whether they may is checked later. */
   #commonType(nodes: readonly Node[], names: TypeScope): Type {
     let common: Type | undefined;
     for (const node of nodes) {

@@ -34,7 +34,7 @@ function columnsOf(node: Node): readonly (readonly Node[])[] {
   return [node.args.map(([key]) => key), node.args.map(([, value]) => value)];
 }
 
-/** `dyn` counts as a type of its own here. */
+/** The problem of a literal whose items differ in type. `dyn` counts as a type of its own. */
 function mixedTypes(items: readonly Node[], typeOf: TypeOf): readonly Problem[] {
   const [first] = items;
   const mismatch = (wanted: string, node: Node): readonly Problem[] => [

@@ -35,7 +35,7 @@ function saysNoMore(a: Type, b: Type): boolean {
 /** The type variables of one expression. */
 export class Unifier {
   readonly #bindings = new Map<string, Type>();
-  /** The earlier bindings of what the current attempt has changed. */
+  /** The previous bindings of the variables that the current unification changed, to undo it. */
   readonly #trail: (readonly [name: string, earlier: Type | undefined])[] = [];
   #variableCount = 0;
   #steps = 0;

@@ -45,7 +45,7 @@ const loops: Readonly<Record<string, { readonly once: number; readonly each: num
 class Estimator {
   readonly #expression: CheckedExpression;
   readonly #self: Type;
-  /** If false, only the schema and the results of functions give a value its size. */
+  /** Whether sizes follow computed values. If false, only the schema and functions give sizes. */
   readonly #tracksSizes: boolean;
 
   constructor(expression: CheckedExpression, self: Type, tracksSizes: boolean) {

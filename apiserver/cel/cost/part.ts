@@ -17,7 +17,7 @@ export interface Part {
   readonly place?: Type | undefined;
 }
 
-/** A place that the schema does not have. */
+/** The `place` of a value that the schema does not describe. */
 export const nowhere: Type = { name: '', of: [] };
 
 /** The size that a schema allows. */

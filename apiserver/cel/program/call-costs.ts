@@ -61,7 +61,7 @@ function contained(isNetwork: boolean): RunCost {
     (typeof other === 'string' ? scan(sizeOf(other)) : 0);
 }
 
-/** The lengths of the patterns that Kubernetes charges for; 30 for the others. */
+/** By format, the pattern length that Kubernetes charges for validating; 30 if not listed. */
 const FORMAT_PATTERN_LENGTHS: Readonly<Record<string, number>> = {
   dns1123Subdomain: 60,
   dns1123SubdomainPrefix: 60,

@@ -12,13 +12,13 @@ import {
   type Spend,
 } from '../values';
 
-/** cel-go leaves these to their first operand, whatever the checker has found. */
+/** Functions that cel-go dispatches on their first operand at run time, whatever was checked. */
 const DYNAMIC = /^(_.*_|[-!]_|\.?(size|matches)|\.(contains|startsWith|endsWith|sort|flatten))$/;
 
 /** Functions whose time hardly depends on the size of their arguments. */
 const GLANCES = /^(\.?size|\.first|\.last|dyn|type|optional\.of.*|\.(starts|ends)With)$/;
 
-/** Returns a function that calls `name`. A single overload that the checker found is binding. */
+/** Returns a function that calls `name`. A sole checked overload is final, unless `DYNAMIC`. */
 export function dispatcher(
   name: string,
   checked: readonly Overload[],

@@ -34,7 +34,7 @@ const CONVERSIONS = /^(bool|bytes|double|duration|dyn|int|string|timestamp|type|
 const PATTERN_FUNCTIONS = /^(\.?matches|\.find|\.findAll)$/;
 const HASHED_KINDS = ['bool', 'double', 'int', 'string', 'uint'];
 
-/** The function of an expression, and the first of its constant parts that is sure to fail. */
+/** Plans an expression. `failure` is the error of its first constant part that is sure to fail. */
 export function planExpression(
   expression: CheckedExpression,
   gates: FeatureGates,
@@ -261,7 +261,7 @@ function choice(condition: Plan, whenTrue: Plan, whenFalse: Plan): Plan {
   return { run, resolve: run };
 }
 
-/** One side that decides is enough, even if the other fails; the first failure is reported. */
+/** Plans `&&` or `||`. A `decisive` operand hides the other's error; else the first is thrown. */
 function logical(left: Plan, right: Plan, decisive: boolean): Plan {
   const run: Step = (frame) => {
     const first = attempt(left.run, frame);

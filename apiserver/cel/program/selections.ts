@@ -104,7 +104,7 @@ function follow(start: CelValue, links: readonly Link[], isTest: boolean, frame:
   return isOptional ? optionalOf(value) : value;
 }
 
-/** The value of a name or a branch. cel-go unwraps an optional there too, and wraps it again. */
+/** Unwraps an optional and wraps it again, as cel-go does for the value of a name or a branch. */
 export function rewrapped(value: CelValue): CelValue {
   if (!isKind(value, 'optional') || value.value === undefined) return value;
   return optionalOf(unwrapped(value.value));

@@ -74,7 +74,7 @@ export class FaultSet {
     throw controlNotFound(`fault ${quoted(id)} not found: it may have been removed or reset`);
   }
 
-  /** The requests that it holds or delays proceed. */
+  /** Removes a fault, and lets the requests that it holds or delays proceed. */
   remove(fault: Fault): void {
     this.#faults = this.#faults.filter((each) => each !== fault);
     fault.remove();

@@ -18,7 +18,7 @@ export interface FaultStatus {
   readonly id: string;
   readonly spec: FaultSpec;
   readonly fired: number;
-  /** Has several entries for `chaos`. */
+  /** How often each action fired. Only `chaos` has several. */
   readonly firedByAction: Readonly<Record<string, number>>;
   /** Oldest first. */
   readonly held: readonly HeldRequest[];

@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<number, string>> = {
   504: 'Timeout',
 };
 
-/** Clients also match on the messages of these. */
+/** Builders of Kubernetes' own errors, by reason. Clients match on their messages too. */
 const STANDARD_ERRORS = new Map([
   ['AlreadyExists', alreadyExists],
   ['Conflict', objectModified],

@@ -87,7 +87,7 @@ export class FaultedRequest {
     };
   }
 
-  /** The result fills with the changes that the request stores. */
+  /** Returns a list to which each change that the request stores will be added. */
   #collectWrites(): readonly ObservedWrite[] {
     const writes: ObservedWrite[] = [];
     const { observeWrite } = this.#context;
@@ -183,7 +183,7 @@ export class FaultedRequest {
     return isWrite && status < 300 && !this.#context.request.query.has('dryRun');
   }
 
-  /** Only a caller without a socket sees the Status. */
+  /** Resets the connection and throws a 503, which only a caller without a socket sees. */
   #resetConnection(): never {
     this.#context.request.resetConnection?.();
     const message = 'a fault reset the connection';

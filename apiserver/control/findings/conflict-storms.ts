@@ -10,7 +10,7 @@ import type { SeenWrite } from './write-effects';
 export class ConflictStorms implements Detector {
   readonly #bursts = new Bursts(STORM.windowMs);
 
-  /** A controller with a cache loses about one race per write that succeeds. */
+  /** Forgives one conflict: a controller with a cache loses about one race per successful write. */
   onWrite({ sighting, isOwn }: SeenWrite): void {
     if (!isOwn) this.#bursts.forgive(sightingKey(sighting));
   }
@@ -42,7 +42,7 @@ export class ConflictStorms implements Detector {
   }
 }
 
-/** Only the conflict of an apply has causes. */
+/** The field that a conflict is about. Only the conflict of an apply names one, in its causes. */
 function fieldOf({ status, message }: ApiError): string {
   const owned = status.details?.causes?.[0]?.field;
   if (owned !== undefined) return clipped(owned.replace(/^\./, ''));

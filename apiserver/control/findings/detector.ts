@@ -17,7 +17,7 @@ export interface DetectorScope {
 /** A response to a client, unless it is an injected failure. */
 export interface SeenResponse {
   readonly context: RequestContext;
-  /** A function, since most responses concern no detector. */
+  /** Describes the request. Computed on demand, since most responses concern no detector. */
   readonly sighting: () => Sighting;
   /** Why RBAC denied the request. */
   readonly denial: string | undefined;

@@ -7,7 +7,7 @@ import type { FieldChange } from './changed-fields';
 /** RFC 3339, and what Go's `Time.String` and Python's `str(datetime)` print. */
 const DATE_TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d{1,9})?| m=\+\d{1,9}\.\d{9}/g;
 
-/** Seconds since 1970, or a thousandth, millionth or billionth of them. */
+/** A Unix time in seconds, milliseconds, microseconds or nanoseconds. */
 const EPOCH_TIME = /\b(\d{10})(\d{3}){0,3}(\.\d{1,9})?\b/g;
 
 /** A number further from the present is not taken for a time. */

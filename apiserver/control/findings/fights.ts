@@ -10,7 +10,7 @@ import { textOf, type SeenWrite } from './write-effects';
 const WINDOW_MS = 60_000;
 const REVERTS_MIN = 8;
 
-/** A test may tamper with a field several times, to see the operator restore it. */
+/** The fewest reverts in a fight with a tool like kubectl: tests tamper with fields on purpose. */
 const REVERTS_WITH_TOOL_MIN = 40;
 const TOOL = /^(kubectl($|-)|helm$|keelson-testing$)/;
 

@@ -16,7 +16,7 @@ interface LastChange {
 /** A change that restored the value from before the previous one. */
 export interface Revert {
   readonly change: DigestedChange;
-  /** Made the previous change. */
+  /** The client that made the previous change. */
   readonly other: FindingClient;
   /** Whether the previous change was a revert too. */
   readonly isMutual: boolean;

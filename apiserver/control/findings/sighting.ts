@@ -23,7 +23,7 @@ export function isBusyByDesign({ info }: RequestContext): boolean {
   return info.kind === 'resource' && BUSY_RESOURCES.includes(groupResourceName(info));
 }
 
-/** The target is the object that `write` names, or else that of the request. */
+/** Describes a request. The target is the object that `write` names, or else the request's. */
 export function sightingOf(
   context: RequestContext,
   timeMs: number,

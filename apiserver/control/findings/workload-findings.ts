@@ -41,7 +41,7 @@ export const SETTLE_MS = 3000;
 
 const MESSAGE_LENGTH_MAX = 1024;
 
-/** Keeps nothing between reads, so a finding goes away with its cause. */
+/** Computes the findings about workloads on each read, so a finding goes away with its cause. */
 export class WorkloadFindings {
   readonly #dependencies: ControlDependencies;
   readonly #simulation: WorkloadJudge | undefined;

@@ -43,7 +43,7 @@ const HEARTBEAT_MS = 5000;
 const LAG_CHECK_MS = 2000;
 const LAG_REVISIONS_MAX = 2000;
 
-/** Iterate once. Nothing runs before that. */
+/** The lines of one change stream. It starts when it is iterated, which may happen only once. */
 export class ChangeStream implements AsyncIterable<ChangeLine> {
   readonly #options: ChangeStreamOptions;
   readonly #backlog = new ChangeBacklog();

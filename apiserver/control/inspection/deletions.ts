@@ -18,7 +18,7 @@ interface Scanned extends Span {
 
 const KEYS_MAX = 64;
 
-/** A page that polls one object's history scans each revision once. */
+/** Caches the deletions found per key, so that polling a history scans each revision once. */
 export class Deletions {
   readonly #scanned = new LRUCache<string, Scanned>({ max: KEYS_MAX });
 
@@ -39,7 +39,7 @@ export class Deletions {
   }
 }
 
-/** Usually reaches beyond the span: a watch reports progress only once it has caught up. */
+/** Finds a key's deletions in a span, and usually beyond: a watch reports progress at its end. */
 async function scanLog(
   { resource, path }: Location,
   span: Span,

@@ -7,7 +7,7 @@ import type { JsonObject } from '../../machinery/object';
 import { stringifyYaml } from '../../machinery/yaml';
 import type { InspectedObject, ObjectPair } from './contract';
 
-/** The search is quadratic in this. A larger change is shown as a replacement of all lines. */
+/** Bounds the quadratic diff search. A larger change is shown as a replacement of all lines. */
 const CHANGED_LINES_MAX = 400;
 
 /** Unified hunks, without the two fields that change on every write; empty if nothing else did. */

@@ -117,7 +117,7 @@ async function* follow(
   }
 }
 
-/** The timeout is reported without them if the store is slow or fails. */
+/** The workloads that are not Ready, to explain a timeout; none if the store is slow or fails. */
 async function notReady(
   { clock, workloads }: FollowDependencies,
   client: AbortSignal,

@@ -35,7 +35,7 @@ export interface RoleOptions {
   readonly clusterWide: boolean;
 }
 
-/** Bound to every authenticated user. */
+/** The default roles that every authenticated user has, whose rules need not be generated. */
 const PUBLIC_ROLES = ['system:basic-user', 'system:discovery', 'system:public-info-viewer'];
 
 /** A role and its binding for the cluster scope and for each namespace that needs one, sorted. */

@@ -29,7 +29,7 @@ interface Use {
   readonly user: string;
   readonly isAllowed: boolean;
   readonly permission: Permission;
-  /** The last one in which it occurred. */
+  /** The last generation in which the permission was used. */
   generation: number;
 }
 

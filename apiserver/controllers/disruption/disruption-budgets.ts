@@ -24,7 +24,7 @@ const SCALED: ReadonlySet<string> = new Set([
   'replicasets.apps',
   'statefulsets.apps',
 ]);
-/** A reconcile matches all pods of a namespace. In a large cluster, changes share one. */
+/** In a cluster with many pods, changes are batched, since a reconcile scans a whole namespace. */
 const [BATCH_MS, BATCH_PODS_MIN] = [100, 500];
 /** Clients can write any eviction time, and one far ahead would overflow a timer. */
 const RECHECK_MS_MAX = 2 * 60_000;

@@ -42,7 +42,7 @@ export async function expectedScale(pods: readonly Pod[], lookup: Lookup): Promi
   return { kind: 'found', replicas, uids: [...visited.keys(), ...counted] };
 }
 
-/** During a rollout a Deployment has several ReplicaSets; its own replicas are what counts. */
+/** The Deployment of a ReplicaSet, which has several during a rollout; otherwise `owner`. */
 async function workloadOf(owner: OwnerReference, lookup: Lookup): Promise<OwnerReference> {
   if (owner.kind !== 'ReplicaSet') return owner;
   const replicaSet = await readOwner(owner, '', lookup);

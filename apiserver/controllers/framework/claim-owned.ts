@@ -47,7 +47,7 @@ export async function claimOwned<T extends StoredObject>(
   return controlled().filter(isSelected);
 }
 
-/** A cached owner may have been deleted with `orphan`, and would take its dependents with it. */
+/** Throws if the cached owner has been deleted: objects that it adopted would be collected. */
 async function checkCanAdopt(client: Client, owner: StoredObject): Promise<void> {
   const kind = kindOf(owner.apiVersion, owner.kind, `${owner.kind.toLowerCase()}s`);
   const { metadata } = (await client.get(kind, keyOf(owner))) ?? {};

@@ -84,7 +84,7 @@ const INFORMER_LEVEL: Level = { name: 'informers', weight: 40, isOwn: true };
 const PAGE_SIZE = 128;
 /** The kinds without a lister include those whose objects can have a megabyte each. */
 const UNCACHED_PAGE_SIZE = 64;
-/** A watch that ends costs a list if the resource was busy meanwhile. */
+/** The timeout of a watch. It is long, because restarting one on a busy resource costs a list. */
 const WATCH_SECONDS = 24 * 60 * 60;
 const RETRY_MS = 100;
 const CONTROLLER = 'informers';
@@ -148,7 +148,7 @@ export class Informer {
     return position !== undefined && this.#beforeFailure(this.whenAt(ANY_KEY, position));
   }
 
-  /** Whether a wait ends before the next failure. */
+  /** Resolves with true when `wait` does, or with false if a list or watch fails first. */
   #beforeFailure(wait: Promise<void>): Promise<boolean> {
     return new Promise((resolve) => {
       const fail = (): void => resolve(false);

@@ -62,7 +62,7 @@ export class Informers {
     await Promise.all(needed.map(([, { informer }]) => informer.whenListed));
   }
 
-  /** Waits for them to show what was stored by a resourceVersion. Returns those that cannot. */
+  /** Waits for the selected resources to reach a resourceVersion. Returns those that cannot. */
   async catchUp(
     isNeeded: (resource: ResourceDefinition) => boolean,
     resourceVersion: string,

@@ -16,7 +16,7 @@ export interface Lister<T extends StoredObject> {
   ownedBy(uid: string): T[];
   /** The objects of a namespace that have no controller. */
   orphansIn(namespace: string | undefined): T[];
-  /** By `spec.nodeName`. The empty name gives those that are not scheduled. */
+  /** The objects with this `spec.nodeName`. The empty name gives those that are not scheduled. */
   onNode(nodeName: string): T[];
   /**
    * Returns the lookup function of an index. All controllers share one index per name. Call it

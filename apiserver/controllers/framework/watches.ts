@@ -11,7 +11,7 @@ export interface Watch {
   keysOf(previous: StoredObject | undefined, current: StoredObject | undefined): Iterable<string>;
 }
 
-/** Sees both states of a change. A creation has no previous state, and a deletion no current. */
+/** Queues the keys that `keysOf` returns for a change. A state that does not exist is undefined. */
 export function watchChanges<T extends StoredObject>(
   kind: Kind<T>,
   keysOf: (previous: T | undefined, current: T | undefined) => Iterable<string>,

@@ -46,7 +46,7 @@ export interface WorkLimits {
 
 const RETRY_MS_MIN = 5;
 const RETRY_MS_MAX = 5_000;
-/** A rejection often heals, as when a ServiceAccount is applied after its Deployment. */
+/** How long API errors are logged only at debug level, since a later apply often cures them. */
 export const QUIET_MS = 10_000;
 const RACE_REASONS: readonly string[] = ['Conflict', 'NotFound', 'AlreadyExists'];
 

@@ -256,7 +256,7 @@ export class GarbageCollector implements Controller, Observer {
     return 'absent';
   }
 
-  /** Only the first dependent with a reference was queued. If it is invalid, all must be. */
+  /** Queues all dependents of an owner, when the one that checks it for all cannot confirm it. */
   #recheck(owner: OwnerReference, namespace: string): void {
     if (!this.#graph.uncheck(owner, namespace)) return;
     for (const { uid } of this.#graph.dependentsOf(owner.uid)) this.#queue.add(uid);

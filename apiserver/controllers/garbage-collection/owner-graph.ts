@@ -27,7 +27,7 @@ export interface GraphNode {
 /** The state of a referenced owner. */
 interface Owner {
   readonly dependents: Set<GraphNode>;
-  /** By form of reference to it (see `formOf`): the check that one dependent makes for all. */
+  /** The state of the check that one dependent makes for all, by the `formOf` of its reference. */
   readonly checks: Map<string, 'pending' | 'done'>;
   /**
    * The owner's namespace once it is seen deleted; empty for cluster scope. Uids are not reused.
@@ -55,7 +55,6 @@ export class OwnerGraph {
     return this.#nodes.get(uid);
   }
 
-  /** All objects of the graph. */
   nodes(): IterableIterator<GraphNode> {
     return this.#nodes.values();
   }
@@ -142,7 +141,7 @@ export class OwnerGraph {
   }
 }
 
-/** A reference can name an existing uid and yet lead nowhere, as from another namespace. */
+/** A key for how a reference names its owner. With a valid uid, it may still lead nowhere. */
 function formOf({ apiVersion, kind, name }: OwnerReference, namespace: string): string {
   return [apiVersion, kind, namespace, name].join('/');
 }

@@ -119,7 +119,7 @@ export class CustomVersions implements ResourceVersions {
   }
 }
 
-/** Kubernetes converts the stored value, which has no resourceVersion. */
+/** Removes the resourceVersion, because Kubernetes converts the stored value, which has none. */
 function asStored(object: KubernetesObject): KubernetesObject {
   return withMetadata(object, { resourceVersion: undefined });
 }

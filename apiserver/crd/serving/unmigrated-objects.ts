@@ -30,7 +30,7 @@ export class UnmigratedObjects {
     this.#logger = logger;
   }
 
-  /** Warns of them, or as Kubernetes fails a client's request that needs the watch cache. */
+  /** Warns of an unmigrated object, or fails a request that needs the watch cache, as k8s does. */
   async check(context: ResourceRequestContext, caller: 'client' | 'controller'): Promise<void> {
     // The request meets a failure of storage itself, if it is affected.
     const found = await this.#first(context).catch(ignoreApiError);
@@ -70,7 +70,7 @@ export class UnmigratedObjects {
     return undefined;
   }
 
-  /** Later requests share the search, so it does not end with the one whose time it uses. */
+  /** Finds the unmigrated objects. It takes no signal, because later requests share the search. */
   async #search(flow: Flow): Promise<Set<string>> {
     const paths = new Set<string>();
     let continueToken: string | undefined;

@@ -36,7 +36,7 @@ export const EXTENSION_CHANGES = {
   CrdFormatWarnings: '1.34',
   /** `k8s-short-name` and `k8s-long-name` are enforced. */
   CrdNameFormats: '1.35',
-  /** The defaults of a schema must have them, a version earlier. */
+  /** `k8s-short-name` and `k8s-long-name` are enforced in the defaults of a schema. */
   CrdNameFormatsInDefaults: '1.34',
   /** `int32` is enforced, and the formats of all types get warnings. */
   CrdNumberFormats: '1.36',

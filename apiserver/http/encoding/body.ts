@@ -92,7 +92,7 @@ export async function readWrite(
   return { body: decodeObject(context, parsed, { fieldValidation, ...type }), options };
 }
 
-/** Bodies arrive after the turns of their requests, so their work needs another turn. */
+/** Reads the body, then waits for another scheduler turn, since it arrives after the request's. */
 export async function readBytes(context: RequestContext, bytesMax: number): Promise<Uint8Array> {
   const bytes = await context.request.readBody(bytesMax);
   const turn = bytes.length === 0 ? undefined : context.flow.turn(context.signal);
@@ -216,7 +216,7 @@ export function checkKind(value: JsonObject, { kind, custom }: BodyType): void {
   }
 }
 
-/** Empty managedFields reset the managers (K54). `[{}]` does too, and survives normalization. */
+/** Turns empty managedFields into `[{}]`, the reset (K54) that survives normalization. */
 function forgottenOwners({ metadata }: JsonObject): { readonly managedFields?: Json } {
   const managedFields = isJsonObject(metadata) ? metadata['managedFields'] : undefined;
   return isJsonArray(managedFields) && managedFields.length === 0 ? { managedFields: [{}] } : {};

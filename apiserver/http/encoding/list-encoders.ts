@@ -20,7 +20,7 @@ export interface ListDocument {
   readonly itemPrefix?: string;
   /** The compact JSON of one item, in pieces so that stored bytes are not copied. */
   readonly itemJson: (item: StoredObject) => readonly Uint8Array[];
-  /** Set if an item has nothing but metadata: the JSON of that. */
+  /** Returns the JSON of an item's metadata. Set only if the items have nothing else. */
   readonly metadataJson?: (item: StoredObject) => readonly Uint8Array[];
 }
 

@@ -17,9 +17,9 @@ import { isPretty, type Representation } from './negotiate';
 
 /** Approximate chunk size. Batching avoids one socket write per object. */
 const CHUNK_BYTES = 64 * 1024;
-/** The first is kept, one is being written, and one waits in the socket's queue. */
+/** Chunks in memory per stream: the first, the one being written, and one in the socket's queue. */
 const CHUNKS_HELD = 3;
-/** Measuring an object takes less time than a look at the clock. */
+/** Objects measured between two yields. Measuring one costs less than reading the clock. */
 const SIZES_PER_STEP = 1024;
 
 /** Responds with a list in the negotiated media type. */
@@ -82,7 +82,7 @@ class Chunks {
     this.#items = items;
   }
 
-  /** Meaningful after the first chunk. */
+  /** Whether all items have been encoded. Meaningful only after the first chunk. */
   get isOver(): boolean {
     return this.#index === this.#items.length;
   }
@@ -104,7 +104,7 @@ class Chunks {
   }
 }
 
-/** A consumer that stops asks for no further chunk, so no signal is needed. */
+/** Yields the chunks on demand. It needs no signal: a consumer that stops asks for no more. */
 async function* streamOf(
   first: Uint8Array,
   chunks: Chunks,

@@ -37,7 +37,7 @@ export const PLAIN: Servable = { table: false, partial: false, yaml: true };
 /** For objects, lists and watches. */
 export const ALL_FORMS: Servable = { table: true, partial: true, yaml: true };
 
-/** For what a resource returns and cannot print, such as a review. */
+/** For responses that have no Table form, such as a review. */
 export const WITHOUT_TABLE: Servable = { ...ALL_FORMS, table: false };
 
 /** The default representation when nothing was negotiated. */

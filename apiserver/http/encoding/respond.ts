@@ -98,7 +98,7 @@ export function documentResponse(
   return bytesResponse(context, representation, { status, json: encodeJson(document) });
 }
 
-/** A request can fail before the pipeline has given it a context. */
+/** What a Status response needs. A request can fail before it has a whole context. */
 type StatusContext = Pick<RequestContext, 'request'> & Partial<Pick<RequestContext, 'types'>>;
 
 /** A Status, in the negotiated media type or indented JSON if none fits (K39). */

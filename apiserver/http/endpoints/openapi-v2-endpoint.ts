@@ -20,7 +20,7 @@ const askedProtobuf = /application\/com\.github\.proto-openapi\.spec\.v2[.@]v1\.
 
 type MediaType = 'application/json' | typeof protobufType;
 
-/** The members of each object, in JSON. */
+/** The `paths` and `definitions` of a part, each as JSON without its braces. */
 type EncodedPart = Readonly<Record<keyof OpenapiV2Part, Uint8Array>>;
 
 export interface OpenapiV2Options {
@@ -87,7 +87,7 @@ class OpenapiV2 {
       : joinJson(builtin, parts);
   }
 
-  /** A group version can have many CRDs, so each path and each definition is a step. */
+  /** Encodes a document as protobuf, yielding at each path and definition: there can be many. */
   *#encode(document: CustomOpenapiDocument): Work<Uint8Array> {
     const known = this.#encoded.get(document);
     if (known !== undefined) return known;

@@ -18,7 +18,7 @@ export interface ClassifierParts {
   readonly runBeside: (loop: (signal: AbortSignal) => Promise<void>) => void;
 }
 
-/** A default object applies until it is found stored, so a starting server has them all. */
+/** Finds a request's FlowSchema. Each default object applies until its stored copy is seen. */
 export class Classifier {
   readonly #parts: ClassifierParts;
   readonly #onChange: (configuration: FlowConfiguration) => void;

@@ -16,7 +16,7 @@ import type { LevelLimits } from './seats';
 const EXEMPT_WEIGHT_MIN = 100;
 /** Stands for no limit, and keeps the arithmetic finite. */
 const SEATS_MAX = 1e9;
-/** One flow can then hold 8/9 of a level's seats. */
+/** See `flowSeatsPerFreeSeat`. With 8, one flow can hold 8/9 of a level's seats. */
 const FLOW_SEATS_PER_FREE_SEAT = 8;
 /** The levels of the Nodes' Leases and status, and of the Leases of the control plane's leaders. */
 const RENEWING_LEVELS = new Set(['node-high', 'leader-election']);
@@ -48,7 +48,7 @@ export interface FlowSchema {
   readonly headers: Readonly<Record<string, string>> | undefined;
 }
 
-/** What one server goes by. */
+/** The priority levels and flow schemas that are in force on one server. */
 export interface FlowConfiguration {
   readonly levels: readonly PriorityLevel[];
   /** In the order in which they are tried. */
@@ -63,7 +63,7 @@ export interface FlowObjects {
   readonly schemas: readonly KubernetesObject[];
 }
 
-/** The fixed specs apply whatever is stored, so administrators are never locked out. */
+/** Builds the configuration. Mandatory objects keep their fixed specs, so admins keep access. */
 export function flowConfiguration(
   objects: FlowObjects,
   limits: ApiServerLimits,
@@ -176,7 +176,7 @@ function defaultQueue(limits: ApiServerLimits): NonNullable<LevelLimits['queue']
   };
 }
 
-/** Each flow has a queue of its own, as long as the hand that Kubernetes would deal it. */
+/** A level's queue limits. A flow's one queue is as long as `handSize` queues in Kubernetes. */
 function queueOf(spec: JsonObject, limits: ApiServerLimits): LevelLimits['queue'] {
   if (textAt(spec, 'limitResponse', 'type') !== 'Queue') return undefined;
   const queuing = objectAt(spec, 'limitResponse', 'queuing');

@@ -53,8 +53,8 @@ const KIND_LIMITS: readonly (keyof ApiServerLimits)[] = [
 const EXCESS_READS_MAX = 20_000;
 
 /**
- * What a seated request needs under overload, for its turns and the store: this long, or this part
- * of a short timeout. Until then it waits, since a rejection costs half a write, and is retried.
+ * The time that a queued request keeps for executing: `share` of its timeout, at most `msMax`. It
+ * waits for a seat until only that is left, since a rejection costs half a write, and is retried.
  */
 const FINISH = { msMax: 1_500, share: 0.3 } as const;
 

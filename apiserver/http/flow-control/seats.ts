@@ -30,11 +30,11 @@ export interface LevelLimits {
   readonly nominalSeats: number;
   /** The nominal seats that it does not lend. */
   readonly reservedSeats: number;
-  /** With all that it may borrow. */
+  /** The most seats that the level may hold, including borrowed ones. */
   readonly seatsMax: number;
-  /** Otherwise it holds at most twice its nominal seats, or twice its recent demand. */
+  /** If false, the level holds at most twice its nominal seats, or twice its recent demand. */
   readonly borrowsAtOnce: boolean;
-  /** Without one, a request that finds no seat is rejected. */
+  /** Undefined if a request that finds no seat is rejected at once. */
   readonly queue: QueueLimits | undefined;
 }
 
@@ -78,7 +78,7 @@ interface Flow {
   seats: number;
   /** In arrival order; undefined until a request waits. */
   waiting: Set<Settle> | undefined;
-  /** How many of those may exceed the queue. */
+  /** How many of the waiting requests are allowed to exceed a full queue. */
   exceeding: number;
 }
 

@@ -50,7 +50,7 @@ export async function handleReview(
 /** Kubernetes responds to these with a new object, which has no managers. */
 const NEW_OBJECTS: ReadonlySet<string> = new Set(['SelfSubjectReview', 'SelfSubjectRulesReview']);
 
-/** The only default of any review is the lifetime of a token, which its manager owns. */
+/** Defaults a TokenRequest's lifetime, so that its manager owns it. Other reviews have none. */
 function withDefaults(object: KubernetesObject): KubernetesObject {
   if (object.kind !== 'TokenRequest') return object;
   return { ...object, spec: { expirationSeconds: 3_600, ...objectAt(object, 'spec') } };

@@ -30,7 +30,7 @@ export interface Http2ConnectionsOptions {
 
 /** Flow control window: body bytes accepted before the handler reads, as in Node's own server. */
 const WINDOW_BYTES = 64 * 1024;
-/** A request runs up to flow control before it can wait for the scheduler. These take a few ms. */
+/** Requests begun per event loop turn. Each runs up to flow control at once; all take a few ms. */
 const REQUESTS_PER_TURN_MAX = 32;
 
 const rejectImpersonation: ApiHandler = (request) => {

@@ -53,7 +53,7 @@ export interface ListenOptions {
   readonly port: number;
 }
 
-/** As in Go. A client is identified once, and TLS 1.2 could bring another certificate later. */
+/** As in Go, no renegotiation: a client is identified once, and must not change its certificate. */
 const TLS_OPTIONS = {
   minVersion: 'TLSv1.2',
   secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
@@ -64,7 +64,7 @@ export class ApiHttpServer {
   readonly #options: ApiHttpServerOptions;
   readonly #server: Server<typeof Http1Request>;
   readonly #sockets = new Set<Socket>();
-  /** The HTTP/1.1 subset, which {@link ApiHttpServer.close} must close itself. */
+  /** The HTTP/1.1 connections, which {@link ApiHttpServer.close} must close itself. */
   readonly #http1Sockets = new Set<Socket>();
   readonly #http2: Http2Connections;
   readonly #resets = new ConnectionResets();

@@ -48,7 +48,7 @@ export interface WebSocketOptions {
 const WATCH_INCOMING_BYTES_MAX = 4096;
 /** The time for a silent client to read the rest and close, as ws has it. */
 const LINGER_MS = 30_000;
-/** As in Kubernetes. */
+/** The largest WebSocket message that a client may send, as in Kubernetes. */
 const INCOMING_BYTES_MAX = 32 * 2 ** 20;
 
 /** Whether {@link switchProtocols} must send this response. */

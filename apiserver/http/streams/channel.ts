@@ -59,7 +59,7 @@ export class Channel extends Duplex {
     }
   }
 
-  /** What was received can still be read. */
+  /** Ends the input. What was already received can still be read. */
   endInput(): void {
     this.#isInputOver = true;
     if (this.#isReaderWaiting) this._read();

@@ -71,7 +71,7 @@ export function negotiate(
   };
 }
 
-/** The audit log takes the end of the body for the end of the request. */
+/** An empty body that ends with the signal. The audit log takes its end for the request's. */
 async function* emptyUntil(signal: AbortSignal): AsyncGenerator<Uint8Array> {
   await whenAborted(signal);
   yield* [];

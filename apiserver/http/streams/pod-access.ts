@@ -20,7 +20,7 @@ export interface EnteredContainer {
   attach(client: ClientStreams): Promise<void>;
 }
 
-/** The streams that a client asked for. Their user does not end them. */
+/** The streams that a client asked for. `exec` and `attach` must not end them. */
 export interface ClientStreams {
   readonly stdin?: Readable | undefined;
   readonly stdout?: Writable | undefined;

@@ -19,9 +19,9 @@ export const TUNNEL_PROTOCOL = `SPDY/3.1+${PROTOCOL}`;
 const PORT_MAX = 65_535;
 /** The time for a Pod to take what a client sent before it left. */
 const LINGER_MS = 1000;
-/** As in a kubelet. Until then, what a stream without its partner has received stays unread. */
+/** How long a stream waits, unread, for the other one of its pair, as in a kubelet. */
 const PAIRING_MS_MAX = 30_000;
-/** Clients count their requests. A longer id would be kept for each stream that waits. */
+/** Bounds the id that is kept for each unpaired stream. Clients send a small counter. */
 const REQUEST_ID_LENGTH_MAX = 256;
 
 interface Target {

@@ -27,7 +27,7 @@ const PING = CONTROL + 6;
 const HEADERS = CONTROL + 8;
 const FLAG_FIN = 1;
 const HEAD_BYTES = 8;
-/** The stream's id, its parent's and its priority precede the headers. */
+/** The bytes of a SYN_STREAM frame before its headers: stream id, parent's id and priority. */
 const SYN_STREAM_BYTES = 10;
 const REFUSED_STREAM = 3;
 const STREAMS_MAX = 4096;

@@ -9,9 +9,9 @@ export interface GatedFields {
   readonly gate: FeatureGate;
   /** Removes them, and returns its argument if none is set. */
   readonly drop: Fill;
-  /** The change from which they are dropped. Before it, they are left to validation. */
+  /** The change from which the fields are dropped. Before it, they are left to validation. */
   readonly since?: FeatureGate;
-  /** The change from which they are no longer dropped. */
+  /** The change from which the fields are no longer dropped. */
   readonly before?: FeatureGate;
   /** Whether a stored object uses the feature through a field that is never dropped. */
   readonly isUsedBy?: (old: KubernetesObject) => boolean;

@@ -22,7 +22,7 @@ export type ProtobufParseResult =
   | {
       readonly kind: 'parsed';
       readonly value: JsonObject;
-      /** None: protobuf allows a field to repeat. */
+      /** Always empty: protobuf allows a field to repeat. */
       readonly duplicateFields: readonly [];
     }
   | { readonly kind: 'invalid'; readonly message: string };

@@ -18,7 +18,7 @@ const ESCAPED = /[<>&\xe2]/;
 /** A time in whole seconds, which are not negative. */
 const PLAIN_TIME = /^"2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\dZ"$/;
 const PLAIN_INTEGER = /^\d{1,15}$/;
-/** An escape has six bytes for one, and an empty struct up to twenty for three. */
+/** Output bytes per JSON byte: an escape takes six for one, an empty struct twenty for three. */
 const GROWTH_MAX = 8;
 const SCRATCH = Buffer.alloc(64 * 1024);
 
@@ -31,7 +31,7 @@ interface Field {
 }
 
 const fieldsByStruct = new WeakMap<StructType, readonly Field[]>();
-/** Whether a middle piece is the whole inside of an object, and needs no escapes. */
+/** Caches whether a shared `fieldsV1` is the whole inside of an object, and needs no escapes. */
 const plainPieces = new WeakMap<Uint8Array, boolean>();
 
 /**
@@ -90,7 +90,7 @@ class Transcoder {
     return bytes;
   }
 
-  /** JSON has the members by name, and protobuf by number. */
+  /** Writes a struct's members in the order of their field numbers. False if one is unusual. */
   #struct(type: StructType, start: number): boolean {
     const fields = fieldsOf(type);
     const spans: number[] = new Array<number>(2 * fields.length).fill(0);

@@ -16,7 +16,7 @@ const ruled = (schema: JsonObject, rule: string) => ({
   'x-kubernetes-validations': [{ rule }],
 });
 
-/** Each with the first version that accepts it as a new expression, and the error before. */
+/** Expressions, each with the first version that accepts it as new, and older versions' error. */
 export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?])[] = [
   ['1.32', "!format.dns1123Subdomain().validate('a').hasValue()"],
   ['1.32', '[1].exists_one(v, v == 1) && sets.contains([1], [1])'],

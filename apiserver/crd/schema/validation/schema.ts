@@ -36,7 +36,7 @@ const rootWords: readonly string[] = [
 
 /** Errors of keywords with which a schema cannot even be read as a structural one. */
 const UNREADABLE = / is not supported$|not an array$|must be true or undefined$/;
-/** With more, rules are not checked: matching both kinds of errors takes quadratic time. */
+/** With more keyword errors, CEL rules are not compiled: matching both takes quadratic time. */
 const KEYWORD_ERRORS_MAX = 100;
 
 /** The context in which a schema is validated. */

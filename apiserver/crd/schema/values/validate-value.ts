@@ -227,7 +227,7 @@ function isValid({ errors }: Findings): boolean {
   return errors.length === 0;
 }
 
-/** The first of those with the most checks done. */
+/** The outcome that ran the most checks; the first one if several tie. */
 function nearest(outcomes: readonly Findings[]): Findings {
   return outcomes.reduce((best, each) => (each.checks > best.checks ? each : best));
 }

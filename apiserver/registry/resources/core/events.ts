@@ -29,7 +29,7 @@ import { qualifiedName } from '../validation/formats';
 import { eventFromCore, eventToCore } from './event-conversion';
 import { eventPrinter } from './event-printer';
 
-/** k8s shows no value in these messages. */
+/** Rejects a value that fails `isValid`. As in Kubernetes, the message does not show it. */
 function unless(isValid: (value: Json | undefined) => boolean, detail: string): Check {
   return (value, at) => (isValid(value) ? [] : [invalidField(at, '', detail)]);
 }

@@ -99,7 +99,7 @@ export const endpointsKind: GatedKind = (gates) => ({
   printer: endpointsPrinter,
 });
 
-/** k8s reports an address of the other family at the list, and once did so at the item. */
+/** Checks addresses. A wrong family is reported at the list, and by older versions at the item. */
 function addressesOf(family: string, form: Check, gates: FeatureGates): Check {
   const ofFamily = textThat(
     (address) =>

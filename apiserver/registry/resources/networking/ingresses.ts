@@ -122,7 +122,7 @@ const ingressSpec = (backend: Check): Check =>
 
 const relaxedSpec = always(fields({ spec: ingressSpec(backendOf(dnsLabel)) }));
 
-/** The name of a Service starts with a letter, unless the stored Ingress already has another. */
+/** Requires backend Service names to start with a letter, unless the stored Ingress fails this. */
 function strictSpec(): Validation {
   const strict = always(fields({ spec: ingressSpec(backendOf(dns1035Label)) }));
   return (ingress, old) =>

@@ -134,7 +134,7 @@ const affinityChange: ChangeCheck = (volume, old) => {
   return [invalidField('nodeAffinity', valueAt(volume, 'spec', 'nodeAffinity'), detail)];
 };
 
-/** The old term with those beta labels replaced that the new term replaces. */
+/** The old term, with each beta label replaced by its GA label where the new term does so. */
 function withUpgradedLabels(old: JsonObject, term: JsonObject | undefined): JsonObject {
   if (old['matchExpressions'] === undefined) return old;
   const matchExpressions = objectsAt(old, 'matchExpressions').map((expression, i) => {

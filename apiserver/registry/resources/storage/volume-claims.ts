@@ -41,7 +41,7 @@ export function classAnnotationWarnings({ metadata }: KubernetesObject): readonl
   return [`metadata.annotations[${CLASS_ANNOTATION}]: ${notice}`];
 }
 
-/** The field that volumes and claims have. */
+/** The gated field `spec.volumeAttributesClassName` of volumes and claims. */
 export const attributesClassName = gated(
   'VolumeAttributesClass',
   fill.inside('spec', fill.without('volumeAttributesClassName')),
@@ -66,7 +66,7 @@ const dropOtherNamespace = fill.when(
   fill.without('dataSourceRef'),
 );
 
-/** Other kinds than the classic ones need `dataSourceRef`. */
+/** Drops a `dataSource` that is neither a claim nor a snapshot, unless `dataSourceRef` is set. */
 const dropUnsupportedKind = fill.when(
   (spec) => spec['dataSourceRef'] === undefined && !isClassicSource(spec['dataSource']),
   fill.without('dataSource'),
@@ -97,7 +97,7 @@ const withoutResizable = fill.all(
   fill.inside('resources', fill.inside('requests', fill.without('storage'))),
 );
 
-/** k8s appends a diff to the message. */
+/** Rejects changes to the immutable part of a claim's spec. k8s appends a diff to the message. */
 const specChange: ChangeCheck = (claim, old) => {
   const ignored: Fill[] = [];
   if (textAt(old, 'spec', 'volumeName') === '') ignored.push(fill.without('volumeName'));
@@ -125,7 +125,7 @@ const attributesClassKept = onChange('spec.volumeAttributesClassName', (name, at
   return isUnset(name) ? [forbiddenField(at, detail)] : [];
 });
 
-/** Once a data source has an API group, its form is no longer checked. */
+/** Validates a claim's spec, except for API groups if the stored `dataSourceRef` has one. */
 function specErrors(claim: KubernetesObject, old?: KubernetesObject): FieldErrors {
   const errors = claimSpec(claim['spec'], 'spec');
   if (valueAt(old, 'spec', 'dataSourceRef', 'apiGroup') === undefined) return errors;

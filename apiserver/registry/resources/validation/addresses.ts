@@ -19,7 +19,7 @@ export const ipAddress = text((value) => {
 const AMBIGUOUS =
   /: must not (have leading 0s|(be|have) an IPv4-mapped|have bits set beyond)[^"]*$/;
 
-/** For fields that predate StrictIPCIDRValidation, and whose stored values get no exception. */
+/** Accepts ambiguous addresses before StrictIPCIDRValidation. After it, stored ones fail too. */
 export const ambiguousAddress: OlderCause = {
   before: 'StrictIPCIDRValidation',
   error: AMBIGUOUS,

@@ -34,7 +34,7 @@ function bitsOf(address: string): string {
   return bytes.map((byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
-/** Whether a valid CIDR has them, in its address or its prefix length. */
+/** Whether a valid CIDR has leading zeros in its address or its prefix length. */
 function hasLeadingZeros(value: string): boolean {
   return isIP(value.replace(/\/.*/, '')) === 0 || /\/0\d/.test(value);
 }

@@ -122,7 +122,7 @@ export const nodeSelector = fields({
   nodeSelectorTerms: required(each(nodeTerm(true)), 'must have at least one node selector term'),
 });
 
-/** A {@link nodeSelector} may have values that no label can have. */
+/** Older versions accept {@link nodeSelector} values that are not valid label values. */
 export const uncheckedNodeValues: OlderCause = {
   before: 'NodeSelectorValueValidation',
   error: /^[^:]*\.nodeSelectorTerms\[\d+\]\.matchExpressions\[\d+\]\.values\[/,
@@ -141,7 +141,7 @@ const podAffinityTerm = object((term, at) => [
 
 const topologyKey = all(required(undefined, 'can not be empty'), labelKey);
 
-/** A new pod's `matchLabelKeys` are merged into its selector, so there a key may occur once. */
+/** Checks `matchLabelKeys`. A new pod's are merged into its selector, so each may be there once. */
 function labelKeyConflicts(term: JsonObject, at: string): FieldErrors {
   const keys = textsAt(term, 'matchLabelKeys');
   if (keys.length === 0) return [];
@@ -279,7 +279,7 @@ export const topologySpread = (gates: FeatureGates): Check =>
     repeatedConstraints,
   );
 
-/** Keys that are not merged into the selector may not occur in it at all. */
+/** Rejects `matchLabelKeys` that are in the selector, in versions that do not merge them in. */
 function selectedKeyErrors({ labelSelector, matchLabelKeys }: JsonObject, at: string): FieldErrors {
   const selected = new Set([
     ...Object.keys(objectAt(labelSelector, 'matchLabels')),

@@ -42,7 +42,7 @@ export const driverName = required(
   ),
 );
 
-/** An empty {@link driverName} is also reported as malformed. */
+/** Older versions report an empty {@link driverName} as malformed too. */
 export const emptyDriverName: OlderCause = {
   before: 'EmptyDriverNameOnlyRequired',
   error: /((?<!flexVolume)\.driver|\.attacher|\.drivers\[\d+\]\.name): Required/,
@@ -161,7 +161,7 @@ const azureDisk = all(
   }),
 );
 
-/** Sources that both have, with the rules that hold in a pod. */
+/** The sources that pods and PersistentVolumes share, with the rules that hold in a pod. */
 export const commonSources = {
   hostPath: untilError(
     fields({ path: required() }),

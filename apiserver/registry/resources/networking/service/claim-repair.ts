@@ -108,7 +108,7 @@ export class ClaimRepair {
     await this.#releaseIfUnused(name, claim);
   }
 
-  /** A write that takes a claim over gives it a new uid, so this never releases that one. */
+  /** Deletes an unused claim. The uid precondition spares one that another write has taken over. */
   async #releaseIfUnused(name: string, { metadata }: KubernetesObject): Promise<void> {
     const preconditions = { ...none, uid: metadata.uid };
     await this.#store.storageOf(name).delete(name, preconditions, async (current) => {

@@ -21,7 +21,7 @@ const MANAGED_BY = 'ipaddress.kubernetes.io/managed-by';
 const FAMILY = 'ipaddress.kubernetes.io/ip-family';
 const ALLOCATOR = 'ipallocator.k8s.io';
 
-/** Claims are written below the registry, which would otherwise record this. */
+/** The managedFields entry of a claim. Claims bypass the registry, which would otherwise add it. */
 const OWNERSHIP = {
   manager: 'keelson-apiserver',
   operation: 'Update',

@@ -75,7 +75,7 @@ export class ServiceClaims implements Claims {
     }
   }
 
-  /** Even those that a user wrote, or a new Service of this name would inherit them. */
+  /** Deletes a Service's Endpoints, even a user's, so that no later Service inherits them. */
   async #deleteEndpoints({
     metadata: { namespace = '', name = '' },
   }: KubernetesObject): Promise<void> {

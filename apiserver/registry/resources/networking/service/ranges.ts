@@ -7,9 +7,9 @@ import type { Random } from '../../../../../base/ports/random';
 
 /** Allocatable values, by number. */
 export interface ServiceRange {
-  /** The first that may be requested. */
+  /** The lowest value that may be requested. */
   readonly lowest: number;
-  /** The first above the band that is allocated last. */
+  /** The first value above the low band, which is allocated last. */
   readonly first: number;
   readonly last: number;
   nameOf(number: number): string;

@@ -209,7 +209,7 @@ const topologyAnnotations = object((service) => {
   return [invalidField(`metadata.annotations[${TOPOLOGY_MODE}]`, mode, detail)];
 });
 
-/** The annotation counts only if the field is unset. */
+/** Checks the source ranges annotation, which counts only without `loadBalancerSourceRanges`. */
 const sourceRangesAnnotation = object(({ metadata, spec }) => {
   const ranges = valueAt(metadata, 'annotations', SOURCE_RANGES);
   if (typeof ranges !== 'string' || listAt(spec, 'loadBalancerSourceRanges').length > 0) return [];

@@ -74,7 +74,7 @@ function formWarnings(subject: string, value: string, canonical = value): readon
   return [`${subject} "${value}" is not in RFC 5952 canonical format ("${canonical}"), ${risk}`];
 }
 
-/** Before other kinds had such warnings, those of Services quoted Go's parser. */
+/** A Service's address warnings in versions before `AddressWarnings`, which quote Go's parser. */
 const goAddressWarnings: TextWarnings = (value, at) =>
   isIP(value) === 0
     ? [`${at}: IP address ${ACCEPTED}: ${parseError(value)}`]

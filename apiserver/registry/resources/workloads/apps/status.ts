@@ -8,13 +8,13 @@ import type { ChangeCheck } from '../../validation/change';
 import { all, collect, object, type Check } from '../../validation/check';
 import { counts } from '../counts';
 
-/** For the status of a Deployment or ReplicaSet. */
+/** The gated field `status.terminatingReplicas` of a Deployment or ReplicaSet. */
 export const terminatingReplicas = gated(
   'DeploymentReplicaSetTerminatingReplicas',
   inside('status', without('terminatingReplicas')),
 );
 
-/** None of these exceeds the field `total`, which the message calls `shown`. */
+/** Checks that no field in `names` exceeds the field `total`, which the message calls `shown`. */
 function atMost(total: FieldName, shown: string, ...names: readonly FieldName[]): Check {
   return object((status, at) =>
     collect(names, (name) => {

@@ -54,7 +54,7 @@ const typed = ensured(
   absent({ type: 'AverageValue' }),
 );
 
-/** An Object metric always has a `targetValue` in v1, so there the average decides. */
+/** Types an Object metric by its `averageValue`, because in v1 it always has a `targetValue`. */
 const averageFirst = inside(
   'target',
   when(

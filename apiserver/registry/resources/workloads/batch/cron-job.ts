@@ -57,7 +57,7 @@ const schedule = text((found) => {
 const hasZoneInSchedule = (job: KubernetesObject | undefined): boolean =>
   textAt(job, 'spec', 'schedule').includes('TZ');
 
-/** A zone in the schedule may stay, but not be added. */
+/** Rejects `TZ` or `CRON_TZ` in a schedule, unless the old one had it and `timeZone` is unset. */
 function scheduleZoneErrors(job: KubernetesObject, old: KubernetesObject | undefined): FieldErrors {
   if (!hasZoneInSchedule(job)) return [];
   if (hasZoneInSchedule(old) && valueAt(job, 'spec', 'timeZone') === undefined) return [];

@@ -113,7 +113,7 @@ const beforeTemplate = all(
   replacementPolicy,
 );
 
-/** Everything but the selector. */
+/** Checks a Job's spec, except for its selector. */
 export const jobSpec = perOptions((options) =>
   all(beforeTemplate, fields({ template: podTemplate(options) }), restartPolicy),
 );

@@ -30,7 +30,7 @@ export const unimplementedSliceFields = [
   gated('DRAPartitionableDevicesType', inside('spec', without('partitionTypeAttribute'))),
 ];
 
-/** For the other fields of a ResourceSlice. */
+/** Drops the gated fields of a ResourceSlice, apart from {@link unimplementedSliceFields}. */
 export const dropGatedSliceFields = dropping([
   gated(
     'DRAConsumableCapacity',
@@ -73,7 +73,7 @@ const claimSpecGates: readonly GatedFields[] = [
   },
 ];
 
-/** For a ResourceClaim and its status. */
+/** Drops the gated fields of a ResourceClaim and its status. */
 export const dropGatedClaimFields = dropping([
   ...claimSpecGates,
   {

@@ -24,7 +24,7 @@ const mapOf = (key: Type, value: Type): Type => ({
   most: ENTRIES_MAX,
 });
 
-/** `fieldNames` may also be selected with a dot, and keep their size then. */
+/** The CEL type of `device`. Attributes in `fieldNames` keep their size bound after a dot too. */
 function deviceType(fieldNames: readonly string[], hasSharing: boolean): Type {
   const attribute = { ...dyn, most: 64 };
   const attributes = {

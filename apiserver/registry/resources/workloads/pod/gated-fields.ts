@@ -26,7 +26,7 @@ function withoutItems(list: FieldName, isDropped: (item: JsonObject) => boolean)
   };
 }
 
-/** An image volume goes as a whole, with its mounts. */
+/** Removes the image volumes of a pod spec, and their mounts. */
 const imageVolumes: Fill = (spec) => {
   const isImage = ({ image }: JsonObject): boolean => image !== undefined;
   const images = byName(objectsAt(spec, 'volumes').filter(isImage));
@@ -111,7 +111,7 @@ const ofStatus = (...names: readonly FieldName[]): Fill => inside('status', with
 const inStatuses = (drop: Fill): Fill =>
   inside('status', ...containerStatusLists.map((list) => each(list, drop)));
 
-/** For a pod's status. A drop names the spec too, if a feature in use there keeps its status. */
+/** Drops gated status fields. A rule covers the spec too if using the feature there keeps them. */
 export const dropGatedPodStatus = dropping([
   gated('CSIVolumeHealth', ofStatus('volumeHealth')),
   gated('DRAExtendedResource', ofStatus('extendedResourceClaimStatus')),

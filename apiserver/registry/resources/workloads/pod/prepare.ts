@@ -105,7 +105,7 @@ export function prepareNewPod(sent: KubernetesObject, context: StrategyContext):
   return withMetadata({ ...pod, spec }, { annotations });
 }
 
-/** A pod as it is to be updated. What `/status` did not drop goes now, unless the spec uses it. */
+/** A pod as it is to be updated. Also drops gated status fields that an older `/status` kept. */
 export function preparePod(
   sent: KubernetesObject,
   old: KubernetesObject,

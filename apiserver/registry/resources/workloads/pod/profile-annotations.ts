@@ -9,7 +9,7 @@ import { containerNames, containersOf, type LocatedContainer } from './container
 import { isWindows } from './spec/operating-system';
 import { appArmorProfile } from './spec/security';
 
-/** Followed by the name of a container. */
+/** The key of a container's AppArmor annotation, up to the container's name. */
 export const APP_ARMOR_PREFIX = 'container.apparmor.security.beta.kubernetes.io/';
 const SECCOMP_PREFIX = 'container.seccomp.security.alpha.kubernetes.io/';
 const SECCOMP_OF_POD = 'seccomp.security.alpha.kubernetes.io/pod';

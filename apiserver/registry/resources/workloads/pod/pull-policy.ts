@@ -12,7 +12,7 @@ const imageId = /^[a-f0-9]{64}$/;
 const REPOSITORY_LENGTH_MAX = 255;
 const REFERENCE_LENGTH_MAX = 1024;
 
-/** `Always` for a valid reference to the tag `latest`, which no tag and no digest also means. */
+/** `Always` for a valid reference with the tag `latest`, or with neither a tag nor a digest. */
 export function pullPolicyOf(image: string): 'Always' | 'IfNotPresent' {
   const repository = image.length > REFERENCE_LENGTH_MAX ? undefined : latestImage.exec(image)?.[1];
   if (repository === undefined || imageId.test(image)) return 'IfNotPresent';

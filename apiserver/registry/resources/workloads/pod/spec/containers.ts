@@ -43,7 +43,7 @@ export interface ContainerContext {
 /** The protocols of ports. */
 export const protocol = required(oneOf('SCTP', 'TCP', 'UDP'));
 
-/** Only a pod's image is checked for this; a template's is not. */
+/** Rejects white space around an image. Applies to pods only, not to templates. */
 export const trimmedImage = fields({
   image: textThat(
     (image) => image === image.trim(),

@@ -58,7 +58,7 @@ export interface PodClaims {
   readonly hint: string;
 }
 
-/** Collects them once for all containers. */
+/** Collects a spec's claim names, once for all its containers. */
 export function podClaimsOf(spec: JsonObject): PodClaims {
   const names = listAt(spec, 'resourceClaims').map((claim) => textAt(claim, 'name'));
   const known = new Set(names.filter((name) => name !== '').sort());

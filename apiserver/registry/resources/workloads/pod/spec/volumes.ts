@@ -123,7 +123,7 @@ const sizeLimit = optional((value, at) =>
     : [],
 );
 
-/** In the order in which Kubernetes looks for the one source. */
+/** Checks a volume's source. The order is the one in which Kubernetes looks for it. */
 const source = oneSource({
   emptyDir: fields({ sizeLimit }),
   hostPath: commonSources.hostPath,
