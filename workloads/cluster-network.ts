@@ -45,7 +45,7 @@ export interface Isolation {
   readonly allowed: readonly { readonly ip: string; readonly ports: readonly PortRange[] }[];
 }
 
-/** What is undefined is not restricted. */
+/** A range of ports. An absent field matches every protocol, or every port. */
 export interface PortRange {
   readonly protocol?: string;
   /** The first port and the last. */

@@ -51,7 +51,7 @@ const network = (): typeof import('./network') =>
 const storage = (): typeof import('./storage') =>
   require('./storage') as typeof import('./storage');
 
-/** By the names that turn them off. */
+/** The loader of each simulated controller, by the name that turns it off. */
 const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>> = {
   // Deployments, ReplicaSets, StatefulSets and DaemonSets.
   deployment: () => apps().deploymentController,
@@ -86,7 +86,7 @@ const SIMULATED_CONTROLLERS: Readonly<Record<string, () => SimulatedController>>
 
 export const SIMULATED_CONTROLLER_NAMES: readonly string[] = Object.keys(SIMULATED_CONTROLLERS);
 
-/** A workload that keeps failing, as one over its quota does, should cost little. */
+/** The longest retry delay, so that a workload that keeps failing, as on a quota, costs little. */
 const RETRY_MS_MAX = 30_000;
 
 /** Throws a `RangeError` if the options of the Nodes are invalid. */

@@ -10,7 +10,7 @@ export interface NamedNode {
   readonly taints: readonly Taint[];
   /** Gives it files of its own, for `hostPath` and local-path volumes. */
   readonly disk?: { readonly mounts: readonly NodeMount[] };
-  /** In `kube-system`. The Node's name is added to theirs. */
+  /** The Node's static Pods, in `kube-system`. The Node's name is added to each Pod's. */
   readonly staticPods?: readonly {
     readonly name: string;
     readonly labels: Readonly<Record<string, string>>;

@@ -24,9 +24,9 @@ export interface PodRuntime {
 
 /** The loaded images, and what becomes of those that do not run. */
 export interface ImageStore {
-  /** Whether such an image fails to pull. Otherwise it is simulated. */
+  /** Whether an image that is neither loaded nor mapped fails to pull, or else is simulated. */
   readonly failsUnknown: boolean;
-  /** Whether such an image at least fails where its `imagePullPolicy` is `Never`. */
+  /** Whether an unknown image at least fails where its `imagePullPolicy` is `Never`. */
   readonly failsNever?: boolean;
   /**
    * Undefined unless images are pulled. Resolves with the image's size in bytes once it is loaded,
@@ -35,7 +35,7 @@ export interface ImageStore {
   readonly pull?: ((image: string, signal: AbortSignal) => Promise<number>) | undefined;
   /** Undefined unless a container whose `command` starts with `program` runs a loaded image. */
   inspect(image: string, program: string | undefined): InspectedImage | undefined;
-  /** Also if a mapping takes its place in containers. */
+  /** The loaded image of this name, even if a mapped command takes its place in containers. */
   loaded(image: string): object | undefined;
   onLoad(listener: () => void, signal: AbortSignal): void;
   /** For the report at the server's end. */

@@ -18,7 +18,7 @@ const UNSUPPORTED = [
   'otherNames',
 ];
 
-/** The default comes first. */
+/** The allowed key sizes by algorithm, the default first. */
 const KEY_SIZES = { RSA: [2048, 3072, 4096, 8192], ECDSA: [256, 384, 521], Ed25519: [0] };
 const HOUR_NANOS = 3_600_000_000_000;
 const COMMON_NAME_BYTES_MAX = 64;
@@ -84,7 +84,7 @@ export function renewalMsOf(
   return notAfterMs - Math.round(givenMs || ((notAfterMs - notBeforeMs) * percent) / 100);
 }
 
-/** Templates leave empty values behind, and keystores with `create: false`. */
+/** Whether a field asks for anything. Templates leave empty values, and `create: false`, behind. */
 function isSet(value: Json | undefined): boolean {
   if (typeof value !== 'object' || value === null) return Boolean(value);
   return valueAt(value, 'create') !== false && Object.values(value).some(isSet);

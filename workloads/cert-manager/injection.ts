@@ -56,7 +56,7 @@ async function sourceOf(
   return secret?.metadata.annotations?.[ALLOWS_INJECTION] === 'true' ? secret : undefined;
 }
 
-/** Each as a JSON pointer, with the bundle that it has now. */
+/** The parts of an object that take a `caBundle`: each one's JSON pointer and current bundle. */
 function bundleHolders(object: KubernetesObject, kind: Kind): { path: string; caBundle: string }[] {
   const at = (...path: string[]): { path: string; caBundle: string }[] =>
     Object.keys(objectAt(object, ...path)).length === 0

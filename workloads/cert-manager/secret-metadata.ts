@@ -43,7 +43,7 @@ export function secretMetadata(
   };
 }
 
-/** Whether the Secret has at least these. */
+/** Whether the Secret has at least the wanted labels and annotations. */
 export function hasMetadata({ metadata }: KubernetesObject, wanted: SecretMetadata): boolean {
   return (['labels', 'annotations'] as const).every((field) =>
     Object.entries(wanted[field]).every(([key, value]) => metadata[field]?.[key] === value),

@@ -7,7 +7,7 @@ import { formatTime } from '../../apiserver/machinery/time';
 import type { CertificateIssuer, KeyPair } from '../../base/ports/certificate-issuer';
 import type { Clock } from '../../base/ports/clock';
 
-/** The means of one reconcile. */
+/** The client, signer and clocks that one reconcile works with. */
 export interface Step {
   readonly client: Client;
   readonly pki: CertificateIssuer;

@@ -48,7 +48,7 @@ export function blockedDrains(state: ClusterState): readonly Observation[] {
   });
 }
 
-/** A drain does not evict the Pods of a DaemonSet. */
+/** The workloads with replicas that a budget selects, except DaemonSets, which a drain skips. */
 function covered(
   { metadata, spec }: PodDisruptionBudget,
   state: ClusterState,

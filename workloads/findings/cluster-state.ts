@@ -53,7 +53,7 @@ export interface ClusterState extends Pick<ClusterReader, 'hasAddress'> {
   readonly ingresses: readonly api.Ingress[];
   readonly budgets: Objects<api.PodDisruptionBudget>;
   readonly webhooks: readonly WebhookConfiguration[];
-  /** With the ClusterRoles under no namespace, except for Kubernetes' own. */
+  /** The Roles and, under no namespace, the ClusterRoles other than Kubernetes' own. */
   readonly roles: Objects<Role>;
   /** Only those that a Pod which is not ready refers to. */
   readonly secrets: Objects<api.Secret>;

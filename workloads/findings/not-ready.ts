@@ -40,7 +40,7 @@ export function notReady(state: ClusterState): readonly Observation[] {
   return [...workloads, ...unusedClaims(state)];
 }
 
-/** A CronJob keeps a failed Job as history, after later ones have completed. */
+/** The inactive Jobs that a CronJob keeps only as history, since a later one has completed. */
 function supersededJobs({ workloads }: ClusterState): ReadonlySet<object> {
   const jobs = workloads
     .map(({ object }) => object as Job)
@@ -77,7 +77,7 @@ function trouble(workload: Workload, state: ClusterState): Cause | undefined {
   return headed(heading, waiting ? podCause(waiting, state) : ownerCause(workload, state));
 }
 
-/** The old Pods stay ready while the new ones are rejected. */
+/** Whether too few Pods are updated or available. Old ones stay ready if new ones are rejected. */
 function isRollingOut({ object, replicas }: Workload): boolean {
   const counts = ROLLOUT_COUNTS[object.kind];
   if (counts === undefined) return false;

@@ -23,7 +23,7 @@ const PLAIN_WAITS = ['ContainerCreating', 'PodInitializing'];
 /** Reasons of Events that do not hold up a Pod that has a Node. */
 const HARMLESS = ['FailedScheduling', 'NotSimulated', 'ProcessLimitation', MISSING_REFERENCE];
 const OUTPUT_LINES = 10;
-/** What follows are a program's own words, which may resemble those of a controller. */
+/** Matches a cause that quotes a program, whose words may resemble those of a controller. */
 const OWN_WORDS = /^container \S+ (exited|keeps exiting|runs)/;
 const MISSING_OBJECT = /(secret|configmap) ".*" not found|non-existent \w+ key|couldn't find key/;
 
@@ -42,7 +42,7 @@ export function podCause(pod: Pod, state: ClusterState): Cause {
   return { text: cause.text, remedy, evidence: lastOutput(pod, state) };
 }
 
-/** The server, and its logs, may be gone by the time that the user reads this. */
+/** The last output of the Pod's failing process, since the logs may be gone when the user looks. */
 function lastOutput({ metadata }: Pod, { processes }: ClusterState): readonly string[] {
   const failing = processes.find(
     ({ namespace, pod, isReady, exitCode }) =>
@@ -120,7 +120,7 @@ function kubeletText(pod: Pod, state: ClusterState): string {
   return gates ?? sandboxText(pod, state) ?? 'the kubelet has not started it yet';
 }
 
-/** The kubelet announces its own obstacles. If it only waits, another controller says for what. */
+/** Why the sandbox is not ready: the kubelet's warning, or else that of another controller. */
 function sandboxText(pod: Pod, state: ClusterState): string | undefined {
   const own = conditionOf(pod, 'PodReadyToStartContainers')?.message;
   if (warningsOf(pod, state).some(({ message }) => message === own)) return own;
@@ -143,7 +143,7 @@ function exitText({ exitCode, reason, message = '' }: ContainerStateTerminated):
   return `with code ${exitCode} (${reason})${lastLine ? `: ${lastLine}` : ''}`;
 }
 
-/** The kubelet names only the first missing object, which would cost the user a run for each. */
+/** Names all of a Pod's missing Secrets, ConfigMaps and keys. The kubelet names only the first. */
 function referenceCause(pod: Pod, state: ClusterState): Cause | undefined {
   const { namespace } = pod.metadata;
   const objects = {

@@ -85,7 +85,7 @@ export function ruleRemedy(pod: Pod, { rules }: ClusterState): string | undefine
   return `The Pod rule ${id} (${spec.action}) applies; \`keelson pod-rule remove ${id}\` ends it.`;
 }
 
-/** For missing Secrets and ConfigMaps. */
+/** The remedy for missing Secrets and ConfigMaps. */
 export function referenceRemedy(
   pod: Pod,
   missing: readonly { readonly kind: string; readonly name: string }[],

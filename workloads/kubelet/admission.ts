@@ -90,7 +90,7 @@ function sysctlRefusal({ spec }: Pod, node: Node): Refusal | undefined {
   return { reason: 'SysctlForbidden', message };
 }
 
-/** In a name whose first separator is a slash, slashes and dots have each other's meaning. */
+/** A sysctl's name in dotted form. If its first separator is a slash, slashes and dots swap. */
 function withDots(name: string): string {
   if (/[./]/.exec(name)?.[0] !== '/') return name;
   return name.replace(/[./]/g, (separator) => (separator === '/' ? '.' : '/'));

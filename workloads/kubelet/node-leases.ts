@@ -19,7 +19,7 @@ export class NodeLeases {
   /** The Nodes that have renewed their Lease since the last heartbeat. */
   readonly #renewed = new Set<string>();
   readonly #isRenewing: boolean;
-  /** A Lease tells `pod-removal` to leave deleted Pods to the kubelet, so there must be one. */
+  /** Whether Nodes get Leases. A Lease tells `pod-removal` to leave deleted Pods to the kubelet. */
   readonly #isWanted: boolean;
 
   constructor(context: SimulationContext) {

@@ -83,8 +83,8 @@ export function nodeLifecycleController(context: SimulationContext): Controller 
 }
 
 /**
- * The API server marks a Pod with a grace period of 0 and then removes it, in two writes. If it
- * fails between them, the Pod's owner takes the deletion as done and waits for it.
+ * Whether a deleted Pod only awaits its removal. The API server sets a grace period of 0 and
+ * removes the Pod in two writes. If it fails between them, the Pod's owner waits forever.
  */
 function awaitsRemoval({ metadata }: Pod): boolean {
   return metadata.deletionGracePeriodSeconds === 0 && (metadata.finalizers ?? []).length === 0;

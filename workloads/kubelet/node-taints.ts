@@ -5,7 +5,7 @@ import { tolerates, UNSCHEDULABLE_TAINT } from '../scheduler';
 
 const UNREACHABLE = 'node.kubernetes.io/unreachable';
 const NOT_READY = 'node.kubernetes.io/not-ready';
-/** By the condition that causes them when it is True. */
+/** Taint keys, by the Node condition that causes each when it is True. */
 const CONDITION_KEYS = {
   MemoryPressure: 'node.kubernetes.io/memory-pressure',
   DiskPressure: 'node.kubernetes.io/disk-pressure',

@@ -84,7 +84,7 @@ function withProcesses(
   return withoutLostRuns(containers.map((each) => ({ ...each, ...processOf(each) })));
 }
 
-/** A Pod ends only after its processes. */
+/** Holds back a Pod's final phase while one of its processes has yet to stop. */
 function unlessStopping(outcome: ContainerProgress): ContainerProgress {
   const { steps, status } = outcome;
   const isEnding = status.phase === 'Succeeded' || status.phase === 'Failed';

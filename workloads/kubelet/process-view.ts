@@ -14,7 +14,7 @@ export interface ProcessExit {
 
 /** One run of a container. Times are the cluster's. */
 export interface RunView {
-  /** As at its start. The Pod may have changed since. */
+  /** The container's spec when the run started. The Pod may have changed since. */
   readonly spec: Container;
   readonly containerId: string;
   readonly restartCount: number;
@@ -33,7 +33,7 @@ export interface ProcessView {
   readonly isMapped: boolean;
   /** Whether its status names a process that this kubelet has not started, as after a reset. */
   readonly isLost: boolean;
-  /** The latest. */
+  /** The container's latest run. */
   readonly run: RunView | undefined;
   readonly previousRun: RunView | undefined;
   /** The number of restarts that count towards the backoff. */
@@ -45,7 +45,7 @@ export interface ProcessView {
     | {
         /** The images, its own and its volumes', for which a new run must ask a registry. */
         readonly wanted: readonly string[];
-        /** The latest, unless its image has changed since. */
+        /** The latest pull, unless the container's image has changed since. */
         readonly attempt: PullAttempt | undefined;
       }
     | undefined;
@@ -61,7 +61,7 @@ export type PullAttempt = { readonly restartCount: number } & (
       readonly cause: string;
       /** In the cluster's time. */
       readonly atMs: number;
-      /** In a row, with this one. */
+      /** The number of consecutive failed pulls, including this one. */
       readonly failures: number;
     }
 );

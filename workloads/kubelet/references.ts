@@ -36,7 +36,7 @@ interface Source {
 
 type Configured = Pick<Container, 'env' | 'envFrom'>;
 
-/** Every Pod mounts it, but a server without a CA does not publish it. */
+/** A ConfigMap that no Pod waits for: all mount it, but a server without a CA lacks it. */
 const ROOT_CA = 'kube-root-ca.crt';
 
 /** The objects whose absence would block the Pod. */

@@ -88,7 +88,7 @@ function memoryProblem({ spec }: SimulatedContainer): StartProblem | undefined {
   return { reason: 'RunContainerError', message, events: [failed(`Error: ${message}`)] };
 }
 
-/** With `envFrom`, the variables are not known here. */
+/** Names the unset variables of a `subPathExpr`. With `envFrom` they are unknown, so it passes. */
 function subPathProblem({ spec }: SimulatedContainer): string | undefined {
   const { env = [], envFrom = [], volumeMounts = [] } = spec;
   if (envFrom.length > 0) return undefined;

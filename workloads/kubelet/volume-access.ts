@@ -22,7 +22,7 @@ import type { SimulationContext } from '../context';
 import { matchesNodeSelector } from '../scheduler';
 import { servesManyNodes } from '../volume-matching';
 
-/** With it, a Node leaves attaching to a real kube-controller-manager. */
+/** The annotation by which a Node leaves attaching to a real kube-controller-manager. */
 const MANAGED = 'volumes.kubernetes.io/controller-managed-attach-detach';
 
 /** Why a Pod waits for a volume. The attach controller, not the kubelet, reports an attachment. */
@@ -96,7 +96,7 @@ export function volumeAccess(context: SimulationContext): VolumeAccess {
   };
 }
 
-/** The scheduler prevents this, unless a Pod names its Node. */
+/** Set if a volume's affinity excludes the Node, as when a Pod bypasses the scheduler. */
 function affinityProblem(
   volumes: readonly PersistentVolume[],
   node: Node | undefined,

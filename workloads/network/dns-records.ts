@@ -108,7 +108,7 @@ function nameOf({ metadata }: Service): string {
   return `${metadata.name}.${metadata.namespace}.svc.${CLUSTER_DOMAIN}`;
 }
 
-/** From the zone downwards. */
+/** The DNS labels of `name` below `zone`, the one next to the zone first. */
 function labelsBelow(zone: string, name: string): readonly string[] {
   return name.slice(0, -zone.length).split('.').reverse();
 }

@@ -47,7 +47,7 @@ export interface PolicySources {
 /** Manifests name kind's ranges, so each Pod and Node also answers to an address in those. */
 const KIND_POD_PREFIX = '10.244';
 const KIND_NODE_IP = '172.18.0.2';
-/** Managed clusters have the first, and kubeadm's the second. */
+/** The usual ports of an API server: 443 in managed clusters, and 6443 with kubeadm. */
 const API_PORTS = [443, 6443];
 
 /** The router answers in the place of CoreDNS's Pods. */
@@ -115,7 +115,7 @@ function rulesOf(
   );
 }
 
-/** A port's name is that which the server gives it. */
+/** The ports that the rules allow with `peer`. A named port is looked up in `server`. */
 function portsOf(
   rules: readonly Rule[],
   { peer, server }: Record<'peer' | 'server', Peer>,
@@ -152,7 +152,7 @@ function isInBlock(ip: string, cidr: string): boolean {
   return isValid(ip) && parse(ip).kind() === block.kind() && parse(ip).match(block, bits);
 }
 
-/** The router has the name server and the API server, which on a cluster are two peers. */
+/** The router's ports that a Pod may reach. Policies see its DNS and its API as two peers. */
 function gatewayPortsOf(
   pod: Pod,
   rules: readonly Rule[],

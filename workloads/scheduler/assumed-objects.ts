@@ -7,7 +7,7 @@ import {
   type StoredObject,
 } from '../../apiserver/controllers';
 
-/** Without it, two decisions would count on the same free volume. */
+/** Overlays a lister with pending updates, so that no two decisions take one free volume. */
 export class AssumedObjects<T extends StoredObject> {
   readonly #client: Client;
   readonly #lister: Lister<T>;

@@ -49,7 +49,7 @@ export function podAffinityCost({ metadata, spec }: Pod, view: ClusterView): Cos
   return (node) => costs.reduce((sum, cost) => sum + cost(node), 0);
 }
 
-/** k8s: only Pods that match all terms count. The first of a group that attracts itself is free. */
+/** Checks a Node for Pods that match all terms. The first Pod that selects itself is exempt. */
 function attraction(
   { metadata }: Pod,
   terms: readonly AffinityTerm[],

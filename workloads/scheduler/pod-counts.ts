@@ -54,7 +54,7 @@ export class PodCounts {
     for (const counter of this.#counters.values()) count(counter, pod, 1);
   }
 
-  /** Takes the object that was added. */
+  /** Stops counting a Pod. `pod` must be the very object that was added. */
   remove(pod: CountedPod): void {
     this.#pods.delete(pod);
     for (const counter of this.#counters.values()) count(counter, pod, -1);

@@ -23,7 +23,7 @@ export interface Candidates {
   readonly budgets: readonly PodDisruptionBudget[];
 }
 
-/** k8s: minCandidateNodesAbsolute */
+/** The search ends after this many candidate Nodes (k8s: minCandidateNodesAbsolute). */
 const CHOICES_MAX = 100;
 /** Makes every priority positive, so that another victim always adds to the sum. */
 const PRIORITY_OFFSET = 2 ** 31;

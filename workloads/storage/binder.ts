@@ -76,7 +76,7 @@ export function volumeBinderController(context: SimulationContext): Controller {
   };
 }
 
-/** Kubernetes notices such a Pod at its next resync, so not one that is scheduled at once. */
+/** Whether scheduling has failed. Kubernetes, too, overlooks a Pod that is scheduled at once. */
 function isUnscheduled(pod: Pod): boolean {
   return conditionOf(pod, 'PodScheduled')?.status === 'False';
 }

@@ -138,7 +138,7 @@ class Daemons {
     this.#backoffs.delete(key);
   }
 
-  /** A change of the set may be the fix, so it starts without delays. */
+  /** The set's failure backoff. A new generation may be the fix, so it starts without delays. */
   #backoffOf(set: DaemonSet): FailureBackoff {
     const version = `${set.metadata.uid}/${String(set.metadata.generation)}`;
     const known = this.#backoffs.get(keyOf(set));

@@ -133,7 +133,7 @@ function strandedPods({ nodes, pods }: Observation): Pod[] {
   });
 }
 
-/** Deletes outdated Pods, which upkeep then replaces. Unavailable ones cost nothing. */
+/** Deletes outdated Pods for upkeep to replace: all unavailable ones, and others within budget. */
 function replacementStep(
   sites: readonly Site[],
   unavailableMax: number,
@@ -150,7 +150,7 @@ function replacementStep(
   return { creations: [], deletions };
 }
 
-/** Adds new Pods beside outdated ones, which upkeep then deletes. Unavailable ones cost nothing. */
+/** Adds new Pods beside outdated ones for upkeep to delete. Unavailable ones skip the limit. */
 function surgeStep(
   sites: readonly Site[],
   { surge, desired }: { readonly surge: number; readonly desired: number },

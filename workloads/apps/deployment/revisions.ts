@@ -18,7 +18,7 @@ import {
   type Rollout,
 } from './sizes';
 
-/** On a ReplicaSet and, for the current one, on its Deployment. */
+/** The annotation with a ReplicaSet's revision number. A Deployment has that of its current one. */
 export const REVISION = 'deployment.kubernetes.io/revision';
 /** The numbers that a ReplicaSet had before rollbacks made it current again. */
 const REVISION_HISTORY = 'deployment.kubernetes.io/revision-history';

@@ -15,7 +15,7 @@ import { byAge } from '../order';
 
 /** On a ReplicaSet: the Deployment's replicas when it was last resized. */
 export const DESIRED_REPLICAS = 'deployment.kubernetes.io/desired-replicas';
-/** On a ReplicaSet: the same plus the surge. */
+/** On a ReplicaSet: the Deployment's replicas plus its surge, when it was last resized. */
 export const MAX_REPLICAS = 'deployment.kubernetes.io/max-replicas';
 
 /** A Deployment with its ReplicaSets. */
@@ -84,7 +84,7 @@ export function isScaling(rollout: Rollout): boolean {
   );
 }
 
-/** A status that lags behind a scale-down still counts Pods that are about to be deleted. */
+/** The available replicas, capped at the size: after a scale-down, the status may lag behind. */
 function availableOf(set: ReplicaSet): number {
   return Math.min(set.status.availableReplicas ?? 0, sizeOf(set));
 }

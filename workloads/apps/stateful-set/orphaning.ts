@@ -32,7 +32,7 @@ export function orphaning({ client, lister }: ControllerContext): Orphaning {
     );
   }
 
-  /** By uid. k8s: one sync sees the deletion before the garbage collector orphans anything. */
+  /** By uid, the generation at deletion. k8s: one sync sees it before anything is orphaned. */
   const deletionGenerations = new Map<string, number | undefined>();
   const onDeletion = watchChanges(STATEFUL_SETS, (previous, current) => {
     if (previous === undefined) return [];

@@ -18,7 +18,7 @@ export interface Verdict {
 
 type Criterion = (progress: Progress, nowMs: number) => Verdict | undefined;
 
-/** Several can hold at once, and the first decides. */
+/** The checks that can end a Job. Several can hold at once, and the first decides. */
 const CRITERIA: readonly Criterion[] = [
   podFailurePolicy,
   backoffLimit,

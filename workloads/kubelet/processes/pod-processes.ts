@@ -53,14 +53,14 @@ export interface ContainerHistory {
   problem: string | undefined;
 }
 
-/** A status names two runs, and may lag behind by one. */
+/** The runs kept per container: a status names two, and may lag behind by one. */
 const RUNS_MAX = 3;
-/** A start may fail for a cause that no watch reports, such as a port in use. */
+/** The delay before a failed start is retried. No watch reports a cause such as a port in use. */
 const RETRY_MS = 2_000;
 
 /** One Pod with at least one container that is a process. */
 export class PodProcesses {
-  /** As last seen. */
+  /** The Pod as last seen. */
   pod: Pod;
   hasEnded = false;
   /** Whether a reset or fork waits for it to be Ready again. */

@@ -21,7 +21,7 @@ export interface ProbeTarget {
   /** Without it, an exec probe passes. */
   readonly exec?: ExecAction | undefined;
   readonly acceptsAnyStatus?: boolean;
-  /** The real one: a process needs real time to answer. */
+  /** The real clock, not the cluster's: a process needs real time to answer. */
   readonly clock: Clock;
   /** Aborts when the run ends. */
   readonly signal: AbortSignal;
@@ -117,7 +117,7 @@ function commandOf({ exec }: Probe, { env = [] }: Container): readonly string[] 
   return (exec?.command ?? []).map((word) => expand(word, variables));
 }
 
-/** Field 1, a string, with its length as a varint. */
+/** Encodes a gRPC `HealthCheckRequest`: field 1, a string, with its length as a varint. */
 function healthRequest(service = ''): Uint8Array {
   const name = Buffer.from(service);
   const head = [0x0a];

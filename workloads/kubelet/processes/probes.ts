@@ -10,7 +10,7 @@ import { delay } from '../../../base/ports/clock';
 import type { Probe } from '../../../apiserver/controllers';
 import { attemptProbe, type ProbeTarget } from './probe-attempt';
 
-/** As in Events. */
+/** The kinds of probes, spelled as in Events. */
 export type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
 
 /** Receives the results. */

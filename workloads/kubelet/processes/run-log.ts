@@ -12,7 +12,7 @@ interface Line {
 
 /** The size at which a kubelet rotates a log. */
 const RUNNING_BYTES_MAX = 10 * 2 ** 20;
-/** Ended runs are many: each Pod of a Job leaves one. Only the latest few may be larger. */
+/** The size to which the logs of ended runs, except the latest few, are cut. A Job leaves many. */
 const ENDED_BYTES_MAX = 2 ** 20;
 const LARGE_ENDED_MAX = 16;
 /** The memory of a line besides its text. */
