@@ -18,7 +18,7 @@ export interface WebhookServing {
   /** PEM. */
   readonly cert: string;
   readonly key: string;
-  /** A folder with the same as `tls.crt` and `tls.key`. */
+  /** A folder that holds the certificate and its key, as `tls.crt` and `tls.key`. */
   readonly certDir: string;
   /** For the `clientConfig` of webhooks that the test creates itself. */
   readonly caBundle: string;

@@ -20,7 +20,7 @@ export interface ApiAccess extends ObjectCalls {
   readonly url: string;
   /** A kubeconfig, as YAML. */
   readonly kubeconfig: string;
-  /** A file with the same, which exists until the server is stopped. */
+  /** The path of a file with that kubeconfig. It exists until the server is stopped. */
   readonly kubeconfigPath: string;
   readonly tls: TlsCredentials;
   /** Sends a request, by default as JSON. A PATCH is a merge patch, or for arrays a JSON patch. */

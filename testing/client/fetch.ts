@@ -27,11 +27,9 @@ const INIT_RULES: Record<keyof FetchInit, LenientRule> = {
   body: BODY,
   signal: SIGNAL,
 };
-/** For a method that takes a body. With another one, `json` could be the expected response. */
+/** The option rules for POST, PUT and PATCH. Elsewhere `json` could describe the response. */
 const WRITE_RULES = { ...INIT_RULES, body: essential(BODY, 'json', 'data', 'payload') };
-/**
- * Options that other clients add to the URL. Without a `dryRun` or a selector, a request does more.
- */
+/** Other clients' query options. Ignoring one could silently drop a `dryRun` or a selector. */
 const QUERY_OPTIONS = ['query', 'params', 'searchParams', 'qs'];
 /** Query parameters that would be lost too if they were given as options. */
 const PARAMETERS = ['dryRun', 'labelSelector', 'fieldSelector'];

@@ -101,7 +101,7 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
   };
 }
 
-/** Other arguments than a name are ignored: as a hook, `heal` gets the test runner's context. */
+/** Throws if `heal` got a member's name while others are faulty. Ignores a hook's test context. */
 async function checkHealed(thread: Thread, info: ClusterInfo, given: unknown): Promise<void> {
   if (![...info.replicas, ...info.apiservers].some((name) => name === given)) return;
   if ((await thread.call('faulty')).every((name) => name === given)) return;

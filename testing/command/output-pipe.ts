@@ -14,7 +14,7 @@ export interface Pipe {
   readonly relay: ChildProcess;
 }
 
-/** Uses `path` for a moment. Undefined outside Linux, and on a system without the two programs. */
+/** Opens a pipe through a brief FIFO at `path`. Undefined without Linux, `mkfifo` or `cat`. */
 export async function openPipe(path: string, use: 'input' | 'output'): Promise<Pipe | undefined> {
   if (process.platform !== 'linux') return undefined;
   const env = { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? ''}` };

@@ -2,7 +2,7 @@
 
 const POLL_MS = 200;
 
-/** As close to the start of this process as possible, since an orphan cannot find its parent. */
+/** The parent's pid, read as early as possible, since an orphan cannot find its parent. */
 const FIRST_PARENT = process.ppid;
 
 /** Calls `run` once this process has been given to another parent. Returns the cancellation. */

@@ -9,7 +9,7 @@ import { hasVariable, listProcesses, type ProcessEntry } from './process-table';
 /** Identifies a tree, also to another process. */
 export interface TreeRoot {
   readonly pid: number;
-  /** No member has started earlier. */
+  /** The root's start time. No process of the tree has started earlier. */
   readonly startTime: number;
   readonly isGroupLeader: boolean;
   /** The name of an environment variable that only this command was given. */

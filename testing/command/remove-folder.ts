@@ -31,7 +31,7 @@ export async function discardFolder(folder: string): Promise<void> {
     .catch(() => undefined);
 }
 
-/** By bytes, because a name need not be UTF-8. */
+/** Makes a tree of folders writable. Paths are bytes, because a name need not be UTF-8. */
 function makeWritable(folder: Buffer): void {
   chmodSync(folder, 0o700);
   for (const name of readdirSync(folder, 'buffer')) {

@@ -84,7 +84,7 @@ function readOptional(file: string): string {
   }
 }
 
-/** `prefix` are the words that lead to its parent and owner. `map` gives a process in it its ids. */
+/** Creates a user namespace by running `unshare` after `prefix`. `map` writes its id maps. */
 export async function openUserNamespace(
   prefix: readonly string[],
   map: (pid: number) => Promise<void>,

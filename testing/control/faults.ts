@@ -40,7 +40,7 @@ interface FaultList {
 }
 
 const COUNT = orDigits({ expected: 'an integer', accepts: Number.isInteger });
-/** As JSON, a regular expression or a Map is `{}`, which matches every request. */
+/** Checks `match`. A RegExp or Map would be sent as `{}`, which matches every request. */
 const MATCH: Rule = {
   expected: 'an object of fields to match',
   accepts: (value) => value === undefined || value === null || isOptions(value),

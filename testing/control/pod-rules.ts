@@ -33,7 +33,7 @@ interface RuleList {
 }
 
 const OBJECT: Rule = { expected: 'an object', accepts: isOptions };
-/** As JSON, a regular expression or a Map is `{}`, which matches every Pod. */
+/** Checks `match`. A RegExp or Map would be sent as `{}`, which matches every Pod. */
 const MATCH: Rule = {
   expected: 'an object of fields to match',
   accepts: (value) => value === undefined || isOptions(value),
@@ -75,7 +75,7 @@ export function podsOf(clientFor: ClientFor): Pods {
   };
 }
 
-/** Only the server knows which options each action has. */
+/** Rethrows a 400 as a `TypeError`. Only the server knows which options each action has. */
 function rejectSpec(error: unknown): never {
   if (!(error instanceof ControlError) || error.status !== 400) throw error;
   throw new TypeError(`pods.add: ${error.message}`, { cause: error });

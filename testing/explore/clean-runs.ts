@@ -11,7 +11,7 @@ import type { RunPool } from './run/pool';
 /** The clean runs that a step's first failure is checked with. Each further cause adds one. */
 const CONTROL_RUNS = 3;
 
-/** If that many all differ, more would only make the comparison emptier. */
+/** The most runs in a baseline. Each one that differs leaves fewer fields to compare. */
 const BASELINE_RUNS_MAX = 12;
 
 /** The baseline, and the differences that later clean runs had from it. */
@@ -20,7 +20,7 @@ export class CleanRuns {
   readonly #pool: Pick<RunPool, 'use'>;
   readonly #races: Race[] = [];
   readonly #raceKeys = new Set<string>();
-  /** The races that explain nothing yet: they have ended one run, which was no control. */
+  /** Symptoms that have ended just one clean run, not a control run. They excuse no failure yet. */
   readonly #accidentKeys = new Set<string>();
   readonly #controls = new Map<number, Promise<unknown>>();
   readonly #lingered = new Map<number, Promise<void>>();
@@ -115,7 +115,7 @@ export class CleanRuns {
     return { scenario: this.#scenario, baseline: this.#baseline, focusStep };
   }
 
-  /** The baseline may have grown since the run was judged. */
+  /** The symptoms that still hold against the baseline, which may have grown since the run. */
   #stillDiffering(
     run: Recording,
     step: number,
@@ -139,7 +139,7 @@ export class CleanRuns {
   }
 }
 
-/** A finding of the server belongs to no step. */
+/** Identifies a symptom across runs. The step is part of the key, except for a server's finding. */
 function keyOf(step: number, { type, signature, object }: Symptom): string {
   return `${type === 'finding' ? '' : step} ${signature} ${object?.name ?? ''}`;
 }

@@ -65,7 +65,7 @@ export interface ExploreHooks {
   readonly hold?: ((report: ExploreReport, kubeconfig: string) => Promise<void>) | undefined;
 }
 
-/** All servers share one thread, which more active runs would only queue for. */
+/** The default limits of the run pool. All servers share one thread, so few runs are active. */
 const DEFAULT_JOBS = { size: 10, activeMax: Math.min(availableParallelism(), 4) };
 
 /** Rejects with a `CommandError` if it cannot run. It leaves no process, port or file. */
@@ -230,7 +230,7 @@ class Exploration {
   }
 }
 
-/** What every clean run shows is confirmed already. */
+/** Reports a symptom that every clean run has. It needs no replay to confirm it. */
 function findingOfCleanRuns(symptom: Symptom): ExploreFinding {
   const trigger = 'Every clean run shows this.';
   return { plans: [], trigger, symptoms: [symptom], timeline: [], replay: undefined };

@@ -10,7 +10,7 @@ import { unknownKindProblems } from './read/ignore';
 import { symptomLines } from './report/text';
 import type { RunPool } from './run/pool';
 
-/** With two, a value that is random among few would too often look constant. */
+/** The initial clean runs. With two, a random choice among few values would often look constant. */
 export const CLEAN_RUNS = 3;
 
 /** The server's hint names flags that `explore` does not have. */
@@ -87,7 +87,7 @@ function runTogether(pool: RunPool, requests: readonly RunRequest[]): Promise<Re
   );
 }
 
-/** The advice to wait longer comes last, and only if the server saw no cause. */
+/** The error for an operator that changed nothing. Without denials, it advises a longer wait. */
 function idleOperatorError({ findings, output }: Recording): CommandError {
   const denials = denialsAmong(findings);
   const advice =

@@ -167,7 +167,7 @@ export class Trials {
     return this.#outcomeOf(plan, recording);
   }
 
-  /** An idle operator may only be waiting to retry, and the API does not show its timers. */
+  /** Reruns a plan with `retryDelay` added, since an idle operator may only be waiting to retry. */
   #replay(plan: Plan): Promise<Recording> {
     const { pool, scenario, onReplay } = this.#options;
     return pool.use('long', (run) => {
@@ -184,7 +184,7 @@ export class Trials {
     return false;
   }
 
-  /** One cause is confirmed only once. */
+  /** Confirms a failure, unless another plan has already confirmed the same cause. */
   async #confirmOnce(plan: Plan, first: Recording): Promise<Outcome> {
     const cause = causeOf(first.symptoms);
     const earlier = this.#firstChecks.get(cause);
@@ -255,7 +255,7 @@ export class Trials {
       : { status: 'failed', run: { ...run, symptoms } };
   }
 
-  /** Whether the run has the other correct result of a plan that hides a state for good. */
+  /** Whether the state equals that of a run without the plan's unseen steps, which is correct. */
   async #isLikeUnseenSteps(plan: Plan, run: Recording): Promise<boolean> {
     if (plan.unseenSteps.length === 0) return false;
     if (run.symptoms.some(({ object }) => object === undefined)) return false;
@@ -279,7 +279,7 @@ export class Trials {
   }
 }
 
-/** A client that cannot see its own write is bound to repeat it, and to get 409. */
+/** Whether a finding is about repeated writes, which a client that cannot see its own must make. */
 function isRejectedRepeat({ kind, field }: Finding): boolean {
   return kind === 'conflict-storm' || (kind === 'hot-loop' && field === '');
 }

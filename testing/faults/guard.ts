@@ -72,7 +72,7 @@ export class Guard {
     this.#tell(`mounted ${path}`);
   }
 
-  /** A directory; there is one at most. */
+  /** Registers the directory to remove at cleanup; there is one at most. */
   temporary(path: string): void {
     this.#tell(`temporary ${path}`);
   }

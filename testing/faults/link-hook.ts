@@ -9,7 +9,7 @@ interface Target {
   readonly port?: number | string;
 }
 
-/** Sockets get an object, or from `net.connect` a marked array that begins with one. */
+/** `Socket.connect`. It gets an object, or from `net.connect` an array that begins with one. */
 type Connect = (
   this: unknown,
   first: Target | [Target, ...unknown[]],

@@ -36,7 +36,7 @@ export class Links {
   readonly #connections = new Set<Connection>();
   readonly #imposed = new Set<Imposed>();
 
-  /** Makes the way from a process to the address of another; returns the port that it dials. */
+  /** Opens a relay from `dialler` to the address of `listener`, and returns the port to dial. */
   async open(dialler: string, listener: string, address: string): Promise<number> {
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) =>
       this.#relay(dialler, listener, near, address),
@@ -65,7 +65,7 @@ export class Links {
     }
   }
 
-  /** Ends the listeners' side of them alone: the dialler waits for answers that never come. */
+  /** Resets only the listener's side of two processes' connections: the dialler waits forever. */
   halfOpen(one: string, other: string): void {
     for (const { far, out, back } of this.#between(one, other)) {
       out.forget();
@@ -74,7 +74,7 @@ export class Links {
     }
   }
 
-  /** A process that left the cluster is not dialled any more. */
+  /** Closes the relay ports to and from a process that has left the cluster. */
   closeTo(listener: string): void {
     for (const [name, server] of this.#servers) {
       if (!name.split(' ').includes(listener)) continue;

@@ -27,7 +27,7 @@ export function reset(socket: Socket): void {
   else socket.resetAndDestroy();
 }
 
-/** Passes on what it gets, when the flow lets it. */
+/** Forwards bytes from one socket to another, held or delayed as its {@link Flow} says. */
 export class Relay {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -50,7 +50,7 @@ export class Relay {
     to.on('drain', () => this.#readOn());
   }
 
-  /** Gives what is due. */
+  /** Delivers the data that is due, and sets a timer for the rest. */
   flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

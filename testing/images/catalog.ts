@@ -46,7 +46,7 @@ export class Catalog implements ImageStore {
     this.pull = pull && (async (image, signal) => this.#addPulled(await pull(image, signal)));
   }
 
-  /** Adds those of the folder, then these. A name leads to its latest image. */
+  /** Adds the image folder's new images, then `images`. A name leads to its latest image. */
   add(images: readonly LoadedImage[]): void {
     for (const image of [...(this.#options.dir?.readNew() ?? []), ...images]) {
       for (const alias of aliasesOf(image.name, image.digests)) this.#loaded.set(alias, image);
@@ -147,7 +147,7 @@ export class Catalog implements ImageStore {
     return this.#options.mappings.filter((each) => matchesImage(each.image, image));
   }
 
-  /** A Pod that is created after a load must not get ahead of it. */
+  /** The loaded images. Reads the image folder first, so a Pod created after a load sees it. */
   #current(): ReadonlyMap<string, LoadedImage> {
     this.add([]);
     return this.#loaded;

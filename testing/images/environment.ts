@@ -28,7 +28,7 @@ export interface CallerOptions {
 
 const INHERITED = ['LANG', 'LC_ALL', 'TZ'];
 
-/** In the home folder. */
+/** Files and folders with credentials, relative to the home folder. */
 const CREDENTIALS = [
   '.config/containers/auth.json',
   '.kube',
@@ -51,7 +51,7 @@ const CREDENTIALS = [
   '.config/doctl',
 ];
 
-/** By the variable that names its folder, which may also hold the caller's project. */
+/** Registry login files, by the variable that names their folder, which may also hold a project. */
 const LOGINS: Readonly<Record<string, string>> = {
   DOCKER_CONFIG: 'config.json',
   XDG_CONFIG_HOME: 'containers/auth.json',

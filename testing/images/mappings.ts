@@ -51,7 +51,7 @@ export function mappingOf(
   }
 }
 
-/** As the user wrote it. */
+/** `IMAGE[#PROGRAM]`, as the user wrote it. */
 export function keyOf({ image, program }: Mapping): string {
   return program === undefined ? image : `${image}#${program}`;
 }
@@ -77,7 +77,7 @@ export function findOnPath(name: string, { searchPath }: Caller): string | undef
   return searchPath.map((folder) => resolve(folder, name)).find(isExecutable);
 }
 
-/** The caller's shell has removed the quotes around a path with spaces. */
+/** Splits a command into words, unless it is one existing path that a shell has unquoted. */
 function wordsOf(command: string, cwd: string): readonly string[] {
   const isOnePath = command.includes('/') && statOf(resolve(cwd, command)) !== undefined;
   return isOnePath ? [command] : splitWords(command);
@@ -126,7 +126,7 @@ function headOf(program: string): string {
   }
 }
 
-/** An absolute path in a folder that does not exist here may be that of a mount. */
+/** Whether a word names a missing script. A path in an unknown folder may be that of a mount. */
 function isMissingScript(word: string, cwd: string): boolean {
   const isInFolder = /^\/.+\//.test(word) && isExistingPath(dirname(word));
   const isOwn = isInFolder || /^\.\.?\//.test(word);

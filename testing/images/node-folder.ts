@@ -23,7 +23,7 @@ interface Place {
 }
 
 const OF_KERNEL = ['/proc', '/sys', '/dev'];
-/** A real Node has files here. An empty folder in their place could hide those of the image. */
+/** Folders in which a real Node has files. An empty stand-in could hide the files of the image. */
 const OF_SYSTEM = [
   '/bin',
   '/boot',
@@ -128,7 +128,7 @@ export class NodeVolume {
       chmodSync(createBelow(this.#folder, each, 'folder'), 0o1777);
   }
 
-  /** k8s: its folder is not created. Those of the system count as present. */
+  /** Creates a file. k8s: its folder must exist. The folders of the system count as present. */
   #createFile(place: Place): void {
     const { path, root, inner } = place;
     if (!isOfSystem(dirname(path)) && fileTypeOf(dirname(join(root, inner))) === undefined)

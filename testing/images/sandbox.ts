@@ -26,7 +26,7 @@ export interface RunningContainer extends ContainerProcess {
   readonly name: string;
   /** The process id of the image's command; undefined if that exited at once. */
   readonly pid: number | undefined;
-  /** With its descendants, and at the `isolated` level those of bubblewrap. */
+  /** The ids of the command, its descendants and, at the `isolated` level, bubblewrap. */
   processIds(): readonly number[];
 }
 

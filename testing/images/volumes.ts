@@ -34,7 +34,7 @@ export interface Mount {
 
 interface Volume {
   readonly version: number;
-  /** For one that outlives the Pod. */
+  /** The folder of a volume that outlives the Pod. */
   readonly folder?: string;
   /** Undefined for an `emptyDir`. */
   readonly files: readonly VolumeFile[] | undefined;

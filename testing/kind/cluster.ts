@@ -54,7 +54,7 @@ export class KindCluster {
     this.#createdFile = join(this.paths.root, 'created');
   }
 
-  /** All that have a directory, by name. */
+  /** All clusters that have a directory, sorted by name. */
   static list(): readonly KindCluster[] {
     const entries = existsSync(kindRoot()) ? readdirSync(kindRoot()).sort() : [];
     return entries

@@ -6,7 +6,7 @@ import { CommandError } from '../../base/failure';
 import { systemCode } from '../../base/node';
 import { CONTAINER_TOOLS, namedContainerTool, saveArguments } from '../images/pull/tools';
 
-/** Writes it to `file`, with the tool that `env` names, or else the first that has it. */
+/** Saves an image to `file`, with the tool that `env` names, or else the first that has it. */
 export function saveImage(image: string, file: string, env: NodeJS.ProcessEnv): void {
   const chosen = namedContainerTool(env);
   const failures = [];

@@ -130,7 +130,7 @@ function documentOf(text: string): Document {
   return document;
 }
 
-/** By a rename where that keeps what the file is, so that a full disk cannot empty it. */
+/** Rewrites a file, by a rename if it is the user's own, so that a full disk cannot empty it. */
 function replaceContent(file: string, text: string): void {
   const stats = statSync(file, { throwIfNoEntry: false });
   if (stats?.isFile() === true && stats.uid === process.getuid?.()) {

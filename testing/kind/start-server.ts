@@ -22,7 +22,7 @@ export interface KindServer extends RunningService {
   readonly ended: Promise<void>;
 }
 
-/** kind gives no address to a load balancer or an Ingress, and has its own class. */
+/** Controllers to turn off: kind has no external addresses, and has its own StorageClass. */
 const WORKLOADS = ['-load-balancer', '-ingress-address', '-storage-class'];
 
 const CERT_MANAGER_NOTICE =

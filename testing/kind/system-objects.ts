@@ -27,7 +27,7 @@ const DNS_PORTS = [
   { name: 'metrics', protocol: 'TCP', port: 9153 },
 ];
 
-/** Scripts add to it with sed, after the line of a plugin. */
+/** CoreDNS's configuration. Scripts add to it with sed, after the line of a plugin. */
 const COREFILE = `.:53 {
     errors
     health
@@ -195,7 +195,7 @@ function configMap(namespace: string, name: string, data: Labels): JsonObject {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { namespace, name }, data };
 }
 
-/** In kind its Pods are on the control plane, since they start before a worker has joined. */
+/** A Deployment that prefers the control plane, as kind starts its Pods before a worker joins. */
 function deployment(
   metadata: JsonObject & { labels: Labels },
   replicas: number,

@@ -32,7 +32,7 @@ interface Hosted {
   readonly info: ServerInfo;
   readonly ui: LazyUi;
   readonly logger: ThrottledLogger;
-  /** A fork shares those of its original. */
+  /** A fork shares the images of its original. */
   readonly images: Images | undefined;
   readonly isFork?: true;
 }

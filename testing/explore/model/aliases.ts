@@ -42,9 +42,9 @@ export class Aliases {
   readonly #uids = new Map<string, string>();
   readonly #addresses = new Set<string>();
   readonly #ports = new Set<string>();
-  /** Most texts recur, such as keys and the CA of each webhook. */
+  /** Caches the results of `text`. Most texts recur, such as keys and the CA of each webhook. */
   readonly #texts = new Map<string, string>();
-  /** If a step names one Node, the operator may have to tell it from the others. */
+  /** Whether Node names are replaced. Not if a step names a Node, since the choice then matters. */
   readonly #hidesNodes: boolean;
 
   constructor(changes: readonly ObjectChange[], rules = NO_RULES) {

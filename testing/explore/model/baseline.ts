@@ -24,7 +24,7 @@ export interface Baseline {
   /** The fields of `variations`, each as `label: path`. */
   readonly varying: readonly string[];
   readonly scenarioIgnores: IgnoredFields;
-  /** What the scenario ignores, and what varies in any object of a kind. It names no write. */
+  /** The fields that the scenario ignores or that vary in a kind. They identify no write. */
   readonly ignored: IgnoredFields;
   /** The objects of the manifests that run the operator. They are not compared. */
   readonly operatorWorkloads: readonly string[];
@@ -100,7 +100,7 @@ function compareRuns(
   return { variations, unstable };
 }
 
-/** The server writes a Pod rule on behalf of a step. */
+/** The numbers of the steps that write. A Pod rule counts, although the server stores it. */
 function writingStepsOf(runs: readonly Recording[]): readonly number[] {
   const steps = runs.flatMap(({ changes, stepWrites }) =>
     changes

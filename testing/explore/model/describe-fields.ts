@@ -59,7 +59,7 @@ function showValue([kind, field]: FieldPath, value: Json | undefined): string {
   return text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}...` : text;
 }
 
-/** A normalized list of objects is a map with keys in brackets. */
+/** Turns normalized lists, which are maps with keys in brackets, back into arrays. */
 function withLists(value: Json): Json {
   if (!isJsonObject(value)) return value;
   const entries = Object.entries(value).map(

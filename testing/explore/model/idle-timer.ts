@@ -5,13 +5,13 @@
 
 const INTERVAL_MS = 30;
 
-/** Many runs wait at once, and each sample costs CPU time. */
+/** Sampling slows down when long idle: many runs wait at once, and samples cost CPU time. */
 const LONG_IDLE = { afterMs: 600, intervalMs: 120 };
 
 /** A longer gap between samples is this process waiting for a CPU. */
 const GAP_MS_MAX = 250;
 
-/** Before that, the next write may be just about to come. */
+/** The idle time after which a run counts as waiting. Earlier, a write may be about to come. */
 const WAITING_AFTER_MS = 150;
 
 /** One observation. */

@@ -33,7 +33,7 @@ export function judgeState(
   });
 }
 
-/** How often the cluster's own controllers replace an object is not the operator's doing. */
+/** The store keys of the objects that the operator itself, not a controller, created or deleted. */
 function keysCreatedOrDeleted(
   runs: readonly Pick<Recording, 'changes' | 'operatorWrites'>[],
 ): ReadonlySet<string> {
@@ -150,7 +150,7 @@ export function isIgnoredFinding(finding: Finding, kind: string, ignore: Ignored
   return isIgnored(`${kind}.${field}`, ignore);
 }
 
-/** Runs with the same result are taken to have the same cause. */
+/** A key for the cause of a failure: runs with the same symptoms are taken to share a cause. */
 export function causeOf(symptoms: readonly Symptom[]): string {
   return [...new Set(symptoms.map(({ signature }) => signature))].sort().join('\n');
 }

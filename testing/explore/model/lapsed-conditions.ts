@@ -40,7 +40,7 @@ export function withoutLapsed(own: Side, other: Side): readonly JsonObject[] {
   });
 }
 
-/** A map that is left empty would differ from an absent one. */
+/** Sets a field, or removes it if `value` is empty: `{}` would differ from an absent field. */
 function withField(map: JsonObject, name: string, value: JsonObject): JsonObject {
   return Object.keys(value).length === 0 ? withoutFields(map, name) : { ...map, [name]: value };
 }

@@ -28,7 +28,7 @@ const METADATA_DROPPED = [
 
 const TRIGGER_TIME = 'metadata.annotations.endpoints.kubernetes.io/last-change-trigger-time';
 
-/** Whether they exist depends on the order of writes. */
+/** Fields that are not compared, because their presence depends on the order of writes. */
 const FIELDS_DROPPED = new Set([`Endpoints.${TRIGGER_TIME}`, `EndpointSlice.${TRIGGER_TIME}`]);
 
 /** A condition keeps the generation at which it last changed, which depends on timing. */
@@ -47,7 +47,7 @@ const PLACEMENT = new Set([
   'EndpointSlice.endpoints[].hints.forZones',
 ]);
 
-/** Clients differ in whether they write these as `{}`. Elsewhere it can mean "all". */
+/** The paths at which `{}` equals an absent field, as clients differ. Elsewhere it can mean all. */
 const EMPTY_IS_ABSENT = /^\w+\.status$|\.metadata(\.labels|\.annotations)?$/;
 
 /** Replaces what varies by nature, and makes the order of lists irrelevant. */

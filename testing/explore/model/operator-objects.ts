@@ -14,7 +14,7 @@ export interface OperatorObjects {
   readonly workloads: readonly string[];
   /** The service accounts of their Pods. */
   readonly accounts: readonly NonNullable<Scenario['serviceAccount']>[];
-  /** Whether it is one of those, or one of their Pods, ReplicaSets or endpoints. */
+  /** Whether an object is among `workloads`, or is one of their Pods, ReplicaSets or endpoints. */
   readonly includes: (object: KubernetesObject) => boolean;
 }
 
@@ -92,7 +92,7 @@ function nameOf(object: KubernetesObject, kind = object.kind ?? ''): string {
   return `${kind} ${namespaceOf(object)}/${object.metadata.name ?? ''}`;
 }
 
-/** A Deployment stands for its ReplicaSets. */
+/** The owners as `Kind namespace/name`, with a ReplicaSet replaced by its Deployment. */
 function ownersOf(object: KubernetesObject): readonly string[] {
   const suffix = `-${textAt(object.metadata, 'labels', 'pod-template-hash')}`;
   return objectsAt(object.metadata, 'ownerReferences').map((owner) => {

@@ -2,7 +2,7 @@
 import type { Recording } from './recording';
 import type { Timing } from './scenario';
 
-/** Timers have jitter, and load shortens the idle time that a run measures. */
+/** The factor on a measured pause: timers have jitter, and load shortens the measured idle time. */
 const MARGIN = 2;
 
 /** The idle time after which the operator has nothing more to do in this step. */

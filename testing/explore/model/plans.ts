@@ -130,7 +130,7 @@ function pairPlans(run: Recording, span: { firstStep: number; lastStep: number }
   });
 }
 
-/** An object with a finalizer is not undone: it stays until the operator has seen it. */
+/** Whether `second` removes or edits again what `first` edited. A finalizer prevents a removal. */
 function overwrites(second: ObjectChange, first: ObjectChange): boolean {
   if (first.previous === undefined || second.previous === undefined) return false;
   if (second.current === undefined) return true;

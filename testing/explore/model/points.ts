@@ -94,7 +94,7 @@ function patternOf(alias: string): string {
   return alias.replace(/\*.*/, '*');
 }
 
-/** Two levels are enough to tell writes apart, and rarely hold a value that varies. */
+/** The fields that a write changed, cut to two levels: enough to tell writes apart, and stable. */
 function changedFields(
   { previous, current }: ObjectChange,
   aliases: Aliases,

@@ -43,7 +43,7 @@ export type Step = StepAction & {
   readonly timeoutMs: number | undefined;
 };
 
-/** All but the timeout count idle time only, so they hold on a loaded machine. */
+/** A scenario's waits. All but the timeout count idle time only, to hold on a loaded machine. */
 export interface Timing {
   /** After this long without activity, the operator is quiet. */
   readonly quietMs: number;

@@ -24,7 +24,7 @@ export interface Group {
   readonly objects: readonly JsonObject[];
   /** The types of the conditions that have been True at some time. */
   readonly trueConditions: readonly string[];
-  /** In the store, of all that have existed. */
+  /** The store keys of all objects that have had this identity, including deleted ones. */
   readonly keys: readonly string[];
   readonly creates: number;
   readonly deletes: number;

@@ -49,7 +49,7 @@ export class Variations {
     }
   }
 
-  /** If each sample has a key of its own, the next one will too. */
+  /** The keys to compare. If every map has a key that no other has, such keys count as random. */
   #recurringKeys(name: string, maps: readonly JsonObject[]): readonly string[] {
     const isOwn = (key: string): boolean => maps.filter((map) => key in map).length === 1;
     if (!maps.every((map) => Object.keys(map).some(isOwn))) return keysOf(maps);

@@ -88,7 +88,7 @@ export class Kinds {
   }
 }
 
-/** The keys of a map may hold dots, so nothing below one is checked. */
+/** Whether any field below this schema is accepted. Maps count, as their keys may hold dots. */
 function takesAnyField(schema: StructuralSchema): boolean {
   if (schema['x-kubernetes-preserve-unknown-fields'] === true) return true;
   if (schema.additionalProperties !== undefined) return true;

@@ -4,7 +4,7 @@ import { givenImages } from '../model/operator-objects';
 import type { Scenario } from '../model/scenario';
 import type { PlanResult } from './report';
 
-/** Fewer could all belong to one unstable step. */
+/** The fewest plans from which a search is judged unstable. Fewer could all belong to one step. */
 const PLANS_MIN = 6;
 
 /** Whether most of the plans so far have no verdict, because clean runs differ too. */

@@ -14,7 +14,7 @@ export interface CommandLaunch extends Omit<ProcessOptions, 'temporaryDirectory'
   readonly stop: (process: Process) => Promise<void>;
 }
 
-/** Serves one run. */
+/** Starts and stops the operator's command during one run. */
 export class CommandLauncher implements Launcher {
   readonly #launch: CommandLaunch;
   readonly #options: Pick<ProcessOptions, 'env' | 'temporaryDirectory'>;
@@ -55,7 +55,7 @@ export class CommandLauncher implements Launcher {
     return describeExit(exit);
   }
 
-  /** A readiness endpoint often responds long before the webhook port listens. */
+  /** Checks the webhook port and `ready`, which often passes long before that port listens. */
   async whyUnready(signal: AbortSignal): Promise<string | undefined> {
     const { scenario, testbed, env } = this.#launch;
     const { webhooks } = testbed.ports;

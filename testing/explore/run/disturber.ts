@@ -23,7 +23,7 @@ const POINT_ACTIONS = {
   conflict: { action: 'conflict' },
 } as const satisfies Record<PointDisturbance['kind'], FaultSpec>;
 
-/** An operator that loops while it cannot see its own writes would never go quiet. */
+/** Hiding ends after this many repeats of a request: a looping operator would never go quiet. */
 const HIDDEN_REPEATS_MAX = 15;
 
 export interface DisturberParts {

@@ -17,7 +17,7 @@ export interface JobsOptions extends Omit<ProcessOptions, 'temporaryDirectory'> 
   readonly signal: AbortSignal;
 }
 
-/** However patient the scenario is, Ctrl-C must not take longer. */
+/** The longest grace period of a stopping operator, so that Ctrl-C is quick at any patience. */
 const STOP_GRACE_MS_MAX = 5000;
 
 /** The testbeds of one exploration. Each starts when its job is first used. */
@@ -89,7 +89,7 @@ export class Jobs {
   }
 }
 
-/** In a Pod, such as a CI runner, many clients would prefer that cluster to `KUBECONFIG`. */
+/** Unsets the in-cluster variables, which many clients in a CI Pod would prefer to `KUBECONFIG`. */
 function withoutClusterAccess(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...env, KUBERNETES_SERVICE_HOST: undefined, KUBERNETES_SERVICE_PORT: undefined };
 }

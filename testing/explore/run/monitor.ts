@@ -37,10 +37,10 @@ export class RunFailure extends Error {
 /** The most changes in one step. More indicate a loop, which would fill the memory. */
 const STEP_CHANGES_MAX = 3000;
 
-/** In units of the patience. A later timer is a deadline or a schedule, not unfinished work. */
+/** A controller's timer counts as unfinished work if due within this multiple of the patience. */
 const TIMER_HORIZON = 3;
 
-/** Several samples, also when they are furthest apart. */
+/** How long a timer counts after it was last seen: several samples at the longest interval. */
 const TIMER_GRACE_MS = 500;
 
 /** The observer of one run. */
@@ -165,8 +165,8 @@ export class Monitor {
   }
 
   /**
-   * A wait that the patience bounds must not end in a timeout instead. It counts twice, because
-   * the operator may use up most of one before it acts and another begins.
+   * The step's timeout plus twice the longest idle time, so that the patience runs out first.
+   * Twice, because the operator may use up most of one wait before it acts and another begins.
    */
   #limitMs(): number {
     const { scenario, operator, recorder, isActionPatient } = this.#parts;

@@ -13,7 +13,7 @@ export interface Launcher {
   kill(): Promise<void>;
   /** Ends them after a run. */
   stop(): Promise<void>;
-  /** How one has ended by itself, such as `exited with code 1`; undefined if none has. */
+  /** How a process has ended by itself, such as `exited with code 1`; undefined if none has. */
   findExit(isReady: boolean): Promise<string | undefined>;
   /** Checks once. Undefined if it is ready. */
   whyUnready(signal: AbortSignal): Promise<string | undefined>;
@@ -26,7 +26,7 @@ export interface OperatorParts {
   readonly clock: Clock;
 }
 
-/** Clients differ in whether they go by the holder, or by the time of the last renewal. */
+/** A patch that expires a Lease, whether a client goes by its holder or by its last renewal. */
 const EXPIRED_LEASE = {
   spec: { holderIdentity: '', leaseDurationSeconds: 1, renewTime: '2000-01-01T00:00:00.000000Z' },
 };

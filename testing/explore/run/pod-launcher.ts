@@ -26,7 +26,7 @@ export interface PodLaunch {
 /** A container may exit during its start and rely on the kubelet. More exits are a crash loop. */
 const START_CRASHES_MAX = 2;
 
-/** Serves one run. */
+/** Starts and stops the containers of the operator's Pods during one run. */
 export class PodLauncher implements Launcher {
   readonly #launch: PodLaunch;
   /** The runs that have failed by themselves since the last start. */
@@ -137,7 +137,7 @@ export class PodLauncher implements Launcher {
       .filter((pod) => this.#ownContainers(pod).length > 0);
   }
 
-  /** The status may still be that of the process before. */
+  /** Whether the Pod and its current processes are ready. The status may describe earlier ones. */
   #isReady(pod: Pod): boolean {
     const runs = this.#runsOf(pod);
     return (

@@ -42,7 +42,7 @@ export class Recorder {
   readonly #testbed: Testbed;
   readonly #ignore: IgnoredFields;
   readonly #closed = new AbortController();
-  /** Since the last change. A poll or a retry that repeats one of these is no activity. */
+  /** The requests since the last change. A poll or a retry that repeats one is no activity. */
   readonly #seenRequests = new Set<string>();
   readonly #repeats = new Map<string, number>();
   #cursor = 0;
@@ -62,7 +62,7 @@ export class Recorder {
     };
   }
 
-  /** A run that begins after a start-up takes that for its own. */
+  /** Starts recording. What a `skipped` start-up has written counts as part of this run. */
   async start(skipped: StartUp | undefined): Promise<void> {
     this.changes.push(...(skipped?.changes ?? []));
     for (const write of skipped?.operatorWrites ?? []) this.operatorWrites.set(...write);

@@ -121,7 +121,7 @@ class Run {
     }
   }
 
-  /** As a user would, it tries again if the operator's webhook is not there. */
+  /** Performs a step's action, and retries as a user would if the operator's webhook is down. */
   async #perform(step: Step): Promise<void> {
     const monitor = this.#monitor;
     const writesBefore = this.#recorder.stepWrites.size;
@@ -206,7 +206,7 @@ class Run {
     return (await this.#isWatching()) && this.#judge().length === 0;
   }
 
-  /** A late response stands for a restart, during which a short Job can run to its end. */
+  /** Whether the hiding may end. A delay mimics a restart, so it lets a short Job finish. */
   #hasHiddenEnough(idleMs: number, quietMs: number): boolean {
     const { isDelayOnly = false, scenario } = this.#options;
     const mayWait = isDelayOnly && idleMs < scenario.timing.patienceMs / 2;
@@ -254,7 +254,7 @@ class Run {
     return this.#isDisturbed() || ('point' in plan.disturbance && step >= plan.step);
   }
 
-  /** An operator that is starting, or backing off before a relist, only looks quiet. */
+  /** Whether the operator's watches are open. While it starts or backs off, it only looks quiet. */
   async #isWatching(): Promise<boolean> {
     const { baseline, plan } = this.#options;
     const watched = await this.#recorder.watched();

@@ -73,7 +73,7 @@ export async function beginStep(step: Step, context: StepContext): Promise<Runni
   }
 }
 
-/** The server would silently drop a `status` that does not go to its subresource. */
+/** Applies a `patch` step. `status` goes to its subresource, or the server would drop it. */
 async function patch(step: StepOf<'patch'>, { objects, parts }: Testbed): Promise<void> {
   const target = objectTarget(step.target);
   const hasStatusSubresource = async (): Promise<boolean> => {
@@ -125,7 +125,7 @@ function uidOf(object: AnyObject | undefined): unknown {
   return (object?.['metadata'] as AnyObject | undefined)?.['uid'];
 }
 
-/** A resource that was served may have gone with its CRD. An unknown one is otherwise misspelt. */
+/** Resolves with undefined for a 404, or for a once served resource whose CRD is gone. */
 function orMissing<Result>(
   request: Promise<Result>,
   { wasServed }: { readonly wasServed: boolean },

@@ -110,7 +110,7 @@ export class Testbed {
     return started?.startUp;
   }
 
-  /** Saves the first such state. Not for a command, whose start may leave more than objects. */
+  /** Saves the state after the operator's first start. Not for a command, which may keep more. */
   async saveStartUp(startUp: StartUp): Promise<void> {
     if (this.pods === undefined) return;
     this.#started ??= { id: (await this.#server.snapshots.take()).id, startUp };
@@ -142,7 +142,7 @@ export class Testbed {
   }
 }
 
-/** Unlike loopback requests, these are logged like those of any client. */
+/** Sends in-process requests as the administrator. Unlike loopback requests, they are logged. */
 function sendAsAdmin(handle: ApiHandler): Send {
   return async (target, { method, headers, body = '' }) => {
     const { pathname: path, searchParams: query } = new URL(target, 'https://keelson');

@@ -160,7 +160,7 @@ export class FileTree {
     fs.mkdirSync(this.#root + path, 0o700);
   }
 
-  /** The last name is not followed: an entry replaces a link. */
+  /** Resolves the links in an entry's path, except its last name: an entry replaces a link. */
   #resolve(name: string): string {
     const path = join('/', name);
     return join(resolveInRoot(this.#root, dirname(path)), basename(path));

@@ -200,8 +200,8 @@ async function unpackImage(
 }
 
 /**
- * The cache is not synced, so a power cut may empty its files. A cleaner may remove some. Release
- * 0.5.0 has left sparse files under the names that stand in for them in a layer.
+ * Whether a cached image is intact. A power cut may empty its unsynced files, a cleaner may remove
+ * some, and release 0.5.0 has left sparse files under the names that stand in for them in a layer.
  */
 function isWhole(root: string): boolean {
   const isMisread = (path: string): boolean =>
@@ -215,7 +215,7 @@ function isWhole(root: string): boolean {
   }
 }
 
-/** By a rename, so that no one finds half of an image. */
+/** Evicts long-unused images by renaming them into `scratch`, so no reader finds half of one. */
 function evictUnused(cache: string, scratch: string): void {
   const usedMs = (name: string): number => statOf(join(cache, name))?.mtimeMs ?? 0;
   const names = fs.readdirSync(cache).filter((name) => join(cache, name) !== scratch);

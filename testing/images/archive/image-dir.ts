@@ -27,7 +27,7 @@ export async function loadArchive(
   return images;
 }
 
-/** The server's side. */
+/** Reads, in the server, the images that other processes load into the folder. */
 export class ImageDir {
   readonly #list: string;
   #readBytes: number;

@@ -83,7 +83,7 @@ function described(folder: string, descriptor: Fields, above: readonly string[])
   return all.sort((a, b) => rankOf(b.platform) - rankOf(a.platform)).slice(0, 1);
 }
 
-/** The OCI annotation may be only a tag. */
+/** The image name in a descriptor's annotations, if any. A bare tag, which OCI allows, is none. */
 function namesOf({ annotations }: Fields): readonly string[] {
   const names = ['io.containerd.image.name', 'org.opencontainers.image.ref.name'].map((key) =>
     textOf(fieldsOf(annotations)[key]),

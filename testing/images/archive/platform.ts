@@ -16,7 +16,7 @@ const PREDECESSORS: Readonly<Record<string, string>> = {
   'linux/arm64': 'linux/arm',
 };
 
-/** This machine's, as an image names it. */
+/** This machine's platform, as an image names it. */
 export const PLATFORM = platformOf('', '');
 
 /** Names a platform, such as `linux/amd64`. An empty part is taken to suit this machine. */

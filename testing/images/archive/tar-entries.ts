@@ -138,7 +138,7 @@ function entryOf(
 }
 
 interface Position {
-  /** At the end of the header. */
+  /** The stream, positioned at the end of the header. */
   readonly input: ByteReader;
   readonly head: Buffer;
   readonly flag: string;

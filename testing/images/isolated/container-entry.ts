@@ -7,7 +7,7 @@ import type { FirstProcess } from './container-process';
 import { execIn, type ExecTarget } from './exec';
 import { resizer } from './terminal';
 
-/** Also for a container that has already exited. */
+/** Builds `exec` and `attach` for a container, which may already have exited. */
 export function containerEntry(
   { origin, console: wanted = {} }: Container,
   { command: { exited }, pid = 0, stagePid = 0, streams }: FirstProcess,

@@ -105,7 +105,7 @@ export async function startContainer(
   return { command, pid, stagePid, streams };
 }
 
-/** Through a pipe, because any user can read a command line, and variables may hold Secrets. */
+/** Pipes options to bubblewrap: they may hold Secrets, and any user can read a command line. */
 export function sendOptions(pipe: Duplex, options: readonly string[]): void {
   pipe.on('error', () => undefined).resume();
   pipe.end(options.map((each) => `${each}\0`).join(''));

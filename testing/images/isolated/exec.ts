@@ -90,7 +90,7 @@ export async function execIn(
   throw startError(command[0] ?? '', complaint);
 }
 
-/** bubblewrap keeps this machine's files. Where containers see it, it must not be their peer. */
+/** The namespaces to join. bubblewrap has the host's files, so it must be no container's peer. */
 function namespaceOptions({ asUser, hasOwnPids }: ProcessPlan): readonly string[] {
   const pids = hasOwnPids ? ['--pidns', '6'] : [];
   if (asUser !== undefined) return [...pids, '--userns', '7', '--userns2', '8'];

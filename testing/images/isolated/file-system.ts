@@ -29,7 +29,7 @@ export interface View {
 /** A volume, or a part of the host that shows through a volume or a private folder. */
 type Layer = Mount | { readonly target: string; readonly source?: undefined };
 
-/** The container has its own. The host's hold the sockets of agents and daemons. */
+/** Folders that each container has to itself. The host's hold the sockets of agents and daemons. */
 const PRIVATE = ['/tmp', '/var/tmp', '/run'];
 
 /** Throws if a mount would replace the image's command, or lead out of its volume. */

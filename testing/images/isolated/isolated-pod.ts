@@ -25,7 +25,7 @@ import { ENTER_ROOT, stageOptions } from './stage';
 import { NO_TERMINAL } from './terminal';
 import { accessOf, type User } from './user';
 
-/** As container runtimes have it. */
+/** The size of /dev/shm, as in container runtimes. */
 const SHARED_MEMORY_BYTES = 64 * 2 ** 20;
 const REAL_USERS_REMEDY =
   'Real users need the package uidmap, and ranges in /etc/subuid and /etc/subgid';
@@ -203,7 +203,7 @@ export class IsolatedPod implements PodLevel {
     await (await this.#link?.catch(() => undefined))?.close();
   }
 
-  /** Once, or it would undo the owners and modes that an init container has set. */
+  /** Applies `fsGroup` once per volume, or it would undo what an init container has set. */
   async #applyFsGroup({ security, mounts }: Container, enter: readonly string[]): Promise<void> {
     const folders = mounts
       .flatMap(({ ownVolume }) => ownVolume ?? [])
@@ -274,7 +274,7 @@ export class IsolatedPod implements PodLevel {
   }
 }
 
-/** In a cluster, root owns the files of a Secret. A container with one user does itself. */
+/** Warnings about mounted files, such as a Secret's, that the user could not read in a cluster. */
 function unreadableFiles({ mounts, security, origin }: Container, user: User): readonly string[] {
   const onCluster = user.uid === 0 ? user : { ...user, capabilities: [] };
   const isKnown = origin.kind === 'loaded' || (security?.runAsUser ?? security?.runAsNonRoot);
@@ -290,7 +290,7 @@ function unreadableFiles({ mounts, security, origin }: Container, user: User): r
   });
 }
 
-/** A mapped command's power over the caller's files also opens those of real users. */
+/** Warnings about other users' private files, which a mapped command can read only here. */
 function overriddenModes(
   { mounts, security }: Container,
   { user, users }: Recipe,
@@ -321,7 +321,7 @@ function hasEntry(folder: string, test: (path: string) => boolean): boolean {
   }
 }
 
-/** A container with one user is not root to the files that real users have left in a claim. */
+/** Warnings for a container with one user about files that real users have left in its volumes. */
 function filesOfOthers({ mounts }: Container): readonly string[] {
   const isForeign = (path: string): boolean => lstatSync(path).uid !== process.getuid?.();
   return mounts

@@ -19,9 +19,9 @@ import { accessOf, userOf, type User } from './user';
 
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const OF_KERNEL = ['/proc', '/dev', '/sys'];
-/** While bubblewrap builds a container, these can lead to this machine's files. */
+/** Paths that can lead to this machine's files while bubblewrap builds a container. */
 const KERNEL_LINKS = /^\/(proc|dev\/fd)\//;
-/** Entry points run themselves again with these until they are not root, which would never end. */
+/** Programs that drop root. If `setuid` were feigned, an entry point would rerun them forever. */
 const USER_SWITCHERS = ['gosu', 'su-exec'];
 
 /**
@@ -110,7 +110,7 @@ function variableOf(text: string): readonly (readonly [string, string])[] {
   return at > 0 ? [[text.slice(0, at), text.slice(at + 1)]] : [];
 }
 
-/** Links, because the options of a mount cannot name every path. */
+/** Creates an overlay's folders, and links to its layers: mount options cannot name every path. */
 function prepareOverlay(folder: string, image: string, access: string): void {
   for (const name of ['upper', 'work', 'root']) fs.mkdirSync(join(folder, name));
   fs.chmodSync(join(folder, 'upper'), fs.statSync(access).mode);
@@ -146,7 +146,7 @@ function accessLayer(image: LoadedImage, user: User, serverFolder: string): stri
   return layer;
 }
 
-/** bubblewrap would follow the image's links, such as `/var/run`, from this machine's root. */
+/** The file system options, with the image's links resolved: bubblewrap would use the host root. */
 function fileOptionsOf(
   { root, config }: LoadedImage,
   { container, bind }: RecipeParts,

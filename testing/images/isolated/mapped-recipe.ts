@@ -14,7 +14,7 @@ const NON_ROOT = '65532:65532';
 const PASSWD = '/etc/passwd';
 /** The capabilities with which another user can do to the caller's files what the caller can. */
 const OF_CALLER = ['DAC_OVERRIDE', 'FOWNER'];
-/** `access(2)` would ignore them, and so deny that a file exists which the command can open. */
+/** `setpriv` options that make `access(2)` honour capabilities, as opening a file does. */
 const ALSO_IN_ACCESS = ['--securebits', '+no_setuid_fixup', '--inh-caps', '-setpcap', '--'];
 
 /** Without `runAsUser` it has the caller's ids, since the image's are unknown. */

@@ -25,9 +25,9 @@ export interface Bubblewrap {
   readonly bindsDescriptors: boolean;
   /** For the scripts that run `mount`, `unshare` and `cp`. */
   readonly env: { readonly PATH: string };
-  /** With them, a Pod stays in the user namespace of its network. */
+  /** Set if containers can have real users. A Pod then stays in its network's user namespace. */
   readonly users?: RealUsers;
-  /** Why there are none. */
+  /** Why there are no real users. */
   readonly whyOneUser?: string;
 }
 
@@ -40,8 +40,8 @@ const HOLDER_OPTIONS = [
   ['--info-fd', '3'],
 ].flat();
 /**
- * bubblewrap's own /proc has parts covered, and the kernel would then refuse a container another.
- * `wait` collects the orphans of containers that share the PID namespace.
+ * The script of the Pod's first process. It mounts a whole /proc, or the kernel would refuse a
+ * container its own. `wait` collects the orphans of containers that share the PID namespace.
  */
 const HOLDER = 'mount -nt proc proc /proc || exit; exec 3<&0; echo; read -r _ <&3 & wait';
 

@@ -12,7 +12,7 @@ import { rootCallFilter } from './root-calls';
 import { ENTER_ROOT, stageOptions } from './stage';
 import { asJob, hasScript, onTerminal, TERMINAL_OPTIONS } from './terminal';
 
-/** bubblewrap takes 9,000 words, which the variables of 400 Services would exceed. */
+/** Service variables, which are inherited: 400 Services would exceed bubblewrap's 9,000 words. */
 const SERVICE_LINK = /^[A-Z\d_]+_(SERVICE_HOST|PORT)(_\w+)?$/;
 /** What a shell adds to the variables. */
 const OF_SHELL = ['OLDPWD', 'SHLVL', '_'];

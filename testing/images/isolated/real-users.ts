@@ -29,7 +29,7 @@ import type { User } from './user';
 type Nested = Readonly<Record<'launchers' | 'containers', UserNamespace>>;
 
 const AS_OWNER = ['setpriv', '--reuid', '1'];
-/** As runc does. A program such as nginx opens /dev/stdout again, which needs the permission. */
+/** A script that chowns the standard streams, as runc does, so nginx can reopen /dev/stdout. */
 const GIVE_STREAMS = `for at in 0 1 2; do
     if [ -p /proc/self/fd/$at ] || [ -t $at ]; then chown "$0" /proc/self/fd/$at; fi
   done; exec "$@"`;
@@ -53,7 +53,7 @@ const GIVE_UNUSED = `while [ $# -gt 0 ]; do
 
 let nested: Nested | undefined;
 
-/** Rejects with the reason if this system or user cannot have them. */
+/** Opens the namespaces for real users. Rejects with the reason if this system or user cannot. */
 export async function openRealUsers(): Promise<RealUsers> {
   const ids = await subordinateIds();
   const nest = ({ enter }: UserNamespace): Promise<UserNamespace> => {
@@ -119,7 +119,7 @@ export class RealUsers {
     });
   }
 
-  /** Synchronous, because a volume's update is. */
+  /** Changes the owner of files. It is synchronous because a volume's update is. */
   chownSync(owner: string, paths: readonly string[]): void {
     runProgramSync([...this.enter, 'xargs', '-0', 'chown', '-h', owner], paths.join('\0'));
   }

@@ -23,7 +23,7 @@ export interface Recipe {
   readonly wrapper: readonly string[];
   readonly fileOptions: readonly string[];
   readonly user: User;
-  /** Undefined if the container has only that user. */
+  /** The real users; undefined if `user` is the container's only one. */
   readonly users?: RealUsers | undefined;
   /** Whether a real user needs the caller's groups, and has its power over files. */
   readonly actsAsCaller?: boolean;

@@ -16,7 +16,7 @@ export interface Attachment {
   readonly nodeIp: string;
 }
 
-/** Probes use a Node's loopback interface, and a new process could miss their timeout. */
+/** How long the process of `connectInside` may idle. On a Node, a restart could fail a probe. */
 const IDLE_MS_MAX = { pod: 15_000, node: 3_600_000 };
 
 /** A namespace that a shell holds open. The kernel removes its link and route along with it. */

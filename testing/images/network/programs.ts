@@ -30,7 +30,7 @@ export function inNetworkOf(pid: number): readonly string[] {
   return ['nsenter', '--target', String(pid), '--user', '--net', '--preserve-credentials', '--'];
 }
 
-/** Covered by a tmpfs for such a command, so that its files are private and end with it. */
+/** A tmpfs for a command in a new network, so that its files are private and end with it. */
 export const PRIVATE_FOLDER = '/dev/pts';
 
 /** The options of bubblewrap for a user namespace that has only the caller, as root. */

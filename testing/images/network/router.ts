@@ -53,7 +53,7 @@ export class Router {
   readonly #connections = new Connections();
   /** By address. */
   readonly #members = new Map<string, Member>();
-  /** A link whose two ends have the same index takes up to a second to come up. */
+  /** The last interface index. It starts high: a link whose ends share an index comes up slowly. */
   #lastIndex = 100;
 
   constructor(programs: Programs, view: () => ClusterView) {
@@ -149,7 +149,7 @@ export class Router {
     return member;
   }
 
-  /** Pods have no IPv6 address, so they could not reach such a cluster IP. */
+  /** The address at which Pods reach the API: its cluster IP if that is IPv4, else the gateway. */
   #apiIp(): string {
     const ip = this.#view().apiIp() ?? '';
     return isIPv4(ip) ? ip : GATEWAY_IP;
@@ -164,7 +164,7 @@ export class Router {
     ];
   }
 
-  /** What a Node sends to itself would never pass the router. */
+  /** Routes for a Node's traffic to its own host ports and node ports, which skips the router. */
   #ownPorts(nodeIp: string): readonly Route[] {
     const nodePorts = this.#serviceRoutes().filter(({ ip }) => ip === undefined);
     const pods = this.#pods().filter((pod) => pod.nodeIp === nodeIp);
@@ -179,7 +179,7 @@ export class Router {
     ]);
   }
 
-  /** A simulated Pod could not answer, so it gets no traffic. */
+  /** The routes of Services, without the targets that are simulated Pods and so cannot answer. */
   #serviceRoutes(): readonly Route[] {
     return this.#view()
       .routes()

@@ -26,7 +26,7 @@ export class RuleTable {
     return this.#waiting;
   }
 
-  /** A target that returns gets a new mark, or it would take its old clients from another. */
+  /** The current rules. A target that returns gets a new mark, so it takes no old client back. */
   #wanted(): Rules {
     const known = this.#marks;
     this.#marks = new Map();

@@ -28,7 +28,7 @@ export const ANY_NODE = '198.19.0.0';
 const TABLE = 'ip keelson';
 /** Without root, a transaction must fit a socket's default buffer of about 200 KB. */
 const COMMANDS_MAX = 150;
-/** A list of peers makes a command larger. */
+/** The most peer addresses in one command, so that a transaction stays small. */
 const PEERS_MAX = 8;
 
 /** Replaces all rules with those that need no route. */

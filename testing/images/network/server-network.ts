@@ -64,7 +64,7 @@ export class ServerNetwork implements ClusterNetwork {
     if (router instanceof Router) await router.close();
   }
 
-  /** A system that forbids a step fails twice in the same way. Any other failure may pass. */
+  /** Starts the router, or says why not. Only a failure that recurs unchanged can be permanent. */
   async #open(lastFailure?: string): Promise<Router | string> {
     const { missing } = this.#programs;
     if (missing.length > 0) return `install ${missing.join(' and ')}`;

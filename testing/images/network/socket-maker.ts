@@ -47,7 +47,7 @@ export class Connections {
   }
 }
 
-/** One such process. Its listeners close when it ends, but connections outlast it. */
+/** A `bin/pod-network.ts` process. Its listeners close when it ends, but connections outlast it. */
 export class SocketMaker extends Holder {
   readonly #pending = new Map<number, (result: object | string) => void>();
   #lastId = 0;

@@ -99,8 +99,8 @@ export class Puller {
 }
 
 /**
- * Without a log line's time, which would make each failure a new Event, and without the parts of a
- * URL that may hold a proxy's password or a download's signature: many users may read Events.
+ * A tool's error message, for an Event. It omits the time, which would make each failure a new
+ * Event, and the parts of a URL that may hold a proxy's password or a download's signature.
  */
 function complaintOf(stderr: string): string | undefined {
   const text = Buffer.from(stderr, 'latin1').toString().trim();

@@ -121,7 +121,7 @@ function likeDocker(sourceOf: (name: string) => readonly string[]): Dialect {
   };
 }
 
-/** Without the prefix, a registry with the name `dir` or `oci` would be a path on this machine. */
+/** The arguments that name an image. Without `docker://`, a registry `dir` would be a path. */
 function source(name: string, verifyFlag: string): readonly string[] {
   return [...(LOOPBACK.test(name) ? [`${verifyFlag}=false`] : []), `docker://${name}`];
 }

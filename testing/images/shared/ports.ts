@@ -61,7 +61,7 @@ async function dial(host: string, port: number): Promise<Socket> {
   return socket;
 }
 
-/** proc_net(5). Each is named as in `/proc/PID/fd`. */
+/** The sockets that listen on a port, each named as in `/proc/PID/fd`. See proc_net(5). */
 function listeningSockets(port: number): readonly string[] {
   return ['tcp', 'tcp6']
     .flatMap((table) => orNone(() => readFileSync(`/proc/net/${table}`, 'latin1').split('\n')))
@@ -80,7 +80,7 @@ function openFilesOf(pid: number): readonly string[] {
   );
 }
 
-/** A process may exit, or close a file, at any time. */
+/** The result of `read`, or nothing if it throws: a process may exit or close a file meanwhile. */
 function orNone(read: () => readonly string[]): readonly string[] {
   try {
     return read();
