@@ -2,7 +2,7 @@
 import type { Member } from '../../apiserver/control/inspection/contract';
 import { plural } from './format';
 
-/** A member that was cut off still calls itself leader, but in an outdated term. */
+/** The reachable leader of the newest term. A member that was cut off leads an outdated one. */
 export function currentLeader(members: readonly Member[]): Member | undefined {
   const reachable = members.filter((member) => member.reachable);
   const newestTerm = Math.max(...reachable.map(({ term }) => term));

@@ -6,7 +6,7 @@ export const VIEWS = ['changes', 'objects', 'requests', 'cluster', 'findings'] a
 
 export type View = (typeof VIEWS)[number];
 
-/** Revealing a Secret is not among them, so that no link or bookmark shows its values. */
+/** The URL parameters. None reveals a Secret, so that no link or bookmark shows its values. */
 const PARAMETERS = [
   'server',
   'resource',

@@ -16,7 +16,7 @@ export type Query<R extends RouteName> = {
 
 export type Result<R extends RouteName> = InspectionRoutes[R]['response'];
 
-/** Three heartbeats of the change stream. */
+/** How long the server may be silent before a call fails: three heartbeats of the change stream. */
 const SILENCE_MS_MAX = 15_000;
 
 /** Fetches one JSON response. */

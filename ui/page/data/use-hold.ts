@@ -6,9 +6,9 @@ import type { Live } from './use-live';
 /** The pause state of one scrolling pane. */
 export interface Hold {
   readonly pane: RefObject<HTMLDivElement | null>;
-  /** By request, or because the pane is scrolled. */
+  /** Whether the user has paused the pane or scrolled it. */
   readonly isPaused: boolean;
-  /** Also while the pointer moves, so that a click hits the row it aims at. */
+  /** Whether it is paused or the pointer moves over it, so that a click hits the row it aims at. */
   readonly isHeld: boolean;
   readonly pause: () => void;
   readonly resume: () => void;

@@ -6,7 +6,7 @@ import { get } from '../data/api';
 import { useLive, type Live } from '../data/use-live';
 
 const INTERVAL_MS = 2000;
-/** A read visits every Pod, so in a large cluster the pause grows with the time that it takes. */
+/** The pause between polls, as a multiple of the time of a read, which visits every Pod. */
 const PAUSE_FACTOR = 20;
 
 /** The value is null if the server keeps no findings. */

@@ -25,7 +25,7 @@ function containerOf({ route, pod }: LogsProps): string {
   return names.includes(route.container) ? route.container : (names[0] ?? '');
 }
 
-/** For the toolbar. */
+/** The toolbar's controls that select the container and its previous run. */
 export function LogControls({ route, pod }: LogsProps): VNode {
   const options = containersOf(pod).map((name) => [name, name] as const);
   const shown = { ...route, container: containerOf({ route, pod }) };
