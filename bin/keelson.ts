@@ -9,10 +9,10 @@ const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () 
 
 const BUNDLE = join(__dirname, 'main.js');
 
-/** What a cluster consists of; all other commands are short, and alike. */
+/** The long-running commands, each with its own compile cache. All others share one. */
 const PROCESSES = ['up', 'replica', 'apiserver', 'envtest-kube-apiserver', 'kind-server'];
 
-/** The first run fills a cache, and Go's envtest runs `--help` before each start. */
+/** Names a command's compile cache. Its first run fills it, so envtest's `--help` gets another. */
 function cacheNameOf([command = '', ...flags]: readonly string[]): string {
   if (command === 'run' && flags.includes('--')) return 'memory';
   const isShort = flags.some((flag) => ['--help', '-h', '--version'].includes(flag));

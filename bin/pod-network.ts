@@ -10,7 +10,7 @@ function reply(message: SocketReply, handle?: SendHandle, onSent?: () => void): 
   process.send?.(message, handle, {}, () => onSent?.());
 }
 
-/** The server names an address, and gets an empty line or the code of an error. */
+/** Connects a socket to the address that it sends. Replies with a newline or an error code. */
 function relay(outer: Socket): void {
   outer.on('error', () => undefined);
   outer.once('data', (request: Buffer) => {
