@@ -43,7 +43,7 @@ import { VersionedProgram } from './flags/version-flag';
 import { HELP_LAYOUT } from './output/help';
 import { print } from './output/print';
 
-/** By their heading in the help. `help` joins the last group. */
+/** The commands, by their heading in the help. `help` joins the last group. */
 const COMMAND_GROUPS = {
   'Run a cluster on this machine': [registerUp, registerDown, registerStatus, registerDemo],
   'Use the store': [registerKv, registerLease],
@@ -113,7 +113,7 @@ function registerVersion(program: Command): void {
     .action(() => print(packageVersion()));
 }
 
-/** Applies to all clients of the store, except a server, which waits for it, and `status`. */
+/** Fails a store command if the cluster is stopped. `apiserver` and `status` are exempt. */
 async function checkStoreIsRunning(command: Command): Promise<void> {
   const isClient = command.options.some(({ long, hidden }) => long === '--endpoints' && !hidden);
   if (!isClient || ['apiserver', 'status'].includes(command.name())) return;

@@ -1,7 +1,7 @@
 /**
  * What `keelson replica` and `keelson apiserver` have in common: a logger on standard error, a
- * channel to the supervisor, and an end. A failure to start or a bug reaches the supervisor as one
- * sentence and the log with its stack; the exit code says the rest.
+ * channel to the supervisor, and the shutdown. A failed start or a bug is reported to the
+ * supervisor in one sentence, and a bug is also logged with its stack.
  */
 import { whenAborted } from '../base/async/abortable';
 import { hasCode } from '../base/error';
@@ -99,7 +99,7 @@ async function serve(
   logger.info('stopped');
 }
 
-/** Failures that say all there is to say; anything else is logged with its stack. */
+/** Whether the error's message explains the failure. Any other error is logged with its stack. */
 function isExpected(error: unknown): boolean {
   return error instanceof Error && !describeFailure(error).includes('this is a bug');
 }

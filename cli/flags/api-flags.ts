@@ -15,7 +15,7 @@ export function imageOptions(): readonly Option[] {
   return flagsOf(IMAGE_SETTINGS).map((option) => option.implies({ workloads: true }));
 }
 
-/** By their heading in the help. */
+/** The flags of an API server, by their heading in the help. */
 export function apiOptionGroups(): Readonly<Record<string, readonly Option[]>> {
   return {
     Workloads: flagsOf(WORKLOAD_SETTINGS),

@@ -8,7 +8,7 @@ import {
 } from '../../apiserver/control/findings/finding';
 import { intervalMs } from './parsers';
 
-/** `all` lacks the differences, which would fail most runs that have containers. */
+/** The kinds that `all` selects. `DIFFERENCE_KINDS` would fail most runs that have containers. */
 const ALL = [...CLIENT_KINDS, ...WORKLOAD_KINDS];
 const KINDS = [...ALL, ...DIFFERENCE_KINDS];
 

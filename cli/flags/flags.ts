@@ -5,7 +5,7 @@ import { STORE_CLIENT_SETTINGS } from '../../runtime/store-settings';
 import { fileList } from './parsers';
 import { flagsOf } from './setting-flags';
 
-/** The directory of a cluster. A step of a scenario must not reach the one in its folder. */
+/** `--data-dir`. In a step of `explore` it defaults to the run's cluster, not the folder's. */
 export function dataDirOption(what = 'cluster data directory'): Option {
   const ofStep = process.env[STEP_VARIABLE] && process.env[DATA_DIR_VARIABLE];
   return new Option('--data-dir <dir>', what).default(ofStep || UP_SETTINGS.dataDir.default);
@@ -28,7 +28,7 @@ export function storeUserOptions(): readonly Option[] {
   ];
 }
 
-/** `condition` starts its description. */
+/** `--manifests`. Its help text begins with `condition`. */
 export function manifestsOption(condition = ''): Option {
   return new Option(
     '--manifests <path>',

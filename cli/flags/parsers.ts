@@ -84,7 +84,7 @@ export const sortTarget = wordOf({
   value: 'value',
 } as const satisfies Record<string, SortTarget>);
 
-/** How it is sorted. */
+/** The direction in which a list is sorted, in the words of etcdctl. */
 export const sortOrder = wordOf({ ascend: 'ascending', descend: 'descending' } as const);
 
 /** A port; 0 asks for any that is free. */

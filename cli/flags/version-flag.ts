@@ -3,7 +3,7 @@ import { Command, type ParseOptionsResult } from 'commander';
 
 const FLAGS = ['-V', '--version'];
 
-/** A program that does not print its version, and succeed, where it was given work to do. */
+/** Rejects `--version` beside other work, which commander would skip with a successful exit. */
 export class VersionedProgram extends Command {
   override parseOptions(args: string[]): ParseOptionsResult {
     const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;

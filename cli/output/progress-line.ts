@@ -45,5 +45,5 @@ export function withProgress<T>(
   return withExtendedTimeout(clock, () => run(onProgress, clear)).finally(clear);
 }
 
-/** A backup must not end because the reader of its log has, or because that log's disk is full. */
+/** Ignores a failed write of progress: a closed pipe or a full log disk must not end a backup. */
 function ignoreLostProgress(): void {}

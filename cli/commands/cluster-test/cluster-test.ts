@@ -28,7 +28,7 @@ export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 
   readonly build?: string;
 }
 
-/** Runs the test. The exit code is 1 if a promise was broken, or if there was no test. */
+/** Runs the test. The exit code is 1 if a guarantee was violated, or if the test could not run. */
 export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<void> {
   const { replicas, profile, minutes, load, apiservers, scenario, directory } = flags;
   const seed = seedOf(flags);

@@ -35,7 +35,7 @@ const FLAG_OF_GO_FIELD: ReadonlyMap<string, string> = new Map([
 const SECTIONS = [CLIENT, PEER, DISCOVERY, 'clienttlsinfo', 'peertlsinfo'];
 /** Fields that restrict access in etcd, and that the TLS sections do not overwrite. */
 const RESTRICTING_GO_FIELD = /tlsinfo\.(allowedcn|allowedhostname|ciphersuites|servername)$/;
-/** Texts that decide which member and data this is. */
+/** The settings that identify a member and its data, and that YAML might read as numbers. */
 const IDENTIFYING = ['name', 'data-dir', 'initial-cluster-token'];
 
 const FLAG_OF_TLS_KEY: ReadonlyMap<string, string> = new Map<string, string>([

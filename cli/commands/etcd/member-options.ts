@@ -171,7 +171,7 @@ function retentionTextOf(flags: GoFlags): string {
   return String(Math.min(Number(nanos), REVISIONS_KEPT_MAX));
 }
 
-/** The name under which a flag was given that etcd 3.6 no longer calls experimental. */
+/** A flag's name as it was given: with or without the `experimental-` that etcd 3.6 dropped. */
 function spellingOf(flags: GoFlags, name: string): string {
   return flags.has(name) ? name : `experimental-${name}`;
 }

@@ -25,7 +25,7 @@ const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && nam
 /** A flag that applies even beside a configuration file: a format upgrade cannot be undone. */
 const HOLD = 'hold-format';
 
-/** The scripts of Bitnami's image read it, so it is no flag, and counts beside a file too. */
+/** The root password of Bitnami's image. It has no flag, and applies beside a config file too. */
 const ROOT_PASSWORD = 'ETCD_ROOT_PASSWORD';
 
 /** Throws a `UsageError` or, for a bad file, a `CommandError`. */

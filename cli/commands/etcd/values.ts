@@ -2,7 +2,7 @@
 import { CommandError } from '../../../base/failure';
 import type { GoFlags } from '../../flags/go/go-flags';
 
-/** What the value of a flag with a default stands for. */
+/** Looks up a flag's value, or its default, in `choices`. */
 export function choiceOf<T>(flags: GoFlags, name: string, choices: Readonly<Record<string, T>>): T {
   const text = flags.text(name) ?? '';
   const choice = [text, text.toLowerCase()].find((each) => Object.hasOwn(choices, each));

@@ -6,7 +6,7 @@ import { goScript } from '../../../testing/kind/go-stand-in';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { print } from '../../output/print';
 
-/** What the executable is written with, as JSON. */
+/** The settings that are written into the `kind` executable, as JSON. */
 export interface KindSettings extends ApiFeatureOptions, ImageOptions, FindingFlags {
   readonly preload?: readonly string[];
   /** The base of relative paths, if there may be any. */

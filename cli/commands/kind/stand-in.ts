@@ -55,7 +55,7 @@ export async function runStandIn(settings: string, args: readonly string[]): Pro
   }
 }
 
-/** A suite that builds Kubernetes from its source would pass without having run that. */
+/** Skips a release's build. Rejects one from source, whose suite would pass without testing it. */
 function skipBuild({ operands: [source = ''], say }: Call): void {
   if (!/^v?1\.\d+\.\d+/.test(source))
     throw new CommandError('keelson cannot build Kubernetes: name a release, such as v1.34.0');

@@ -19,7 +19,7 @@ export interface ListFlags {
   readonly serializable?: boolean;
 }
 
-/** A part of the store, as a list reads it. */
+/** The calls of the store that a list needs. */
 type Source = Pick<Kv, 'list' | 'count'>;
 
 const PAGE = 1_000;
@@ -50,7 +50,7 @@ export async function printList(
   if (isJson) print(JSON.stringify({ revision, keyValues: shown, more }));
 }
 
-/** Sorted by the store, which gives one answer: what is behind its end cannot be asked for. */
+/** Reads a range that the store sorts. That is a single response, which has no next page. */
 async function readSorted(
   source: Source,
   range: KeyRange,
@@ -120,7 +120,7 @@ export function jsonOf(keyValue: KeyValue, keysOnly: boolean): Readonly<Record<s
   };
 }
 
-/** Text where the bytes are text, else base64 under a name that says so. */
+/** A JSON field: `name` if the bytes are UTF-8, otherwise `nameBase64`. */
 function bytesField(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
   try {
     return { [name]: fromUtf8(bytes) };
@@ -130,7 +130,7 @@ function bytesField(name: string, bytes: Uint8Array): Readonly<Record<string, st
   }
 }
 
-/** Bytes for people; what is no text is shown as well as it can be. */
+/** Decodes bytes as UTF-8 for display, with replacement characters for invalid sequences. */
 export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('utf8');
 }

@@ -13,12 +13,12 @@ import { jsonOf, printList, readOptions, textOf, type ListFlags } from './kv-lis
 
 /** Flags of every `keelson kv` command; each uses those that mean something to it. */
 export interface KvFlags extends StoreOptions, ListFlags {
-  /** `--prefix` alone says that the key is one; with a value it is the prefix itself. */
+  /** True makes the key argument a prefix. A string is the prefix itself. */
   readonly prefix?: string | boolean;
   /** The id of a lease. */
   readonly lease?: string;
   readonly previous?: boolean;
-  /** False: left out of a watch, as `delete` is. */
+  /** False leaves puts out of a watch. `delete` does the same for deletions. */
   readonly put?: boolean;
   readonly delete?: boolean;
 }

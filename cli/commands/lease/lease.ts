@@ -33,7 +33,7 @@ export async function runLeaseRevoke(leaseId: string, flags: LeaseFlags): Promis
   });
 }
 
-/** Renews a lease three times in its TTL until it is stopped, or once. */
+/** Renews a lease every third of its TTL until it is stopped; with `--once`, a single time. */
 export async function runLeaseKeepAlive(
   leaseId: string,
   flags: LeaseFlags & { readonly once?: boolean },
@@ -60,7 +60,7 @@ export async function runLeaseList(flags: LeaseFlags): Promise<void> {
   });
 }
 
-/** Prints what is left of a lease, with `--keys` also what hangs on it. */
+/** Prints a lease's remaining time, and with `--keys` the keys that are attached to it. */
 export async function runLeaseTimeToLive(
   leaseId: string,
   flags: LeaseFlags & { readonly keys?: boolean },

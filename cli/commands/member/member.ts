@@ -14,7 +14,7 @@ import { print, printJson, printTable } from '../../output/print';
 import { joinInstructions } from './join-instructions';
 import { removalNotice } from './removal-notice';
 
-/** About 5 s. */
+/** A promotion that is waiting prints a notice after this many retries, or about every 5 s. */
 const RETRIES_PER_NOTICE = 25;
 
 export interface MemberFlags extends StoreOptions {

@@ -8,7 +8,7 @@ import { replicaCount, wholeNumber } from '../../flags/parsers';
 import { etcdutlOptions } from './etcdutl-flags';
 import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
-/** More than any cluster writes between its last backup and its end. */
+/** The default revision bump of a restore: more than any cluster writes after its last backup. */
 const BUMP_REVISION = 1_000_000_000;
 /** The flags of a restore that only a whole cluster has. */
 const CLUSTER_FLAGS = ['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan'];

@@ -9,7 +9,6 @@ import {
 import type { StoreOptions } from '../../../runtime/options';
 import { withProgress } from '../../output/progress-line';
 
-/** The form of the answer. */
 export interface SnapshotOutputFlags {
   readonly output: 'text' | 'json';
 }

@@ -9,7 +9,7 @@ import { print } from '../../output/print';
 
 const DETACHED_VARIABLE = 'KEELSON_DETACHED';
 const STANDARD_INPUT = /^(--manifests=)?(-|\/dev\/stdin)$/;
-/** As a shell's `<(command)` names one. */
+/** Matches a path that names a file descriptor, as a shell's `<(command)` produces. */
 const NAMED_DESCRIPTOR = /\/(?:dev|proc\/self)\/fd\/(\d+)/g;
 
 type StartEvent =

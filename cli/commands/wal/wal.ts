@@ -1,6 +1,6 @@
 /**
- * `keelson wal`: looks into the log of a member that does not run, and goes on without what is
- * damaged and no other member has it.
+ * `keelson wal`: inspects the WAL of a stopped member, and repairs it. Damaged entries that no
+ * other member has are lost.
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';

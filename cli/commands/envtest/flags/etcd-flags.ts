@@ -7,7 +7,7 @@ import { ETCD_SETTINGS } from '../../etcd/settings';
 
 const HONOURED = ['data-dir', 'help', 'listen-client-urls', 'name', 'version'];
 
-/** Each with the values that pass. */
+/** The flags that the stand-in rejects, each with the values that it accepts nevertheless. */
 const REJECTED: Readonly<Record<string, readonly string[]>> = {
   'auth-token': ['simple'],
   'auth-token-ttl': [],
@@ -25,7 +25,7 @@ const REJECTED: Readonly<Record<string, readonly string[]>> = {
   'trusted-ca-file': [],
 };
 
-/** Values that it does not use are not parsed. */
+/** How the stand-in treats a flag of etcd. Values that it does not use are not parsed. */
 function standInRow(name: string, row: FlagRow): FlagRow {
   if (name === 'listen-client-urls') return { treatment: 'honoured', type: 'strings' };
   const type = row.type === 'bool' ? 'bool' : 'string';
