@@ -20,14 +20,14 @@ export interface RunningService {
   readonly addresses: readonly string[];
   /** What a member with separate ports advertises to clients. */
   readonly clientUrls?: readonly string[];
-  /** Where its health and metrics are served, if apart from all else. */
+  /** The address for health and metrics, if they have a listener of their own. */
   readonly metrics?: string;
   /** Resolves when it ended by itself, rejects if it failed; absent: it never does. */
   readonly ended?: Promise<void>;
   renewCertificates(): void;
   /** Takes the state of the supervisor's backups, to show it. */
   readonly reportBackups?: (status: BackupStatus) => void;
-  /** Stops in order. */
+  /** Stops gracefully. */
   close(): Promise<void>;
 }
 

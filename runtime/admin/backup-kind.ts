@@ -42,7 +42,7 @@ export function backupKindOf(head: Buffer): BackupKind {
   return isKnown || isTarOfSnapshot(text) || looksRandom(head) ? 'opaque' : 'other';
 }
 
-/** A database that etcd wrote is not one: it may be a member's only copy. */
+/** Whether keelson wrote this snapshot. etcd's own database may be a member's only copy. */
 function isSnapshot(text: string): boolean {
   return text.startsWith(SNAPSHOT) || hasOrigin(text);
 }

@@ -37,7 +37,7 @@ export async function withMemberSnapshot<T>(
   }
 }
 
-/** The original errors name the copy, and remedies that need a quorum. */
+/** Rewords a corruption error, which names the temporary copy and remedies that need a quorum. */
 function explained(error: unknown, directory: string): unknown {
   const remedy = 'keelson verify shows where. Use another member, or a backup';
   if (hasCode(error, 'STORE_CORRUPT')) {

@@ -182,7 +182,7 @@ function noteRemoved(dataDir: string, name: string): void {
   }));
 }
 
-/** Also of one whose removal got as far as the cluster and no further. */
+/** The id of the member to remove. After an interrupted removal only `cluster.json` has it. */
 function removedId({ members }: MemberList, name: string, options: StoreOptions): string {
   const member = members.find((each) => each.name === name);
   if (member !== undefined) return member.memberId;
@@ -203,7 +203,7 @@ export function memberOf({ members }: Pick<MemberList, 'members'>, name: string)
   throw new CommandError(`Member ${name} not found. Members: ${names}.`);
 }
 
-/** Through refusals that pass by themselves: another change, or a leader that is new. */
+/** Retries a membership change while another one is in progress or the leader is new. */
 async function untilFree(change: () => Promise<MemberList>): Promise<MemberList> {
   const clock = new RealClock();
   const deadlineMs = clock.monotonicMs() + BUSY_TIMEOUT_MS;

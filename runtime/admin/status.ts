@@ -69,8 +69,8 @@ export function rejectDenied(responses: readonly EndpointStatus[]): void {
 }
 
 /**
- * Whether a member knows a leader: one without a majority steps down, and the others forget it.
- * Counting who answers would need to know who of those that do not has a vote.
+ * Whether any member knows a leader, which implies a quorum: a leader without one steps down.
+ * Counting the responses would not do, since an unreachable member may or may not be a voter.
  */
 export function isServed(responses: readonly EndpointStatus[]): boolean {
   return responses.some((each) => each.reachable && each.status.leaderId !== undefined);

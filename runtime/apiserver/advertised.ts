@@ -1,4 +1,4 @@
-/** Under which address an API server tells the cluster of itself. */
+/** Chooses the address that an API server publishes to the cluster. */
 import { lookup } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';

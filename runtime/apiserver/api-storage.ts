@@ -10,7 +10,7 @@ import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../client/store-access';
 import { etcdMembers, replicaMembers } from './store-members';
 
-/** An open one. */
+/** An API server's open connection to its storage. */
 export interface ApiStorage {
   readonly kv: Kv;
   readonly members: MemberSource;
@@ -33,8 +33,8 @@ export function openApiStorage(
 }
 
 /**
- * Replicas give a write up after little more. A read may have waited 3 s for the watch cache before
- * it comes here, and clients of the API get their answer within 8 s.
+ * The timeout of a store request. Replicas give up on a write only slightly later. A read may first
+ * have waited 3 s for the watch cache, and API clients get their response within 8 s.
  */
 const REQUEST_TIMEOUT_MS = 4_500;
 

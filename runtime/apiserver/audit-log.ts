@@ -26,7 +26,7 @@ import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { loadConfigFile } from './config-file';
 
 export interface FileAuditLog extends AuditLog {
-  /** Resolves when all lines are with the system. */
+  /** Resolves when all lines have been handed to the operating system. */
   close(): Promise<void>;
 }
 

@@ -127,7 +127,7 @@ function urlClient({ clock, https }: Pick<Parts, 'clock' | 'https'>): WebhookCli
   });
 }
 
-/** The issuer of the flags, and the reader of a file, which must not contradict them. */
+/** The issuer of the `--oidc-*` flags, and a config parser that rejects conflicts with flags. */
 function readFlags(
   options: Options,
 ): AuthenticationConfig & { readonly configOf: (text: string) => AuthenticationConfig } {

@@ -36,7 +36,7 @@ export function workloadsOf(
   });
 }
 
-/** As for controllers, except that terms which only remove start from all. */
+/** Selects simulated controllers like built-in ones, but a list of only `-name` starts from all. */
 function selectParts(terms: readonly string[]): readonly string[] {
   for (const term of terms) {
     const name = term.replace(/^-/, '');

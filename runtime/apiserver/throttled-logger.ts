@@ -19,7 +19,7 @@ export interface ThrottledLogger extends Logger {
 
 /** Which lines are held back. */
 export interface ThrottleOptions {
-  /** At `debug`, none. */
+  /** The log level. At `debug`, no line is held back. */
   readonly level?: LogLevel | undefined;
   /** How many causes of one message pass each minute. */
   readonly causesMax?: number;

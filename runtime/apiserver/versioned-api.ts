@@ -17,7 +17,7 @@ import { readVersion, recordVersion, type VersionedStore } from './stored-versio
 
 /** Clients cache these answers, so they should not get those of another version. */
 const VERSIONED_PATH = /^\/(version|apis?|openapi)(\/|$)/;
-/** From the server's start. After that the store counts as down, and the stand-in responds. */
+/** How long after the start requests wait for the store. Then the stand-in server responds. */
 const STORE_WAIT_MS = 3_000;
 
 /** A local copy of the store's version. The store decides as soon as it responds. */

@@ -14,7 +14,7 @@ import { parseSection, Section } from '../client/control/kubeconfig/section';
 import type { ServiceContext } from '../service';
 import { loadConfigFile } from './config-file';
 
-/** As client-go reads a token file. */
+/** The age at which the kubeconfig is read again, as client-go does with a token file. */
 const READ_AGAIN_MS = 60_000;
 
 /** Throws a `CommandError` for an unusable file. */

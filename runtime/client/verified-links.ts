@@ -1,4 +1,4 @@
-/** Asks a question about each link that has opened, before its owner can use it. */
+/** Checks the address of each dialled link once it opens, before its owner can use it. */
 import { copyBytes } from '../../base/encoding/bytes';
 import type { Network } from '../../base/ports/network';
 

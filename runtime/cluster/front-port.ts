@@ -69,7 +69,7 @@ export function openFrontPort(options: FrontPortOptions): Promise<FrontPort> {
 class Balancer {
   readonly #options: FrontPortOptions;
   readonly #health: BackendHealth;
-  /** With the address of its API server, for a socket that carries a client's bytes to one. */
+  /** The open sockets, with the API server's address for those that carry a client's bytes. */
   readonly #sockets = new Map<Socket, string | undefined>();
   readonly #probes = new Map<string, Socket>();
   #turn = 0;
@@ -94,7 +94,7 @@ class Balancer {
     this.#tryNext(client, [...usable.slice(first), ...usable.slice(0, first)]);
   }
 
-  /** Now and periodically, until closed. */
+  /** Checks the API servers now and periodically, until the port is closed. */
   checkHealth(): void {
     this.#health.tick(this.#addresses());
     this.#cancelTick = this.#options.clock.after(TICK_MS, () => this.checkHealth());

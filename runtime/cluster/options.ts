@@ -81,7 +81,7 @@ function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-/** 0 stays 0: the system chooses each. */
+/** Adds `offset` to a port. Port 0, which asks for any free port, stays 0. */
 function portAfter(port: number, offset: number): number {
   return port === 0 ? 0 : port + offset;
 }

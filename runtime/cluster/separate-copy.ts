@@ -68,7 +68,7 @@ export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): 
   }
 }
 
-/** Finds what takes no identity lock, such as 0.1.0: a member responds, but not from here. */
+/** Whether a member responds from another directory. 0.1.0 has no identity lock to show that. */
 async function runsElsewhere(
   paths: DataPaths,
   { clusterId, members }: ClusterFile,

@@ -115,10 +115,10 @@ class SupervisedCluster implements Cluster {
   #backups: RunningBackups | undefined;
   #cancelRenewal: Cancel | undefined;
   #apiAddresses: readonly string[] = [];
-  /** On the cluster's identity and its ports. */
+  /** The locks on the cluster's identity and its ports. */
   readonly #claims: DirectoryLock[] = [];
   #closing: Promise<void> | undefined;
-  /** Why the last change could not be written down. */
+  /** Why the last update of `up.json` or `cluster.json` failed, so that it is logged only once. */
   #notNoted = '';
   #waiters: (() => void)[] = [];
 
@@ -210,7 +210,7 @@ class SupervisedCluster implements Cluster {
     this.#supervisor.killAll();
   }
 
-  /** Resolves when each was ready or failed once; rejects if the cluster cannot serve. */
+  /** Resolves when each process was ready or failed once; rejects if the cluster cannot serve. */
   async #startProcesses(): Promise<void> {
     const members = this.#etcd === undefined ? this.#cluster.members : [];
     const replicas = members.map((member) => this.#startReplica(member));
@@ -257,7 +257,7 @@ class SupervisedCluster implements Cluster {
     }
   }
 
-  /** A call, since the compiler takes a property for unchanged across an await. */
+  /** A method, because the compiler assumes that a property is unchanged across an `await`. */
   #isStopping(): boolean {
     return this.#stop.signal.aborted;
   }

@@ -35,7 +35,7 @@ export function readUpFile(path: string): UpFile | undefined {
 export interface EtcdAccess {
   /** `host:port` of each replica, with commas between them, as etcdctl takes them. */
   readonly endpoints: string;
-  /** Files. */
+  /** `ca`, `cert` and `key` are paths of files. */
   readonly ca: string;
   readonly cert: string;
   readonly key: string;

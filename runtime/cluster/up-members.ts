@@ -35,7 +35,7 @@ export class UpMembers {
   #seen: string;
   #cancel: Cancel | undefined;
   #isStopped = false;
-  /** By name: when what was last begun for a member of that name is done. */
+  /** By member name, the promise of the last start or stop that was queued. */
   readonly #turns = new Map<string, Promise<void>>();
 
   constructor(options: UpMembersOptions) {
@@ -48,7 +48,7 @@ export class UpMembers {
     return this.#cluster;
   }
 
-  /** Looks from now on; a look costs one call to the system. */
+  /** Starts polling `cluster.json`. Each check costs one system call. */
   watch(): void {
     this.#cancel = this.#options.clock.after(LOOK_EVERY_MS, () => {
       this.#look();
@@ -121,7 +121,7 @@ export class UpMembers {
     });
   }
 
-  /** A member may have the name of one that still ends: it begins when that one is gone. */
+  /** Queues a start or stop by name: a new member may reuse the name of one that is stopping. */
   #inTurn({ name }: ClusterMember, run: () => void | Promise<void>): void {
     const turn = (this.#turns.get(name) ?? Promise.resolve()).then(run).catch((error: unknown) => {
       this.#options.say(`failed to apply the membership change for ${name}: ${String(error)}`);

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { systemCode } from '../../base/node';
 
 const TEMPORARY = /\.keelson-(?<pid>\d+)\.tmp$/;
-/** Releases up to 0.3.0 wrote `NAME.tmp` or `NAME.PID.tmp`, so only the name of a key tells. */
+/** Matches the `NAME.tmp` and `NAME.PID.tmp` of 0.3.0 and before. Only key names count as ours. */
 const OLD_TEMPORARY = /^(?<key>.+)\.key(\.next)?(\.\d{1,7})?\.tmp$/;
 const OLD_KEYS =
   /^(api-ca|(store|front-proxy)-(ca|client)|apiserver|admin|service-account|member-.+)$/;

@@ -97,7 +97,7 @@ export function dataPaths(directory: string): DataPaths {
   };
 }
 
-/** Fails if a member cannot have a name, as other files or other processes of a cluster have it. */
+/** Throws for a name that a file in the data directory, or an API server, already has. */
 export function checkMemberName(name: string): void {
   if (!/^(pki|logs|kubeconfig|lock|apiserver-\d+)$/.test(name)) return;
   throw new CommandError(`Member name ${name} is reserved: choose another.`);

@@ -18,7 +18,7 @@ const USER = 'keelson-admin';
 /** Entries of ours, also of an earlier start that had other API servers or machines. */
 const OWN_NAME = /^keelson(-admin|-apiserver-\d+|@[a-z0-9-]+)?$/;
 
-/** The parts of a kubeconfig that a change of kubectl may be in; it writes null for none. */
+/** The parts of a kubeconfig that kubectl may have changed. It writes null for an empty list. */
 interface Kubeconfig {
   readonly 'current-context'?: string;
   readonly clusters?: readonly Named[] | null;
@@ -88,7 +88,7 @@ export function replaceKubeconfigCredentials(
   writePrivateFile(path, document.toString({ lineWidth: 0, indentSeq: false }));
 }
 
-/** Whether a file speaks of our cluster first: another one may have been merged into it. */
+/** Whether the file has our mark, or our user in its current context, whatever else it lists. */
 function isOurs(text: string): boolean {
   if (text.startsWith(MARK)) return true;
   const { contexts, 'current-context': current } = parsed(text);
@@ -117,7 +117,7 @@ function withChanges(text: string, before: string): string {
   });
 }
 
-/** What a text says as far as it can be read. */
+/** Parses a kubeconfig as far as it is valid YAML. */
 function parsed(text: string): Kubeconfig {
   return (yaml().parseDocument(text).toJS() ?? {}) as Kubeconfig;
 }

@@ -7,7 +7,7 @@ import type { MemberAddress } from '../../store/membership';
 import { writePrivateFile } from './data-directory';
 import { CommandError } from '../../base/failure';
 
-/** A member as another knew it at its first start. */
+/** A member of the cluster, as it was at the first start of this directory's member. */
 export interface FirstMember extends MemberAddress {
   /** What `address` stands for, if members had several URLs or different schemes. */
   readonly urls?: readonly string[];
@@ -97,7 +97,7 @@ export async function lockMemberDirectory(
   );
 }
 
-/** Says whose directory it is. */
+/** Writes `member.json`, which says whose directory it is. */
 export function writeMemberFile(directory: string, member: MemberFile): void {
   writePrivateFile(join(directory, 'member.json'), `${JSON.stringify(member, undefined, 2)}\n`);
 }

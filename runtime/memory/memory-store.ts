@@ -23,7 +23,7 @@ export class MemoryStore {
   readonly kv: TxnKv;
   /** Rejects on a fatal error, and never resolves. */
   readonly failed: Promise<never>;
-  /** Whose time compaction and long scans use, once the server exists. */
+  /** The scheduler's flow in which compaction and long scans take turns, once the server exists. */
   flow: Flow | undefined;
   readonly #engine: MemoryEngine;
   readonly #local: LocalStore;

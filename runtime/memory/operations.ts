@@ -8,7 +8,7 @@ import type { WebhookClient } from '../../apiserver/webhook';
 import { delay, type Clock } from '../../base/ports/clock';
 
 export interface OperationParts {
-  /** The real one. */
+  /** The real clock, not the cluster's. */
   readonly clock: Clock;
   readonly webhooks: Pick<WebhookClient, 'longestCallMs'>;
   /** See `ApiServer.idle`. */

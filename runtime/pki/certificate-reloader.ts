@@ -25,7 +25,7 @@ export interface CertificateLoader {
   load<Files extends TlsSet>(source: TlsSource<Files>, onReload: (pem: Files) => void): Files;
 }
 
-/** For short-lived commands. */
+/** A loader that never reloads, for short-lived commands. */
 export const loadOnce: CertificateLoader = {
   load: (source) => {
     const pem = readTlsFiles(source.files);
@@ -59,7 +59,7 @@ export class CertificateReloader implements CertificateLoader {
     this.#afterCheck?.();
   }
 
-  /** For state that depends on several sets of files. */
+  /** Calls `run` after each check, for state that depends on several sets of files. */
   afterEachCheck(run: () => void): void {
     this.#afterCheck = run;
   }

@@ -20,7 +20,7 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly replica: Replica;
   readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'limits'>;
   readonly login?: LoginOptions | undefined;
-  /** Without certificates `http`. */
+  /** The scheme of the member's URLs: `http` if it has no certificates. */
   readonly scheme: 'http' | 'https';
   readonly peerUrlsOf?: ServedMember['peerUrlsOf'];
   readonly holderOf?: ServedMember['holderOf'];
@@ -28,7 +28,7 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly random: Random;
 }
 
-/** Takes connections from the start, and answers once there is a replica that may. */
+/** Handles the etcd API's connections. It rejects them until `begin` supplies the replica. */
 export class EtcdFace implements WebHandler {
   #options: EtcdFaceOptions | undefined;
   #server: EtcdServer | undefined;
@@ -38,7 +38,7 @@ export class EtcdFace implements WebHandler {
     this.#meterCall = meterCall;
   }
 
-  /** The replica is there. */
+  /** Starts serving, now that the replica is open. */
   begin(options: EtcdFaceOptions): void {
     this.#options = options;
   }

@@ -89,7 +89,7 @@ export function networkMetrics(
   };
 }
 
-/** Members talk by several protocols, and snapshots count like the rest. */
+/** Sums either the clients' traffic, or the members' over all protocols, including snapshots. */
 function totalsOf(
   traffic: readonly Traffic[],
   isOfMembers: boolean,

@@ -8,7 +8,7 @@ import { isShortage } from '../../store/engine/level-errors';
 import { Replica } from '../../store/replica';
 
 const RETRY_MS = { first: 500, max: 8_000 } as const;
-/** A member that has none builds it again when there is space. */
+/** The WAL's preallocated segment. If it is deleted, the member rebuilds it once there is space. */
 const SPARE_SEGMENT = 'wal/spare';
 
 type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {

@@ -26,7 +26,7 @@ interface Check {
   readonly problem: (figures: ReplicaFigures) => string | undefined;
 }
 
-/** Nothing that a new start of the process would not mend is asked by `/livez`. */
+/** The health checks. `/livez` includes only those whose failure a restart would fix. */
 const CHECKS: readonly Check[] = [
   { name: 'ping', paths: ['healthz', 'livez', 'readyz'], problem: () => undefined },
   {

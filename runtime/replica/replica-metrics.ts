@@ -23,7 +23,7 @@ export interface MeteredReplica {
 /** From 1 ms to 8 s, each bound twice the one before, as etcd has them. */
 const SYNC_BUCKETS = Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i);
 
-/** What `read` does not know yet is not told. */
+/** A metric that is read at each scrape. It has no sample while `read` returns undefined. */
 type Row = readonly [
   name: string,
   help: string,
@@ -72,7 +72,7 @@ const GAUGES: readonly Row[] = [
   ],
 ];
 
-/** All have one value: space is reclaimed automatically, so there is nothing to defragment. */
+/** etcd's size metrics. All are equal, since space is reclaimed without defragmentation. */
 const SIZES = [
   ['etcd_mvcc_db_total_size_in_bytes', 'Approximate database size on disk.'],
   ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Approximate database size in use.'],
@@ -98,7 +98,7 @@ const COUNTERS: readonly Row[] = [
   ['etcd_mvcc_delete_total', 'Keys that this member has deleted.', (f) => f.changedKeys.delete],
 ];
 
-/** The metrics of one replica. Made before it, as it is told some of them. */
+/** The metrics of one replica. They exist before it, since its disk and engines report to them. */
 export class ReplicaMetrics {
   readonly etcdCalls: EtcdCallMetrics;
   readonly #clock: Clock;

@@ -28,7 +28,7 @@ const DIAL_FAILED = 'the TLS handshake with a peer failed';
 interface Port extends PortUrl {
   readonly side: 'peer' | 'client';
   readonly network: WsNetwork;
-  /** The plaintext port at its address accepts its connections. */
+  /** A TLS port that does not listen: the plaintext port at its address hands it connections. */
   readonly isAdopted?: boolean;
 }
 
@@ -48,7 +48,7 @@ interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
 export class SeparatePorts implements MemberNetwork {
   readonly network: Network;
   readonly holderOf: CertificateRule;
-  /** Clients' first: a peer's handshake is answered with their URLs. */
+  /** The client ports come first, because the response to a peer's handshake has their URLs. */
   readonly #ports: readonly Port[];
   readonly #dialler: PeerDialler;
   readonly #dialling: readonly WsNetwork[];
@@ -198,7 +198,7 @@ export class SeparatePorts implements MemberNetwork {
   }
 }
 
-/** Who passes the peer side's check of certificates, unless it lists its members' names. */
+/** Describes, for a warning, who besides the members would pass the peer certificate check. */
 function intruderOf(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): string | undefined {
   if (given === undefined || peer?.identity.authority === undefined) return undefined;
   const { ca, dialWith, allowedCommonNames = [], allowedHostnames = [] } = given;
@@ -212,7 +212,7 @@ function intruderOf(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): 
   return `peers and clients have the same CA, so ${who}`;
 }
 
-/** Port 0 is another port each time. */
+/** Whether the address is also listed with the other scheme. Port 0 is a new port each time. */
 function hasTwin({ scheme, address }: PortUrl, urls: readonly PortUrl[]): boolean {
   return (
     !address.endsWith(':0') && urls.some((it) => it.address === address && it.scheme !== scheme)

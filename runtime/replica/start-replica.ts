@@ -70,7 +70,7 @@ export interface RunningReplica extends RunningService {
   readonly replica: Replica;
 }
 
-/** Times of Raft, by what lies between the members. */
+/** Raft's timing profiles, by name. */
 export const PROFILES = RAFT_PROFILES;
 
 /** Who this member is, where its files are, and how it proves itself. */

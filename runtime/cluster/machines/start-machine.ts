@@ -25,7 +25,7 @@ import {
   type MachineOptions,
 } from './machine-processes';
 
-/** Together within the 15 s that a service has to stop. */
+/** The two grace periods together fit in the 15 s that a service has to stop. */
 const API_GRACE_MS = 11_000;
 const REPLICA_GRACE_MS = 3_500;
 const LEADER_POLL_MS = 250;
@@ -102,7 +102,7 @@ function noteStarted(paths: DataPaths): void {
   }));
 }
 
-/** The replica itself logs what it is waiting for. */
+/** Waits until the local replica knows a leader. The replica itself logs what it is waiting for. */
 async function awaitLeader(
   paths: DataPaths,
   listenAddress: string,

@@ -15,13 +15,13 @@ import type { BackupStatus } from '../backups/status';
 /** Set in the environment of supervised processes. */
 export const SUPERVISED_VARIABLE = 'KEELSON_SUPERVISED';
 
-/** A child that ends so is that of a member that was removed: it is not started again. */
+/** The exit code of a replica whose member was removed. It is not started again. */
 export const REMOVED_EXIT_CODE = 10;
 
 /** Where a child can be reached. */
 export interface ChildPlaces {
   readonly addresses: readonly string[];
-  /** Where its health and metrics are served, if apart from all else. */
+  /** The address for health and metrics, if they have a listener of their own. */
   readonly metrics?: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * One run of one child: spawned with its output in a log file of its own (a file never blocks its
- * writer, R69), watched until it ends, and asked for its last words.
+ * One run of a child process. It writes to a log file of its own (a file never blocks its writer,
+ * R69), and is watched until it exits. Its last message is then reported.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import {
@@ -32,7 +32,7 @@ export interface ChildSpec {
   readonly args: () => readonly string[];
   /** Called each time that it becomes ready. */
   readonly onReady?: () => void;
-  /** Beside the supervisor's own, which it may also take away: undefined. */
+  /** Added to the supervisor's environment; undefined removes a variable. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Undefined: the child shares the supervisor's output. */
   readonly logFile: string | undefined;
@@ -46,7 +46,7 @@ export interface ChildEnd {
   readonly how: string;
   /** What it said last, in one line; undefined if it said nothing. */
   readonly lastMessage: string | undefined;
-  /** There is nothing to start again: a member that was removed. */
+  /** The child must not be restarted, because its member was removed. */
   readonly isFinal?: boolean;
 }
 
@@ -132,7 +132,7 @@ function openLog(
   return { path, fd, start: fstatSync(fd).size };
 }
 
-/** Keeps one older file; what a process says during one run is bounded by its being rare. */
+/** Rotates a large log before a start, and keeps one older file. A running process logs little. */
 function rotateLog(path: string): void {
   try {
     if (statSync(path).size > LOG_BYTES_MAX) renameSync(path, `${path}.1`);
@@ -141,7 +141,7 @@ function rotateLog(path: string): void {
   }
 }
 
-/** The last line since `start` that may tell why: news of normal work do not. */
+/** The last log line after the offset `start`, to explain an exit, unless it is info or debug. */
 function lastLine(path: string, start: number): string | undefined {
   let text: string;
   try {

@@ -97,7 +97,7 @@ export class Supervisor {
     return children;
   }
 
-  /** Each API server finds the same cause for a hint, also after a restart. */
+  /** Shows only the first hint, since each API server would repeat it, also after a restart. */
   #hint(message: string): void {
     if (!this.#hasHinted) this.#options.say(`hint: ${message}`);
     this.#hasHinted = true;

@@ -12,7 +12,7 @@ import { fileOf } from '../snapshot/convert';
 /** A member's name and one of its peer URLs. */
 export type Entry = readonly [name: string, url: string];
 
-/** As etcd stores and serves it. */
+/** A member, as etcd stores and serves it. */
 interface Member {
   readonly id: number;
   /** Absent until its first start. */
@@ -68,7 +68,7 @@ async function askMembers(url: string, { tls }: PeerPorts, clock: Clock): Promis
   return ((await json(response)) as Member[]).filter(({ peerURLs }) => Array.isArray(peerURLs));
 }
 
-/** A backup that keelson wrote has none. */
+/** The members that a backup lists. One that keelson wrote has none. */
 function membersIn(backup: string): readonly Member[] {
   const descriptor = openSync(backup, 'r');
   try {

@@ -72,12 +72,12 @@ function* checkSpace(
   };
 }
 
-/** On the file system that has `path`, or would have it. */
+/** The free space on the file system that has `path`, or would have it. */
 function freeBytes(path: string): number {
   return existsSync(path) ? freeBytesAt(path) : freeBytes(dirname(path));
 }
 
-/** LevelDB deletes files meanwhile. */
+/** The size of a file or a tree. LevelDB may delete files meanwhile, which count as 0. */
 function usedBytes(path: string): number {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() !== true) return found?.size ?? 0;

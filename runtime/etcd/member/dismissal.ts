@@ -24,7 +24,7 @@ export function tryToRecord(what: string, logger: Logger, write: () => void): bo
   }
 }
 
-/** Takes the error that ends a member. The dismissing peer may be down at its next start. */
+/** Records it if `error` says the member was removed: that peer may be down at the next start. */
 export function recordDismissal(directory: string, error: unknown, logger: Logger): void {
   if (!hasCode(error, 'STORE_MEMBER_REMOVED')) return;
   tryToRecord('that this member was removed; do not start it again', logger, () =>

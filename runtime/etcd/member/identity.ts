@@ -110,7 +110,7 @@ function parseInitialCluster(text: string): ReadonlyMap<string, readonly PortUrl
   return cluster;
 }
 
-/** The first member table has one address of a member. All releases must choose the same. */
+/** Chooses the one address that a member has in the first member table. All releases must agree. */
 function peerAddressOf(urls: readonly PortUrl[]): string {
   return urls.map(({ address }) => address).reduce((a, b) => (a < b ? a : b));
 }

@@ -1,4 +1,4 @@
-/** Takes a started member into service: it reaches a quorum, and votes if it was added to. */
+/** Takes a started member into service: waits for a quorum, and promotes one added as a voter. */
 import { delay } from '../../../base/ports/clock';
 import { isStoreError } from '../../../store';
 import { isMeantToVote } from '../../../store/member-id';

@@ -21,7 +21,7 @@ export class NoScratchSpace extends CommandError {}
 const EMPTY = Buffer.alloc(0);
 const HEAD_BYTES = 5;
 const HEAD_BYTES_MAX = HEAD_BYTES + 255;
-/** Above the largest entry. */
+/** The size limit of a sorted run. It exceeds the largest entry. */
 const RUN_BYTES = 16 * 1024 * 1024;
 /** Sorting a run blocks the event loop. */
 const RUN_ENTRIES = 50_000;

@@ -66,7 +66,7 @@ export async function startRaftNode<Command, Result, State>(
   }
 }
 
-/** Requests wait for the peers, not the start: a program expects the member before any event. */
+/** Opens the member. Only requests wait for its peers: a program expects it before any event. */
 async function openMember(
   options: EmbeddedOptions,
   network: WatchedNetwork,
@@ -91,7 +91,7 @@ async function openMember(
   return member;
 }
 
-/** Returns how to release it. */
+/** Creates and locks the directory. Resolves with the function that releases it. */
 async function takeDirectory(disk: RealDisk, directory: string): Promise<() => Promise<void>> {
   await disk.makeDirectory('');
   const lock = await disk.lock('');
@@ -134,7 +134,7 @@ function settingsOf(
   };
 }
 
-/** Anything else is ignored, as it was in 0.3.0: `commands.map(node.propose)` passes a number. */
+/** The `signal` option, if any. As in 0.3.0, the index from `map(node.propose)` is ignored. */
 function signalOf(extra: unknown): AbortSignal | undefined {
   const signal = isRecord(extra) ? extra['signal'] : undefined;
   return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;

@@ -3,7 +3,7 @@ import { ApiError } from '../../../apiserver/machinery/status';
 import { formatTime } from '../../../apiserver/machinery/time';
 import type { ClusterClock } from './cluster-clock';
 
-/** A run of a CronJob is one step of about 20 writes. */
+/** The most steps that one advance may take. A run of a CronJob is one step of about 20 writes. */
 export const STEPS_MAX = 500;
 
 export interface AdvanceParts {

@@ -13,7 +13,7 @@ import type { DurableOptions } from '../open-options';
 import type { OpenedStore } from '../opened-store';
 
 const RETRY_MS = 100;
-/** The leader also rejects the promotion of a learner that has caught up and was then silent. */
+/** Reasons to retry a promotion. The second covers a learner that caught up, then fell silent. */
 const PASSING: readonly unknown[] = ['notCaughtUp', 'quorumUnreachable'];
 
 /** Waits until one of the other members answers. */

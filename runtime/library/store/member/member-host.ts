@@ -223,7 +223,7 @@ export class MemberHost {
   }
 }
 
-/** The members of a cluster have none, since the next leader may run on another machine. */
+/** Prepares the folder `shared`, except in a cluster, whose next leader may run elsewhere. */
 async function takeFolder(plan: MemberPlan): Promise<HostFolder | undefined> {
   if (plan.sharedFolder !== undefined) return takeSharedFolder(plan.sharedFolder);
   return plan.network === undefined ? takeFolderOf(plan.directory) : undefined;

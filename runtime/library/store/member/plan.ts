@@ -45,7 +45,7 @@ const DEFAULT_CLUSTER = 'store';
 const SOLE_ID = 'local';
 const SOLE_ADDRESS = 'localhost:0';
 
-/** An unset variable must not lose the data, or give each copy of a service its own locks. */
+/** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */
 const IF_LEFT_OUT = {
   directory: 'a store in memory, which keeps nothing',
   members: 'a store that no other process shares',

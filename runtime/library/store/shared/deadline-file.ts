@@ -167,7 +167,7 @@ export class DeadlineFile implements LeaseJournal {
     this.#lines = this.#deadlines.size;
   }
 
-  /** The folder too, because the file may have been replaced or removed. */
+  /** Syncs the file, and its folder too, because the file may have been replaced or removed. */
   #sync(): void {
     const fd = fs.openSync(this.#path, 'a', 0o600);
     try {

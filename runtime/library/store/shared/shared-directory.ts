@@ -17,7 +17,7 @@ const FOLDER = 'shared';
 const SOCKET = 'socket';
 const DESCRIPTORS = '/proc/self/fd';
 
-/** By the type that Linux's statfs reports. */
+/** The names of network file systems, by the type that Linux's statfs reports. */
 const NETWORK_FILE_SYSTEMS = new Map([
   [0x6969, 'NFS'],
   [0x517b, 'SMB'],
