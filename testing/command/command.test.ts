@@ -74,7 +74,6 @@ void t.test('the processes and the directory go when the owner is killed', async
     .map(Number);
   t.same(pids.map(isAlive), [true, true]);
   owner.kill('SIGKILL');
-  // The test's timeout bounds this.
   await pollUntil(() => !existsSync(temporaryDirectory));
   t.same(pids.map(isAlive), [false, false]);
 });

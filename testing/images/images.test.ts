@@ -121,7 +121,6 @@ void t.test('a kit with images leaves no file when it is killed', async (t) => {
     .then(() => { console.log(fs.readdirSync(os.tmpdir()).length); process.kill(process.pid, 9); })`;
   const words = ['-e', script, builtPath('testing/index.ts')];
   t.equal(String(spawnSync(process.execPath, words, { env: { TMPDIR } }).stdout), '1\n');
-  // The test's timeout bounds this.
   await pollUntil(() => readdirSync(TMPDIR).length === 0);
 });
 

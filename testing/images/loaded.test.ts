@@ -244,7 +244,7 @@ testAt(t, 'isolated', 'no process or file outlives a server that is killed', asy
   t.ok(family.length > 10);
   t.notMatch(fs.readFileSync('/proc/mounts', 'utf8'), 'keelson-pods-');
   server.kill('SIGKILL');
-  // The test's timeout bounds this. A namespace and its mounts end with their last process.
+  // A namespace and its mounts end with their last process.
   await pollUntil(() => !family.some(findProcess));
   t.same(fs.readdirSync(TMPDIR), []);
 });

@@ -313,7 +313,6 @@ async function testServers(t: Test) {
       const env = { ...process.env, TMPDIR };
       const ended = await once(spawn(process.execPath, words, { env, stdio: 'inherit' }), 'exit');
       t.same(ended, ending === 'close' ? [0, null] : [null, 'SIGKILL']);
-      // The test's timeout bounds this.
       if (ending === 'kill') await pollUntil(() => fs.readdirSync(TMPDIR).length === 0);
       t.same(fs.readdirSync(TMPDIR), []);
     });

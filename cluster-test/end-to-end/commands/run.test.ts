@@ -145,7 +145,6 @@ for (const victim of ['keelson', 'its parent']) {
     const alive = () => words.filter((pid) => findProcess(Number(pid)) !== undefined);
     t.same([alive().length, existsSync(dataDir)], [3, true]);
     run.child.kill('SIGKILL');
-    // The test's timeout bounds this.
     await pollUntil(() => alive().length === 0 && !existsSync(dataDir));
   });
 }
@@ -181,7 +180,6 @@ for (const level of LEVELS) {
     const root = { ...findProcess(run.child.pid!)!, isGroupLeader: false, marker: 'NO_MARKER' };
     const tree = new ProcessTree(root);
     const hasStarted = () => readdirSync(folder, { recursive: true }).join().includes('/started');
-    // The test's timeout bounds these.
     await pollUntil(hasStarted);
     t.ok(tree.members().length > 4);
     run.child.kill('SIGKILL');

@@ -14,8 +14,8 @@ const NEEDS_API_ONLY = /^(kubectl|echo|keelson (fault|history|pod-rule|node|cloc
 /** Commands that leave a running cluster as it is. */
 const KEEPS_CLUSTER =
   /^(cd|export|keelson (status|snapshot)|etcdctl (--endpoints ".*" )?(get|snapshot save))\b/;
-/** Commands that name, list, count or compare the members. */
-const NEEDS_ALL_REPLICAS = /member|replica|leader|status|snapshot|verify|storage/;
+/** Commands that name, list, count, compare or copy the members. */
+const NEEDS_ALL_REPLICAS = /member|replica|leader|status|snapshot|verify|storage|^cp /;
 
 /**
  * What a sample runs on. A server is in memory, and a cluster has replicas. The sample starts it,

@@ -24,7 +24,7 @@ export function readPages(): readonly Page[] {
   ];
 }
 
-/** The pages but the tutorials, whose blocks depend on each other. */
+/** All pages but the tutorials, which `tutorials.long.test.ts` follows from block to block. */
 export function readSamplePages(): readonly Page[] {
   return readPages().filter(({ path }) => !path.endsWith('/tutorial.md'));
 }
