@@ -37,14 +37,18 @@ export function testScripts(root: Test, pages: readonly Page[], kind: 'cluster' 
     const host = once === undefined ? undefined : { start: once, project: createProject(root) };
     let started: Promise<void> | undefined;
     for (const { where, script, commands } of withoutPrefixes(samples, (it) => it.commands)) {
-      root.test(`${where}: ${script.split('\n')[0]}`, { skip: whySkipped(script) }, async (t) => {
-        const project = createProject(t, archiveFor(script));
-        if (host !== undefined) {
-          await (started ??= runCommands(t, host.project, [host.start], ''));
-          symlinkSync(join(host.project, '.keelson'), join(project, '.keelson'));
-        }
-        await runCommands(t, project, [...each, ...commands], upFlagsOf(commands));
-      });
+      void root.test(
+        `${where}: ${script.split('\n')[0]}`,
+        { skip: whySkipped(script) },
+        async (t) => {
+          const project = createProject(t, archiveFor(script));
+          if (host !== undefined) {
+            await (started ??= runCommands(t, host.project, [host.start], ''));
+            symlinkSync(join(host.project, '.keelson'), join(project, '.keelson'));
+          }
+          await runCommands(t, project, [...each, ...commands], upFlagsOf(commands));
+        },
+      );
     }
   }
 }
