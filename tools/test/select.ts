@@ -5,7 +5,7 @@ import { NOT_IN_CI } from './ci/exceptions';
 import { slowestFirst, type Timings } from './timings';
 
 /** A file that took longer than this is slow: `npm test` leaves it out, unless it is selected. */
-const QUICK_SECONDS = 10;
+const QUICK_SECONDS = 7;
 
 /** Tests that are slow whatever they took, because most need programs besides Node.js. */
 export const NEVER_QUICK: readonly string[] = [
@@ -16,6 +16,16 @@ export const NEVER_QUICK: readonly string[] = [
 
 /** The tests of the repository's rules, which any change can break. */
 export const ALWAYS: readonly string[] = ['tools/tidy/', 'cluster-test/mutants/mutants.test.ts'];
+
+/** The basic tests of main features, which are quick whatever they took. */
+export const BASIC: readonly string[] = [
+  'apiserver/controllers/garbage-collection/',
+  'apiserver/custom-resources.test.ts',
+  'store/replica/failover.test.ts',
+  'store/replica/leases/lease-timing.test.ts',
+  'testing/start-keelson.test.ts',
+  'workloads/kubelet/kubelet.test.ts',
+];
 
 /** A command line that cannot be followed. */
 export class UsageError extends Error {
@@ -51,7 +61,7 @@ export function isLongFile(file: string): boolean {
 /** Whether a plain `npm test` runs the file. A file without a timing is quick. */
 export function isQuick(file: string, timings: Timings): boolean {
   if (isLongFile(file) || isAmong(file, NEVER_QUICK)) return false;
-  return isAmong(file, ALWAYS) || (timings.get(file)?.seconds ?? 0) <= QUICK_SECONDS;
+  return isAmong(file, [...ALWAYS, ...BASIC]) || (timings.get(file)?.seconds ?? 0) <= QUICK_SECONDS;
 }
 
 /** The selected ones of `tests`, in their order. An empty selection means all of its size. */

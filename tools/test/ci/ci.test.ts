@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { listSources } from '../../build/sources';
 import { ALONE, SENSITIVE_TO_LOAD } from '../queue';
-import { ALWAYS, isAmong, isLongFile, NEVER_QUICK, selectTests } from '../select';
+import { ALWAYS, BASIC, isAmong, isLongFile, NEVER_QUICK, selectTests } from '../select';
 import { ALLOWED_SKIPS, NOT_IN_CI } from './exceptions';
 import { failUnlistedSkips } from './strict';
 
@@ -47,6 +47,7 @@ t.test('every listed path has a test', (t) => {
   const skipping = ALLOWED_SKIPS.map(({ path }) => path);
   const paths = [
     ALWAYS,
+    BASIC,
     NEVER_QUICK,
     ALONE,
     SENSITIVE_TO_LOAD,
