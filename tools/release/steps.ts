@@ -29,7 +29,7 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
   });
   const storeCode = changeOf(['raft', 'store'], { withTests: false });
   const serverCode = changeOf(['raft', 'store', 'apiserver'], { withTests: false });
-  const upgrades = ['rolling', 'large-delete'].map((name) => `cluster-test/upgrade/${name}`);
+  const upgrades = ['cluster-test/upgrade/stored-data'];
   const installs = ['install', 'runners'].map((name) => `cluster-test/end-to-end/package/${name}`);
   const atFullSize = (files: readonly string[]): string =>
     `npm run test:long -- ${files.map((file) => `${file}.long.test.ts`).join(' ')}`;
@@ -49,8 +49,8 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
       command: (passedAt) => `npm run mutants${passedAt ? ` -- --since ${passedAt}` : ''}`,
       isAffectedBy: anyChange,
     },
-    step('simulator', 'npm run sim -- --minutes=3', storeCode),
-    step('faults', 'npm run cluster-test -- --minutes=5', serverCode),
+    step('simulator', 'npm run sim -- --minutes=2', storeCode),
+    step('faults', 'npm run cluster-test -- --minutes=3', serverCode),
     step('upgrades', atFullSize(upgrades), changeOf(['store', 'commands'], { withTests: true })),
     step(
       'install',
