@@ -118,7 +118,7 @@ export class RealDisk implements Disk {
     await withDescriptors(this.#wait, () => syncDirectory(this.#resolve(path)));
   }
 
-  /** Synchronous inside, which is cheaper than the thread pool: it precedes every state write. */
+  /** Synchronous inside, which is cheaper than the thread pool: it precedes LevelDB's writes. */
   freeBytes(path: string): Promise<number> {
     return new Promise((resolve) => resolve(freeBytesAt(this.#resolve(path))));
   }

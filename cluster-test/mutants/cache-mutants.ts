@@ -12,7 +12,7 @@ export const OVERLAY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file,
-        old: `    await this.#drain();\n    await this.base.flush(onRoom);`,
+        old: `    await this.#drainAll();\n    await this.base.flush(onRoom);`,
         new: `    await this.base.flush(onRoom);`,
       },
     ],
@@ -24,10 +24,22 @@ export const OVERLAY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file,
-        old: `    await this.#drain();\n    await batch.write({ sync });`,
-        new: `    await batch.write({ sync });`,
+        old: `    await this.#drain();\n    await batchOf(this.base, changes)`,
+        new: `    await batchOf(this.base, changes)`,
       },
     ],
+    killers: [OVERLAY],
+  },
+  {
+    name: 'overlay: a background sync needs a deferred write',
+    rule: 'S6',
+    patches: [{ file, old: `layer.isEmpty && !sync`, new: `layer.isEmpty` }],
+    killers: [OVERLAY],
+  },
+  {
+    name: 'overlay: closing drops a pending sync',
+    rule: 'S6',
+    patches: [{ file, old: `this.#drainAll().catch(`, new: `this.#drain().catch(` }],
     killers: [OVERLAY],
   },
   {

@@ -306,3 +306,12 @@ t.test('LevelDB keeps the space of what was deleted until it is reclaimed', asyn
   t.ok((await engine.sizeBytes()) < 100_000);
   await engine.close();
 });
+
+t.test('S6 a synced batch without changes reaches LevelDB, which would skip it', async (t) => {
+  const { engine } = await openWithFiles();
+  t.teardown(() => engine.close());
+  await engine.batch().write();
+  t.equal(engine.loggedSequence, 0);
+  await engine.batch().write({ sync: true });
+  t.equal(engine.loggedSequence, 1);
+});

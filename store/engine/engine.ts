@@ -54,6 +54,14 @@ export interface EngineIterator {
   close(): Promise<void>;
 }
 
+/** Options of {@link EngineBatch.write}. */
+export interface EngineWriteOptions {
+  /** Resolve only when this batch, which may be empty, and all before it survive a power cut. */
+  readonly sync?: boolean;
+  /** The engine is not in use yet, so it need not sync now and then to keep its flushes short. */
+  readonly isBulk?: boolean;
+}
+
 /** Changes that become visible and durable atomically. A batch can be written only once. */
 export interface EngineBatch {
   /** Number of changes collected. */
@@ -61,11 +69,7 @@ export interface EngineBatch {
   /** The engine may keep the bytes of a change for a while, so they must never be modified. */
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
-  /**
-   * `sync`: resolve only when this and everything before it survives a power cut. `isBulk`: the
-   * engine is not in use yet, so it need not sync now and then to keep its flushes short.
-   */
-  write(options?: { readonly sync?: boolean; readonly isBulk?: boolean }): Promise<void>;
+  write(options?: EngineWriteOptions): Promise<void>;
   /** An unsynced write that ends within this call. False if it takes {@link write} instead. */
   tryWrite?(): boolean;
 }
@@ -104,6 +108,8 @@ export interface KvEngine {
   /** Iterates over the state at the time of the call, or over the given snapshot. */
   iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator;
   batch(): EngineBatch;
+  /** Syncs the writes so far in the background, within 100 ms unless the disk stalls (S6). */
+  syncSoon?(): void;
   snapshot(): EngineSnapshot;
   /**
    * Moves all writes so far from the engine's log into synced, immutable files. No write may be in

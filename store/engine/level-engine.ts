@@ -13,6 +13,7 @@ import { Level } from 'level';
 import { assert } from '../../base/assert';
 import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shares';
 import { delay, type Clock } from '../../base/ports/clock';
+import { ChangeBatch, type Changes } from './change-batch';
 import type {
   EngineBatch,
   EngineEntry,
@@ -21,6 +22,7 @@ import type {
   EngineRange,
   EngineReadOptions,
   EngineSnapshot,
+  EngineWriteOptions,
   KvEngine,
   ReclaimOptions,
 } from './engine';
@@ -35,6 +37,7 @@ import { prepareLevelFiles, type PrepareOptions } from './level-prepare';
 import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
 import { repairSplitKeys } from './level-split-keys';
+import { writeChanges } from './level-write';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
 
@@ -45,8 +48,6 @@ type Database = Level<Uint8Array, Uint8Array> & {
   getProperty(name: string): string;
 };
 
-/** LevelDB's skip list and record headers take about this much beside key and value. */
-const CHANGE_OVERHEAD_BYTES = 48;
 /** Larger blocks save system calls. */
 const BLOCK_BYTES = 16 * 1024;
 const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
@@ -241,40 +242,37 @@ class LevelEngine implements OpenedLevel {
   }
 
   batch(): EngineBatch {
-    const batch = this.#database.batch();
-    let bytes = 0;
-    return {
-      get length() {
-        return batch.length;
+    const batch: ChangeBatch = new ChangeBatch({
+      write: (changes, options) => {
+        // LevelDB syncs only with a change.
+        if (options.sync === true && batch.length === 0) batch.delete(flushKey(this.#flushes));
+        return this.#write(changes, options);
       },
-      put: (key, value) => {
-        batch.put(key, value);
-        bytes += key.length + value.length + CHANGE_OVERHEAD_BYTES;
-      },
-      delete: (key) => {
-        batch.del(key);
-        bytes += key.length + CHANGE_OVERHEAD_BYTES;
-      },
-      write: async ({ sync = false, isBulk = false } = {}) => {
-        this.#unflushedBytes += bytes;
-        this.#unsyncedBytes += bytes;
-        const isSynced = sync || (!isBulk && this.#unsyncedBytes >= UNSYNCED_BYTES_MAX);
-        if (isSynced) this.#unsyncedBytes = 0;
-        this.#writesInFlight += 1;
-        const { length } = batch;
-        const done = this.#options.onWrite?.();
-        try {
-          const write = (): Promise<void> => batch.write({ sync: isSynced } as object);
-          await this.#snapshots.write(write, this.#maySwitchLogs);
-          if (length > 0) this.loggedSequence = this.sequence += length;
-          if (sync) await this.#syncSwitchedLogs();
-        } finally {
-          done?.();
-          this.#garbage.add(bytes);
-          this.#writesInFlight -= 1;
-        }
-      },
-    };
+    });
+    return batch;
+  }
+
+  async #write(
+    batch: Changes,
+    { sync = false, isBulk = false }: EngineWriteOptions,
+  ): Promise<void> {
+    const { changes, bytes } = batch;
+    this.#unflushedBytes += bytes;
+    this.#unsyncedBytes += bytes;
+    const isSynced = sync || (!isBulk && this.#unsyncedBytes >= UNSYNCED_BYTES_MAX);
+    if (isSynced) this.#unsyncedBytes = 0;
+    this.#writesInFlight += 1;
+    const done = this.#options.onWrite?.();
+    try {
+      const write = (): Promise<void> =>
+        writeChanges(this.#database, batch, { sync: isSynced, garbage: this.#garbage });
+      await this.#snapshots.write(write, this.#maySwitchLogs);
+      if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
+      if (sync) await this.#syncSwitchedLogs();
+    } finally {
+      done?.();
+      this.#writesInFlight -= 1;
+    }
   }
 
   /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */

@@ -14,6 +14,7 @@ import { backoff } from '../../base/backoff';
 import { equalBytes } from '../../base/encoding/bytes';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
+import { batchOf, ChangeBatch } from './change-batch';
 import type {
   EngineBatch,
   EngineIterateOptions,
@@ -29,9 +30,7 @@ import type { ShortageHandler } from './engine-set';
 import type { OpenedLevel } from './level-engine';
 import { isShortage } from './level-errors';
 import { Headroom } from './level-headroom';
-import { addChange, type Change } from './overlay/layer';
 
-const CHANGE_OVERHEAD_BYTES = 48;
 /** The backoff between reopens: each verifies every table, and the failed merge may fail again. */
 const REOPEN_MS = { first: 100, max: 8_000 } as const;
 
@@ -142,36 +141,17 @@ export class PatientEngine implements KvEngine {
   }
 
   batch(): EngineBatch {
-    const [database, patience] = [this.#current, this.#patience];
-    const first = database.engine.batch();
-    if (patience === undefined) return first;
-    const changes: Change[] = [];
-    let bytes = 0;
-    const add = (change: Change): void => {
-      changes.push(change);
-      bytes += change.key.length + (change.value?.length ?? 0) + CHANGE_OVERHEAD_BYTES;
-      if (database === this.#current) addChange(first, change);
-    };
-    const batchOf = (engine: KvEngine): EngineBatch => {
-      if (engine === database.engine) return first;
-      const again = engine.batch();
-      for (const change of changes) addChange(again, change);
-      return again;
-    };
-    return {
-      get length() {
-        return changes.length;
-      },
-      put: (key, value) => add({ key, value }),
-      delete: (key) => add({ key, value: undefined }),
-      write: (options) =>
+    const patience = this.#patience;
+    if (patience === undefined) return this.#current.engine.batch();
+    return new ChangeBatch({
+      write: ({ changes, bytes }, options) =>
         this.#writes.run(() =>
           this.#repeat(patience, async (engine) => {
             await patience.headroom.waitUntil(() => patience.headroom.fitsWrite(bytes));
-            await batchOf(engine).write(options);
+            await batchOf(engine, changes).write(options);
           }),
         ),
-    };
+    });
   }
 
   flush(onRoom?: () => void): Promise<void> {

@@ -76,7 +76,7 @@ export class ReplicaState implements ServedState {
   private constructor(options: ReplicaStateOptions, current: StateStore) {
     this.#options = options;
     this.#current = current;
-    current.setSyncEveryBatch(isAlone(current.applied().confState));
+    current.syncEveryBatch = isAlone(current.applied().confState);
   }
 
   get current(): StateStore {
@@ -92,7 +92,7 @@ export class ReplicaState implements ServedState {
     confState: Configuration,
   ): BatchResult | Promise<BatchResult> {
     // Only a synced state reveals that a sole voter's last WAL batch is damaged, not torn (S6).
-    this.#current.setSyncEveryBatch(isAlone(confState));
+    this.#current.syncEveryBatch = isAlone(confState);
     const outcome = this.#current.apply(entries, confState);
     if (!(outcome instanceof Promise)) return outcome;
     return outcome.catch(async (error: unknown) => {
@@ -174,7 +174,7 @@ export class ReplicaState implements ServedState {
     const { engine } = receiver;
     const next = await openCounted({ ...store, engine });
     this.#checkForward(next);
-    next.setSyncEveryBatch(isAlone(next.applied().confState));
+    next.syncEveryBatch = isAlone(next.applied().confState);
     const { faults = noFaults } = store;
     await faults('installBeforeSwitch');
     await engines.switchTo(engine);

@@ -148,7 +148,7 @@ t.test('S6 with syncEveryBatch nothing that was applied can be lost', async (t) 
   const bench = await Bench.open(new MemoryEngine(), { syncEveryBatch: true });
   await bench.apply(put('a', '1'));
   t.equal(bench.engine.unsyncedBatches, 0);
-  bench.store.setSyncEveryBatch(false);
+  bench.store.syncEveryBatch = false;
   await bench.apply(put('a', '2'));
   t.equal(bench.engine.unsyncedBatches, 1);
 });

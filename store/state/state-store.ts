@@ -55,7 +55,6 @@ export class StateStore {
   readonly #sessionsHash = emptyHash128();
   readonly #encoders = makeEncoders();
   readonly #serial = new Serial();
-  #syncEveryBatch: boolean;
   #position: StoredPosition;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
@@ -80,6 +79,8 @@ export class StateStore {
   readonly checks: StateChecks;
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
+  /** Whether each batch is synced: in the background, if the engine can do that (S6). */
+  syncEveryBatch: boolean;
 
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
@@ -94,7 +95,7 @@ export class StateStore {
     const { engine, cacheBytes, faults, batchLimits, clock } = this.#options;
     this.#engine = engine;
     this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
-    this.#syncEveryBatch = this.#options.syncEveryBatch;
+    this.syncEveryBatch = this.#options.syncEveryBatch;
     this.#installed = opened.installed;
     const sweeps = (): SweepQueue => this.#position.sweeps;
     this.#sessionsHash.set(opened.sessions.hash);
@@ -203,11 +204,6 @@ export class StateStore {
   /** The layout on this member's disk: the latest one while it sweeps. */
   storedSchema(): number {
     return storedSchemaOf(this.#position);
-  }
-
-  /** Sets whether each batch is synced (S6). */
-  setSyncEveryBatch(sync: boolean): void {
-    this.#syncEveryBatch = sync;
   }
 
   /**
@@ -325,14 +321,15 @@ export class StateStore {
       const { records, outcome } = batch;
       const stall = faults('applyBeforeBatch');
       if (stall) yield () => stall;
-      const mustWait = this.#syncEveryBatch || outcome.sweeps.length > 0;
-      if (mustWait || records.tryWrite?.() !== true) {
-        this.#position = yield* waitFor(() => this.#writeBehindView(batch));
+      const sync = this.syncEveryBatch && (batch.changesRules || !this.#engine.syncSoon);
+      if (sync || outcome.sweeps.length > 0 || records.tryWrite?.() !== true) {
+        this.#position = yield* waitFor(() => this.#writeBehindView(batch, sync));
       } else {
         // Nothing hides the batch from reads, so a test may crash here, but not stall.
         assert(!faults('applyAfterBatch'), 'a batch that was written at once is published at once');
         this.#position = batch.position;
       }
+      if (this.syncEveryBatch) this.#engine.syncSoon?.();
       this.#publish(batch);
       const flushBegun = this.flusher.beginIfDue(this.#applied);
       if (flushBegun) yield () => flushBegun;
@@ -359,9 +356,12 @@ export class StateStore {
   }
 
   /** Waits for the engine, while reads see the earlier state. Gives the position to publish. */
-  async #writeBehindView({ records, position }: StagedBatch): Promise<StoredPosition> {
+  async #writeBehindView(
+    { records, position }: StagedBatch,
+    sync: boolean,
+  ): Promise<StoredPosition> {
     this.#views.beginWrite();
-    await records.write({ sync: this.#syncEveryBatch });
+    await records.write({ sync });
     await this.#options.faults('applyAfterBatch');
     return position.sweeps === this.#position.sweeps
       ? position

@@ -120,7 +120,7 @@ export const SIDE_DOORS: readonly string[] = [
 /** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^ws$/, /^base\/node\/ws-(network|link|messages)\.ts$/],
-  [/^level$|^classic-level$/, /^store\/engine\/level-(engine|prepare|snapshots|cursor)\.ts$/],
+  [/^level$|^classic-level$/, /^store\/engine\/level-(engine|prepare|snapshots|cursor|write)\.ts$/],
   [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/esm\/salsa\.ts$/],

@@ -1,15 +1,9 @@
 /** Changes that the base engine does not have yet, readable as of any write among them. */
 import { bytesId } from '../../../base/encoding/bytes';
-import type { EngineBatch, EngineRange } from '../engine';
+import type { Change, Changes } from '../change-batch';
+import type { EngineRange } from '../engine';
 
-/** A put or a deletion. Readers get copies, so none retains the writer's buffers (R94). */
-export interface Change {
-  readonly key: Uint8Array;
-  /** Undefined deletes. */
-  readonly value: Uint8Array | undefined;
-}
-
-/** A change in a layer. */
+/** A change in a layer. Readers get copies, so none retains the writer's buffers (R94). */
 export interface Version extends Change {
   /** The key's `bytesId`. Ids sort as their keys do. */
   readonly id: string;
@@ -27,12 +21,16 @@ export class Layer {
     return this.#bytes;
   }
 
+  get keyCount(): number {
+    return this.#versions.size;
+  }
+
   get isEmpty(): boolean {
     return this.#versions.size === 0;
   }
 
   /** Adds the changes of one write. `sequence` rises from call to call. */
-  add(changes: readonly Change[], sequence: number, bytes: number): void {
+  add({ changes, bytes }: Changes, sequence: number): void {
     for (const { key, value } of changes) {
       const id = bytesId(key);
       this.#versions.set(id, { id, key, value, sequence, older: this.#versions.get(id) });
@@ -58,16 +56,10 @@ export class Layer {
     return found;
   }
 
-  /** Adds the last change of each key to a batch. */
-  copyTo(batch: EngineBatch): void {
-    for (const change of this.#versions.values()) addChange(batch, change);
+  /** The last change of each key. */
+  lastChanges(): Iterable<Change> {
+    return this.#versions.values();
   }
-}
-
-/** Adds a change to a batch. */
-export function addChange(batch: EngineBatch, { key, value }: Change): void {
-  if (value === undefined) batch.delete(key);
-  else batch.put(key, value);
 }
 
 function changeAt(newest: Version | undefined, sequence: number): Version | undefined {

@@ -13,6 +13,13 @@ import { assert } from '../../../base/assert';
 import { bytesId, copyBytes } from '../../../base/encoding/bytes';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
+import {
+  batchOf,
+  ChangeBatch,
+  type Change,
+  type Changes,
+  type ChangeWriter,
+} from '../change-batch';
 import type {
   EngineBatch,
   EngineIterateOptions,
@@ -24,9 +31,8 @@ import type {
   KvEngine,
   ReclaimOptions,
 } from '../engine';
-import { Layer, type Change } from './layer';
+import { Layer } from './layer';
 import { MergedIterator } from './merged-iterator';
-import { OverlayBatch, type BatchTarget } from './overlay-batch';
 import { OverlaySnapshot, SharedSnapshot, type Moment } from './overlay-snapshot';
 
 /** What an overlay needs besides its base. */
@@ -38,13 +44,17 @@ export interface OverlayOptions {
   readonly onFailure?: (error: unknown) => void;
 }
 
-/** The bounds of an overlay. It holds at most two layers, each one batch beyond `layerBytes`. */
+/** The bounds of an overlay. It holds at most two layers, each one batch beyond its limits. */
 export const OVERLAY_LIMITS = {
   /** A larger batch is worth its own trip to the base's thread. */
-  batchBytes: 32 * 1024,
-  /** Each iterator scans the layers' keys, so they stay small. */
-  layerBytes: 128 * 1024,
+  batchBytes: 1024 * 1024,
+  batchChanges: 512,
+  layerBytes: 1024 * 1024,
+  /** Each iterator scans the layers' keys, so they stay few. */
+  layerKeys: 1024,
   delayMs: 100,
+  /** Leaves half of the 100 ms of S6 for the sync itself. */
+  syncDelayMs: 50,
   /** Deferred writes do no I/O, so a loop that awaits them would keep heartbeats waiting (R92). */
   writesPerYield: 4,
 } as const;
@@ -55,7 +65,7 @@ export class OverlayEngine implements KvEngine {
   readonly #clock: Clock;
   readonly #faults: FaultPoint;
   readonly #onFailure: OverlayOptions['onFailure'];
-  readonly #target: BatchTarget;
+  readonly #writer: ChangeWriter;
   #open = new Layer();
   #draining: Layer | undefined;
   /** The last drain. Once it has failed, so do all later ones. */
@@ -65,18 +75,20 @@ export class OverlayEngine implements KvEngine {
   /** Serves all snapshots until the base changes. */
   #baseSnapshot: SharedSnapshot | undefined;
   #cancelTimer: Cancel | undefined;
+  /** Set from `syncSoon` until that sync is queued. */
+  #cancelSync: Cancel | undefined;
+  /** Whether the next drain that starts must sync. */
+  #isSyncDue = false;
 
   constructor(base: KvEngine, { clock, faults = noFaults, onFailure }: OverlayOptions) {
     this.base = base;
     this.#clock = clock;
     this.#faults = faults;
     this.#onFailure = onFailure;
-    this.#target = {
-      deferredBytesMax: OVERLAY_LIMITS.batchBytes,
-      baseBatch: () => base.batch(),
-      tryDefer: (changes, bytes) => this.#tryDefer(changes, bytes),
-      defer: (changes, bytes) => this.#defer(changes, bytes),
-      writeThrough: (batch, sync) => this.#writeThrough(batch, sync),
+    this.#writer = {
+      tryWrite: (batch) => isSmall(batch) && this.#tryDefer(batch),
+      write: (batch, { sync = false }) =>
+        sync || !isSmall(batch) ? this.#writeThrough(batch, sync) : this.#defer(batch),
     };
   }
 
@@ -119,7 +131,11 @@ export class OverlayEngine implements KvEngine {
   }
 
   batch(): EngineBatch {
-    return new OverlayBatch(this.#target);
+    return new ChangeBatch(this.#writer);
+  }
+
+  syncSoon(): void {
+    this.#cancelSync ??= this.#clock.after(OVERLAY_LIMITS.syncDelayMs, () => void this.#drainAll());
   }
 
   snapshot(): EngineSnapshot {
@@ -128,7 +144,7 @@ export class OverlayEngine implements KvEngine {
   }
 
   async flush(onRoom?: () => void): Promise<void> {
-    await this.#drain();
+    await this.#drainAll();
     await this.base.flush(onRoom);
   }
 
@@ -137,7 +153,7 @@ export class OverlayEngine implements KvEngine {
     return this.base.reclaim(range, {
       ...options,
       runFlush: (flush, piece) =>
-        runFlush((onRoom) => this.#drain().then(() => flush(onRoom)), piece),
+        runFlush((onRoom) => this.#drainAll().then(() => flush(onRoom)), piece),
     });
   }
 
@@ -156,7 +172,7 @@ export class OverlayEngine implements KvEngine {
 
   /** Drains, so that the base can be closed. What fails to drain is lost as in a crash. */
   async settle(): Promise<void> {
-    await this.#drain().catch(() => undefined);
+    await this.#drainAll().catch(() => undefined);
     this.#releaseBaseSnapshot();
   }
 
@@ -165,37 +181,47 @@ export class OverlayEngine implements KvEngine {
     await this.base.close();
   }
 
-  #tryDefer(changes: readonly Change[], bytes: number): boolean {
-    if (this.#hasFailed || this.#open.bytes + bytes >= OVERLAY_LIMITS.layerBytes) return false;
-    this.#open.add(changes, ++this.#sequence, bytes);
+  #tryDefer(batch: Changes): boolean {
+    const { bytes, keyCount } = this.#open;
+    if (this.#hasFailed || bytes + batch.bytes >= OVERLAY_LIMITS.layerBytes) return false;
+    if (keyCount + batch.changes.length >= OVERLAY_LIMITS.layerKeys) return false;
+    this.#open.add(batch, ++this.#sequence);
     this.#cancelTimer ??= this.#clock.after(OVERLAY_LIMITS.delayMs, () => void this.#drain());
     return true;
   }
 
-  async #defer(changes: readonly Change[], bytes: number): Promise<void> {
+  async #defer(batch: Changes): Promise<void> {
     if (this.#hasFailed) return this.#drained;
-    if (this.#tryDefer(changes, bytes)) {
+    if (this.#tryDefer(batch)) {
       if (this.#sequence % OVERLAY_LIMITS.writesPerYield === 0) await delay(this.#clock, 0);
       return;
     }
-    this.#open.add(changes, ++this.#sequence, bytes);
+    this.#open.add(batch, ++this.#sequence);
     // Waiting for the previous drain bounds the memory.
     const previous = this.#drained;
     void this.#drain();
     await previous;
   }
 
-  async #writeThrough(batch: EngineBatch, sync: boolean): Promise<void> {
+  async #writeThrough({ changes }: Changes, sync: boolean): Promise<void> {
     await this.#drain();
-    await batch.write({ sync });
+    await batchOf(this.base, changes).write({ sync });
     this.#releaseBaseSnapshot();
+  }
+
+  /** Drains, with the sync that `syncSoon` has asked for. No timer writes to the base after it. */
+  #drainAll(): Promise<void> {
+    this.#isSyncDue ||= this.#cancelSync !== undefined;
+    this.#cancelSync?.();
+    this.#cancelSync = undefined;
+    return this.#drain();
   }
 
   /** Resolves when the base has all earlier writes. */
   #drain(): Promise<void> {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    if (this.#open.isEmpty) return this.#drained;
+    if (this.#open.isEmpty && !this.#isSyncDue) return this.#drained;
     this.#drained = this.#drained.then(() => this.#drainOpenLayer());
     this.#drained.catch((error: unknown) => {
       this.#hasFailed = true;
@@ -205,14 +231,13 @@ export class OverlayEngine implements KvEngine {
   }
 
   async #drainOpenLayer(): Promise<void> {
-    const layer = this.#open;
-    if (layer.isEmpty) return;
+    const [layer, sync] = [this.#open, this.#isSyncDue];
+    if (layer.isEmpty && !sync) return;
+    this.#isSyncDue = false;
     this.#draining = layer;
     this.#open = new Layer();
-    const batch = this.base.batch();
-    layer.copyTo(batch);
     await this.#faults('overlayBeforeDrain');
-    await batch.write();
+    await batchOf(this.base, layer.lastChanges()).write({ sync });
     await this.#faults('overlayAfterDrain');
     // In one turn: a snapshot needs either the layer or a base snapshot that includes it.
     this.#draining = undefined;
@@ -235,6 +260,10 @@ export class OverlayEngine implements KvEngine {
     assert(snapshot instanceof OverlaySnapshot, 'a snapshot is used on the engine it came from');
     return snapshot;
   }
+}
+
+function isSmall({ changes, bytes }: Changes): boolean {
+  return bytes <= OVERLAY_LIMITS.batchBytes && changes.length <= OVERLAY_LIMITS.batchChanges;
 }
 
 function findChange({ layers, sequence }: Moment, key: Uint8Array): Change | undefined {

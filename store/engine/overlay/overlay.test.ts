@@ -80,6 +80,32 @@ t.test('S8 a synced write and a flush make all earlier writes durable', async (t
   }
 });
 
+t.test('S6 a background sync covers deferred and large writes, also at a close', async (t) => {
+  for (const bytes of [1, OVERLAY_LIMITS.batchBytes]) {
+    for (const end of ['timer', 'close']) {
+      const { clock, timers, fire } = manualClock();
+      const base = new MemoryEngine();
+      const engine = new OverlayEngine(base, { clock });
+      await put(engine, 'a', 'x'.repeat(bytes));
+      engine.syncSoon();
+      t.equal(base.unsyncedBatches, bytes === 1 ? 0 : 1, 'the write does not wait for it');
+      if (end === 'timer') fire();
+      else await engine.settle();
+      await turn();
+      t.equal((await pairs(base.crash(0))).length, 1, `${bytes} bytes, ${end}`);
+      t.equal(timers.size, 0);
+    }
+  }
+});
+
+t.test('S8 a layer of many small keys drains before its delay', async (t) => {
+  const base = new MemoryEngine();
+  const engine = new OverlayEngine(base, manualClock());
+  for (let i = 0; i < OVERLAY_LIMITS.layerKeys; i++) await put(engine, String(i), '');
+  await turn();
+  t.equal((await pairs(base)).length, OVERLAY_LIMITS.layerKeys);
+});
+
 t.test('S8 writes wait while the base is stuck with two layers full', async (t) => {
   let resume = (): void => undefined;
   const stuck = new Promise<void>((resolve) => (resume = resolve));
@@ -169,17 +195,20 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
     const batch = engine.batch();
     for (let i = random.below(5); i >= 0; i--) {
       const key = anyKey();
-      const value = String(round).padEnd(random.below(60) === 0 ? OVERLAY_LIMITS.batchBytes : 0);
+      const value = String(round);
+      const padding = random.below(60) === 0 ? OVERLAY_LIMITS.batchChanges : 0;
+      for (let j = 0; j < padding; j++) batch.delete(utf8(key));
       const isDeletion = random.below(3) === 0;
       if (isDeletion) batch.delete(utf8(key));
       else batch.put(utf8(key), utf8(value));
       if (isDeletion) model.delete(key);
-      else model.set(key, value.trim());
+      else model.set(key, value);
     }
     const expected = [...model].sort(([a], [b]) => (a < b ? -1 : 1));
     states.add(JSON.stringify(expected));
     const written = batch.write({ sync: random.below(30) === 0 }).then(() => true);
     while ((await Promise.race([written, turn().then(turn)])) !== true) held.shift()?.();
+    if (random.below(4) === 0) engine.syncSoon();
     if (random.below(4) === 0) fire();
     if (random.below(2) === 0) held.shift()?.();
     await turn();
@@ -193,15 +222,15 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
       const iterator = engine.iterate(range, { snapshot: each.snapshot, reverse });
       const found: string[][] = [];
       for (let chunk; (chunk = await iterator.next(1 + random.below(3))).length > 0;) {
-        found.push(...chunk.map(({ key, value }) => [fromUtf8(key), fromUtf8(value).trim()]));
+        found.push(...chunk.map(({ key, value }) => [fromUtf8(key), fromUtf8(value)]));
       }
       const inRange = each.expected.filter(([key]) => key! >= start && key! < end);
       check(round, found, reverse ? inRange.reverse() : inRange);
       const value = engine.getSync(utf8(start), each);
       const pair = each.expected.find(([key]) => key === start);
-      check(round, value && fromUtf8(value).trim(), pair?.[1]);
+      check(round, value && fromUtf8(value), pair?.[1]);
     }
-    const stored = (await pairs(base)).map(([key, value]) => [key, value!.trim()]);
+    const stored = await pairs(base);
     check(round, states.has(JSON.stringify(stored)), true);
   }
   t.same(wrong.slice(0, 3), []);

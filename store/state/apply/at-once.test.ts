@@ -2,6 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock } from '../../../base/node';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { CommandBody } from '../../command';
 import { MemoryEngine, OverlayEngine } from '../../engine';
 import type { StateStoreOptions } from '../state-options';
@@ -12,7 +13,7 @@ async function open(options: Partial<StateStoreOptions> = {}) {
   const [base, clock] = [new MemoryEngine(), new RealClock()];
   // No lookup counts as slow.
   clock.monotonicMs = () => 0;
-  const engine = new OverlayEngine(base, { clock });
+  const engine = new OverlayEngine(base, { clock: options.clock ?? clock });
   const store = await StateStore.open({ engine, clock, clusterId: CLUSTER, ...options });
   const bench = new Bench(engine, store);
   const apply = (...bodies: CommandBody[]) => store.apply(bench.entries(bodies), CONF);
@@ -31,10 +32,34 @@ t.test('a put is visible when the call returns, but not to a read that has begun
   );
 });
 
-t.test('S6 a synced batch is not deferred', async (t) => {
+t.test('S6 a sole voter syncs each put within 100 ms, and does not wait for that', async (t) => {
+  const clock = new ManualClock();
+  const { base, apply } = await open({ syncEveryBatch: true, clock });
+  for (let index = 1; index <= 29; index++) {
+    t.notOk(apply(put('a', '1')) instanceof Promise);
+    clock.advance(10);
+    await new Promise(setImmediate);
+  }
+  const { store } = await Bench.open(base.crash(0));
+  t.equal(store.applied().index, 25, 'a sync starts 50 ms after the first put that it covers');
+});
+
+t.test('S6 a sole voter syncs a change of permissions before it responds', async (t) => {
   const { base, apply } = await open({ syncEveryBatch: true });
-  await apply(put('a', '1'));
-  t.equal(await (await Bench.open(base.crash(0))).keys(), 'a=1');
+  await apply(put('a', '1'), { kind: 'auth', change: { kind: 'roleAdd', role: 'reader' } });
+  t.equal((await Bench.open(base.crash(0))).store.applied().index, 2);
+});
+
+t.test('only a key that is overwritten often is cached', async (t) => {
+  const { bench, apply } = await open({ cacheBytes: 100_000 });
+  const reads = t.capture(bench.engine, 'getSync', bench.engine.getSync.bind(bench.engine));
+  const value = 'x'.repeat(9_000);
+  for (let round = 0; round < 4; round++) {
+    reads();
+    for (let i = 0; i < 20; i++) await apply(put(`large${i}`, value));
+    await apply(put('small', '1'));
+  }
+  t.equal(reads().length, 20, 'the large values have not evicted the small one');
 });
 
 t.test('a listener may apply and flush, which follow its own batch', async (t) => {

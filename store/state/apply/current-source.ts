@@ -46,10 +46,8 @@ export class CurrentSource implements StateSource {
 
   /** Moves on to the state after a batch that was written. */
   advance(staged: StagedState): void {
-    for (const { id, record } of staged.changedKeys.values()) {
-      // A new key is cached only from its first overwrite. Most are never overwritten (events), and
-      // would evict useful records. An older entry must still go, if the batch deleted the key.
-      this.#cache.set(id, record?.keyValue.version === 1 ? undefined : record);
+    for (const { id, base, record } of staged.changedKeys.values()) {
+      this.#cache.replace(id, base, record);
     }
     staged.changedLeases?.forEach((lease, leaseId) => {
       if (lease === undefined) this.leases.delete(leaseId);

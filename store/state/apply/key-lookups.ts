@@ -16,8 +16,8 @@ import type { StateEntry } from './batch-result';
 
 /** A lookup that takes this long counts as slow. One from memory takes a tenth of it. */
 const SLOW_MS = 0.25;
-/** What copying and verifying a large value adds, generously. */
-const BYTES_PER_MS = 256 * 1024;
+/** What decompressing, copying and verifying a large value adds, generously. */
+const BYTES_PER_MS = 64 * 1024;
 /** How many fast lookups outweigh a slow one. Many, because prefetched keys are fast too. */
 const SLOW_WEIGHT = 16;
 /** Prefetching starts at three slow lookups: one or two may have met a garbage collection. */

@@ -31,9 +31,18 @@ export class RecordCache {
     return old;
   }
 
-  /** Sets what the key is now; undefined for deleted. */
-  set(id: string, record: CurrentRecord | undefined): void {
-    if (record !== undefined) {
+  /**
+   * Sets what the key is now; undefined for deleted. A record is kept only if the one before would
+   * have been a hit, were all writes of its size. Others would evict useful records, and live just
+   * long enough to need a full garbage collection. Most new keys are never overwritten (events).
+   */
+  replace(
+    id: string,
+    previous: CurrentRecord | undefined,
+    record: CurrentRecord | undefined,
+  ): void {
+    const age = (record?.keyValue.modRevision ?? 0) - (previous?.keyValue.modRevision ?? -Infinity);
+    if (record !== undefined && age * sizeOf(record) <= 2 * this.#youngBytesMax) {
       this.#add(id, record);
       return;
     }
@@ -49,10 +58,14 @@ export class RecordCache {
 
   #add(id: string, record: CurrentRecord): void {
     this.#young.set(id, record);
-    this.#youngBytes += record.engineKey.length + record.engineValue.length + RECORD_OVERHEAD_BYTES;
+    this.#youngBytes += sizeOf(record);
     if (this.#youngBytes <= this.#youngBytesMax) return;
     this.#old = this.#young;
     this.#young = new Map();
     this.#youngBytes = 0;
   }
+}
+
+function sizeOf({ engineKey, engineValue }: CurrentRecord): number {
+  return engineKey.length + engineValue.length + RECORD_OVERHEAD_BYTES;
 }

@@ -29,6 +29,11 @@ export interface StagedBatch {
   readonly staged: StagedState;
   readonly position: StoredPosition;
   readonly outcome: BatchResult;
+  /**
+   * Whether it changes users, members, alarms or the format. A member that starts acts on these
+   * before it has applied its log again (S6).
+   */
+  readonly changesRules: boolean;
 }
 
 /** Stages at least one entry. `configuration` is the membership after the last of `entries`. */
@@ -89,7 +94,14 @@ export function* stageBatch(
     compactRevision: applied.compactRevision,
     appliedIndex: applied.index,
   };
-  return { records, staged, position, outcome };
+  const { source } = base;
+  const changesRules =
+    staged.auth !== source.auth ||
+    last.isConfChange === true ||
+    staged.members !== source.members ||
+    staged.alarms !== source.alarms ||
+    staged.schema !== base.schema;
+  return { records, staged, position, outcome, changesRules };
 }
 
 /** An identified write is evaluated at most once (S54). Undefined if it is new. */
