@@ -7,18 +7,12 @@
 /** Four 32-bit lanes. */
 export type Hash128 = Int32Array;
 
-const C1 = 0x239b_961b;
-const C2 = 0xab0e_9789 | 0;
-const C3 = 0x38b3_4ae5;
-const C4 = 0xa1e3_8b93 | 0;
-
 const BLOCK_BYTES = 16;
 const PIECE_BYTES = 8192;
 /** Input is copied here to be read in words, which costs less than a view on each input. */
 const piece = new Uint8Array(PIECE_BYTES + BLOCK_BYTES);
-const words = new DataView(piece.buffer);
+const pieceView = new DataView(piece.buffer);
 const PADDING = new Uint8Array(BLOCK_BYTES);
-const { imul } = Math;
 
 /** The hash sum of an empty set: all lanes zero. */
 export function emptyHash128(): Hash128 {
@@ -48,7 +42,17 @@ export function hash128ToHex(hash: Hash128): string {
   return Array.from(hash, (lane) => (lane >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
+/**
+ * The loop uses only local names. In a bundle a module's constants become variables, which V8 would
+ * load and check at each use, and that takes several times as long as the hash itself.
+ */
 function absorb(bytes: Uint8Array, lanes: Hash128): void {
+  const { imul } = Math;
+  const words = pieceView;
+  const C1 = 0x239b_961b;
+  const C2 = 0xab0e_9789 | 0;
+  const C3 = 0x38b3_4ae5;
+  const C4 = 0xa1e3_8b93 | 0;
   const { length } = bytes;
   piece.set(bytes);
   piece.set(PADDING, length);
@@ -56,9 +60,9 @@ function absorb(bytes: Uint8Array, lanes: Hash128): void {
   let h2 = lanes[1] as number;
   let h3 = lanes[2] as number;
   let h4 = lanes[3] as number;
-  for (let at = 0; at < length; at += BLOCK_BYTES) {
+  for (let at = 0; at < length; at += 16) {
     // A padded block enters the lanes, but does not stir them.
-    const isWhole = at + BLOCK_BYTES <= length;
+    const isWhole = at + 16 <= length;
     let k = imul(words.getInt32(at, true), C1);
     h1 ^= imul((k << 15) | (k >>> 17), C2);
     if (isWhole) h1 = (imul(((h1 << 19) | (h1 >>> 13)) + h2, 5) + 0x561c_cd1b) | 0;
@@ -97,8 +101,8 @@ function finish(lanes: Hash128, length: number): void {
 
 function avalanche(word: number): number {
   let h = word ^ (word >>> 16);
-  h = imul(h, 0x85eb_ca6b);
+  h = Math.imul(h, 0x85eb_ca6b);
   h ^= h >>> 13;
-  h = imul(h, 0xc2b2_ae35);
+  h = Math.imul(h, 0xc2b2_ae35);
   return h ^ (h >>> 16);
 }
