@@ -20,6 +20,10 @@ function cacheNameOf([command = '', ...flags]: readonly string[]): string {
   return flags.includes('--memory') ? 'memory' : command;
 }
 
+if (require.main === module && ['etcd', 'replica'].includes(process.argv[2] ?? '')) {
+  const tuning = require('../runtime/malloc-tuning') as typeof import('../runtime/malloc-tuning');
+  tuning.restartWithMallocSettings(process.argv0, process.argv.slice(1));
+}
 keepNextTickFast();
 if (enableCompileCache === undefined) {
   runWithCompiledCode(BUNDLE, cacheNameOf(process.argv.slice(2)));

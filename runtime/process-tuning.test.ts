@@ -1,8 +1,9 @@
 /** V8 obeys the limits on the heaps of replicas and API servers, and a user's flags win. */
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { bufferSizes } from './replica/buffer-sizes';
 
 const MIB = 1024 * 1024;
 const MODULE = `require(${JSON.stringify(join(__dirname, 'process-tuning.js'))})`;
@@ -88,4 +89,47 @@ t.test('a thread gets no limits above those of its program', async (t) => {
   const args = ['--max-old-space-size=256', '-p', print];
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: {} });
   t.strictSame(JSON.parse(stdout), {});
+});
+
+t.test("a replica's buffers and young generation follow its memory limit", async (t) => {
+  const sizesAt = (mib: number) => {
+    const { restore } = t.capture(process, 'constrainedMemory', () => mib * MIB);
+    const { memory, retention } = bufferSizes();
+    restore();
+    const { flushBytes, queuedWriteBytes, etcdClientBytes } = memory;
+    const sizes = [flushBytes, retention.releaseEveryBytes, queuedWriteBytes, etcdClientBytes];
+    return sizes.map((bytes) => Math.round(bytes / MIB));
+  };
+  for (const mib of [0, 2048, 2 ** 44]) t.strictSame(sizesAt(mib), [16, 24, 256, 512]);
+  t.strictSame(sizesAt(512), [12, 18, 55, 256]);
+  t.strictSame(sizesAt(100), [4, 6, 16, 64]);
+  const limited = `process.constrainedMemory = () => ${256 * MIB}; ${MODULE}.limitHeapGrowth();`;
+  const size = await largestSemiSpace(['-e', limited + LOAD]);
+  t.ok(size < 12, `${size} MiB`);
+});
+
+t.test('a replica restarts with the settings of malloc, unless that loses something', (t) => {
+  const path = JSON.stringify(join(__dirname, 'malloc-tuning.js'));
+  // Node.js 20 has no `execve`, so there a child stands in for the new process.
+  const program = `process.execve ??= (file, args, env) =>
+      process.exit(child_process.spawnSync(file, args.slice(1), { env, stdio: 'inherit' }).status);
+    process.constrainedMemory = () => Number(process.env.LIMIT ?? 0);
+    require(${path}).restartWithMallocSettings(process.argv0, process.argv.slice(1));
+    const { MALLOC_ARENA_MAX, MALLOC_MMAP_THRESHOLD_ } = process.env;
+    console.log([process.argv[1], MALLOC_ARENA_MAX, MALLOC_MMAP_THRESHOLD_].join());`;
+  const run = (env: Record<string, string>, ...more: 'pipe'[]) => {
+    const { stdout, stderr } = spawnSync(process.execPath, ['-e', program, 'a b'], {
+      env,
+      stdio: ['ignore', 'pipe', 'pipe', ...more],
+      encoding: 'utf8',
+    });
+    return (stdout + stderr).trim();
+  };
+  t.equal(run({}), process.platform === 'linux' ? 'a b,2,' : 'a b,,');
+  t.equal(run({}, 'pipe'), 'a b,,', 'an inherited descriptor');
+  t.equal(run({ NODE_OPTIONS: '--require node:os' }), 'a b,,', 'a preload');
+  if (process.platform === 'linux') {
+    t.equal(run({ LIMIT: String(256 * MIB), MALLOC_ARENA_MAX: '4' }), 'a b,4,32768');
+  }
+  t.end();
 });

@@ -1,5 +1,5 @@
 /**
- * The settings of V8 and malloc for keelson's own processes. Most limit garbage. A replica has
+ * The settings of V8 for keelson's own processes. Most limit garbage. A replica has
  * about 30 MiB of live objects, but V8 sizes its heap for the machine: under load, Node.js 24 grows
  * the young generation to 128 MiB, and both 20 and 24 grow the old one to four times what is live.
  *
@@ -9,8 +9,17 @@
 import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
+import { isMemoryScarce } from '../base/node/memory-limit';
 
 const MIB = 1024 * 1024;
+const IS_V8_13 = process.versions.v8.startsWith('13.');
+/** See {@link collectBuffersYoung}. */
+const EARLY_SCAVENGES = '--scavenger-max-new-space-capacity-mb=4';
+/**
+ * Buffers start a full collection when they and the heap have grown by the heap's factor, instead
+ * of after every 64 MiB. That halves the full collections under writes of large values.
+ */
+const BUFFERS_COUNT_AS_HEAP = '--external-memory-accounted-in-global-limit';
 /** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
 const SEMI_SPACE_BYTES = 12 * MIB;
 /** For a replica. Half of this would save another 10 MiB, for 4 % more CPU under puts. */
@@ -26,27 +35,6 @@ const API_GROWTH = [
  * and V8 at most doubles an old generation whose limit is below 2 GiB. The program's V8 flags win.
  */
 const THREAD_LIMITS = { maxYoungGenerationSizeMb: 48, maxOldGenerationSizeMb: 2_000 };
-
-/**
- * Each request frees many small blocks, which glibc would merge before every large allocation. Of
- * two settings the later one counts, so the user's own come last.
- */
-const GLIBC_TUNABLES = ['glibc.malloc.mxfast=0', 'glibc.malloc.tcache_count=256']
-  .concat(process.env['GLIBC_TUNABLES'] ?? [])
-  .join(':');
-
-export const API_SERVER_MALLOC_ENV: Readonly<Record<string, string>> = { GLIBC_TUNABLES };
-
-/**
- * The malloc settings of a replica. Node.js reads sockets into buffers of 64 KiB, of which a few
- * bytes may live on in the log. With glibc's defaults, the freed ones keep 80 MB in the process.
- */
-export const REPLICA_MALLOC_ENV: Readonly<Record<string, string>> = {
-  MALLOC_ARENA_MAX: process.env['MALLOC_ARENA_MAX'] ?? '2',
-  MALLOC_MMAP_THRESHOLD_: process.env['MALLOC_MMAP_THRESHOLD_'] ?? '32768',
-  MALLOC_TRIM_THRESHOLD_: process.env['MALLOC_TRIM_THRESHOLD_'] ?? '131072',
-  GLIBC_TUNABLES,
-};
 
 /**
  * Under load, V8 takes some objects of a request for long-lived and allocates them in the old
@@ -69,19 +57,24 @@ export function replicaThreadLimits(): ResourceLimits {
 
 /**
  * Applies a replica's limits to this process, which must not be a user's program. A generation
- * that the user has sized with a flag of Node.js is left alone.
+ * that the user has sized with a flag of Node.js is left alone. Where memory is scarce, both stay
+ * smaller; Node.js itself fits the heap's maximum to a container.
  */
 export function limitHeapGrowth(): void {
   const limitsYoung = mayLimitYoung();
   const limitsOld = mayLimitOld();
+  const isScarce = isMemoryScarce();
+  const scale = isScarce ? 0.5 : 1;
   let wasGrown = false;
   new PerformanceObserver(() => {
     // V8 shrinks the semi-space of an idle process, and it must then be able to grow again.
-    const isGrown = semiSpaceBytes() >= SEMI_SPACE_BYTES;
+    const isGrown = semiSpaceBytes() >= scale * SEMI_SPACE_BYTES;
     if (isGrown === wasGrown) return;
     wasGrown = isGrown;
     if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
-    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
+    if (limitsOld) setFlagsFromString(`--heap-growing-percent=${scale * OLD_GROWTH_PERCENT}`);
+    if (limitsYoung && IS_V8_13) setFlagsFromString(EARLY_SCAVENGES);
+    if (limitsOld && IS_V8_13 && !isScarce) setFlagsFromString(BUFFERS_COUNT_AS_HEAP);
   }).observe({ type: 'gc' });
   collectBuffersYoung();
 }
@@ -111,11 +104,11 @@ export function limitApiServerHeap(): void {
  * backup's CPU. After the first such collection, this starts scavenges at 16 MiB instead.
  */
 export function collectBuffersYoung(): void {
-  if (!process.versions.v8.startsWith('13.') || !mayLimitYoung()) return;
+  if (!IS_V8_13 || !mayLimitYoung()) return;
   const observer = new PerformanceObserver((list) => {
     if (!list.getEntries().some(isForBuffers)) return;
     observer.disconnect();
-    setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
+    setFlagsFromString(EARLY_SCAVENGES);
   });
   observer.observe({ type: 'gc' });
 }

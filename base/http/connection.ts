@@ -26,6 +26,8 @@ export interface Http2ConnectionOptions extends SessionLimits {
   readonly clock: Clock;
   /** Closes the connection after this long without a request. Default: never. */
   readonly idleMs?: number;
+  /** How much of a response is written at a time. Each write takes turns of the event loop. */
+  readonly batchBytes?: number;
   /** Returns the separator for repeated values of a header. Default `, `. */
   readonly separator?: (name: string) => string;
   /** Called for each request; returns its reader. */
@@ -65,7 +67,8 @@ export class Http2Connection {
     this.#socket = socket;
     this.#options = options;
     const onTrailersDue = socket instanceof SocketRelay ? () => socket.expectTrailers() : ignore;
-    this.#streamOptions = { clock: options.clock, onQueued: options.onQueued, onTrailersDue };
+    const { clock, batchBytes, onQueued } = options;
+    this.#streamOptions = { clock, batchBytes, onQueued, onTrailersDue };
     this.#resets = new TokenBucket(options.clock, RESET_RATE);
     this.#lastActiveMs = options.clock.monotonicMs();
     const session = performServerHandshake(socket, sessionOptions(options));

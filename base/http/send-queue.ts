@@ -2,6 +2,7 @@
  * Response chunks that wait for their client. A chunk queued several times is held and counted
  * once, since a thousand watches of one client get the same events.
  */
+import { EMPTY_BYTES } from '../encoding/bytes';
 
 /** The overhead of one queue slot. */
 const PLACE_BYTES = 64;
@@ -51,7 +52,7 @@ export class SendQueue {
     if (count > 1) this.#counts?.set(piece, count - 1);
     else this.#counts?.delete(piece);
     this.#heldBytes -= PLACE_BYTES + (count > 1 ? 0 : piece.length);
-    this.#first += 1;
+    this.#pieces[this.#first++] = EMPTY_BYTES;
     if (this.#first === this.#pieces.length || this.#first === LEFT_MAX) {
       this.#pieces = this.#pieces.slice(this.#first);
       this.#first = 0;

@@ -24,6 +24,8 @@ export interface StreamReader {
 
 export interface StreamOptions {
   readonly clock: Clock;
+  /** Default {@link BATCH_BYTES}. */
+  readonly batchBytes?: number | undefined;
   readonly onQueued: (bytes: number) => void;
   /** The last data of a response is being written, and trailers follow. */
   readonly onTrailersDue: () => void;
@@ -213,7 +215,7 @@ export class Http2Stream {
       else this.#reader?.onDrain();
       return;
     }
-    const chunks = this.#queue.peek(BATCH_BYTES);
+    const chunks = this.#queue.peek(this.#options.batchBytes ?? BATCH_BYTES);
     const count = chunks.length;
     if (count > 1) {
       native.cork();

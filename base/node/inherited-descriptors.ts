@@ -2,7 +2,7 @@
  * Node.js marks only its low descriptors close-on-exec. One that a shell opened as `200>lock` would
  * pass to each child, which then holds the lock, or keeps a pipe from ending.
  */
-import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 const O_CLOEXEC = 0o2000000;
 
@@ -28,19 +28,37 @@ export function withoutInherited<Stream, Child>(
   }
 }
 
+/**
+ * Whether `execve` may close a descriptor from the parent, such as an IPC channel or a shell's
+ * `<(command)`. Call it before opening any: Node.js itself has only event queues, /dev/null and
+ * pipes of which it holds both ends.
+ */
+export function execWouldCloseDescriptors(): boolean {
+  const kept = [0, 1, 2, ...findInherited()];
+  const targets = read(() => readdirSync('/proc/self/fd'))
+    ?.filter((each) => !kept.includes(Number(each)))
+    .flatMap((each) => read(() => readlinkSync(`/proc/self/fd/${each}`)) ?? []);
+  const isOwn = (target: string, _: number, all: readonly string[]): boolean =>
+    target.startsWith('pipe:')
+      ? all.indexOf(target) !== all.lastIndexOf(target)
+      : target === '/dev/null' || target.startsWith('anon_inode:');
+  return targets?.every(isOwn) !== true;
+}
+
 /** Finds the descriptors that a child would inherit. Needs Linux's /proc; macOS passes none on. */
 function findInherited(): readonly number[] {
-  const read = <T>(action: () => T): T | undefined => {
-    try {
-      return action();
-    } catch {
-      // The list has its own descriptor too, which is closed by now.
-      return undefined;
-    }
-  };
   return (read(() => readdirSync('/proc/self/fdinfo')) ?? []).map(Number).filter((each) => {
     const info = read(() => readFileSync(`/proc/self/fdinfo/${each}`, 'latin1'));
     const flags = /^flags:\s*(\d+)/m.exec(info ?? '')?.[1];
     return flags !== undefined && (parseInt(flags, 8) & O_CLOEXEC) === 0;
   });
+}
+
+function read<T>(action: () => T): T | undefined {
+  try {
+    return action();
+  } catch {
+    // A list of descriptors has its own too, which is closed by now.
+    return undefined;
+  }
 }

@@ -33,7 +33,7 @@ export interface ProposalTrackerOptions {
   /** The timeout of a request, including retries. */
   readonly deadlineMs: number;
   /** Bounds the commands that wait for admission. By default only their timeout does. */
-  readonly queuedBytesMax?: number;
+  readonly queuedBytesMax?: number | undefined;
 }
 
 /** Options for one tracked proposal. */

@@ -18,7 +18,7 @@ export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
 /** The replica that the etcd API serves, and the API's settings. */
 export interface EtcdFaceOptions extends DownloadParts {
   readonly replica: Replica;
-  readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'limits'>;
+  readonly config: Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'limits' | 'memory'>;
   readonly login?: LoginOptions | undefined;
   /** The scheme of the member's URLs: `http` if it has no certificates. */
   readonly scheme: 'http' | 'https';
@@ -91,6 +91,7 @@ export class EtcdFace implements WebHandler {
       isBehindAuthentication: () => replica.isBehindAuthentication,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
+      heldBytesMax: config.memory?.etcdClientBytes,
       requestBytesMax: config.limits?.requestBytesMax,
       scheme,
       peerUrlsOf: options.peerUrlsOf,

@@ -14,7 +14,7 @@ import {
 } from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
-import { DEFAULT_LOG_RETENTION, RAFT_PROFILES } from '../../raft';
+import { RAFT_PROFILES } from '../../raft';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
@@ -33,6 +33,7 @@ import { pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
 import { BackupReport } from './backup-report';
+import { bufferSizes } from './buffer-sizes';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf } from './history';
@@ -180,7 +181,7 @@ async function assemble(
     login,
     pages,
     disk,
-    config: { ...config, ...tuning },
+    config: { ...config, ...bufferSizes(), ...tuning },
     ...context,
   });
   const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
@@ -264,9 +265,7 @@ function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
     holdFormat,
     watchProgressMs: watchProgressNotifyInterval ?? DEFAULT_WATCH_PROGRESS_MS,
     ...(quotaBytes !== undefined && { quotaBytes }),
-    ...(retainedLogBytes !== undefined && {
-      retention: { ...DEFAULT_LOG_RETENTION, retainedBytes: retainedLogBytes },
-    }),
+    ...bufferSizes(retainedLogBytes),
     ...historyOf(options),
   };
 }

@@ -27,7 +27,7 @@ export class EtcdServer {
   readonly #grpc: GrpcServer;
   readonly #gateway: Gateway;
 
-  constructor(member: ServedMember, memory = new HeldMemory()) {
+  constructor(member: ServedMember, memory = new HeldMemory(member.heldBytesMax)) {
     const access = new Access(member);
     const implementations = [
       ...kvCalls(member, access, memory),

@@ -3,11 +3,12 @@
  * being read, and unsent responses. Otherwise a few clients that request everything and never read
  * could exhaust the member's memory.
  */
+import { memoryBudget } from '../memory-budget';
 import type { Call, HeldBytes } from './grpc';
 import { refusal } from './refusals';
 
-/** The default memory budget: twice the largest response. */
-const BYTES_MAX = 512 * 1024 * 1024;
+/** The part of the budget that bursts may fill: 16 MiB of the default. */
+const BURST_SHARE = 1 / 32;
 /** Concurrent list reads, each with up to `listBytesMax` uncounted. Further ones are queued. */
 const READS_MAX = 32;
 
@@ -18,12 +19,16 @@ export class HeldMemory implements HeldBytes {
   #reads = 0;
   readonly #line: (() => void)[] = [];
 
-  constructor(bytesMax = BYTES_MAX) {
+  constructor(bytesMax = memoryBudget().etcdClientBytes) {
     this.#bytesMax = bytesMax;
   }
 
   get isFull(): boolean {
     return this.#bytes >= this.#bytesMax;
+  }
+
+  get isNearlyEmpty(): boolean {
+    return this.#bytes < this.#bytesMax * BURST_SHARE;
   }
 
   /** 0 if it is full. */

@@ -52,6 +52,8 @@ export interface ServedMember {
   readonly isBehindAuthentication: () => boolean;
   readonly term: () => number;
   readonly quotaBytes: number;
+  /** The memory for all clients' partial requests and unsent responses. */
+  readonly heldBytesMax?: number | undefined;
   /** The member's own limit, if it has one. */
   readonly requestBytesMax?: number | undefined;
   /** The scheme of member URLs: `http` or `https`. */

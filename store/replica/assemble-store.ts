@@ -64,6 +64,7 @@ export interface AssemblyOptions {
   readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
   /** By default every format is accepted. */
   readonly formatGate?: FormatGate;
+  readonly queuedWriteBytes?: number | undefined;
   readonly sessionsMax?: number | undefined;
   readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
@@ -118,7 +119,14 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const { state, applier, proposer, clock, random, logger, fail } = options;
   const { memberId, incarnation, electionTimeoutMs, historyKeptMs, historyKeptRevisions } = options;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
-  const proposals = new PendingProposals({ proposer, clock, deadlineMs, memberId, incarnation });
+  const proposals = new PendingProposals({
+    proposer,
+    clock,
+    deadlineMs,
+    memberId,
+    incarnation,
+    queuedBytesMax: options.queuedWriteBytes,
+  });
   const readsUpTo = (appliedIndex: () => number): LinearizableRead =>
     new LinearizableRead({
       proposer,

@@ -158,6 +158,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     historyKeptMs,
     historyKeptRevisions: config.historyKeptRevisions,
     compactEveryMs: config.compactEveryMs,
+    queuedWriteBytes: config.memory?.queuedWriteBytes,
     sessionsMax: config.sessionsMax,
     limits: config.limits,
     watchProgressMs: config.watchProgressMs,

@@ -4,7 +4,8 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Http2Stream } from '../../../base/http';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { KV } from '../proto';
+import { HeldMemory } from '../held-memory';
+import { KV, Watch } from '../proto';
 import {
   errorOfTrailers,
   formatTimeout,
@@ -136,3 +137,31 @@ t.test(
     t.end();
   },
 );
+
+t.test('a partial message is a copy, with room in proportion to what has arrived', (t) => {
+  const value = Uint8Array.from({ length: 100_000 }, (_, i) => i % 251);
+  const stream = frameMessage(KV.put.request, { value });
+  const reader = new MessageReader(200_000);
+  t.equal(reader.push(stream.subarray(0, 10)).length, 0);
+  t.equal(reader.reservedBytes, 70);
+  reader.push(stream.subarray(10, 16_384));
+  t.equal(reader.reservedBytes, stream.length - 16_384);
+  stream.fill(0, 0, 16_384);
+  const [message] = reader.push(stream.subarray(16_384));
+  t.equal(Buffer.compare(KV.put.request.decode(message!).value, value), 0);
+  t.equal(reader.reservedBytes, 0);
+  t.end();
+});
+
+t.test('a watch stream buffers a burst only while the member holds little else', (t) => {
+  const memory = new HeldMemory();
+  const options = { clock: new ManualClock(), memory } as unknown as ServerCallOptions;
+  const isCongested = (mib: number) => {
+    const stream = { queuedBytes: mib * 2 ** 20 } as Http2Stream;
+    return new ServerCall(stream, {}, Watch.watch, options).isCongested;
+  };
+  t.strictSame([1, 8, 9].map(isCongested), [false, false, true]);
+  memory.hold(16 * 2 ** 20);
+  t.strictSame([1, 8, 9].map(isCongested), [false, true, true]);
+  t.end();
+});

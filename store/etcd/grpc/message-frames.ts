@@ -2,11 +2,16 @@
  * gRPC message framing, shared by server and client. Each message has a five-byte prefix: a
  * compression flag and its length. Message boundaries are independent of HTTP/2 frames.
  */
-import { concatBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { concatBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { encodePieces, type Given, type MessageType } from '../proto';
 import { GrpcError } from './status';
 
 const PREFIX_BYTES = 5;
+/**
+ * A partial message gets room for this many times what has arrived. So most are copied once, and a
+ * prefix alone cannot claim megabytes.
+ */
+const GROWTH = 8;
 
 /** Encodes a message with its prefix. The caller owns the bytes. */
 export function frameMessage<T extends object>(
@@ -32,10 +37,9 @@ export function framePieces<T extends object>(
 /** Reassembles messages from the pieces of a stream. */
 export class MessageReader {
   readonly #messageBytesMax: number;
-  readonly #pieces: Uint8Array[] = [];
-  #bytes = 0;
-  /** The current message's length, including its prefix; undefined until the prefix is read. */
-  #wanted: number | undefined;
+  /** Holds a copy of a partial message. A view would retain the buffer that it arrived in (R94). */
+  #partial = EMPTY_BYTES;
+  #filled = 0;
 
   constructor(messageBytesMax: number) {
     this.#messageBytesMax = messageBytesMax;
@@ -43,33 +47,54 @@ export class MessageReader {
 
   /** Whether no partial message is buffered. */
   get isBetweenMessages(): boolean {
-    return this.#bytes === 0;
+    return this.#filled === 0;
+  }
+
+  /** The memory that is set aside for bytes that have not arrived yet. */
+  get reservedBytes(): number {
+    return this.#partial.length - this.#filled;
   }
 
   /**
-   * Adds a piece, and returns the messages that it completes, possibly as views on the pieces.
+   * Adds a piece, and returns the messages that it completes, possibly as views on the piece.
    * Throws a {@link GrpcError} for a compressed or oversized message.
    */
   push(piece: Uint8Array): readonly Uint8Array[] {
-    this.#pieces.push(piece);
-    this.#bytes += piece.length;
     const messages: Uint8Array[] = [];
-    while (this.#bytes >= (this.#wanted ?? PREFIX_BYTES)) {
-      if (this.#wanted === undefined) this.#wanted = this.#readPrefix();
-      else messages.push(this.#take(this.#wanted));
+    for (let rest = piece; rest.length > 0;) {
+      const isNew = this.#filled === 0;
+      const wanted = isNew ? this.#lengthOf(rest) : this.#lengthOf(this.#partial, this.#filled);
+      const taken = Math.min(rest.length, wanted - this.#filled);
+      const message = taken === wanted ? rest : this.#append(rest.subarray(0, taken), wanted);
+      if (message !== undefined) messages.push(message.subarray(PREFIX_BYTES, wanted));
+      rest = taken === rest.length ? EMPTY_BYTES : rest.subarray(taken);
     }
-    // Copy the remainder, so that it does not retain the whole buffer it arrived in (R94).
-    if (this.#bytes > 0) this.#pieces.push(copyBytes(this.#pieces.pop() ?? EMPTY_BYTES));
     return messages;
   }
 
-  #readPrefix(): number {
-    const prefix = this.#joined();
-    if (prefix[0] !== 0) {
+  /** Adds to the partial message, and returns it once it is whole. */
+  #append(bytes: Uint8Array, wanted: number): Uint8Array | undefined {
+    const filled = this.#filled + bytes.length;
+    let partial = this.#partial;
+    if (filled > partial.length) {
+      partial = new Uint8Array(Math.min(wanted, GROWTH * filled));
+      partial.set(this.#partial);
+    }
+    partial.set(bytes, this.#filled);
+    const isWhole = filled === this.#lengthOf(partial, filled);
+    this.#partial = isWhole ? EMPTY_BYTES : partial;
+    this.#filled = isWhole ? 0 : filled;
+    return isWhole ? partial : undefined;
+  }
+
+  /** The length of a message with its prefix, or of the prefix alone until that has arrived. */
+  #lengthOf(start: Uint8Array, arrived = start.length): number {
+    if (arrived < PREFIX_BYTES) return PREFIX_BYTES;
+    if (start[0] !== 0) {
       throw new GrpcError('unimplemented', 'grpc: compressed messages are not supported');
     }
     let length = 0;
-    for (let at = 1; at < PREFIX_BYTES; at++) length = length * 256 + (prefix[at] as number);
+    for (let at = 1; at < PREFIX_BYTES; at++) length = length * 256 + (start[at] as number);
     if (length > this.#messageBytesMax) {
       throw new GrpcError(
         'resourceExhausted',
@@ -77,22 +102,5 @@ export class MessageReader {
       );
     }
     return PREFIX_BYTES + length;
-  }
-
-  /** Removes a message of `length` bytes, and returns it without its prefix. */
-  #take(length: number): Uint8Array {
-    const all = this.#joined();
-    this.#wanted = undefined;
-    this.#bytes -= length;
-    this.#pieces[0] = this.#bytes === 0 ? EMPTY_BYTES : all.subarray(length);
-    return all.subarray(PREFIX_BYTES, length);
-  }
-
-  /** Everything that is held, as one piece. */
-  #joined(): Uint8Array {
-    if (this.#pieces.length === 1) return this.#pieces[0] as Uint8Array;
-    const joined = concatBytes(...this.#pieces);
-    this.#pieces.splice(0, this.#pieces.length, joined);
-    return joined;
   }
 }

@@ -39,9 +39,11 @@ export class RequestPump implements StreamReader {
 
   onData(piece: Uint8Array): void {
     if (this.#isOver) return;
+    const reserved = this.#reader.reservedBytes;
     this.#try(() => this.#waiting.push(...this.#reader.push(piece)));
     this.#work();
-    if (!this.#isIdle) this.#try(() => this.#hold(piece.length));
+    const grown = piece.length + this.#reader.reservedBytes - reserved;
+    if (!this.#isIdle) this.#try(() => this.#hold(grown));
   }
 
   onEnd(): void {

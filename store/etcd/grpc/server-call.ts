@@ -24,6 +24,8 @@ export interface ServerCallOptions {
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
 /** A stream that buffers more than this has a slow reader. */
 const CONGESTED_BYTES = 1024 * 1024;
+/** Watches may buffer this much while memory allows: a blocked one reads its events from disk. */
+const BURST_BYTES = 8 * 1024 * 1024;
 
 /** The server side of a gRPC call. */
 export class ServerCall implements Call<object> {
@@ -74,7 +76,9 @@ export class ServerCall implements Call<object> {
 
   get isCongested(): boolean {
     const { queuedBytes } = this.#stream;
-    return queuedBytes > (this.#options.memory.isFull ? 0 : CONGESTED_BYTES);
+    const { memory } = this.#options;
+    if (this.#method?.kind === 'duplex' && memory.isNearlyEmpty) return queuedBytes > BURST_BYTES;
+    return queuedBytes > (memory.isFull ? 0 : CONGESTED_BYTES);
   }
 
   /** A request of this size is complete. */

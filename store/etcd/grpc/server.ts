@@ -79,6 +79,8 @@ export class GrpcServer {
     };
     const connection = new Http2Connection(withMaskedAuthority(socket, gate), {
       clock: this.#options.clock,
+      // More than a member applies meanwhile, or watches would fall behind the writes.
+      batchBytes: 1024 * 1024,
       onStream: (stream, headers) => this.#serve(stream, headers, callOptions),
       onQueued: (bytes) => this.#options.memory.hold(bytes),
       onClose: () => {

@@ -39,3 +39,4 @@ export {
 export { EncodedPairs } from './encoded-pairs';
 export { fromJson, toJson, type Json } from './json';
 export { encodePieces, withEncodedPairs } from './pieces';
+export { inParts } from './parts';

@@ -2,14 +2,24 @@
  * Encodes large responses in pieces, to bound the memory that they take. Protobuf decodes
  * concatenated messages as one, so each piece is a message with some of the fields.
  */
+import { derivedOnce } from '../../../base/collections/derived';
 import type { Given, MessageType } from '../../../base/protobuf';
 import type { EncodedPairs } from './encoded-pairs';
-import { RangeResponse, WatchResponse, type KeyValue } from './generated/etcd';
+import { eventPieces } from './event-pieces';
+import { RangeResponse, WatchResponse, type Event, type KeyValue } from './generated/etcd';
+import { inParts } from './parts';
 
 const PIECE_BYTES = 64 * 1024;
 
 /** All watches of a range get the same list of events, and share one copy of its bytes. */
-const encodedEvents = new WeakMap<object, Uint8Array>();
+const encodedEvents = derivedOnce((events: readonly Given<Event>[]) =>
+  inParts(events, eventBytes, PIECE_BYTES).flatMap((part) => {
+    const [first = {}] = part;
+    return eventBytes(first) > PIECE_BYTES
+      ? eventPieces(first)
+      : WatchResponse.encode({ events: part });
+  }),
+);
 
 type PairsResponse = Given<RangeResponse> & { readonly encoded?: EncodedPairs };
 
@@ -46,13 +56,7 @@ export function encodePieces(
 function watchPieces(response: Given<WatchResponse>, headroom: number): readonly Uint8Array[] {
   const { events } = response;
   const first = WatchResponse.encodePooled({ ...response, events: undefined }, headroom);
-  if (events === undefined) return [first];
-  let shared = encodedEvents.get(events);
-  if (shared === undefined) {
-    shared = WatchResponse.encode({ events });
-    encodedEvents.set(events, shared);
-  }
-  return [first, shared];
+  return events === undefined ? [first] : [first, ...encodedEvents(events)];
 }
 
 /** In one buffer, a list of many megabytes would be copied each time the buffer grows. */
@@ -60,7 +64,9 @@ function rangePieces(response: PairsResponse, headroom: number): readonly Uint8A
   if (response.encoded !== undefined) return around(response.encoded.pieces(), response, headroom);
   const { kvs = [] } = response;
   if (kvs.length <= 1) return [RangeResponse.encodePooled(response, headroom)];
-  const pairs = inPieces(kvs).map((part) => RangeResponse.encodePooled({ kvs: part }));
+  const pairs = inParts(kvs, pairBytes, PIECE_BYTES).map((part) =>
+    RangeResponse.encodePooled({ kvs: part }),
+  );
   return around(pairs, response, headroom);
 }
 
@@ -74,17 +80,10 @@ function around(
   return [first, ...pairs, RangeResponse.encodePooled({ more, count })];
 }
 
-function inPieces<Pair extends Given<KeyValue>>(kvs: readonly Pair[]): readonly Pair[][] {
-  const parts: Pair[][] = [];
-  let start = 0;
-  let bytes = 0;
-  kvs.forEach(({ key, value }, at) => {
-    if (bytes >= PIECE_BYTES) {
-      parts.push(kvs.slice(start, at));
-      start = at;
-      bytes = 0;
-    }
-    bytes += (key?.length ?? 0) + (value?.length ?? 0);
-  });
-  return [...parts, kvs.slice(start)];
+function pairBytes(pair: Given<KeyValue> | undefined): number {
+  return (pair?.key?.length ?? 0) + (pair?.value?.length ?? 0);
+}
+
+function eventBytes({ kv, prevKv }: Given<Event>): number {
+  return pairBytes(kv) + pairBytes(prevKv);
 }

@@ -215,3 +215,27 @@ t.test('a JSON number may be a string, and an ID has at most 20 digits', (t) => 
   }
   t.end();
 });
+
+t.test('a watch response shares its large values, and decodes as if it were in one piece', (t) => {
+  const { response } = Watch.watch;
+  const large = new Uint8Array(70_000).fill(7);
+  const pair = (value: Uint8Array) => ({
+    key: utf8('k'),
+    value,
+    version: 3,
+    leaseId: 'f'.repeat(16),
+  });
+  const events = [
+    { kv: pair(utf8('small')) },
+    { kv: pair(large) },
+    { kv: pair(large), prevKv: pair(large) },
+    { type: api.EVENT_TYPES.DELETE, kv: { key: utf8('k') }, prevKv: pair(large) },
+    ...Array.from({ length: 5 }, () => ({ kv: pair(large.subarray(0, 30_000)) })),
+  ];
+  const pieces = api.encodePieces(response, { events, fragment: true }, 0);
+  const decode = (parts: readonly Uint8Array[]) => response.decode(Buffer.concat(parts));
+  deepStrictEqual(decode(pieces), decode([response.encode({ events, fragment: true })]));
+  t.equal(pieces.filter((piece) => piece === large).length, 4);
+  t.equal(api.encodePieces(response, { events }, 0).at(-1), pieces.at(-1), 'it is encoded once');
+  t.end();
+});

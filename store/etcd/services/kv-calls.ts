@@ -7,8 +7,8 @@ import { GrpcError, onServerStream, onUnary, type Call, type Implementation } fr
 import type { HeldMemory } from '../held-memory';
 import { HotRanges } from './hot-ranges';
 import { isSerializable, toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
-import { inParts } from './parts';
 import {
+  inParts,
   KV,
   withEncodedPairs,
   type Given,

@@ -3,14 +3,15 @@
  * position stays (S33), and it catches up from history later. A slow client therefore costs one
  * stream's buffer, and does not delay other watchers.
  */
+import { derivedOnce } from '../../../base/collections/derived';
 import { pairBytes } from '../../answer-size';
 import type { StoreError } from '../../errors';
 import type { KeyRange, Revision, WatchBatch, WatchEvent } from '../../kv';
 import type { WatchHandle, WatchSink } from '../../wire';
 import type { Call } from '../grpc';
-import { inParts } from './parts';
 import type { ProgressingWatch } from './progress-rounds';
 import {
+  inParts,
   EVENT_TYPES,
   WATCH_FILTERS,
   type Given,
@@ -153,19 +154,12 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 type CommonPart = Pick<Given<WatchResponse>, 'header' | 'events'>;
 
 /** The store passes the same list to all watches of a range, so it is encoded only once. */
-const commonParts = new WeakMap<readonly WatchEvent[], CommonPart>();
-
-function commonOf(
-  events: readonly WatchEvent[],
-  member: ServedMember,
-  revision: Revision,
-): CommonPart {
-  const known = commonParts.get(events);
-  if (known !== undefined) return known;
-  const common = { header: headerOf(member, revision), events: events.map(toEvent) };
-  commonParts.set(events, common);
-  return common;
-}
+const commonOf = derivedOnce(
+  (events: readonly WatchEvent[], member: ServedMember, revision: Revision): CommonPart => ({
+    header: headerOf(member, revision),
+    events: events.map(toEvent),
+  }),
+);
 
 function toEvent({ kind, keyValue, previous }: WatchEvent): Event {
   const type = kind === 'put' ? EVENT_TYPES.PUT : EVENT_TYPES.DELETE;

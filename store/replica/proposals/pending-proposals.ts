@@ -16,7 +16,8 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
   readonly #options: PendingProposalsOptions;
 
   constructor(options: PendingProposalsOptions) {
-    super({ ...options, createError, queuedBytesMax: STORE_LIMITS.queuedWriteBytesMax });
+    const { queuedBytesMax = STORE_LIMITS.queuedWriteBytesMax } = options;
+    super({ ...options, createError, queuedBytesMax });
     this.#options = options;
   }
 

@@ -34,6 +34,7 @@ export async function openReplicaState(
         clusterId: config.clusterId,
         clock: options.clock,
         initialMembers: config.isJoining === true ? [] : config.peers,
+        ...(config.memory !== undefined && { flushBytes: config.memory.flushBytes }),
         ...(config.flushEntries !== undefined && { flushEntries: config.flushEntries }),
         ...(config.batchLimits !== undefined && { batchLimits: config.batchLimits }),
         ...(faults !== undefined && { faults }),
