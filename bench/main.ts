@@ -1,4 +1,4 @@
-/** `npm run bench -- NAME`: benchmarks that a stranger can run again. Nothing here asserts. */
+/** `npm run bench -- NAME`: benchmarks that a stranger can run again. None asserts a speed. */
 import { parseArgs } from 'node:util';
 import { systemCode } from '../base/node';
 import { benchCatchUp } from './catch-up/catch-up';
@@ -20,12 +20,16 @@ import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
+import { benchUpdates, UPDATES_PARTS } from './updates/updates';
 import { WORK_PARTS } from './meter/subjects';
 import { benchWork } from './meter/work';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
-       npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--node PATH]...
+       npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
+                             [--node PATH]...
+       npm run bench -- updates [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
+                                [--node PATH]...
        npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
@@ -51,10 +55,13 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           in the part requests, also over keelson's own protocol; the last needs kube-apiserver
           and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
+  updates  keelson etcd beside etcd (from PATH) at the work that Kubernetes gives them; the last
+          needs kube-apiserver; parts: ${Object.keys(UPDATES_PARTS).join(', ')}
   overload  acknowledged puts against the offered load, up to ten times the capacity, beside
           etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}
-  work    calls, promises, heap bytes and, with Linux's perf, system calls and instructions
-          of one request in each process; parts: ${Object.keys(WORK_PARTS).join(', ')}
+  work    calls, promises, bytes, full collections and, with Linux's perf, system calls, syncs and
+          instructions of one request in each process;
+          parts: ${Object.keys(WORK_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
           with a defragmentation; needs 2.5 times the data of all members on disk
   backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH);
@@ -98,7 +105,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --faults N    with --failover: only the first N of its four faults
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
-  --members N   on each side (default 3, and 1 for maintenance and expiry)
+  --members N   on each side (default 3, and 1 for updates, maintenance and expiry)
   --leases N    how many leases expire (default 80)
   --gib N       the size of the large store's values (default 8, 2 for catch-up, 0.3 for backup)
   --minutes N   how long it is overwritten (default 10)
@@ -108,6 +115,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
 const BENCHMARKS = [
   'store',
   'etcd',
+  'updates',
   'overload',
   'work',
   'maintenance',
@@ -183,7 +191,7 @@ async function main(): Promise<number> {
     return values.help ? 0 : 2;
   }
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
-  values.members ??= ['maintenance', 'expiry'].includes(name) ? '1' : '3';
+  values.members ??= ['updates', 'maintenance', 'expiry'].includes(name) ? '1' : '3';
   values.gib ??= DEFAULT_GIB[name] ?? '8';
   if (name === 'maintenance') values.puts ??= '250';
   return hasValidNumbers(values) ? run(name, values) : 2;
@@ -199,6 +207,7 @@ async function run(name: string, values: Values): Promise<number> {
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
+  const clusterRun = { seconds, members: number('members'), beside };
   if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);
   if (name === 'catch-up') {
     const parts = partsOf(CATCH_UP_PARTS, only);
@@ -211,12 +220,13 @@ async function run(name: string, values: Values): Promise<number> {
     await benchStore(parts, { versions: number('versions') }, { json });
   } else if (name === 'etcd') {
     const parts = partsOf(ETCD_PARTS, only);
-    const size = { seconds, members: number('members') };
-    return parts === undefined ? 2 : benchEtcd(parts, size, runtimes);
+    return parts === undefined ? 2 : benchEtcd(parts, clusterRun, runtimes);
+  } else if (name === 'updates') {
+    const parts = partsOf(UPDATES_PARTS, only);
+    return parts === undefined ? 2 : benchUpdates(parts, clusterRun, runtimes);
   } else if (name === 'overload') {
     const parts = partsOf(OVERLOAD_PARTS, only);
-    const size = { seconds, members: number('members') };
-    return parts === undefined ? 2 : benchOverload(parts, size, runtimes);
+    return parts === undefined ? 2 : benchOverload(parts, clusterRun, runtimes);
   } else if (name === 'work') {
     const parts = partsOf(WORK_PARTS, only);
     const options = { beside, listsFunctions: values.functions, inFlight: number('in-flight') };

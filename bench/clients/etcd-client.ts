@@ -20,6 +20,7 @@ import {
   type Method,
   type MethodKind,
 } from '../../store/etcd/proto';
+import type { Revision } from '../../store/kv';
 import { WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Pair } from '../harness/peer';
@@ -124,22 +125,29 @@ export class EtcdClient {
   }
 
   /** Opens watches of a prefix on one stream; resolves when all are there. */
-  async watch(prefix: Uint8Array, count: number, onEvents: (count: number) => void): Promise<void> {
+  async watch(
+    prefix: Uint8Array,
+    count: number,
+    onEvents: (encoded: readonly Uint8Array[]) => void,
+    options: { readonly startRevision?: Revision; readonly prevKv?: boolean } = {},
+  ): Promise<void> {
     const stream = this.#open(Watch.watch.path);
     stream.on('error', () => undefined);
     const frames = new GrpcFrames();
     let missing = count;
     const created = new Promise<void>((resolve) => {
       stream.on('data', (chunk: Buffer) => {
-        for (const message of frames.take(chunk)) {
+        frames.take(chunk, (message) => {
           const { created: isCreated, events } = WatchCounts.decode(message);
           if (isCreated && --missing === 0) resolve();
-          if (events.length > 0) onEvents(events.length);
-        }
+          if (events.length > 0) onEvents(events);
+        });
       });
     });
     const end = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
-    const request = Watch.watch.request.encode({ createRequest: { key: prefix, rangeEnd: end } });
+    const request = Watch.watch.request.encode({
+      createRequest: { ...options, key: prefix, rangeEnd: end },
+    });
     for (let i = 0; i < count; i++) stream.write(grpcFrame(request));
     await created;
   }

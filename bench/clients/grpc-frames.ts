@@ -1,6 +1,6 @@
 /** Messages of gRPC on a stream: a byte for compression (none), four for the length, the bytes. */
 
-const HEADER_BYTES = 5;
+export const HEADER_BYTES = 5;
 
 /** A message as it is sent. */
 export function grpcFrame(message: Uint8Array): Buffer {
@@ -12,20 +12,24 @@ export function grpcFrame(message: Uint8Array): Buffer {
 
 /** Cuts a stream into messages, wherever its chunks end. */
 export class GrpcFrames {
-  #rest: Buffer = Buffer.alloc(0);
+  /** Reused, since a new buffer for each large message would make the client the bottleneck. */
+  #bytes: Buffer = Buffer.alloc(0);
+  #length = 0;
 
-  /** The messages that are whole now; views on the chunks. */
-  take(chunk: Buffer): readonly Uint8Array[] {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    const messages: Uint8Array[] = [];
+  /** Passes on the messages that are whole now. Each is valid only during its call. */
+  take(chunk: Buffer, onMessage: (message: Uint8Array) => void): void {
+    const length = this.#length + chunk.length;
+    if (length > this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * length);
+    const bytes = this.#bytes;
+    bytes.set(chunk, this.#length);
     let at = 0;
-    while (bytes.length - at >= HEADER_BYTES) {
+    while (length - at >= HEADER_BYTES) {
       const end = at + HEADER_BYTES + bytes.readUInt32BE(at + 1);
-      if (end > bytes.length) break;
-      messages.push(bytes.subarray(at + HEADER_BYTES, end));
+      if (end > length) break;
+      onMessage(bytes.subarray(at + HEADER_BYTES, end));
       at = end;
     }
-    this.#rest = bytes.subarray(at);
-    return messages;
+    if (at > 0) bytes.copyWithin(0, at, length);
+    this.#length = length - at;
   }
 }

@@ -2,6 +2,7 @@
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV } from '../../store/etcd/proto';
+import { sidesOf, type ClusterRun } from '../harness/builds';
 import {
   alternate,
   compareRates,
@@ -20,7 +21,7 @@ import { runGrpcLoad, type Workload } from './load';
 import { benchUnderKubernetes } from './under-kubernetes';
 
 interface Context {
-  /** etcd, then keelson on each runtime. */
+  /** etcd, then each build of keelson on each runtime. */
   readonly peers: readonly EtcdPeer[];
   readonly seconds: number;
 }
@@ -62,7 +63,7 @@ const FILL_CACHES = { inFlight: 1, requests: 6 };
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchEtcd(
   parts: readonly (keyof typeof ETCD_PARTS)[],
-  { seconds, members }: { readonly seconds: number; readonly members: number },
+  { seconds, members, beside }: ClusterRun,
   runtimes: readonly Runtime[],
 ): Promise<number> {
   const version = etcdVersion('etcd');
@@ -73,8 +74,12 @@ export async function benchEtcd(
   const peers: EtcdPeer[] = [];
   try {
     peers.push(await startEtcd(version, members));
-    for (const { execPath } of runtimes) peers.push(await startKeelsonAsEtcd(execPath, members));
-    printHead(`etcd ${version}`, runtimes);
+    const sides = sidesOf(beside, runtimes);
+    for (const { execPath, command } of sides) {
+      peers.push(await startKeelsonAsEtcd(execPath, members, command));
+    }
+    const names = sides.map(({ name }) => name);
+    printHead(`etcd ${version}`, runtimes, names);
     for (const name of new Set(parts)) await ETCD_PARTS[name]({ peers, seconds });
   } finally {
     for (const peer of peers) await peer.close();

@@ -13,8 +13,8 @@ const PUTS_IN_FLIGHT = 100;
 export async function measureFanOut(peer: EtcdPeer): Promise<Figures> {
   let left = 0;
   let finish: () => void = () => undefined;
-  await peer.watch(groupPrefix('watch'), WATCHES, (count) => {
-    left -= count;
+  await peer.watch(groupPrefix('watch'), WATCHES, (events) => {
+    left -= events.length;
     if (left === 0) finish();
   });
   const deliver = async (first: number, puts: number): Promise<number> => {

@@ -2,7 +2,7 @@
  * Unary gRPC calls of one method, written as HTTP/2 frames straight to a socket. `node:http2` costs
  * a client as much as it costs the server, and h2load sends one body, so it cannot write new keys.
  *
- * Responses are counted, not decoded. A failed unary call has no DATA frame, so its size is 0.
+ * Responses are not decoded. A failed unary call has no DATA frame, so its size is 0.
  */
 import { connect, type Socket } from 'node:net';
 import { grpcFrame } from '../clients/grpc-frames';
@@ -15,6 +15,8 @@ interface Call {
   readonly onResponse: OnResponse;
   /** What is left to send of the request. */
   readonly body: Buffer[];
+  /** Collects the response, if the caller wants it. */
+  readonly chunks: Buffer[] | undefined;
   id: number;
   sendWindow: number;
   responseBytes: number;
@@ -83,13 +85,25 @@ export class LoadConnection {
     const head = grpcFrame(message);
     if (shared !== undefined) head.writeUInt32BE(message.length + shared.length, 1);
     const body = shared === undefined ? [head] : [head, shared];
-    const call: Call = { onResponse, body, id: 0, sendWindow: 0, responseBytes: 0 };
-    if (this.#calls.size < this.#streamsMax) this.#open(call);
-    else this.#unopened.push(call);
+    this.#start(body, onResponse);
+  }
+
+  /** Sends a request, and resolves with its response. Both include the gRPC prefix. */
+  fetch(request: Buffer): Promise<Buffer> {
+    return new Promise((resolve) => {
+      const chunks: Buffer[] = [];
+      this.#start([request], (bytes) => resolve(Buffer.concat(chunks, bytes)), chunks);
+    });
   }
 
   close(): void {
     this.#socket.destroy();
+  }
+
+  #start(body: Buffer[], onResponse: OnResponse, chunks?: Buffer[]): void {
+    const call: Call = { onResponse, body, chunks, id: 0, sendWindow: 0, responseBytes: 0 };
+    if (this.#calls.size < this.#streamsMax) this.#open(call);
+    else this.#unopened.push(call);
   }
 
   /** As in Go, the headers do not wait for earlier bodies. */
@@ -130,15 +144,22 @@ export class LoadConnection {
 
   /** The frames of one tick share a write. */
   #send(type: number, flags: number, streamId: number, payload: Buffer): void {
-    if (this.#output.length === 0) {
-      process.nextTick(() => this.#socket.write(Buffer.concat(this.#output.splice(0))));
-    }
+    if (this.#output.length === 0) process.nextTick(() => this.#flush());
     const head = Buffer.allocUnsafe(HEAD_BYTES);
     head.writeUIntBE(payload.length, 0, 3);
     head[3] = type;
     head[4] = flags;
     head.writeUInt32BE(streamId, 5);
     this.#output.push(head, payload);
+  }
+
+  /** Joining is cheaper for small pieces, and a vectored write for large ones. */
+  #flush(): void {
+    const pieces = this.#output.splice(0);
+    const isLarge = pieces.some(({ length }) => length === FRAME_BYTES_MAX);
+    this.#socket.cork();
+    for (const piece of isLarge ? pieces : [Buffer.concat(pieces)]) this.#socket.write(piece);
+    this.#socket.uncork();
   }
 
   #receive(chunk: Buffer): void {
@@ -163,6 +184,7 @@ export class LoadConnection {
     const streamId = frame.readUInt32BE(5);
     const call = this.#calls.get(streamId);
     if (type === FRAME.data && call !== undefined) {
+      call.chunks?.push(frame.subarray(HEAD_BYTES));
       call.responseBytes += frame.length - HEAD_BYTES;
       this.#receivedBytes += frame.length - HEAD_BYTES;
     } else if (type === FRAME.headers && (flags & FLAG.endStream) !== 0) {

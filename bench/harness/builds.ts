@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { ALL_RELEASES, commitFolder, releasedCommand } from '../../cluster-test/upgrade/release';
+import { nameOn, type Runtime } from './comparison';
 
 /** A build of keelson, and the path of its `keelson` command. */
 export interface Build {
@@ -15,7 +16,28 @@ export interface Build {
 /** The build that runs the benchmark. */
 export const THIS_BUILD: Build = { name: 'this build', command: KEELSON };
 
+/** The size of a comparison with etcd, and the other builds in it. */
+export interface ClusterRun {
+  readonly seconds: number;
+  readonly members: number;
+  readonly beside: readonly Build[];
+}
+
 const COMMAND = 'dist/bin/keelson.js';
+
+/** The other builds and then this one, on each Node.js. */
+export function sidesOf(
+  beside: readonly Build[],
+  runtimes: readonly Runtime[],
+): readonly (Build & Runtime)[] {
+  return runtimes.flatMap((runtime) =>
+    [...beside, THIS_BUILD].map(({ name, command }) => ({
+      ...runtime,
+      command,
+      name: nameOn(runtime, name),
+    })),
+  );
+}
 
 /**
  * Finds releases, folders of built checkouts, and git revisions. Releases and revisions are built

@@ -72,14 +72,19 @@ export function printMachine(runtimes: readonly Runtime[]): void {
   console.log(`${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}, Node.js ${versions}\n`);
 }
 
-/** Prints the machine, and the head of a table. */
-export function printHead(peer: string, runtimes: readonly Runtime[]): void {
+/** Names a build on a Node.js. */
+export function nameOn({ version }: Runtime, build = 'keelson'): string {
+  return `${build}, Node.js ${version.replace(/\..*/, '')}`;
+}
+
+/** Prints the machine, and the head of a table with these names for keelson's sides. */
+export function printHead(
+  peer: string,
+  runtimes: readonly Runtime[],
+  names: readonly string[] = runtimes.map((runtime) => nameOn(runtime)),
+): void {
   printMachine(runtimes);
-  const ours = runtimes.flatMap(({ version }) => [
-    `keelson, Node.js ${version.replace(/\..*/, '')}`,
-    'ratio',
-    'CPU ratio',
-  ]);
+  const ours = names.flatMap((name) => [name, 'ratio', 'CPU ratio']);
   const head = ['workload', peer, ...ours];
   console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
 }
@@ -106,7 +111,8 @@ export function formatValue(value: number): string {
   return value.toLocaleString('en-US', { maximumFractionDigits: value < 100 ? 1 : 0 });
 }
 
-function formatRatio(ratio: number): string {
+/** A ratio with two or three digits, or nothing if it is unknown. */
+export function formatRatio(ratio: number): string {
   if (!Number.isFinite(ratio)) return '';
   if (ratio >= 10) return ratio.toFixed(0);
   return ratio.toFixed(ratio < 2 ? 2 : 1);

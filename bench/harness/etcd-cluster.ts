@@ -1,10 +1,20 @@
 /** etcd members on loopback: defaults of the installed version, plaintext, synced to disk. */
-import { startEtcdCluster, type EtcdProcess } from '../../cluster-test/launch/etcd-process';
+import {
+  startEtcdCluster,
+  type EtcdOptions,
+  type EtcdProcess,
+} from '../../cluster-test/launch/etcd-process';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
 
-/** Starts the members and waits until they serve. */
-export function startEtcdMembers(count = 3): Promise<readonly EtcdProcess[]> {
-  return startEtcdCluster('etcd', count, { isOnDisk: true });
+/** Room for the history of a load of large values. */
+export const LARGE_QUOTA = '--quota-backend-bytes=8000000000';
+
+/** Starts members of etcd, or of a command with its flags, and waits until they serve. */
+export function startEtcdMembers(
+  count = 3,
+  launch: EtcdOptions = { command: 'etcd' },
+): Promise<readonly EtcdProcess[]> {
+  return startEtcdCluster(launch.command, count, { ...launch, isOnDisk: true });
 }
 
 /** The members as the peer of a store benchmark. */

@@ -16,6 +16,7 @@ import type { PROFILES } from '../../runtime/replica/start-replica';
 import { startChild } from '../../runtime/cluster/supervisor/child-process';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
 import { createKvClient, type KvClient } from '../../store/wire';
+import { THIS_BUILD } from './builds';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
 import { pidsOf } from './process-usage';
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
@@ -32,11 +33,15 @@ export interface Replicas {
   readonly close: () => Promise<void>;
 }
 
-/** Starts replicas, and resolves when they listen. One that exits stays down. */
+/**
+ * Starts replicas, and resolves when they listen. One that exits stays down. Another build's
+ * `command` gets this build's flags and environment.
+ */
 export async function startReplicas(
   profile: keyof typeof PROFILES,
   execPath = process.execPath,
   replicas = 3,
+  command = THIS_BUILD.command,
 ): Promise<Replicas> {
   const workspace = new Workspace('bench');
   const paths = dataPaths(workspace.directory);
@@ -51,6 +56,7 @@ export async function startReplicas(
     },
     {
       profile,
+      nodeArgs: [command],
       log: console.error,
       start: (spec, events) => {
         const args = (): string[] => [...spec.args(), ...plaintextFlags(paths, spec.name)];
@@ -82,8 +88,12 @@ function plaintextFlags(paths: DataPaths, name: string): readonly string[] {
 }
 
 /** Starts replicas to be asked over etcd's API, and waits until they answer. */
-export async function startKeelsonAsEtcd(execPath: string, count: number): Promise<EtcdPeer> {
-  const { members, close } = await startReplicas('default', execPath, count);
+export async function startKeelsonAsEtcd(
+  execPath: string,
+  count: number,
+  command?: string,
+): Promise<EtcdPeer> {
+  const { members, close } = await startReplicas('default', execPath, count, command);
   return etcdPeer({
     name: 'keelson',
     version: packageVersion(),

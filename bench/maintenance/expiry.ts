@@ -6,14 +6,11 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { abortable } from '../../base/async/abortable';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
-import {
-  planEtcdCluster,
-  startMember,
-  type EtcdOptions,
-} from '../../cluster-test/launch/etcd-process';
+import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
 import { EtcdClient } from '../clients/etcd-client';
 import { THIS_BUILD, type Build } from '../harness/builds';
 import { formatValue, printMachine, runtimeOf } from '../harness/comparison';
+import { startEtcdMembers } from '../harness/etcd-cluster';
 
 const KEYS_PER_LEASE = 1_000;
 const KEYS_PER_TXN = 125;
@@ -64,9 +61,7 @@ function printRow(name: string, figures: Figures, peer: Figures): void {
 }
 
 async function runSide(launch: EtcdOptions, leases: number, count: number): Promise<Figures> {
-  const plan = await planEtcdCluster(count);
-  const options = { ...launch, isOnDisk: true };
-  const members = await Promise.all(plan.map((_, i) => startMember(plan, i, options)));
+  const members = await startEtcdMembers(count, launch);
   const urls = members.map(({ url }) => url);
   const client = new EtcdClient(urls, 2);
   try {

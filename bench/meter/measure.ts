@@ -8,7 +8,7 @@ import { sumUsage } from '../harness/process-usage';
 import { runLoad } from '../harness/workload';
 import { startKernelCounts, type KernelCounts } from './kernel-counts';
 import type { ProbeSettings, Reading } from './probe';
-import type { Launch, Subject } from './subjects';
+import type { Launch, WorkPart } from './subjects';
 
 /** What one process did during one load. */
 export interface ProcessWork extends Reading, Partial<KernelCounts> {
@@ -28,14 +28,13 @@ export interface Run extends Launch {
   readonly inFlight: number;
 }
 
-const REQUESTS = 500;
-const WARM_UP = { requests: 5_000, inFlight: 4 };
+const WARM_UP = { loads: 10, inFlight: 4 };
 /** Enough that one of them has no scrub or flush. */
 const WARM_LOADS = { traced: 4, untraced: 7 };
 
 /** The work for the first requests of a new cluster, and for some after a warm-up. */
 export async function measureWork(
-  start: (launch: Launch) => Promise<Subject>,
+  { start, requests }: WorkPart,
   { command, node, isTraced, inFlight }: Run,
 ): Promise<RoleWork[]> {
   const workspace = new Workspace('work');
@@ -43,13 +42,17 @@ export async function measureWork(
   process.env['KEELSON_PROBE'] = JSON.stringify({ directory, isTraced } satisfies ProbeSettings);
   const probe = `--require=${builtPath('bench/meter/probe.ts')}`;
   const subject = await start({ command, node: [...node, probe] });
-  const count = async (phase: string, requests = REQUESTS): Promise<RoleWork[]> => {
+  const send = async (total: number, atOnce: number): Promise<void> => {
+    await runLoad(subject.request, { requests: total, inFlight: atOnce });
+    await subject.verify?.();
+  };
+  const count = async (phase: string): Promise<RoleWork[]> => {
     const roles = Object.entries(subject.roles).map(async ([role, pids]) => {
       const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid, isTraced)));
       return { title: `${phase}, ${role}`, stops };
     });
     const started = await Promise.all(roles);
-    await runLoad(subject.request, { requests, inFlight });
+    await send(requests, inFlight);
     const stopped = started.map(async ({ title, stops }) => {
       return { title, requests, processes: await Promise.all(stops.map((stop) => stop())) };
     });
@@ -58,7 +61,7 @@ export async function measureWork(
   try {
     const loads = await count('cold');
     // Traced code is never optimized.
-    if (!isTraced) await runLoad(subject.request, WARM_UP);
+    if (!isTraced) await send(WARM_UP.loads * requests, WARM_UP.inFlight);
     for (let i = 0; i < WARM_LOADS[isTraced ? 'traced' : 'untraced']; i++) {
       loads.push(...(await count('warm')));
     }

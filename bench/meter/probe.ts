@@ -14,6 +14,7 @@ export interface Reading {
   readonly scripts?: readonly Profiler.ScriptCoverage[];
   readonly promises?: number;
   readonly heapBytes?: number;
+  readonly fullCollections?: number;
 }
 
 /** The value of `KEELSON_PROBE`. */
@@ -47,12 +48,14 @@ function countBytes(): () => Reading {
   let usedBefore = 0;
   return () => {
     let heapBytes = getHeapStatistics().used_heap_size - usedBefore;
-    for (const { beforeGC, afterGC } of collections.stop().statistics) {
+    let fullCollections = 0;
+    for (const { gcType, beforeGC, afterGC } of collections.stop().statistics) {
+      if (gcType === 'MarkSweepCompact') fullCollections += 1;
       heapBytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
     }
     collections.start();
     usedBefore = getHeapStatistics().used_heap_size;
-    return { heapBytes };
+    return { heapBytes, fullCollections };
   };
 }
 

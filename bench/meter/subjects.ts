@@ -1,8 +1,15 @@
 /** The clusters whose work is counted, each with one kind of request. */
-import { planEtcdCluster, startMember } from '../../cluster-test/launch/etcd-process';
 import { EtcdClient } from '../clients/etcd-client';
 import { ApiClient, startApiCluster } from '../harness/api-cluster';
+import { LARGE_QUOTA, startEtcdMembers } from '../harness/etcd-cluster';
 import { groupKey, VALUE } from '../harness/keys';
+import {
+  catchUps,
+  pastLists,
+  updates,
+  type PrepareLoad,
+  type StoreLoad,
+} from '../updates/store-loads';
 
 /** A `keelson` command, and the Node.js with its flags that runs it. */
 export interface Launch {
@@ -10,41 +17,65 @@ export interface Launch {
   readonly node: readonly [string, ...string[]];
 }
 
-/** A running cluster of three members. */
-export interface Subject {
+/** A running cluster. */
+export interface Subject extends StoreLoad {
   /** Process ids by role. The followers count as their mean. */
   readonly roles: Readonly<Record<string, readonly number[]>>;
-  readonly request: () => Promise<void>;
-  readonly close: () => Promise<void>;
 }
 
-/** Puts and gets go to the leader of `keelson etcd`, and creates to `keelson up`. */
-export const WORK_PARTS = {
-  put: (launch: Launch): Promise<Subject> =>
-    startStore(launch, (client, number) => client.put(groupKey('work', number), VALUE)),
-  get: (launch: Launch): Promise<Subject> =>
-    startStore(launch, (client) => client.get(groupKey('work', 0))),
-  create: startCreates,
-} as const;
+/** A kind of request, and how many of them make one load. */
+export interface WorkPart {
+  readonly start: (launch: Launch) => Promise<Subject>;
+  readonly requests: number;
+}
+
+const puts = calls((client, number) => client.put(groupKey('work', number), VALUE));
+const gets = calls((client) => client.get(groupKey('work', 0)));
+
+/** Creates go to `keelson up`, and the others to the leader of `keelson etcd`. */
+export const WORK_PARTS: Readonly<
+  Record<'put' | 'get' | 'create' | 'update' | 'large-update' | 'list' | 'watch', WorkPart>
+> = {
+  put: { start: (launch) => startStore(launch, 3, puts), requests: 500 },
+  get: { start: (launch) => startStore(launch, 3, gets), requests: 500 },
+  create: { start: startCreates, requests: 500 },
+  update: { start: (launch) => startStore(launch, 1, updates(500)), requests: 300 },
+  'large-update': { start: (launch) => startStore(launch, 1, updates(100_000)), requests: 60 },
+  list: { start: (launch) => startStore(launch, 1, pastLists), requests: 5 },
+  watch: { start: (launch) => startStore(launch, 1, catchUps(2_000)), requests: 2 },
+};
+
+function calls(request: (client: EtcdClient, number: number) => Promise<void>): PrepareLoad {
+  return async (urls) => {
+    const client = new EtcdClient(urls, 1);
+    await client.put(groupKey('work', 0), VALUE);
+    let number = 0;
+    return { request: () => request(client, ++number), close: () => client.close() };
+  };
+}
 
 async function startStore(
   { command, node: [execPath, ...flags] }: Launch,
-  request: (client: EtcdClient, number: number) => Promise<void>,
+  count: number,
+  prepare: PrepareLoad,
 ): Promise<Subject> {
-  const plan = await planEtcdCluster(3);
-  const options = { command: execPath, leadingArgs: [...flags, command, 'etcd'], isOnDisk: true };
-  const members = await Promise.all(plan.map((_, i) => startMember(plan, i, options)));
+  const leadingArgs = [...flags, command, 'etcd'];
+  const members = await startEtcdMembers(count, {
+    command: execPath,
+    leadingArgs,
+    flags: [LARGE_QUOTA],
+  });
   const clients = members.map(({ url }) => new EtcdClient([url], 1));
   const leads = await Promise.all(clients.map((each) => each.isLeader()));
-  const client = clients[leads.indexOf(true)] as EtcdClient;
-  await client.put(groupKey('work', 0), VALUE);
+  for (const each of clients) each.close();
+  const load = await prepare(members.filter((_, i) => leads[i]).map(({ url }) => url));
   const pids = members.map(({ process }) => process.pid);
-  let number = 0;
+  const [leader, follower] = [pids.filter((_, i) => leads[i]), pids.filter((_, i) => !leads[i])];
   return {
-    roles: { leader: pids.filter((_, i) => leads[i]), follower: pids.filter((_, i) => !leads[i]) },
-    request: () => request(client, ++number),
+    ...load,
+    roles: count === 1 ? { 'sole member': leader } : { leader, follower },
     close: async () => {
-      for (const each of clients) each.close();
+      await load.close();
       await Promise.all(members.map((member) => member.close()));
     },
   };

@@ -22,8 +22,14 @@ const TRACED: Columns = {
 const UNTRACED: Columns = {
   'heap bytes': ({ heapBytes }) => heapBytes,
   'system calls': ({ systemCalls }) => systemCalls,
+  syncs: ({ syncs }) => syncs,
   instructions: ({ instructions }) => instructions,
   'CPU µs': ({ cpuSeconds }) => cpuSeconds * 1e6,
+};
+/** Work that comes in bursts, which the lowest count among the loads would miss. */
+const AVERAGED: Columns = {
+  'written bytes': ({ writtenBytes }) => writtenBytes,
+  'full GCs/1000': ({ fullCollections = NaN }) => fullCollections * 1_000,
 };
 
 /** Prints a table for each part and build. Returns the exit code. */
@@ -37,9 +43,14 @@ export async function benchWork(
         measureWork(WORK_PARTS[part], { command, node: [process.execPath], inFlight, isTraced });
       const traced = await run(true);
       const untraced = listsFunctions ? [] : await run(false);
-      printRow(`\n${part}: ${name}`, Object.keys({ ...TRACED, ...UNTRACED }));
+      console.log(`\n${part}: ${name}`);
+      printRow('', Object.keys({ ...TRACED, ...UNTRACED, ...AVERAGED }));
       for (const [title, role] of new Map(traced.map((each) => [each.title, each]))) {
-        printRow(title, [...cellsOf(TRACED, traced, title), ...cellsOf(UNTRACED, untraced, title)]);
+        printRow(title, [
+          ...cellsOf(TRACED, traced, title),
+          ...cellsOf(UNTRACED, untraced, title),
+          ...cellsOf(AVERAGED, untraced, title, mean),
+        ]);
         if (!listsFunctions || title.startsWith('cold')) continue;
         console.log(listCalls(functionsOf(role.processes[0]?.scripts ?? []), role.requests));
       }
@@ -48,18 +59,26 @@ export async function benchWork(
   return 0;
 }
 
-/** The lowest counts among the loads with this title, since background work only adds. */
-function cellsOf(columns: Columns, loads: readonly RoleWork[], title: string): string[] {
+/** By default the lowest counts among the loads with this title, since background work only adds. */
+function cellsOf(
+  columns: Columns,
+  loads: readonly RoleWork[],
+  title: string,
+  summarize = Math.min,
+): string[] {
   return Object.values(columns).map((pick) => {
     const means = loads
       .filter((load) => load.title === title)
       .map(({ processes, requests }) => {
-        const total = processes.reduce((sum, work) => sum + (pick(work) ?? NaN), 0);
-        return total / processes.length / requests;
+        return mean(...processes.map((work) => pick(work) ?? NaN)) / requests;
       });
-    const lowest = Math.min(...means);
-    return Number.isFinite(lowest) ? lowest.toFixed(lowest < 100 ? 1 : 0) : '-';
+    const count = summarize(...means);
+    return Number.isFinite(count) ? count.toFixed(count < 100 ? 1 : 0) : '-';
   });
+}
+
+function mean(...values: number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
 function printRow(title: string, cells: readonly string[]): void {

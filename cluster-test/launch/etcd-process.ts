@@ -48,10 +48,10 @@ export async function startEtcd(
 export async function startEtcdCluster(
   command: string,
   count: number,
-  { isOnDisk = false } = {},
+  options: Partial<EtcdOptions> = {},
 ): Promise<readonly EtcdProcess[]> {
   const cluster = await planEtcdCluster(count);
-  return Promise.all(cluster.map((_, i) => startMember(cluster, i, { command, isOnDisk })));
+  return Promise.all(cluster.map((_, i) => startMember(cluster, i, { command, ...options })));
 }
 
 /** Names the members of a cluster and finds free ports for them. */

@@ -1,0 +1,102 @@
+/** `npm run bench -- updates`: `keelson etcd` beside etcd, at the work that Kubernetes gives them. */
+import { spawnSync } from 'node:child_process';
+import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
+import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
+import { sidesOf, type ClusterRun } from '../harness/builds';
+import { formatRatio, formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { LARGE_QUOTA, startEtcdMembers } from '../harness/etcd-cluster';
+import { measureStoreLoad, type Cost } from './measure';
+import { podStatuses } from './pod-statuses';
+import { catchUps, IN_FLIGHT, pastLists, updates, type PrepareLoad } from './store-loads';
+
+interface Part {
+  readonly title: string;
+  readonly prepare: PrepareLoad;
+  readonly inFlight: number;
+}
+
+type Result = Cost & { readonly valueBytes: number | undefined };
+
+/** The workloads. Each runs on a new cluster of each store, one after the other. */
+export const UPDATES_PARTS = {
+  single: { title: 'updates', prepare: updates(500), inFlight: 1 },
+  small: { title: 'updates', prepare: updates(500), inFlight: IN_FLIGHT },
+  medium: { title: 'updates', prepare: updates(8_000), inFlight: IN_FLIGHT },
+  large: { title: 'updates', prepare: updates(100_000), inFlight: IN_FLIGHT },
+  list: { title: 'a list one revision back, 200 versions a key', prepare: pastLists, inFlight: 1 },
+  watch: {
+    title: 'a watch that catches up on 10,000 events',
+    prepare: catchUps(10_000),
+    inFlight: 1,
+  },
+  pods: {
+    title: 'kube-apiserver: status updates of Pods',
+    prepare: podStatuses,
+    inFlight: IN_FLIGHT,
+  },
+} as const;
+
+const HEAD =
+  '| workload | store | rate | ratio | CPU of a member | CPU ratio | bytes written per byte | ' +
+  `client's CPU |\n|${'---|'.repeat(8)}`;
+
+/** Prints a table, and returns the exit code. */
+export async function benchUpdates(
+  parts: readonly (keyof typeof UPDATES_PARTS)[],
+  run: ClusterRun,
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  const version = etcdVersion('etcd');
+  if (version === undefined) {
+    console.error('This benchmark needs etcd on PATH.');
+    return 2;
+  }
+  printMachine(runtimes);
+  console.log(`Members: ${run.members}. Other programs' disk writes count too.\n\n${HEAD}`);
+  for (const key of parts) {
+    if (key === 'pods' && spawnSync('kube-apiserver', ['--version']).status !== 0) {
+      console.error('Skipped the part pods, which needs kube-apiserver on PATH.');
+      continue;
+    }
+    const part = UPDATES_PARTS[key];
+    const peer = await runPart(part, { command: 'etcd' }, run);
+    const size =
+      peer.valueBytes && ` of ${formatValue(peer.valueBytes)} B, ${part.inFlight} in flight`;
+    printRow(`${part.title}${size ?? ''}`, `etcd ${version}`, peer, peer);
+    for (const { name, execPath, command } of sidesOf(run.beside, runtimes)) {
+      const launch = { command: execPath, leadingArgs: [command, 'etcd'] };
+      printRow('', name, await runPart(part, launch, run), peer);
+    }
+  }
+  return 0;
+}
+
+async function runPart(
+  { prepare, inFlight }: Part,
+  launch: EtcdOptions,
+  run: ClusterRun,
+): Promise<Result> {
+  const members = await startEtcdMembers(run.members, { ...launch, flags: [LARGE_QUOTA] });
+  const pids = members.map(({ process }) => process.pid);
+  const load = await prepare(members.map(({ url }) => url));
+  try {
+    const cost = await measureStoreLoad(pids, load, { inFlight, seconds: run.seconds });
+    return { ...cost, valueBytes: load.valueBytes };
+  } finally {
+    await load.close();
+    await Promise.all(members.map((member) => member.close()));
+  }
+}
+
+function printRow(title: string, store: string, result: Result, peer: Result): void {
+  const { rate, cpuMicros, deviceBytes, clientShare, valueBytes = NaN } = result;
+  const cells = [
+    `${formatValue(rate)}/s`,
+    formatRatio(rate / peer.rate),
+    `${formatValue(cpuMicros)} µs`,
+    formatRatio(peer.cpuMicros / cpuMicros),
+    formatRatio(deviceBytes / valueBytes),
+    `${Math.round(clientShare * 100)} %`,
+  ];
+  console.log(`| ${[title, store, ...cells].join(' | ')} |`);
+}
