@@ -42,7 +42,10 @@ export const WORK_PARTS: Readonly<
   update: { start: (launch) => startStore(launch, 1, updates(500)), requests: 300 },
   'large-update': { start: (launch) => startStore(launch, 1, updates(100_000)), requests: 60 },
   list: { start: (launch) => startStore(launch, 1, pastLists), requests: 5 },
-  watch: { start: (launch) => startStore(launch, 1, catchUps(2_000)), requests: 2 },
+  watch: {
+    start: (launch) => startStore(launch, 1, catchUps(2_000, { prevKv: true })),
+    requests: 2,
+  },
 };
 
 function calls(request: (client: EtcdClient, number: number) => Promise<void>): PrepareLoad {

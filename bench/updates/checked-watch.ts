@@ -1,4 +1,4 @@
-/** A watch with previous values, on a store in which each revision is one update of its prefix. */
+/** A watch on a store in which every revision updates keys of its prefix. */
 import { abortable } from '../../base/async/abortable';
 import { Event } from '../../store/etcd/proto';
 import type { Revision } from '../../store/kv';
@@ -6,10 +6,19 @@ import { EtcdClient } from '../clients/etcd-client';
 
 const TIMEOUT_MS = 60_000;
 
-/** Checks that every event arrives once, in order, and with both of its values. */
+/** What each revision contains. */
+interface Expected {
+  readonly events: number;
+  readonly valueBytes: number;
+  readonly prevKv: boolean;
+}
+
+/** Checks that every event arrives once, in order, and whole. */
 export class CheckedWatch {
   readonly #client: EtcdClient;
+  /** The last revision whose events have all arrived. */
   #revision: number;
+  #events = 0;
   #error: Error | undefined;
   #onProgress: () => void = () => undefined;
 
@@ -23,11 +32,11 @@ export class CheckedWatch {
     urls: readonly string[],
     prefix: Uint8Array,
     revision: number,
-    valueBytes: number,
+    expected: Expected,
   ): Promise<CheckedWatch> {
     const watch = new CheckedWatch(new EtcdClient(urls.slice(0, 1), 1), revision);
-    const options = { startRevision: (revision + 1) as Revision, prevKv: true };
-    await watch.#client.watch(prefix, 1, (events) => watch.#check(events, valueBytes), options);
+    const options = { startRevision: (revision + 1) as Revision, prevKv: expected.prevKv };
+    await watch.#client.watch(prefix, 1, (events) => watch.#check(events, expected), options);
     return watch;
   }
 
@@ -46,14 +55,20 @@ export class CheckedWatch {
     this.#client.close();
   }
 
-  #check(events: readonly Uint8Array[], valueBytes: number): void {
+  #check(events: readonly Uint8Array[], expected: Expected): void {
     for (const event of events) {
       const { kv, prevKv } = Event.decode(event);
-      this.#revision += 1;
-      const isWhole = kv?.value.length === valueBytes && prevKv?.value.length === valueBytes;
-      if (isWhole && kv.modRevision === this.#revision && prevKv.version === kv.version - 1)
-        continue;
-      this.#error ??= new Error(`The event of revision ${this.#revision} is wrong or missing`);
+      const revision = this.#revision + 1;
+      const pairs = expected.prevKv ? [kv, prevKv] : [kv];
+      const isWhole = pairs.every((each) => each?.value.length === expected.valueBytes);
+      if (
+        !isWhole ||
+        kv?.modRevision !== revision ||
+        (prevKv && prevKv.version !== kv.version - 1)
+      ) {
+        this.#error ??= new Error(`An event of revision ${revision} is wrong or missing`);
+      }
+      if (++this.#events % expected.events === 0) this.#revision = revision;
     }
     this.#onProgress();
   }

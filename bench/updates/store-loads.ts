@@ -1,6 +1,6 @@
 /**
  * What kube-apiserver asks of its store: updates by compare-and-swap, lists at a revision, and
- * watches with previous values. Each load needs an empty store to itself, and checks every result.
+ * watches from a past revision. Each load needs an empty store to itself, and checks every result.
  */
 import { randomBytes, randomInt } from 'node:crypto';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
@@ -9,7 +9,6 @@ import type { Revision } from '../../store/kv';
 import { EtcdClient } from '../clients/etcd-client';
 import { MethodClient } from '../etcd/method-client';
 import { groupKey, groupPrefix } from '../harness/keys';
-import { runLoad } from '../harness/workload';
 import { CheckedWatch } from './checked-watch';
 
 /** One kind of request to a store that has been filled for it. */
@@ -37,13 +36,17 @@ const LIST = { keys: 100, versions: 200, valueBytes: 200 };
 const CATCH_UP = { keys: 1_000, valueBytes: 500 };
 const NOISE_BYTES = 8_000_000;
 
-/** Updates of random keys under one watch. */
+/** Updates of random keys under one watch with previous values. */
 export function updates(valueBytes: number): PrepareLoad {
   return async (urls) => {
     const count = Math.min(STORE.keysMax, STORE.bytesMax / valueBytes);
     const writer = new Writer(urls, { keys: count, valueBytes });
     await writer.putAll();
-    const watch = await CheckedWatch.open(urls, PREFIX, writer.revision, valueBytes);
+    const watch = await CheckedWatch.open(urls, PREFIX, writer.revision, {
+      events: 1,
+      valueBytes,
+      prevKv: true,
+    });
     return {
       valueBytes,
       request: () => writer.update(),
@@ -61,7 +64,11 @@ export async function pastLists(urls: readonly string[]): Promise<StoreLoad> {
   const other = new EtcdClient(urls, 1);
   await other.put(groupKey('other', 0), PREFIX).finally(() => other.close());
   const client = new MethodClient(urls, KV.range);
-  const range = { key: PREFIX, rangeEnd: prefixRangeEnd(PREFIX), revision: writer.revision as Revision };
+  const range = {
+    key: PREFIX,
+    rangeEnd: prefixRangeEnd(PREFIX),
+    revision: writer.revision as Revision,
+  };
   return {
     request: async () => {
       const { kvs } = await client.call(range);
@@ -74,17 +81,21 @@ export async function pastLists(urls: readonly string[]): Promise<StoreLoad> {
   };
 }
 
-/** New watches, each of which starts this many updates ago. */
-export function catchUps(events: number): PrepareLoad {
+/**
+ * New watches, each of which starts this many events ago. The events share few revisions: etcd
+ * sends 1,000 revisions at a time, and more of them would measure its repeated passes.
+ */
+export function catchUps(events: number, { prevKv = false } = {}): PrepareLoad {
   return async (urls) => {
     const writer = new Writer(urls, CATCH_UP);
     await writer.putAll();
     const before = writer.revision;
-    await runLoad(() => writer.update(), { inFlight: IN_FLIGHT, requests: events });
+    for (let i = 0; i < events / CATCH_UP.keys; i++) await writer.putAll();
+    const expected = { events: TXN.keysMax, valueBytes: CATCH_UP.valueBytes, prevKv };
     return {
       request: async () => {
-        const watch = await CheckedWatch.open(urls, PREFIX, before, CATCH_UP.valueBytes);
-        await watch.reach(before + events).finally(() => watch.close());
+        const watch = await CheckedWatch.open(urls, PREFIX, before, expected);
+        await watch.reach(writer.revision).finally(() => watch.close());
       },
       close: () => writer.close(),
     };
@@ -106,8 +117,8 @@ class Writer {
     this.#client = new MethodClient(urls, KV.txn);
     this.#valueBytes = valueBytes;
     for (let at = 0; at + valueBytes <= NOISE_BYTES; at += valueBytes) {
- this.#noise.fill('x', at, at + valueBytes / 2);
-}
+      this.#noise.fill('x', at, at + valueBytes / 2);
+    }
     this.#idle = Array.from({ length: keys }, (_, i) => {
       return { key: groupKey(GROUP, i), modRevision: 0 };
     });

@@ -29,6 +29,11 @@ export const UPDATES_PARTS = {
     prepare: catchUps(10_000),
     inFlight: 1,
   },
+  'watch-previous': {
+    title: 'a watch that catches up on 10,000 events with previous values',
+    prepare: catchUps(10_000, { prevKv: true }),
+    inFlight: 1,
+  },
   pods: {
     title: 'kube-apiserver: status updates of Pods',
     prepare: podStatuses,
