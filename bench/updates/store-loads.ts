@@ -135,7 +135,7 @@ class Writer {
   }
 
   async update(): Promise<void> {
-    const [taken] = this.#idle.splice(Math.floor(Math.random() * this.#idle.length), 1);
+    const [taken] = this.#idle.splice(randomInt(this.#idle.length || 1), 1);
     if (taken === undefined) throw new Error('More updates are in flight than there are keys');
     const { key, modRevision } = taken;
     const { succeeded, header } = await this.#client.call({
