@@ -59,7 +59,7 @@ export async function benchWork(
   return 0;
 }
 
-/** By default the lowest counts among the loads with this title, since background work only adds. */
+/** By default the lowest counts of the loads with this title, since background work only adds. */
 function cellsOf(
   columns: Columns,
   loads: readonly RoleWork[],

@@ -1,4 +1,4 @@
-/** `npm run bench -- updates`: `keelson etcd` beside etcd, at the work that Kubernetes gives them. */
+/** `npm run bench -- updates`: `keelson etcd` beside etcd, under the load of Kubernetes. */
 import { spawnSync } from 'node:child_process';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
