@@ -6,7 +6,6 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { COMPARE_TARGETS, KV } from '../../store/etcd/proto';
 import type { Revision } from '../../store/kv';
-import { EtcdClient } from '../clients/etcd-client';
 import { MethodClient } from '../etcd/method-client';
 import { groupKey, groupPrefix } from '../harness/keys';
 import { CheckedWatch } from './checked-watch';
@@ -60,14 +59,13 @@ export function updates(valueBytes: number): PrepareLoad {
 export async function pastLists(urls: readonly string[]): Promise<StoreLoad> {
   const writer = new Writer(urls, LIST);
   for (let version = 0; version < LIST.versions; version++) await writer.putAll();
-  writer.close();
-  const other = new EtcdClient(urls, 1);
-  await other.put(groupKey('other', 0), PREFIX).finally(() => other.close());
+  const revision = writer.revision as Revision;
+  await writer.update().finally(() => writer.close());
   const client = new MethodClient(urls, KV.range);
   const range = {
     key: PREFIX,
     rangeEnd: prefixRangeEnd(PREFIX),
-    revision: writer.revision as Revision,
+    revision,
   };
   return {
     request: async () => {

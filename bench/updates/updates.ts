@@ -7,7 +7,14 @@ import { formatRatio, formatValue, printMachine, type Runtime } from '../harness
 import { LARGE_QUOTA, startEtcdMembers } from '../harness/etcd-cluster';
 import { measureStoreLoad, type Cost } from './measure';
 import { podStatuses } from './pod-statuses';
-import { catchUps, IN_FLIGHT, pastLists, updates, type PrepareLoad } from './store-loads';
+import {
+  catchUps,
+  IN_FLIGHT,
+  pastLists,
+  updates,
+  type PrepareLoad,
+  type StoreLoad,
+} from './store-loads';
 
 interface Part {
   readonly title: string;
@@ -83,12 +90,13 @@ async function runPart(
 ): Promise<Result> {
   const members = await startEtcdMembers(run.members, { ...launch, flags: [LARGE_QUOTA] });
   const pids = members.map(({ process }) => process.pid);
-  const load = await prepare(members.map(({ url }) => url));
+  let load: StoreLoad | undefined;
   try {
+    load = await prepare(members.map(({ url }) => url));
     const cost = await measureStoreLoad(pids, load, { inFlight, seconds: run.seconds });
     return { ...cost, valueBytes: load.valueBytes };
   } finally {
-    await load.close();
+    await load?.close();
     await Promise.all(members.map((member) => member.close()));
   }
 }
