@@ -15,13 +15,13 @@ export interface MemoryBudget {
   readonly etcdClientBytes: number;
 }
 
-/** The lower bounds leave room for the largest request. */
+/** The lower bounds leave room for the largest request and the largest response. */
 export function memoryBudget(limitBytes = Infinity): MemoryBudget {
   const share = (divisor: number, min: number, max: number): number =>
     Math.min(max, Math.max(min, Math.floor((limitBytes - BASE_BYTES) / divisor)));
   return {
     flushBytes: share(32, 4 * MIB, 16 * MIB),
     queuedWriteBytes: share(7, 16 * MIB, STORE_LIMITS.queuedWriteBytesMax),
-    etcdClientBytes: share(1.5, 64 * MIB, 512 * MIB),
+    etcdClientBytes: share(1.5, 256 * MIB, 512 * MIB),
   };
 }

@@ -129,6 +129,7 @@ async function assemble(
   const { network, originOf, clientUrls, scheme, peerUrlsOf, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
+  const sizes = bufferSizes(options.retainedLogBytes);
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
   const replica = await openReplica({
@@ -136,6 +137,7 @@ async function assemble(
       ...config,
       ...proofsOf(options, membership),
       ...keptBy(options),
+      ...sizes,
       ...tuning,
       rememberedPeers: known.remembered,
     },
@@ -157,6 +159,7 @@ async function assemble(
         clock,
         logger,
         quotaBytes,
+        writeBufferBytes: 2 * sizes.memory.flushBytes,
         onWrite: metrics.onWrite,
         openFilesLimit: filesLimit,
         probe: probeLevel,
@@ -181,7 +184,7 @@ async function assemble(
     login,
     pages,
     disk,
-    config: { ...config, ...bufferSizes(), ...tuning },
+    config: { ...config, ...sizes, ...tuning },
     ...context,
   });
   const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
@@ -260,12 +263,11 @@ async function serveMetrics(
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
 
 function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
-  const { holdFormat, quotaBytes, watchProgressNotifyInterval, retainedLogBytes } = options;
+  const { holdFormat, quotaBytes, watchProgressNotifyInterval } = options;
   return {
     holdFormat,
     watchProgressMs: watchProgressNotifyInterval ?? DEFAULT_WATCH_PROGRESS_MS,
     ...(quotaBytes !== undefined && { quotaBytes }),
-    ...bufferSizes(retainedLogBytes),
     ...historyOf(options),
   };
 }

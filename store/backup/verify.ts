@@ -1,10 +1,10 @@
 /** Checks a stopped member's WAL and state for corruption, as a start would recover them (S3). */
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import { inspectLog, type LogReport } from '../../raft';
+import { inspectLog, type Index, type LogReport } from '../../raft';
 import { isStoreError } from '..';
 import { META_KEYS } from '../mvcc';
-import { isLogDeferred } from '../replica';
+import { Applier, isLogDeferred, isSoleVoter } from '../replica';
 import { SnapshotCheck, StateStore } from '../state';
 import type { OfflineMember } from './offline-member';
 import type { OnProgress } from './progress';
@@ -37,7 +37,7 @@ export async function verifyMember(
     const { name, at, what } = log.damage;
     throw new CommandError(`CORRUPT WAL, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
   }
-  const state = await verifyState(member, onProgress);
+  const state = await verifyState(member, log, onProgress);
   if (typeof state === 'string') {
     if (!(await member.disk.list('')).includes('wal')) return 'blank';
     throw damagedState(`the database is ${state}`);
@@ -59,7 +59,8 @@ interface SoundState {
 }
 
 async function verifyState(
-  { disk, engines, clusterId }: OfflineMember,
+  { disk, engines, clusterId, memberId }: OfflineMember,
+  log: LogReport,
   onProgress?: OnProgress,
 ): Promise<SoundState | 'missing' | 'empty'> {
   // Opening a missing database would create an empty one.
@@ -68,6 +69,7 @@ async function verifyState(
     const engine = await engines.open();
     if (engine.getSync(META_KEYS.applied) === undefined) return 'empty';
     const store = await StateStore.open({ engine, clusterId });
+    if (isSoleVoter(store, memberId)) await applyLastWrites(store, log);
     const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
     const { index, term } = store.applied();
@@ -77,6 +79,18 @@ async function verifyState(
     const { what } = error.details;
     throw damagedState(typeof what === 'string' ? what : error.message);
   }
+}
+
+/** Applies what a crash has left only in a sole voter's WAL, so that it is counted too (S6). */
+async function applyLastWrites(store: StateStore, { log }: LogReport): Promise<void> {
+  const applier = new Applier({ current: store });
+  const { index, confState } = applier.applied();
+  if (index < log.firstIndex() - 1 || index >= log.lastIndex()) return;
+  for (const entry of log.entries((index + 1) as Index, (log.lastIndex() + 1) as Index, Infinity)) {
+    if (entry.kind === 'confChange') break;
+    await applier.apply([entry], confState);
+  }
+  await store.flusher.idle();
 }
 
 /** Runs a snapshot export through the receiver's checks, which cover every record. */

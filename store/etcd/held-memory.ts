@@ -7,8 +7,8 @@ import { memoryBudget } from '../memory-budget';
 import type { Call, HeldBytes } from './grpc';
 import { refusal } from './refusals';
 
-/** The part of the budget that bursts may fill: 16 MiB of the default. */
-const BURST_SHARE = 1 / 32;
+/** The part of the budget that bursts may fill: 32 MiB of the default. */
+const BURST_SHARE = 1 / 16;
 /** Concurrent list reads, each with up to `listBytesMax` uncounted. Further ones are queued. */
 const READS_MAX = 32;
 

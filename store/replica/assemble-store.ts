@@ -95,6 +95,7 @@ export interface StoreLoad {
 /** A store with the controls that only its owner uses. */
 export interface AssembledStore {
   readonly store: ReplicatedStore;
+  readonly restart: Pick<RestartCatchUp, 'pending'>;
   /** Runs the store's maintenance. The owner may add jobs. */
   readonly scheduler: MaintenanceScheduler;
   /** Replicates a command that this member itself issues. */
@@ -250,6 +251,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   scheduler.add(stateJobs(state, options.maintenanceTurn));
   return {
     store,
+    restart,
     scheduler,
     submit: (body) => proposals.submit(body),
     messagesLost: (id) => proposals.messagesLost(id),

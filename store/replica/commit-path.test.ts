@@ -111,3 +111,16 @@ t.test('a client that cannot reach the leader keeps writing through a follower',
   }
   t.equal((await simulator.runUntilSettled(kv.status())).memberId, follower.memberId);
 });
+
+t.test('S6 a sole voter has applied every acknowledged write again when it opens', async (t) => {
+  const cluster = new SimReplicas('sole', 1);
+  await cluster.startAll();
+  const member = await cluster.leader();
+  for (const key of ['a', 'b', 'c']) {
+    const put = member.replica!.kv.optimisticPut(utf8(key), utf8('v'), 0 as Revision);
+    const { revision } = await cluster.simulator.runUntilSettled(put);
+    cluster.powerCut([member]);
+    await cluster.start(member);
+    t.equal(member.replica!.kv.localRevision(), revision);
+  }
+});

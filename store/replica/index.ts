@@ -9,3 +9,4 @@ export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';
 export { QUOTA_BYTES } from './join-parts';
+export { isSoleVoter } from './replica-state';

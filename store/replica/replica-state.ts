@@ -246,3 +246,9 @@ function isOf({ index, term }: SnapshotMeta, { applied }: SnapshotReceiver): boo
 function isAlone({ voters, votersOutgoing }: Configuration): boolean {
   return voters.length === 1 && votersOutgoing.length === 0;
 }
+
+/** Whether this member is the only voter, so that every entry in its log will be committed. */
+export function isSoleVoter(state: StateStore, memberId: string): boolean {
+  const { confState } = state.applied();
+  return isAlone(confState) && confState.voters.includes(memberId);
+}

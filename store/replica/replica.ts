@@ -34,7 +34,7 @@ import { openReplicaState } from './recovery/open-state';
 import { lastRebuiltMs } from './recovery/rebuild-note';
 import type { ReplicaFigures } from './replica-figures';
 import type { ReplicaOptions } from './replica-options';
-import type { ReplicaState } from './replica-state';
+import { isSoleVoter, type ReplicaState } from './replica-state';
 import { forgetStarts } from './recovery/unproven-starts';
 
 const DRAIN_TIMEOUT_MS = 1_000;
@@ -81,15 +81,22 @@ export class Replica {
       opened.parts = parts;
       // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
+      // A sole voter needs no peer to apply its log again, so no client has to see it lag (S6).
+      const replay = (): Promise<void> | undefined =>
+        isSoleVoter(state.current, config.memberId) ? parts.assembled.restart.pending : undefined;
       const listener = await options.network.listen(config.address, (link, protocol) => {
         const origin = options.originOf?.(link) ?? ANY_ORIGIN;
         if (!origin.mayBePeer && evidence.isAwaiting(state.current)) return undefined;
-        if (protocol === 'kv') return mayServe() ? parts.server.accept(link, origin) : undefined;
+        if (protocol === 'kv') {
+          return mayServe() && !replay() ? parts.server.accept(link, origin) : undefined;
+        }
         return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
       const shortage = new DiskShortage(options, wal);
       warnOfFirstFormat(options, state);
-      return new Replica(parts, options, { listener, mayServe, shortage });
+      const replica = new Replica(parts, options, { listener, mayServe, shortage });
+      await replay();
+      return replica;
     } catch (error) {
       if (opened.parts !== undefined) stopServing(opened.parts);
       await wal?.close();

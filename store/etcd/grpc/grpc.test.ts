@@ -161,7 +161,7 @@ t.test('a watch stream buffers a burst only while the member holds little else',
     return new ServerCall(stream, {}, Watch.watch, options).isCongested;
   };
   t.strictSame([1, 8, 9].map(isCongested), [false, false, true]);
-  memory.hold(16 * 2 ** 20);
+  memory.hold(32 * 2 ** 20);
   t.strictSame([1, 8, 9].map(isCongested), [false, true, true]);
   t.end();
 });
