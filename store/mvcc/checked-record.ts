@@ -146,10 +146,7 @@ export class BodyReader extends VarintReader {
   }
 
   u32(): number {
-    const at = this.offset;
-    this.offset += 4;
-    if (this.offset > this.bytes.length) throw new RangeError('Truncated record: expected a u32');
-    return new DataView(this.bytes.buffer, this.bytes.byteOffset).getUint32(at);
+    return this.u8() * 0x100_0000 + (this.u8() << 16) + (this.u8() << 8) + this.u8();
   }
 
   optionalId(): string {

@@ -18,7 +18,7 @@ export {
   removeFromStateHash,
   type CurrentRecord,
 } from './current-column';
-export { decodeHistory, putSuperseded } from './history';
+export { decodeHistory, putSuperseded, type HistoryRecord } from './history';
 export { beginJournal, decodeJournal } from './journal';
 export {
   currentBounds,

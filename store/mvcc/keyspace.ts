@@ -144,10 +144,10 @@ export function revisionOfKey(engineKey: Uint8Array): { main: Revision; sub: num
   return { main: main as Revision, sub: readU32(engineKey, 9) };
 }
 
-/** `30 esc(key) 00 01 u64(~main) u32(~sub)`. */
+/** `30 esc(key) 00 01 u64(~main) u32(~sub)`. Pooled, like {@link currentKey}. */
 export function historyKey(key: Uint8Array, main: number, sub: number): Uint8Array {
   const length = 1 + escapedLength(key) + REVISION_BYTES;
-  const engineKey = new Uint8Array(length);
+  const engineKey = Buffer.allocUnsafe(length);
   engineKey[0] = NAMESPACE.history;
   const at = writeEscaped(engineKey, 1, key);
   writeInverted(engineKey, at, main, sub);

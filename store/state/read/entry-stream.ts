@@ -1,11 +1,13 @@
 /** Walks an engine range with one pair of look-ahead, waiting only when a chunk is used up. */
 import type { EngineEntry, EngineIterator } from '../../engine';
 
-/** Decoded entries of a range, in order; entries that decode to undefined are passed over. */
+const CHUNK_SIZE = 500;
+
+/** Decoded entries of a range, in order. */
 export class EntryStream<T> {
   readonly #iterator: EngineIterator;
-  readonly #decode: (entry: EngineEntry) => T | undefined;
-  readonly #chunkSize: number;
+  readonly #decode: (entry: EngineEntry) => T;
+  #chunkSize: number;
   /** Reading ahead stops when this is used up. */
   #readAheadBytes: number;
   #chunk: readonly EngineEntry[] = [];
@@ -18,14 +20,14 @@ export class EntryStream<T> {
   constructor(options: {
     /** The stream closes it. */
     readonly iterator: EngineIterator;
-    readonly decode: (entry: EngineEntry) => T | undefined;
+    readonly decode: (entry: EngineEntry) => T;
     readonly chunkSize?: number;
     /** About how much the caller will consume. */
     readonly expectedBytes?: number | undefined;
   }) {
     this.#iterator = options.iterator;
     this.#decode = options.decode;
-    this.#chunkSize = options.chunkSize ?? 500;
+    this.#chunkSize = options.chunkSize ?? CHUNK_SIZE;
     this.#readAheadBytes =
       options.chunkSize === undefined ? (options.expectedBytes ?? Infinity) : 0;
   }
@@ -53,15 +55,12 @@ export class EntryStream<T> {
   }
 
   #fromChunk(): boolean {
-    while (this.#at < this.#chunk.length) {
-      this.#head = this.#decode(this.#chunk[this.#at++] as EngineEntry);
-      if (this.#head !== undefined) return true;
-    }
-    return false;
+    const entry = this.#chunk[this.#at++];
+    this.#head = entry && this.#decode(entry);
+    return entry !== undefined;
   }
 
   async #fetch(): Promise<void> {
-    do {
       this.#chunk = await (this.#nextChunk ?? this.#iterator.next(this.#chunkSize));
       this.#nextChunk = undefined;
       for (const { key, value } of this.#chunk) this.#readAheadBytes -= key.length + value.length;
@@ -72,6 +71,8 @@ export class EntryStream<T> {
       }
       this.#at = 0;
       this.#isAtEnd = this.#chunk.length === 0;
-    } while (!this.#isAtEnd && !this.#fromChunk());
+    // A caller that needs another chunk is passing over entries, and may pass many more.
+    if (this.#chunkSize < CHUNK_SIZE / 2) this.#chunkSize *= 2;
+    this.#fromChunk();
   }
 }

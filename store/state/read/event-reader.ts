@@ -145,7 +145,8 @@ export class EventReader {
       const finish = (): Promise<void> => this.#sweeper.finish(from);
       return { ...before(from), obstacle: { kind: 'sweep', touches, finish } };
     }
-    const end = sweep?.main ?? view.revision + 1;
+    // Each revision has an event, so no slice reaches further.
+    const end = Math.min(sweep?.main ?? view.revision + 1, from + Math.max(eventsMax, 1));
     const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
     const values = new EventValues(this.#engine, view);
     let [count, bytes, revisionBytes, nextSub] = [0, 0, 0, -1];

@@ -4,7 +4,7 @@
  * above the compact revision are kept (S31).
  */
 import type { KvEngine } from '../../engine';
-import type { KeyValue, WatchEvent } from '../../kv';
+import type { KeyValue, Revision, WatchEvent } from '../../kv';
 import {
   corrupt,
   currentKey,
@@ -15,10 +15,16 @@ import {
   type RevisionLogRecord,
 } from '../../mvcc';
 import type { PartRequest } from '../../watch';
+import { GROUP, groupSizeAfter } from './lookups';
 import type { ReadView } from './read-view';
 
-/** Values that are fetched together: few at first, and more as long as they are small. */
-const GROUP = { recordsMin: 4, recordsMax: 32, bytes: 1024 * 1024 } as const;
+/** A version that an event needs, and its pair once that is found. */
+interface Wanted {
+  readonly key: Uint8Array;
+  readonly main: Revision;
+  readonly sub: number;
+  found: KeyValue | undefined;
+}
 
 /** Fetches the values of consecutive groups of records from one view. */
 export class EventValues {
@@ -26,6 +32,8 @@ export class EventValues {
   groupSize: number = GROUP.recordsMin;
   readonly #engine: KvEngine;
   readonly #view: ReadView;
+  /** Where most puts of the last group were found, and so where the next are looked up first. */
+  #isMostlyCurrent = false;
 
   constructor(engine: KvEngine, view: ReadView) {
     this.#engine = engine;
@@ -37,76 +45,72 @@ export class EventValues {
     records: readonly RevisionLogRecord[],
     needs: PartRequest['needs'],
   ): Promise<(WatchEvent | undefined)[]> {
-    const needOf = new Map(records.map((record) => [record, needs(record.type, record.key)]));
-    const needed = records.filter((record) => needOf.get(record) !== 'nothing');
-    const events = await this.#eventsOf(needed, (record) => needOf.get(record) === 'previous');
-    let at = 0;
-    return records.map((record) => (record === needed[at] ? events[at++] : undefined));
-  }
-
-  async #eventsOf(
-    records: readonly RevisionLogRecord[],
-    needsPrevious: (record: RevisionLogRecord) => boolean,
-  ): Promise<WatchEvent[]> {
-    const previous = await this.#fromHistory(
-      records.map((record) =>
-        record.previousMain === 0 || !needsPrevious(record)
-          ? undefined
-          : historyKey(record.key, record.previousMain, record.previousSub),
-      ),
-    );
-    const present = await this.#present(records);
-    const events = records.map(({ type, key, main }, at) => ({
-      kind: type,
-      keyValue: present[at] ?? tombstone(key, main),
-      previous: previous[at],
-    }));
-    const isSmall = events.reduce((sum, event) => sum + eventSize(event), 0) < GROUP.bytes;
-    this.groupSize = isSmall ? Math.min(2 * this.groupSize, GROUP.recordsMax) : GROUP.recordsMin;
+    const puts: Wanted[] = [];
+    const replaced: Wanted[] = [];
+    const wanted = records.map((record) => {
+      const { type, key, main, sub, previousMain, previousSub } = record;
+      const need = needs(type, key);
+      if (need === 'nothing') return undefined;
+      const put: Wanted = { key, main, sub, found: undefined };
+      const previous: Wanted = { key, main: previousMain, sub: previousSub, found: undefined };
+      if (type === 'put') puts.push(put);
+      if (need === 'previous' && previousMain !== 0) replaced.push(previous);
+      return { kind: type, put, previous };
+    });
+    await this.#find(puts, replaced);
+    let largest = 1;
+    const events = wanted.map((each) => {
+      if (each === undefined) return undefined;
+      const { kind, put, previous } = each;
+      const keyValue = put.found ?? tombstone(put.key, put.main);
+      const event = { kind, keyValue, previous: previous.found };
+      largest = Math.max(largest, eventSize(event));
+      return event;
+    });
+    this.groupSize = groupSizeAfter(largest);
     return events;
   }
 
-  /** For each put, the version that it wrote. */
-  async #present(records: readonly RevisionLogRecord[]): Promise<(KeyValue | undefined)[]> {
-    const { sweeps } = this.#view;
-    const values = await this.#getMany(
-      records.map(({ type, key, main }) =>
-        type === 'put' ? sweeps.asOf(main).locate(key) : undefined,
-      ),
-    );
-    const found = records.map(({ key, main, sub }, at) => {
-      const value = values[at];
-      const current = value && decodeCurrent(this.#engine.location, currentKey(key), value);
-      const isSame = current?.keyValue.modRevision === main && current.modSub === sub;
-      return isSame ? current.keyValue : undefined;
-    });
-    const superseded = await this.#fromHistory(
-      records.map(({ type, key, main, sub }, at) =>
-        type === 'put' && found[at] === undefined ? historyKey(key, main, sub) : undefined,
-      ),
-    );
-    return found.map((keyValue, at) => keyValue ?? superseded[at]);
+  async #find(puts: readonly Wanted[], replaced: readonly Wanted[]): Promise<void> {
+    const all = [...puts, ...replaced];
+    if (all.length === 0) return;
+    const isCurrentFirst = this.#isMostlyCurrent;
+    if (!isCurrentFirst) await this.#fromHistory(all);
+    const currentCount = await this.#fromCurrent(puts.filter(isMissing));
+    if (isCurrentFirst) await this.#fromHistory(all.filter(isMissing));
+    this.#isMostlyCurrent = currentCount > puts.length / 2;
+    if (all.some(isMissing)) {
+      throw corrupt(this.#engine.location, 'a key version is missing from the history');
+    }
   }
 
-  async #fromHistory(
-    wanted: readonly (Uint8Array | undefined)[],
-  ): Promise<(KeyValue | undefined)[]> {
+  /** Returns how many it found. */
+  async #fromCurrent(versions: readonly Wanted[]): Promise<number> {
+    const { sweeps, snapshot } = this.#view;
+    const keys = versions.map(({ key, main }) => sweeps.asOf(main).locate(key));
+    const values = await this.#engine.getMany(keys, { snapshot });
+    versions.forEach((version, at) => {
+      const value = values[at];
+      const current = value && decodeCurrent(this.#engine.location, currentKey(version.key), value);
+      const isSame = current?.keyValue.modRevision === version.main && current.modSub === version.sub;
+      if (isSame) version.found = current.keyValue;
+    });
+    return versions.length - versions.filter(isMissing).length;
+  }
+
+  async #fromHistory(versions: readonly Wanted[]): Promise<void> {
     const { location } = this.#engine;
-    const values = await this.#getMany(wanted);
-    return wanted.map((key, at) => {
-      if (key === undefined) return undefined;
+    const keys = versions.map(({ key, main, sub }) => historyKey(key, main, sub));
+    const values = await this.#engine.getMany(keys, { snapshot: this.#view.snapshot });
+    versions.forEach((version, at) => {
       const value = values[at];
-      if (value === undefined) throw corrupt(location, 'a key version is missing from the history');
-      return decodeHistory(location, key, value).keyValue;
+      version.found = value && decodeHistory(location, keys[at] as Uint8Array, value).keyValue;
     });
   }
+}
 
-  async #getMany(wanted: readonly (Uint8Array | undefined)[]): Promise<(Uint8Array | undefined)[]> {
-    const keys = wanted.filter((key) => key !== undefined);
-    const values = await this.#engine.getMany(keys, { snapshot: this.#view.snapshot });
-    let at = 0;
-    return wanted.map((key) => key && values[at++]);
-  }
+function isMissing({ found }: Wanted): boolean {
+  return found === undefined;
 }
 
 /** The size of an event's key and values. */

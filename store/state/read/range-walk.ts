@@ -3,11 +3,13 @@
  * current column; an older one merges it (written at most at r) with the history (written at most
  * at r, superseded above r): a key's state at r is in exactly one of the two.
  */
+import { compareBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import { decodeCurrent, decodeHistory, historyBounds } from '../../mvcc';
+import { corrupt, decodeCurrent } from '../../mvcc';
 import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
+import { isVisibleAt, pastVersions } from './past-versions';
 import type { ReadView } from './read-view';
 
 /** What to walk over. */
@@ -44,23 +46,59 @@ export async function walkRange(
   const { range, revision, view } = walk;
   if (range.end !== undefined && Buffer.compare(range.start, range.end) >= 0) return true;
   const current = currentStream(walk);
-  const isLatest = revision === 0 || revision === view.revision;
-  const past = isLatest ? undefined : pastStream(walk);
   try {
+    if (revision !== 0 && revision !== view.revision) return await mergePast(walk, current, take);
     for (;;) {
       const wait = current.fill();
       if (wait !== undefined) await wait;
-      const waitPast = past?.fill();
-      if (waitPast !== undefined) await waitPast;
-      const source = first(current, past);
-      if (source?.head === undefined) return true;
-      if (!take(source.head)) return false;
-      source.advance();
+      if (current.head === undefined) return true;
+      if (!take(current.head)) return false;
+      current.advance();
     }
   } finally {
     await current.close();
-    await past?.close();
   }
+}
+
+/** Advances both sides together, so that neither is read far beyond the last pair taken. */
+async function mergePast(
+  walk: Walk,
+  current: EntryStream<KeyValue>,
+  take: (keyValue: KeyValue) => boolean,
+): Promise<boolean> {
+  const { engine, revision } = walk;
+  const chunks = pastVersions(walk);
+  let lastTaken: KeyValue | undefined;
+  try {
+    for (let at = 0, chunk = await chunks.next(); ;) {
+      if (!chunk.done && at === chunk.value.length) [at, chunk] = [0, await chunks.next()];
+      const wait = current.fill();
+      if (wait !== undefined) await wait;
+      const { head } = current;
+      const past = chunk.done ? undefined : chunk.value[at];
+      if (past && (head === undefined || compareBytes(past.keyValue.key, head.key) <= 0)) {
+        at += 1;
+        if (!isVisibleAt(past, revision)) continue;
+        lastTaken = past.keyValue;
+        if (!take(lastTaken)) return false;
+        continue;
+      }
+      if (head === undefined) return true;
+      current.advance();
+      if (head.modRevision <= revision) {
+        if (!take(head)) return false;
+      } else if (head.createRevision <= revision && !isSameKey(head, lastTaken)) {
+        // A seek passes a record with a damaged key without verifying it.
+        throw corrupt(engine.location, 'a key version is missing from the history');
+      }
+    }
+  } finally {
+    await chunks.return(undefined);
+  }
+}
+
+function isSameKey(pair: KeyValue, other: KeyValue | undefined): boolean {
+  return other !== undefined && compareBytes(pair.key, other.key) === 0;
 }
 
 function currentStream(walk: Walk): EntryStream<KeyValue> {
@@ -71,31 +109,6 @@ function currentStream(walk: Walk): EntryStream<KeyValue> {
     iterator: iterateCurrent(engine, view.sweeps.asOf(revision), range, options),
     expectedBytes,
     ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
-    decode: ({ key, value }) => {
-      const { keyValue } = decodeCurrent(location, key, value);
-      return revision === 0 || keyValue.modRevision <= revision ? keyValue : undefined;
-    },
+    decode: ({ key, value }) => decodeCurrent(location, key, value).keyValue,
   });
-}
-
-function pastStream({ engine, view, range, revision }: Walk): EntryStream<KeyValue> {
-  const { location } = engine;
-  return new EntryStream({
-    iterator: engine.iterate(historyBounds(range), { snapshot: view.snapshot }),
-    decode: ({ key, value }) => {
-      const { keyValue, supersededMain } = decodeHistory(location, key, value);
-      const isThere = keyValue.modRevision <= revision && supersededMain > revision;
-      return isThere ? keyValue : undefined;
-    },
-  });
-}
-
-/** The stream whose head comes first in key order. */
-function first(
-  current: EntryStream<KeyValue>,
-  past: EntryStream<KeyValue> | undefined,
-): EntryStream<KeyValue> | undefined {
-  if (past?.head === undefined) return current;
-  if (current.head === undefined) return past;
-  return Buffer.compare(current.head.key, past.head.key) < 0 ? current : past;
 }
