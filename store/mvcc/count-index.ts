@@ -2,7 +2,7 @@
  * Counts current keys per block. Block boundaries and counts are in memory, so counting a large
  * range reads only the blocks at its edges. Pure: the engine's owner reads the keys of the block
  * that {@link CountIndex.next} returns and passes them to {@link CountIndex.learn}, and apply
- * reports each created or deleted key.
+ * reports each changed key.
  *
  *   start '' ········· 'b/7' ········ 'f' ······················ 'x' ·············· end
  *   count    256             311          not known yet              901: too large
@@ -12,6 +12,9 @@
  *
  * Creating a key costs one addition. Splitting a block requires reading all its keys, so the owner
  * decides when to do it. Until then a count reads larger edges, and marks those blocks as wanted.
+ *
+ * LevelDB keeps overwritten and deleted records until it merges them, and a scan steps over each.
+ * So a hot block, one with many such records, also keeps its keys once a read has wanted them.
  */
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
@@ -23,14 +26,29 @@ const BLOCK_KEYS_MAX = 512;
 const NEW_BLOCK_KEYS = 256;
 /** Neighbours with at most this many keys in total are merged, so that empty blocks disappear. */
 const MERGED_KEYS_MAX = 128;
+/**
+ * A lookup costs about 32 steps of a scan. Halving stands in for LevelDB's merges, and bounds the
+ * keys in memory to 2 * 65,536 / 32 = 4,096.
+ */
+const HOT = { stalePerKey: 32, staleMin: 512, halfLife: 65_536, keyBytesMax: 1024 } as const;
 
 /** Keys from `start` up to the start of the next block. */
 interface Block {
   readonly start: string;
   /** Undefined until its keys were read. */
   count: number | undefined;
-  /** A count had to scan this block while it was due. */
+  /** A read had to scan this block while it was due. */
   isWanted: boolean;
+  /** How many of its records were recently overwritten or deleted. */
+  stale: number;
+  /** Its keys in order, if it is hot and they were read. */
+  ids?: string[] | undefined;
+}
+
+/** The leading keys of a range, and the rest of it, which must be scanned. */
+export interface KnownKeys {
+  readonly ids: readonly string[];
+  readonly rest: KeyRange | undefined;
 }
 
 /** How to count a range: the sum of the known blocks, and the parts that must be scanned. */
@@ -48,16 +66,17 @@ export interface DueBlock {
 /** An in-memory index of key counts, by block of the current column. */
 export class CountIndex {
   /** In key order, without gaps: the first starts below every key. */
-  readonly #blocks: Block[] = [{ start: '', count: undefined, isWanted: false }];
-  /** Blocks that were never read, or are too large. */
+  readonly #blocks: Block[] = [{ start: '', count: undefined, isWanted: false, stale: 0 }];
+  /** Blocks that were never read, are too large, or are hot and lack their keys. */
   readonly #due = new Set<Block>(this.#blocks);
+  #staleRecords = 0;
 
   /** Whether there is a block to read. */
   get isDue(): boolean {
     return this.#due.size > 0;
   }
 
-  /** Whether a count had to scan a block that is still due. */
+  /** Whether a read had to scan a block that is still due. */
   get isWanted(): boolean {
     return this.#nextDue()?.isWanted === true;
   }
@@ -77,17 +96,22 @@ export class CountIndex {
     return total;
   }
 
-  /** Records that a key was created (1) or deleted (-1). */
-  change(id: string, difference: 1 | -1): void {
+  /** Records that a key was created (1), overwritten (0) or deleted (-1). */
+  change(id: string, difference: 1 | 0 | -1): void {
     const at = this.#find(id);
     const block = this.#blocks[at] as Block;
-    if (block.count === undefined) return;
+    if (difference !== 1) this.#addStale(block);
+    if (block.count === undefined || difference === 0) return;
     block.count += difference;
     assert(block.count >= 0, 'only keys that were counted are deleted', { count: block.count });
+    const { ids } = block;
+    if (difference === -1) ids?.splice(ids.indexOf(id), 1);
+    else ids?.splice(ids.findLastIndex((each) => each < id) + 1, 0, id);
+    if (isLong(id) || !isHot(block)) block.ids = undefined;
     if (block.count > BLOCK_KEYS_MAX) {
       this.#due.add(block);
     } else if (difference === -1) {
-      this.#due.delete(block);
+      if (!block.isWanted || !isHot(block)) this.#due.delete(block);
       this.#merge(at);
       this.#merge(at - 1);
     }
@@ -101,6 +125,7 @@ export class CountIndex {
       start: (this.#blocks[first] as Block).start,
       count: undefined,
       isWanted: false,
+      stale: 0,
     };
     for (const old of this.#blocks.splice(first, last - first + 1, block)) this.#due.delete(old);
     this.#due.add(block);
@@ -121,6 +146,10 @@ export class CountIndex {
         counted += block.count;
         continue;
       }
+      if (this.#hasIds(block)) {
+        counted += idsBetween(block, from, to).length;
+        continue;
+      }
       if (this.#due.has(block)) block.isWanted = true;
       unread.push({
         start: block.start > from ? bytesOf(block.start) : start,
@@ -128,6 +157,22 @@ export class CountIndex {
       });
     }
     return { counted, unread };
+  }
+
+  /** The current keys of a range, as far as it begins with hot blocks. */
+  knownKeys(range: KeyRange): KnownKeys {
+    const [from, to] = [bytesId(range.start), range.end && bytesId(range.end)];
+    const ids: string[] = [];
+    for (let at = this.#find(from); at < this.#blocks.length; at++) {
+      const block = this.#blocks[at] as Block;
+      if (to !== undefined && block.start >= to) break;
+      if (!this.#hasIds(block)) {
+        const rest = block.start > from ? { ...range, start: bytesOf(block.start) } : range;
+        return { ids, rest };
+      }
+      ids.push(...idsBetween(block, from, to));
+    }
+    return { ids, rest: undefined };
   }
 
   /** The block to read next, if any. Blocks that a count had to scan come first. */
@@ -152,20 +197,42 @@ export class CountIndex {
     const pieces = Math.max(1, Math.round(ids.length / NEW_BLOCK_KEYS));
     const size = Math.ceil(ids.length / pieces);
     const blocks: Block[] = [];
+    const stale = ids.some(isLong) ? 0 : old.stale / pieces;
     for (let i = 0; i < pieces; i++) {
       const first = i * size;
       const pieceCount = Math.min(size, ids.length - first);
       const pieceStart = i === 0 ? start : (ids[first] as string);
-      blocks.push({ start: pieceStart, count: pieceCount, isWanted: false });
+      const block: Block = { start: pieceStart, count: pieceCount, isWanted: false, stale };
+      if (isHot(block)) block.ids = ids.slice(first, first + size);
+      blocks.push(block);
     }
     if (!isWhole) {
       const left = count === undefined ? undefined : count - ids.length;
-      const rest = { start: `${ids.at(-1) as string}\0`, count: left, isWanted: old.isWanted };
+      const { isWanted } = old;
+      const rest = { start: `${ids.at(-1) as string}\0`, count: left, isWanted, stale: 0 };
       blocks.push(rest);
       if (left === undefined || left > BLOCK_KEYS_MAX) this.#due.add(rest);
     }
     this.#due.delete(old);
     this.#blocks.splice(at, 1, ...blocks);
+  }
+
+  /** Makes a hot block due if it lacks its keys. */
+  #hasIds(block: Block): boolean {
+    if (block.ids === undefined && isHot(block)) {
+      block.isWanted = true;
+      this.#due.add(block);
+    }
+    return block.ids !== undefined;
+  }
+
+  #addStale(changed: Block): void {
+    changed.stale += 1;
+    if (++this.#staleRecords % HOT.halfLife !== 0) return;
+    for (const block of this.#blocks) {
+      block.stale /= 2;
+      if (!isHot(block)) block.ids = undefined;
+    }
   }
 
   #nextDue(): Block | undefined {
@@ -194,8 +261,23 @@ export class CountIndex {
     if (left?.count === undefined || right?.count === undefined) return;
     if (left.count + right.count > MERGED_KEYS_MAX) return;
     left.count += right.count;
+    left.stale += right.stale;
+    left.ids = right.ids && left.ids?.concat(right.ids);
+    this.#due.delete(right);
     this.#blocks.splice(at + 1, 1);
   }
+}
+
+function isHot({ stale, count = Infinity }: Block): boolean {
+  return stale >= HOT.staleMin + HOT.stalePerKey * count;
+}
+
+function isLong(id: string): boolean {
+  return id.length > HOT.keyBytesMax;
+}
+
+function idsBetween({ ids = [] }: Block, from: string, to: string | undefined): string[] {
+  return ids.filter((id) => id >= from && (to === undefined || id < to));
 }
 
 function bytesOf(id: string): Uint8Array {

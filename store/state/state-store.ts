@@ -373,7 +373,7 @@ export class StateStore {
     this.#source.advance(staged);
     for (const { id, base, record } of staged.changedKeys.values()) {
       if (base === undefined && record !== undefined) this.counter.change(id, 1);
-      else if (base !== undefined && record === undefined) this.counter.change(id, -1);
+      else if (base !== undefined) this.counter.change(id, record === undefined ? -1 : 0);
     }
     for (const sweep of outcome.sweeps) {
       mark('sweep queued');

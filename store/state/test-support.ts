@@ -104,3 +104,34 @@ export async function seeded(): Promise<Bench> {
   await bench.apply(put('a', '1'), put('b', '2'), put('a', '3'));
   return bench;
 }
+
+/** An engine that counts what it reads. */
+export class ReadCounter extends MemoryEngine {
+  /** The entries that its iterators have returned. */
+  entries = 0;
+  iterators = 0;
+  lookups = 0;
+
+  override iterate(...given: Parameters<KvEngine['iterate']>): ReturnType<KvEngine['iterate']> {
+    const iterator = super.iterate(...given);
+    this.iterators += 1;
+    return {
+      close: () => iterator.close(),
+      next: async (count) => {
+        const chunk = await iterator.next(count);
+        this.entries += chunk.length;
+        return chunk;
+      },
+    };
+  }
+
+  override getSync(...given: Parameters<KvEngine['getSync']>): ReturnType<KvEngine['getSync']> {
+    this.lookups += 1;
+    return super.getSync(...given);
+  }
+
+  override getMany(...given: Parameters<KvEngine['getMany']>): ReturnType<KvEngine['getMany']> {
+    this.lookups += given[0].length;
+    return super.getMany(...given);
+  }
+}

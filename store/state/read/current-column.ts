@@ -8,8 +8,10 @@ import {
   currentKeyOfShadow,
   decodeCurrent,
   type CurrentRecord,
+  type KnownKeys,
   type SweepQueue,
 } from '../../mvcc';
+import { iterateLookups } from './lookups';
 
 /** A key's record, from `snapshot` or else the latest state. */
 export function readCurrent(
@@ -67,5 +69,20 @@ export function iterateCurrent(
       parts.length = 0;
       await iterator?.close();
     },
+  };
+}
+
+/** Like {@link iterateCurrent}, forward and without sweeps, but looks the known keys up. */
+export function iterateKnown(
+  engine: KvEngine,
+  { ids, rest }: KnownKeys,
+  options: EngineIterateOptions & { readonly snapshot: EngineSnapshot },
+): EngineIterator {
+  const keyOf = (id: string): Uint8Array => currentKey(Buffer.from(id, 'latin1'));
+  const lookups = iterateLookups(engine, options.snapshot, ids, keyOf);
+  const scan = rest && engine.iterate(currentBounds(rest), options);
+  return {
+    next: (count) => (lookups.isAtEnd() && scan ? scan : lookups).next(count),
+    close: async () => scan?.close(),
   };
 }

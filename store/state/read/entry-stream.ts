@@ -51,6 +51,8 @@ export class EntryStream<T> {
   }
 
   async close(): Promise<void> {
+    // A read ahead must end before the caller releases its snapshot.
+    await this.#nextChunk?.catch(() => undefined);
     await this.#iterator.close();
   }
 
@@ -61,16 +63,16 @@ export class EntryStream<T> {
   }
 
   async #fetch(): Promise<void> {
-      this.#chunk = await (this.#nextChunk ?? this.#iterator.next(this.#chunkSize));
-      this.#nextChunk = undefined;
-      for (const { key, value } of this.#chunk) this.#readAheadBytes -= key.length + value.length;
-      if (this.#readAheadBytes > 0 && this.#chunk.length > 0) {
-        this.#nextChunk = this.#iterator.next(this.#chunkSize);
-        // The failure surfaces when the chunk is awaited, but the stream may be closed first.
-        this.#nextChunk.catch(() => undefined);
-      }
-      this.#at = 0;
-      this.#isAtEnd = this.#chunk.length === 0;
+    this.#chunk = await (this.#nextChunk ?? this.#iterator.next(this.#chunkSize));
+    this.#nextChunk = undefined;
+    for (const { key, value } of this.#chunk) this.#readAheadBytes -= key.length + value.length;
+    if (this.#readAheadBytes > 0 && this.#chunk.length > 0) {
+      this.#nextChunk = this.#iterator.next(this.#chunkSize);
+      // The failure surfaces when the chunk is awaited, but the stream may be closed first.
+      this.#nextChunk.catch(() => undefined);
+    }
+    this.#at = 0;
+    this.#isAtEnd = this.#chunk.length === 0;
     // A caller that needs another chunk is passing over entries, and may pass many more.
     if (this.#chunkSize < CHUNK_SIZE / 2) this.#chunkSize *= 2;
     this.#fromChunk();

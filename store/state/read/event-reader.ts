@@ -50,7 +50,8 @@ export interface EventLimits {
 }
 
 const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000, needs: () => 'previous' as const };
-const CHUNK_RECORDS = 500;
+/** Large values fill a slice within the first chunk. Four more reach `eventsMax` exactly. */
+const CHUNK = { first: 28, records: 243 } as const;
 const LARGE = { kind: 'large' } as const;
 
 /** Reads events with their previous values, concurrently with writes. */
@@ -145,18 +146,16 @@ export class EventReader {
       const finish = (): Promise<void> => this.#sweeper.finish(from);
       return { ...before(from), obstacle: { kind: 'sweep', touches, finish } };
     }
-    // Each revision has an event, so no slice reaches further.
-    const end = Math.min(sweep?.main ?? view.revision + 1, from + Math.max(eventsMax, 1));
+    const end = sweep?.main ?? view.revision + 1;
     const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
     const values = new EventValues(this.#engine, view);
-    let [count, bytes, revisionBytes, nextSub] = [0, 0, 0, -1];
+    let [count, bytes, revisionBytes, nextSub, changeCount] = [0, 0, 0, -1, 0];
     for await (const group of this.#groups(view, bounds, values)) {
       const events = await values.neededEvents(group, needs);
       for (const [at, { main, sub, head }] of group.entries()) {
-        if (sub === 0) {
-          if (count > 0 && (bytes >= bytesMax || count >= eventsMax)) return before(main);
+        if (head !== undefined) {
           changes.push({ revision: main, events: [] });
-          [revisionBytes, nextSub] = [0, 0];
+          [revisionBytes, nextSub, changeCount] = [0, 0, head.changeCount];
         }
         assert(sub === nextSub++, 'the changes of a revision are complete', { main, sub });
         count += 1;
@@ -166,9 +165,10 @@ export class EventReader {
           bytes += eventSize(event);
           revisionBytes += eventSize(event);
         }
-        const isLarge =
-          (head?.changeCount ?? 0) > this.#whole.keysMax || revisionBytes > this.#whole.bytesMax;
+        const isLarge = changeCount > this.#whole.keysMax || revisionBytes > this.#whole.bytesMax;
         if (isLarge) return main > from ? before(main) : { ...before(main), obstacle: LARGE };
+        const isFull = bytes >= bytesMax || count >= eventsMax;
+        if (isFull && nextSub === changeCount) return before(main + 1);
       }
     }
     return before(end);
@@ -180,7 +180,8 @@ export class EventReader {
     values: EventValues,
   ): AsyncGenerator<readonly RevisionLogRecord[]> {
     const { location } = this.#engine;
-    for await (const chunk of chunksOf(this.#engine.iterate(bounds, { snapshot }), CHUNK_RECORDS)) {
+    const iterator = this.#engine.iterate(bounds, { snapshot });
+    for await (const chunk of chunksOf(iterator, CHUNK.records, CHUNK.first)) {
       for (let at = 0; at < chunk.length;) {
         const group = chunk.slice(at, at + values.groupSize);
         at += group.length;

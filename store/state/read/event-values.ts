@@ -15,8 +15,10 @@ import {
   type RevisionLogRecord,
 } from '../../mvcc';
 import type { PartRequest } from '../../watch';
-import { GROUP, groupSizeAfter } from './lookups';
 import type { ReadView } from './read-view';
+
+/** Values that are fetched together: few at first, and more as long as they are small. */
+const GROUP = { recordsMin: 4, recordsMax: 32, bytes: 1024 * 1024 } as const;
 
 /** A version that an event needs, and its pair once that is found. */
 interface Wanted {
@@ -58,16 +60,17 @@ export class EventValues {
       return { kind: type, put, previous };
     });
     await this.#find(puts, replaced);
-    let largest = 1;
+    let bytes = 0;
     const events = wanted.map((each) => {
       if (each === undefined) return undefined;
       const { kind, put, previous } = each;
       const keyValue = put.found ?? tombstone(put.key, put.main);
       const event = { kind, keyValue, previous: previous.found };
-      largest = Math.max(largest, eventSize(event));
+      bytes += eventSize(event);
       return event;
     });
-    this.groupSize = groupSizeAfter(largest);
+    const isSmall = bytes < GROUP.bytes;
+    this.groupSize = isSmall ? Math.min(2 * this.groupSize, GROUP.recordsMax) : GROUP.recordsMin;
     return events;
   }
 
@@ -92,7 +95,8 @@ export class EventValues {
     versions.forEach((version, at) => {
       const value = values[at];
       const current = value && decodeCurrent(this.#engine.location, currentKey(version.key), value);
-      const isSame = current?.keyValue.modRevision === version.main && current.modSub === version.sub;
+      const isSame =
+        current?.keyValue.modRevision === version.main && current.modSub === version.sub;
       if (isSame) version.found = current.keyValue;
     });
     return versions.length - versions.filter(isMissing).length;

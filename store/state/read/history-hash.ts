@@ -3,7 +3,6 @@
  * far sweeps and compaction have come, nor on whether the records were applied, received or
  * restored. The CRC of the revision log would not do, since a restore starts it again.
  */
-import { utf8 } from '../../../base/encoding/bytes';
 import { emptyHash128, hash128 } from '../../../base/encoding/hash128';
 import type { EngineEntry, KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
@@ -64,6 +63,9 @@ function hashVersion(pair: KeyValue, endRevision: number): number {
   lanes.fill(0);
   hash128(key, lanes);
   hash128(value, lanes);
-  hash128(utf8(`${createRevision} ${modRevision} ${version} ${leaseId} ${endRevision}`), lanes);
+  hash128(
+    Buffer.from(`${createRevision} ${modRevision} ${version} ${leaseId} ${endRevision}`),
+    lanes,
+  );
   return lanes[0] as number;
 }

@@ -13,7 +13,7 @@ import type { KeyRange, Operation } from '../../kv';
 import { currentKey } from '../../mvcc';
 import { StateImport } from '../snapshot/state-import';
 import type { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, put, remove } from '../test-support';
+import { ALL, at, Bench, CLUSTER, put, ReadCounter, remove } from '../test-support';
 
 /** Keys are four digits, so that their order is that of the numbers. */
 const KEYS = 3000;
@@ -138,23 +138,6 @@ t.test('counts are correct at every revision, however complete the index is', as
   }
   for (const [what, times] of Object.entries(seen)) t.ok(times > 2, `${what} ${times} times`);
 });
-
-/** An engine that counts the entries that its iterators return. */
-class ReadCounter extends MemoryEngine {
-  entries = 0;
-
-  override iterate(...given: Parameters<MemoryEngine['iterate']>) {
-    const iterator = super.iterate(...given);
-    return {
-      close: () => iterator.close(),
-      next: async (count: number) => {
-        const chunk = await iterator.next(count);
-        this.entries += chunk.length;
-        return chunk;
-      },
-    };
-  }
-}
 
 t.test('a large count, alone or with a list, reads only the edge blocks', async (t) => {
   const engine = new ReadCounter();

@@ -7,7 +7,7 @@ import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
 import { chunksOf, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
-import type { KeyRange, Revision } from '../../kv';
+import type { KeyRange } from '../../kv';
 import {
   corrupt,
   CountIndex,
@@ -16,24 +16,20 @@ import {
   NAMESPACE,
   revisionBounds,
   type CountPlan,
+  type KnownKeys,
   type Sweep,
   type SweepQueue,
 } from '../../mvcc';
 import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
-import { walkRange } from './range-walk';
+import { walkRange, type Walk } from './range-walk';
 import type { ReadView } from './read-view';
 
 /** Keys of one slice: an apply may have to wait for about two milliseconds. */
 const SLICE_KEYS = 1024;
+/** What a count assumes for the keys that the index has not counted. */
+const EDGE_KEYS = 32;
 const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
-
-export interface CountRead {
-  readonly range: KeyRange;
-  /** 0: the latest. */
-  readonly revision: Revision;
-  readonly view: ReadView;
-}
 
 /** Counts the keys of one state. */
 export class KeyCounter {
@@ -54,7 +50,7 @@ export class KeyCounter {
     return this.#index.isDue;
   }
 
-  /** Whether a count had to scan a block that is still due. */
+  /** Whether a read had to scan a block that is still due. */
   get isWanted(): boolean {
     return this.#index.isWanted;
   }
@@ -69,8 +65,8 @@ export class KeyCounter {
     return this.#index.total;
   }
 
-  /** Records that a key was created (1) or deleted (-1), as the change becomes visible. */
-  change(id: string, difference: 1 | -1): void {
+  /** Records that a key was created (1), overwritten (0) or deleted (-1), as that becomes visible. */
+  change(id: string, difference: 1 | 0 | -1): void {
     this.#index.change(id, difference);
   }
 
@@ -87,11 +83,16 @@ export class KeyCounter {
     return this.#index.plan(range);
   }
 
+  /** Prepares a walk, with the same timing as {@link plan}. */
+  knownKeys(range: KeyRange): KnownKeys {
+    return this.#index.knownKeys(range);
+  }
+
   /** The number of keys, by a plan made for `read.view`. */
-  async count(read: CountRead, { counted, unread }: CountPlan): Promise<number> {
+  async count(read: Walk, { counted, unread }: CountPlan): Promise<number> {
     const { revision, view } = read;
     const isLatest = revision === 0 || revision === view.revision;
-    const growth = isLatest ? 0 : await this.#growth(read, counted);
+    const growth = isLatest ? 0 : await this.#growth(read, counted + EDGE_KEYS);
     if (growth === undefined) return this.#countPairs(read);
     let count = counted - growth;
     for (const range of unread) count += await this.#countCurrent(range, view);
@@ -131,9 +132,9 @@ export class KeyCounter {
   }
 
   /** Counts by scanning the range, which is cheaper for few keys with a long history since. */
-  async #countPairs(read: CountRead): Promise<number> {
+  async #countPairs(read: Walk): Promise<number> {
     let count = 0;
-    await walkRange({ engine: this.#engine, ...read }, () => {
+    await walkRange(read, () => {
       count += 1;
       return true;
     });
@@ -151,10 +152,7 @@ export class KeyCounter {
    * By how many keys the range has grown since `revision`, from the revision log; undefined if that
    * takes more than `recordsMax` records, or a sweep has yet to write some of them.
    */
-  async #growth(
-    { range, revision, view }: CountRead,
-    recordsMax: number,
-  ): Promise<number | undefined> {
+  async #growth({ range, revision, view }: Walk, recordsMax: number): Promise<number | undefined> {
     // Each revision has at least one record.
     if (view.revision - revision > recordsMax) return undefined;
     if (view.sweeps.sweeps.some(({ main }) => main > revision)) return undefined;

@@ -1,35 +1,39 @@
-/** Reads records whose keys are known, in groups that bound the memory of their values (S9). */
+/** Reads recently written records whose keys are known, in chunks of bounded size (S9). */
 import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
 import { corrupt, describeKey } from '../../mvcc';
 
-/** Sizes are unknown before a read, so the first group is small. */
-export const GROUP = { recordsMin: 4, recordsMax: 32, bytes: 1024 * 1024 } as const;
+/** A chunk takes about a millisecond. Its `leading` records are read on the engine's threads. */
+const CHUNK = { leading: 4, records: 128, bytes: 1024 * 1024 } as const;
 
-/** The size of the group that follows one whose largest record had `bytes`. */
-export function groupSizeAfter(bytes: number): number {
-  return Math.max(GROUP.recordsMin, Math.min(Math.floor(GROUP.bytes / bytes), GROUP.recordsMax));
-}
-
-/** Iterates over the records of `keys`. A missing one is corruption. */
-export function iterateLookups(
+/** Iterates over the records of `items`. A missing one is corruption. */
+export function iterateLookups<Item>(
   engine: KvEngine,
   snapshot: EngineSnapshot,
-  keys: readonly Uint8Array[],
-): EngineIterator {
-  let groupSize: number = GROUP.recordsMin;
+  items: readonly Item[],
+  keyOf: (item: Item) => Uint8Array,
+): EngineIterator & { isAtEnd(): boolean } {
   let done = 0;
+  const entryOf = (key: Uint8Array, value: Uint8Array | undefined): EngineEntry => {
+    if (value !== undefined) return { key, value };
+    throw corrupt(engine.location, `record ${describeKey(key)} is missing`);
+  };
   return {
     async next(count) {
-      const group = keys.slice(done, done + Math.min(count, groupSize));
-      done += group.length;
-      const values = await engine.getMany(group, { snapshot });
-      groupSize = groupSizeAfter(Math.max(1, ...values.map((value) => value?.length ?? 0)));
-      return group.map((key, at): EngineEntry => {
-        const value = values[at];
-        if (value !== undefined) return { key, value };
-        throw corrupt(engine.location, `record ${describeKey(key)} is missing`);
-      });
+      const end = Math.min(done + count, done + CHUNK.records, items.length);
+      const keys = items.slice(done, Math.min(done + CHUNK.leading, end)).map(keyOf);
+      const values = await engine.getMany(keys, { snapshot });
+      const entries = keys.map((key, at) => entryOf(key, values[at]));
+      done += keys.length;
+      // That gave the event loop a turn. Lookups on this thread can stop at an exact size.
+      for (let bytes = 0; done < end && bytes < CHUNK.bytes && !snapshot.isIteratorBacked;) {
+        const key = keyOf(items[done++] as Item);
+        const entry = entryOf(key, engine.getSync(key, { snapshot }));
+        entries.push(entry);
+        bytes += entry.value.length;
+      }
+      return entries;
     },
+    isAtEnd: () => done === items.length,
     close: () => Promise.resolve(),
   };
 }

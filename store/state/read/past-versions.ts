@@ -34,10 +34,10 @@ export interface PastRange {
 }
 
 /** Costs, in reads of one small record. `logMax` bounds the memory of the keys from the log. */
-const COST = { seek: 16, longRun: 32, perByte: 1 / 2048, logMax: 16_384 } as const;
+const COST = { lookup: 4, seek: 16, longRun: 32, perByte: 1 / 2048, logMax: 16_384 } as const;
 /** After so many seeks, the scan checks whether runs are still long. */
-const SEEKS_PER_RUN = 16;
-const CHUNK = { afterSeek: 2, first: 16, max: 500 } as const;
+const SEEKS_PER_RUN = 32;
+const CHUNK = { first: 16, max: 500 } as const;
 
 /** Whether a version was its key's state at `revision`. */
 export function isVisibleAt(record: HistoryRecord, revision: Revision): boolean {
@@ -68,7 +68,7 @@ export async function* pastVersions(read: PastRange): AsyncGenerator<readonly Hi
     await scan.close();
   }
   const keys = log.keys.filter((key) => compareBytes(key, scan.position) > 0).sort(compareBytes);
-  for await (const chunk of chunksOf(iterateLookups(engine, view.snapshot, keys))) {
+  for await (const chunk of chunksOf(iterateLookups(engine, view.snapshot, keys, (key) => key))) {
     yield chunk.map(({ key, value }) => decodeHistory(engine.location, key, value));
   }
 }
@@ -90,7 +90,8 @@ async function readLog(read: PastRange, budget: number): Promise<LogResult> {
       if (head !== undefined) revisionsLeft -= 1;
       changesLeft += changeCount - 1;
       cost += changeCount + key.length * COST.perByte;
-      if (cost > budget) return { cost: cost + (cost / (change.main - revision)) * revisionsLeft };
+      const expected = cost + (cost / (change.main - revision)) * revisionsLeft;
+      if (expected > budget) return { cost: expected };
       if (previousMain !== 0 && previousMain <= revision && isInRange(key, range)) {
         keys.push(historyKey(key, previousMain, previousSub));
       }
@@ -101,7 +102,7 @@ async function readLog(read: PastRange, budget: number): Promise<LogResult> {
 }
 
 class HistoryScan {
-  /** The cost so far, beyond that of the visible versions. */
+  /** The cost so far, beyond that of looking up the visible versions. */
   waste = 0;
   /** The engine key up to which all visible versions were returned. */
   position: Uint8Array;
@@ -126,21 +127,24 @@ class HistoryScan {
     this.#iterator ??= engine.iterate({ start: this.position, end: this.#end }, { snapshot });
     const chunk = await this.#iterator.next(this.#chunkSize);
     const records: HistoryRecord[] = [];
+    let [keyCount, hasLongRun] = [0, false];
     for (const { key, value } of chunk) {
       const record = decodeHistory(engine.location, key, value);
       if (this.#lastKey && compareBytes(this.#lastKey, record.keyValue.key) !== 0) {
         this.#run = this.#seeksLeft = 0;
+        keyCount += 1;
       }
-      const cost = 1 + value.length * COST.perByte;
       const isVisible = isVisibleAt(record, revision);
-      if (!isVisible) this.waste += cost;
-      if (!isVisible) this.#run += cost;
+      const waste = isVisible ? 0 : 1 + value.length * COST.perByte;
+      this.waste += isVisible ? -COST.lookup : waste;
+      this.#run += waste;
+      hasLongRun ||= this.#run >= COST.longRun;
       if (isVisible || key === chunk.at(-1)?.key) records.push(record);
       this.#lastKey = record.keyValue.key;
       this.position = key;
     }
-    this.#chunkSize = Math.min(4 * this.#chunkSize, CHUNK.max);
-    if (this.#run >= COST.longRun) this.#seeksLeft = SEEKS_PER_RUN;
+    this.#chunkSize = Math.min(CHUNK.first + keyCount * COST.longRun, CHUNK.max);
+    if (hasLongRun) this.#seeksLeft = SEEKS_PER_RUN;
     const last = records.at(-1);
     if (last !== undefined && this.#seeksLeft > 0) await this.#seekPast(last);
     return records;
@@ -154,11 +158,13 @@ class HistoryScan {
   /** Uses a new iterator: LevelDB's own seek would skip tombstones on this thread. */
   #seekPast({ keyValue: { key, modRevision } }: HistoryRecord): Promise<void> {
     const { revision } = this.#read;
+    const isTooNew = modRevision > revision;
     // Newer versions sort first, and none has revision 0 or the highest sub.
-    this.position = historyKey(key, modRevision > revision ? revision : 0, 0xffff_ffff);
+    this.position = historyKey(key, isTooNew ? revision : 0, 0xffff_ffff);
     this.waste += COST.seek;
     this.#seeksLeft -= 1;
-    this.#chunkSize = CHUNK.afterSeek;
+    // A second record shows whether the next key has a run at all.
+    this.#chunkSize = isTooNew ? 1 : 2;
     this.#lastKey = undefined;
     this.#run = 0;
     return this.close();

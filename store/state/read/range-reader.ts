@@ -25,7 +25,7 @@ import {
 } from '../../mvcc';
 import { fetchCurrent, readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
-import { canReverse, walkRange } from './range-walk';
+import { canReverse, walkRange, type Walk } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
 
 export interface RangeRead extends WantedPairs {
@@ -91,7 +91,7 @@ export class RangeReader {
     try {
       check(revision, view);
       const plan = withCount ? this.#counter.plan(range) : undefined;
-      const walk = { engine: this.#engine, view, range, revision };
+      const walk = this.#walkOf(view, range, revision);
       // A walk from the end needs no sorting, and so can stop at the limit.
       const reverse = isReversal(read.selection) && canReverse(walk);
       const wanted: WantedPairs = reverse
@@ -132,7 +132,7 @@ export class RangeReader {
     const view = this.#views.acquire();
     try {
       check(revision, view);
-      return await walkRange({ engine: this.#engine, view, range, revision }, take);
+      return await walkRange(this.#walkOf(view, range, revision), take);
     } finally {
       view.release();
     }
@@ -144,11 +144,15 @@ export class RangeReader {
     try {
       check(revision, view);
       const plan = this.#counter.plan(range);
-      const count = await this.#counter.count({ range, revision, view }, plan);
+      const count = await this.#counter.count(this.#walkOf(view, range, revision), plan);
       return { revision: view.revision, count };
     } finally {
       view.release();
     }
+  }
+
+  #walkOf(view: ReadView, range: KeyRange, revision: Revision): Walk {
+    return { engine: this.#engine, view, range, revision, known: this.#counter.knownKeys(range) };
   }
 
   /** The key's newest version of at most `revision`, if it was still there at `revision`. */

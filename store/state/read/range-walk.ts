@@ -6,8 +6,8 @@
 import { compareBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import { corrupt, decodeCurrent } from '../../mvcc';
-import { iterateCurrent } from './current-column';
+import { corrupt, decodeCurrent, type KnownKeys } from '../../mvcc';
+import { iterateCurrent, iterateKnown } from './current-column';
 import { EntryStream } from './entry-stream';
 import { isVisibleAt, pastVersions } from './past-versions';
 import type { ReadView } from './read-view';
@@ -19,6 +19,8 @@ export interface Walk {
   readonly range: KeyRange;
   /** 0: the latest. */
   readonly revision: Revision;
+  /** As of `view`. */
+  readonly known: KnownKeys;
   /** The number of pairs that the result needs, if known. */
   readonly chunkSize?: number | undefined;
   /** The size at which the caller will stop, if known; nothing is read ahead beyond it. */
@@ -105,8 +107,11 @@ function currentStream(walk: Walk): EntryStream<KeyValue> {
   const { engine, view, range, revision, chunkSize, expectedBytes, reverse = false } = walk;
   const { location } = engine;
   const options = { snapshot: view.snapshot, expectsTextKeys: true, reverse };
+  const mustScan = reverse || view.sweeps.sweeps.length > 0 || walk.known.rest === range;
   return new EntryStream({
-    iterator: iterateCurrent(engine, view.sweeps.asOf(revision), range, options),
+    iterator: mustScan
+      ? iterateCurrent(engine, view.sweeps.asOf(revision), range, options)
+      : iterateKnown(engine, walk.known, options),
     expectedBytes,
     ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
     decode: ({ key, value }) => decodeCurrent(location, key, value).keyValue,
