@@ -276,8 +276,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/state-store.ts',
-        old: `this.counter.change(id, -1);`,
-        new: `this.counter.change(id, 1);`,
+        old: `this.counter.change(id, record === undefined ? -1 : 0);`,
+        new: `this.counter.change(id, 0);`,
       },
     ],
     killers: [COUNTS],

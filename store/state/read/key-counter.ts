@@ -65,7 +65,7 @@ export class KeyCounter {
     return this.#index.total;
   }
 
-  /** Records that a key was created (1), overwritten (0) or deleted (-1), as that becomes visible. */
+  /** Records that a key was created (1), overwritten (0) or deleted (-1), once visible. */
   change(id: string, difference: 1 | 0 | -1): void {
     this.#index.change(id, difference);
   }
