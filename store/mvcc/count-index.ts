@@ -41,7 +41,7 @@ interface Block {
   isWanted: boolean;
   /** How many of its records were recently overwritten or deleted. */
   stale: number;
-  /** Its keys in order, if it is hot and they were read. */
+  /** The block's keys in order, if it is hot and they were read. */
   ids?: string[] | undefined;
 }
 
