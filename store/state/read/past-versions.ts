@@ -9,11 +9,12 @@
  * Neither cost is known in advance. So the scan runs until it has wasted as much as the log is
  * expected to cost, which for a recent revision is at once.
  */
-import { compareBytes } from '../../../base/encoding/bytes';
+import { compareBytes, equalBytes } from '../../../base/encoding/bytes';
 import { chunksOf, type EngineIterator, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import {
+  corrupt,
   decodeHistory,
   decodeRevisionLog,
   historyBounds,
@@ -67,7 +68,9 @@ export async function* pastVersions(read: PastRange): AsyncGenerator<readonly Hi
   } finally {
     await scan.close();
   }
-  const keys = log.keys.filter((key) => compareBytes(key, scan.position) > 0).sort(compareBytes);
+  const keys = log.keys.filter((key) => compareBytes(key, scan.position) > 0);
+  // Compares natively, since long keys can share most of their bytes.
+  keys.sort((a, b) => Buffer.compare(a, b));
   for await (const chunk of chunksOf(iterateLookups(engine, view.snapshot, keys, (key) => key))) {
     yield chunk.map(({ key, value }) => decodeHistory(engine.location, key, value));
   }
@@ -114,6 +117,8 @@ class HistoryScan {
   /** The cost of the versions of `#lastKey` since the last seek. */
   #run = 0;
   #seeksLeft = 0;
+  /** The key whose visible version the last seek must find, if it is known to have one. */
+  #sought: Uint8Array | undefined;
 
   constructor(read: PastRange) {
     this.#read = read;
@@ -143,6 +148,7 @@ class HistoryScan {
       this.#lastKey = record.keyValue.key;
       this.position = key;
     }
+    this.#checkSeek(records[0]);
     this.#chunkSize = Math.min(CHUNK.first + keyCount * COST.longRun, CHUNK.max);
     if (hasLongRun) this.#seeksLeft = SEEKS_PER_RUN;
     const last = records.at(-1);
@@ -155,10 +161,21 @@ class HistoryScan {
     this.#iterator = undefined;
   }
 
+  /** A seek passes a record with a damaged key without verifying it (S7). */
+  #checkSeek(found: HistoryRecord | undefined): void {
+    const { engine, revision } = this.#read;
+    if (this.#sought === undefined) return;
+    if (!found || !isVisibleAt(found, revision) || !equalBytes(found.keyValue.key, this.#sought)) {
+      throw corrupt(engine.location, 'a key version is missing from the history');
+    }
+    this.#sought = undefined;
+  }
+
   /** Uses a new iterator: LevelDB's own seek would skip tombstones on this thread. */
-  #seekPast({ keyValue: { key, modRevision } }: HistoryRecord): Promise<void> {
+  #seekPast({ keyValue: { key, createRevision, modRevision } }: HistoryRecord): Promise<void> {
     const { revision } = this.#read;
     const isTooNew = modRevision > revision;
+    if (isTooNew && createRevision <= revision) this.#sought = key;
     // Newer versions sort first, and none has revision 0 or the highest sub.
     this.position = historyKey(key, isTooNew ? revision : 0, 0xffff_ffff);
     this.waste += COST.seek;

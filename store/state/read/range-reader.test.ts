@@ -220,3 +220,13 @@ t.test('a lost record never shortens a list at an older revision (S7)', async (t
     await t.rejects(store.events.read(at(main)), CORRUPT);
   }
 });
+
+t.test('a seek does not hide the damaged version of a key that was deleted since', async (t) => {
+  const { engine, bench, store } = await counted(times(400, () => putAll(3)));
+  const keyAt = (main: number): Uint8Array => historyKey(utf8(keyOf(1)), main, 1);
+  // One flipped bit in the revision moves the record to where the scan does not read.
+  engine.corrupt(keyAt(11), engine.getSync(keyAt(10)));
+  engine.corrupt(keyAt(10), undefined);
+  await bench.apply(remove(keyOf(1)));
+  await t.rejects(store.ranges.list(ALL, { revision: at(10) }), CORRUPT);
+});
