@@ -1,5 +1,8 @@
 /** Waiting that an `AbortSignal` ends. */
 
+/** Each signal gets one listener: Node scans all of a signal's listeners to add or remove one. */
+const listenersOf = new WeakMap<AbortSignal, { all: Set<() => void>; notifyAll: () => void }>();
+
 /** Settles as `promise` does, or rejects with the reason of `signal` if that aborts first. */
 export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
@@ -20,7 +23,19 @@ export function onAbort(
   listener: (reason: unknown) => void,
 ): () => void {
   const notify = (): void => listener(signal?.reason);
-  if (signal?.aborted === true) notify();
-  else signal?.addEventListener('abort', notify, { once: true });
-  return () => signal?.removeEventListener('abort', notify);
+  if (signal === undefined || signal.aborted) {
+    if (signal !== undefined) notify();
+    return () => undefined;
+  }
+  const shared = listenersOf.get(signal) ?? {
+    all: new Set<() => void>(),
+    notifyAll: (): void => shared.all.forEach((each) => each()),
+  };
+  listenersOf.set(signal, shared);
+  const { all, notifyAll } = shared;
+  if (all.size === 0) signal.addEventListener('abort', notifyAll, { once: true });
+  all.add(notify);
+  return () => {
+    if (all.delete(notify) && all.size === 0) signal.removeEventListener('abort', notifyAll);
+  };
 }

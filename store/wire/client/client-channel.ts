@@ -80,7 +80,7 @@ export class ClientChannel {
         this.requests.sweepLater();
         return time.monotonicMs() + timeoutMs;
       },
-      onStarted: () => this.requests.sendWaiting(),
+      onStarted: () => this.requests.sendHeld(),
     });
     this.requests = new ClientRequests({
       ...common,

@@ -55,6 +55,8 @@ export class ClientRequests {
   /** In the order of their ids. */
   readonly #sent = new Map<number, PendingRequest>();
   readonly #waiting = new Set<PendingRequest>();
+  /** Writes that were made to wait for the start of a watch. Some may have ended since. */
+  readonly #held = new Set<PendingRequest>();
   /** Writes that are not admitted yet, oldest first. */
   readonly #queued = new Set<PendingRequest>();
   readonly #admission: Admission<PendingRequest>;
@@ -128,12 +130,22 @@ export class ClientRequests {
     });
   }
 
-  /** A connection, a session or a watch is ready: sends what waits for one. */
+  /** A connection or a session is ready: sends what waits for one. */
   sendWaiting(): void {
     if (this.#waiting.size === 0) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
+    this.#held.clear();
     for (const pending of waiting) this.#send(pending);
+  }
+
+  /** A watch has started: sends the writes that waited for it, and for no later one. */
+  sendHeld(): void {
+    for (const pending of this.#held) {
+      if (!this.#host.watches.haveStarted(pending.start.watchesBefore)) return;
+      this.#held.delete(pending);
+      if (this.#waiting.delete(pending)) this.#send(pending);
+    }
   }
 
   /** Handles a response. One for a request that has already ended is dropped. */
@@ -247,6 +259,7 @@ export class ClientRequests {
       return;
     }
     const id = this.#host.nextId();
+    pending.id = id;
     pending.connection = connection;
     pending.isSent = false;
     this.#sent.set(id, pending);
@@ -270,6 +283,7 @@ export class ClientRequests {
     if (session === 'unsupported') return true;
     // A watch that moved to another replica before it knew its start could miss this write.
     const isHeld = !this.#host.watches.haveStarted(pending.start.watchesBefore);
+    if (isHeld) this.#held.add(pending);
     if (session === 'opening' || isHeld) return false;
     pending.identify(session);
     return true;
@@ -356,7 +370,7 @@ export class ClientRequests {
     // Its response will be ignored.
     this.#served(pending);
     this.#waiting.delete(pending);
-    for (const [id, each] of this.#sent) if (each === pending) this.#sent.delete(id);
+    this.#sent.delete(pending.id);
     pending.abort(reason);
   }
 }

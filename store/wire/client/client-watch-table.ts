@@ -2,6 +2,7 @@
  * A client's watches, which follow the current connection. One message can request progress for any
  * number of them, and responses name the watches as they become up to date.
  */
+import { onAbort } from '../../../base/async/abortable';
 import { storeError, type StoreError } from '../../errors';
 import type { KeyRange, KvWatch, Revision, WatchOptions } from '../../kv';
 import type { ClientConnection } from './client-connection';
@@ -103,8 +104,7 @@ export class WatchTable implements WatchClient {
     }
     if (signal !== undefined) {
       const close = (): void => watch.close();
-      signal.addEventListener('abort', close, { once: true });
-      this.#unlisten.set(watch, () => signal.removeEventListener('abort', close));
+      this.#unlisten.set(watch, onAbort(signal, close));
     }
     this.#watches.add(watch);
     if (startRevision === 0) this.#unstarted.set(watch, this.#opened);

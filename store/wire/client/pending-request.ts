@@ -3,6 +3,7 @@
  * been applied is *in doubt*. It is repeated only under its write id, and if it then fails for
  * any reason but its own recorded result, its outcome is unknown.
  */
+import { onAbort } from '../../../base/async/abortable';
 import type { Ticket } from '../../../base/async/admission/admission';
 import type { Clock } from '../../../base/ports/clock';
 import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
@@ -72,6 +73,8 @@ export class PendingRequest {
   readonly start: RequestStart;
   /** Where its current attempt went. */
   connection: ClientConnection | undefined;
+  /** The id of its latest attempt. */
+  id = 0;
   /** The frame of its current attempt has left. */
   isSent = false;
   /** What the last attempt failed with. */
@@ -109,10 +112,9 @@ export class PendingRequest {
     return isUnidentified && this.#sessions < SESSIONS_PER_WRITE_MAX;
   }
 
-  /** Calls `onAbort` if `signal` aborts before the request ends. */
-  listenTo(signal: AbortSignal, onAbort: () => void): void {
-    signal.addEventListener('abort', onAbort, { once: true });
-    this.#stopListening = () => signal.removeEventListener('abort', onAbort);
+  /** Calls `listener` if `signal` aborts before the request ends. */
+  listenTo(signal: AbortSignal, listener: () => void): void {
+    this.#stopListening = onAbort(signal, listener);
   }
 
   /** Makes it the next write of `session`. */
