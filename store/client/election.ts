@@ -5,7 +5,7 @@ import { onAbort } from '../../base/async/abortable';
 import { delay } from '../../base/ports/clock';
 import { childSignal } from '../../base/async/child-signal';
 import type { KeyValue } from '../kv';
-import { firstEntry, observeFirst, setValue } from '../lock';
+import { firstEntry, observeFirst, setValue, withoutNested } from '../lock';
 import { maybeKeyValueOf } from './buffers';
 import { toBytes, type BytesInput } from './keys';
 import {
@@ -52,7 +52,8 @@ export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal
     },
     leader: async (options) =>
       maybeKeyValueOf(
-        (await firstEntry(host.kv.withSignal(soleSignalOf('leader', options)), name)).first,
+        (await firstEntry(withoutNested(host.kv.withSignal(soleSignalOf('leader', options))), name))
+          .first,
       ),
     observe: (options = {}) => {
       const { signal } = readExactFields('observe', options, { signal: SIGNAL });
@@ -93,7 +94,7 @@ async function* observe(
   try {
     while (!signal.aborted) {
       try {
-        for await (const { first } of observeFirst(kv, name, signal)) {
+        for await (const { first } of observeFirst(withoutNested(kv), name, signal)) {
           const revision = first?.modRevision ?? 0;
           if (revision !== yielded) yield maybeKeyValueOf(first);
           yielded = revision;

@@ -57,6 +57,7 @@ type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
 interface Section {
   readonly lease: RenewedLease;
   readonly key: Uint8Array | undefined;
+  readonly finished: Promise<void>;
   /** This client has deleted the lock's key, or revoked its lease. */
   isGivenUp: boolean;
 }
@@ -67,8 +68,8 @@ export class Leases {
   readonly #clock: Clock;
   /** Renewed, or with a revocation in flight. */
   readonly #open = new Set<RenewedLease>();
-  /** Each with a promise of its end. */
-  readonly #running = new Map<Section, Promise<void>>();
+  /** By the id of their lease. */
+  readonly #running = new Map<string, Section>();
   #closedBy: StoreError | undefined;
   #isJustClosed = false;
 
@@ -95,22 +96,28 @@ export class Leases {
   async hold<T>(lease: RenewedLease, work: () => T, key?: Uint8Array): Promise<Awaited<T>> {
     lease.signal.throwIfAborted();
     const { promise: finished, resolve: finish } = deferred();
-    const section = { lease, key, isGivenUp: false };
-    this.#running.set(section, finished);
+    const section = { lease, key, finished, isGivenUp: false };
+    this.#running.set(lease.leaseId, section);
     try {
       const result = await work();
       if (!this.#isOwnAct(section)) lease.throwIfLost();
       return result;
     } finally {
-      this.#running.delete(section);
+      this.#running.delete(lease.leaseId);
       finish();
     }
   }
 
-  /** Passes on a write of this client, and notes the held locks that its result `ends`. */
-  ending<R>(write: Promise<R>, ends: (result: R, section: Section) => boolean): Promise<R> {
+  /** Passes on a write, and notes the held locks that its result `ends`: of `leaseIds`, or any. */
+  ending<R>(
+    write: Promise<R>,
+    leaseIds: readonly string[] | undefined,
+    ends: (result: R, section: Section) => boolean,
+  ): Promise<R> {
     if (this.#running.size === 0) return write;
-    const held = [...this.#running.keys()].filter(({ lease }) => !lease.kept.aborted);
+    const sections =
+      leaseIds?.flatMap((id) => this.#running.get(id) ?? []) ?? this.#running.values();
+    const held = [...sections].filter(({ lease }) => !lease.kept.aborted);
     return write.then((result) => {
       for (const section of held) section.isGivenUp ||= ends(result, section);
       return result;
@@ -135,7 +142,9 @@ export class Leases {
     for (const lease of this.#open) lease.notify(reason);
     if (this.#running.size > 0) {
       const finished = new AbortController();
-      void Promise.all(this.#running.values()).then(() => finished.abort());
+      void Promise.all([...this.#running.values()].map((each) => each.finished)).then(() =>
+        finished.abort(),
+      );
       await delay(this.#clock, CALLBACKS_MS, finished.signal);
     }
     this.close(reason);

@@ -9,15 +9,15 @@ import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { delay, type Clock } from '../../base/ports/clock';
 import { storeError, type StoreError } from '../errors';
 import { asRange, isInRange } from '../key-range';
-import type { Compare, Revision, Txn, TxnResult } from '../kv';
+import type { Compare, Operation, Revision, Txn, TxnResult } from '../kv';
 import {
   awaitRemoval,
-  awaitTurn,
   enqueue,
   fenceOf,
-  firstEntry,
   isQueued,
+  leaseIdOf,
   type QueueEntry,
+  type Waiters,
 } from '../lock';
 import type { AbortableKvClient } from '../wire';
 import { asBuffer } from './buffers';
@@ -71,6 +71,7 @@ export interface LockHost {
   readonly kv: AbortableKvClient;
   readonly clock: Clock;
   readonly leases: Leases;
+  readonly waiters: Waiters;
   readonly lockTracker?: LockTracker | undefined;
 }
 
@@ -107,10 +108,10 @@ export function acquire(host: LockHost, request: LockRequest): Promise<Claim> {
 
 /** Takes the lock if no other client holds it or waits for it. */
 export async function tryAcquire(host: LockHost, request: LockRequest): Promise<Claim | undefined> {
-  const { claim, isFirst } = await enter(host, request, async (claim) => {
-    const { first } = await firstEntry(host.kv, request.name);
-    return { claim, isFirst: first?.leaseId === claim.lease.leaseId };
-  });
+  const { claim, isFirst } = await enter(host, request, async (claim) => ({
+    claim,
+    isFirst: await host.waiters.isFirst(request.name, claim.entry),
+  }));
   if (isFirst) return claim;
   await claim.lease[Symbol.asyncDispose]();
   return undefined;
@@ -131,6 +132,14 @@ export function ownershipOf({ entry, lease }: Claim): Ownership {
 /** Turns a claim that is first in the queue into a `Lock`. */
 export function lockOf(claim: Claim): Lock {
   return { ...ownershipOf(claim), release: () => claim.lease.revoke() };
+}
+
+/** The leases whose locks operations could delete. Undefined for any, if one deletes a range. */
+export function leasesAtRisk(operations: readonly Operation[]): string[] | undefined {
+  const ranges = operations.flatMap((each) => (each.kind === 'deleteRange' ? [each.range] : []));
+  return ranges.every((each) => 'key' in each)
+    ? ranges.map(({ key }) => leaseIdOf(key))
+    : undefined;
 }
 
 /** Whether the branch of a transaction that ran has deleted keys of a range with this key. */
@@ -184,9 +193,13 @@ export function watchClaim({ kv, clock }: LockHost, { entry, lease }: Claim): vo
 }
 
 /** Resolves when the claim holds the lock: the queue `name` has no older entry. */
-export async function awaitGrant({ kv }: LockHost, name: Uint8Array, claim: Claim): Promise<Claim> {
+export async function awaitGrant(
+  { kv, waiters }: LockHost,
+  name: Uint8Array,
+  claim: Claim,
+): Promise<Claim> {
   const { entry, lease } = claim;
-  await awaitTurn(kv, name, entry, lease.signal);
+  await waiters.awaitTurn(name, entry, lease.signal);
   if (await isQueued(kv, entry)) return claim;
   throw deleted(entry);
 }

@@ -29,6 +29,7 @@ import type {
   TxnResult,
   WatchOptions,
 } from '../kv';
+import { leaseIdOf, Waiters, withoutNested } from '../lock';
 import type { AbortableKvClient, KvClient } from '../wire';
 import { keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
 import { CLOSE_STEPS, type CloseSteps } from './close-steps';
@@ -46,6 +47,7 @@ import { Leases, type Lease, type LockTracker } from './lease';
 import {
   acquire,
   hasDeleted,
+  leasesAtRisk,
   lockOf,
   toLockRequest,
   toName,
@@ -74,7 +76,7 @@ import {
 } from './options';
 import { iterateRange } from './pages';
 import { toCount, toGet, toIterate, toList, toWatch } from './reads';
-import { toPut, toTxn, type TxnInput } from './txn';
+import { operationsOf, toPut, toTxn, type TxnInput } from './txn';
 import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
 import { Transactions } from './values/transactions';
 import type { TransactionOptions, ValuesOptions } from './values/contract';
@@ -107,7 +109,8 @@ export class StoreClient extends MemberCalls implements KvClient {
     super(kv, cluster);
     allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
-    this.#host = { kv, clock, leases: new Leases(kv, clock), lockTracker };
+    const waiters = new Waiters(withoutNested(kv));
+    this.#host = { kv, clock, leases: new Leases(kv, clock), waiters, lockTracker };
     this.locks = webLocksOf(this.#host);
     const transactions = new Transactions(kv, clock);
     this.#values = { kv, clock, closing: this.#closing.signal, transactions };
@@ -184,8 +187,10 @@ export class StoreClient extends MemberCalls implements KvClient {
     expectedModRevision: number | undefined,
     options: RequestOptions & { readonly leaseId?: string } = {},
   ): Promise<OptimisticResult<Buffer>> {
+    const bytes = toBytes('optimisticPut', 'key', key);
+    this.#values.transactions.noteWrite(bytes);
     const result = await this.#kvFor(options).optimisticPut(
-      toBytes('optimisticPut', 'key', key),
+      bytes,
       toBytes('optimisticPut', 'value', value),
       toExpectedRevision('optimisticPut', expectedModRevision),
       readFields<{ leaseId?: string }>('optimisticPut', options, LEASE_RULES, [], ['signal']),
@@ -203,6 +208,7 @@ export class StoreClient extends MemberCalls implements KvClient {
     const bytes = toBytes('optimisticDelete', 'key', key);
     const result = await this.#host.leases.ending(
       kv.optimisticDelete(bytes, toExpectedRevision('optimisticDelete', expectedModRevision)),
+      [leaseIdOf(bytes)],
       ({ succeeded }, lock) => succeeded && lock.key !== undefined && equalBytes(lock.key, bytes),
     );
     return optimisticResultOf(result);
@@ -288,7 +294,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   ): Promise<{ readonly revision: Revision }> {
     checkArgument('revokeLease', 'leaseId', leaseId, ID);
     const revoked = this.#only('revokeLease', options).revokeLease(leaseId);
-    return this.#host.leases.ending(revoked, (_, { lease }) => lease.leaseId === leaseId);
+    return this.#host.leases.ending(revoked, [leaseId], () => true);
   }
 
   /** The time that a lease has left, and optionally its keys. */
@@ -369,7 +375,12 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   #txn(kv: KvClient, txn: Txn): Promise<TxnResult> {
-    return this.#host.leases.ending(kv.txn(txn), (result, { key }) => hasDeleted(txn, result, key));
+    const operations = operationsOf(txn);
+    for (const each of operations)
+      if (each.kind === 'put') this.#values.transactions.noteWrite(each.key);
+    return this.#host.leases.ending(kv.txn(txn), leasesAtRisk(operations), (result, { key }) =>
+      hasDeleted(txn, result, key),
+    );
   }
 }
 

@@ -259,3 +259,10 @@ function targetOf(path: string, { key, prefix, range }: Fields): unknown {
   }
   return key ?? { prefix };
 }
+
+/** The operations of all branches, at any depth. */
+export function operationsOf({ success, failure }: Txn): Operation[] {
+  return [...success, ...failure].flatMap((each) =>
+    each.kind === 'txn' ? operationsOf(each.txn) : each,
+  );
+}

@@ -19,6 +19,7 @@ import {
   blockersOf,
   enqueueWebLock,
   snapshotOf,
+  Waiters,
   WEB_LOCKS_RANGE,
   type WebLockMode,
   type WebLockSnapshot,
@@ -95,7 +96,8 @@ const RULES: Record<keyof WebLockOptions, Rule> = {
 
 /** Implements {@link WebLocks}. */
 export function webLocksOf(host: LockHost): WebLocks {
-  const requests = new WebLockRequests(host);
+  // The queue of a Web Lock includes its nested keys.
+  const requests = new WebLockRequests({ ...host, waiters: new Waiters(host.kv) });
   return {
     request: async (name: unknown, ...rest: unknown[]) => {
       const [options, callback] = rest.length < 2 ? [{}, rest[0]] : rest;

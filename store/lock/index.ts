@@ -7,11 +7,14 @@ export {
   enqueue,
   fenceOf,
   isQueued,
+  leaseIdOf,
   queueRange,
   setValue,
   type QueueEntry,
   type QueueStore,
 } from './queue';
+export { Waiters } from './waiters';
+export { withoutNested } from './without-nested';
 export {
   blockersOf,
   enqueueWebLock,

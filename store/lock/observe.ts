@@ -3,6 +3,9 @@ import { asRange } from '../key-range';
 import type { KeyValue, Revision } from '../kv';
 import { awaitChange, eventsAfter, queueRange, type QueueStore } from './queue';
 
+/** The order of a queue. */
+export const OLDEST_FIRST = { sortBy: 'createRevision', order: 'ascending' } as const;
+
 /** The oldest entry at `revision`; undefined if the queue is empty. */
 export interface FirstEntry {
   readonly revision: Revision;
@@ -15,8 +18,7 @@ export async function firstEntry(
   name: Uint8Array,
   options: { readonly signal?: AbortSignal } = {},
 ): Promise<FirstEntry> {
-  const selection = { sortBy: 'createRevision', order: 'ascending' } as const;
-  const read = { ...options, limit: 1, selection };
+  const read = { ...options, limit: 1, selection: OLDEST_FIRST };
   const { revision, keyValues } = await store.list(queueRange(name), read);
   return { revision, first: keyValues[0] };
 }

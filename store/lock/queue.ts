@@ -48,6 +48,12 @@ export function entryKey(name: Uint8Array, leaseId: string): Uint8Array {
   return concatBytes(name, utf8(`/${leaseId.replace(/^0+/, '')}`));
 }
 
+/** The lease that a key names, if it is the key of an entry. */
+export function leaseIdOf(key: Uint8Array): string {
+  const text = Buffer.from(key).toString();
+  return text.slice(text.lastIndexOf('/') + 1).padStart(16, '0');
+}
+
 /** A comparison that holds as long as the entry exists. */
 export function fenceOf({ key, createRevision: number }: QueueEntry): Compare {
   return { range: { key }, operator: 'equal', target: 'createRevision', number };

@@ -49,6 +49,7 @@ export const EXPIRY_RULES = {
     accepts: (value) => typeof value === 'number' && value > 0 && value <= TTL_SECONDS_MAX,
   },
   leaseId: ID,
+  keepTtl: BOOLEAN,
 } satisfies Record<string, Rule>;
 
 export const SET_RULES = { ...EXPIRY_RULES, ...TRANSACTION_RULES };
@@ -67,16 +68,15 @@ export const QUERY_RULES = {
   ...REQUEST_RULES,
 };
 
-/** Checks the options of a write. Returns its expiry, if it names one. */
+/** Checks the options of a write, and returns its expiry. */
 export function toExpiry<Options extends ExpiryOptions>(
   caller: string,
   options: Options,
   rules: Readonly<Record<keyof Options, Rule>>,
-): ExpiryOptions | undefined {
+): ExpiryOptions {
   checkFields(caller, options, rules);
-  const { ttlSeconds, leaseId } = options;
-  if (ttlSeconds === undefined) return leaseId === undefined ? undefined : { leaseId };
-  if (leaseId === undefined) return { ttlSeconds };
+  const { ttlSeconds, leaseId, keepTtl } = options;
+  if (ttlSeconds === undefined || leaseId === undefined) return { ttlSeconds, leaseId, keepTtl };
   throw new TypeError(`${caller}: pass either "ttlSeconds" or "leaseId"`);
 }
 

@@ -23,12 +23,7 @@ export interface AttemptOptions {
   readonly fence: Compare | undefined;
 }
 
-interface Expiry extends ExpiryOptions {
-  /** Keeps the key's lease. Naming it instead would need permission for all keys that share it. */
-  readonly ignoreLease?: boolean;
-}
-
-interface Write extends Expiry {
+interface Write extends ExpiryOptions {
   /** Undefined deletes the key. */
   readonly bytes: Promise<Uint8Array> | undefined;
 }
@@ -38,9 +33,11 @@ export class Attempt {
   readonly #options: AttemptOptions;
   readonly #reads = new Map<string, Promise<GetResult>>();
   readonly #writes = new Map<string, Write>();
+  readonly #assumed = new Map<string, Uint8Array>();
   #first: Promise<GetResult> | undefined;
   #isCompacted = false;
   #hasEnded = false;
+  #isSent = false;
 
   constructor(options: AttemptOptions) {
     this.#options = options;
@@ -51,22 +48,39 @@ export class Attempt {
     return this.#isCompacted;
   }
 
+  /** Whether its commit may have reached the store. */
+  get isSent(): boolean {
+    return this.#isSent;
+  }
+
+  get writtenPaths(): string[] {
+    return [...this.#writes.keys()];
+  }
+
+  hasRead(path: string): boolean {
+    return this.#reads.has(path);
+  }
+
+  /** Takes a key's value as given. The commit compares that value, in place of a revision. */
+  assume(path: string, bytes: Uint8Array): void {
+    this.#assumed.set(path, bytes);
+  }
+
   /** The key's value, with the attempt's own writes applied. */
   async get(path: string): Promise<Uint8Array | undefined> {
     this.#checkRunning();
     const write = this.#writes.get(path);
-    if (write !== undefined) return write.bytes;
-    const read = this.#reads.get(path) ?? this.#read(path);
-    this.#first ??= read;
-    this.#reads.set(path, read);
-    return (await read).keyValue?.value;
+    return write === undefined ? this.#stored(path) : write.bytes;
   }
 
   /** Replaces an earlier write of the key. If `bytes` rejects, so does the commit. */
-  write(path: string, bytes: Write['bytes'], expiry: Expiry = {}): void {
+  write(path: string, bytes: Write['bytes'], expiry: ExpiryOptions = {}): void {
     bytes?.catch(() => undefined);
     this.#checkRunning();
-    this.#writes.set(path, { ...expiry, bytes });
+    const earlier = expiry.keepTtl === true ? this.#writes.get(path) : undefined;
+    if (earlier === undefined) this.#writes.set(path, { ...expiry, bytes });
+    else if (earlier.bytes !== undefined) this.#writes.set(path, { ...earlier, bytes });
+    else this.#writes.set(path, { ...expiry, keepTtl: false, bytes });
   }
 
   /** Makes later calls fail, which would otherwise be lost. */
@@ -80,22 +94,58 @@ export class Attempt {
   }
 
   /** Applies the writes. `succeeded` is false after a conflict. */
-  async commit(): Promise<TxnResult> {
+  async commit(onSent?: (writes: readonly Operation[]) => void): Promise<TxnResult> {
     const { leases, signal } = this.#options;
-    const compare = await Promise.all([...this.#reads].map(unchanged));
     const writes = [...this.#writes];
+    const seen = new Set(this.#reads.keys());
     const sharesLeases = writes.some(([, { ttlSeconds }]) => ttlSeconds !== undefined);
     for (let tries = 1; ; tries++) {
       const operations = Promise.all(writes.map((each) => this.#operationOf(each)));
       const success = await abortable(operations, signal);
+      // A key that was read only for `keepTtl` may change, unless it is created or deleted.
+      const compare = await Promise.all(
+        [...this.#reads].map(([path, read]) =>
+          unchanged(path, read, seen.has(path) ? 'modRevision' : 'createRevision'),
+        ),
+      );
+      for (const [path, value] of this.#assumed) {
+        compare.push({ range: { key: utf8(path) }, operator: 'equal', target: 'value', value });
+      }
       try {
-        return await this.#send({ compare, success, failure: [] });
+        this.#isSent = true;
+        const sending = this.#send({ compare, success, failure: [] });
+        onSent?.(success);
+        return await sending;
       } catch (error) {
         const isLeaseGone = sharesLeases && hasCode(error, 'STORE_LEASE_NOT_FOUND');
         if (!isLeaseGone || tries === LEASE_TRIES) throw error;
         leases.clear();
       }
     }
+  }
+
+  /** After a conflict, a key that has changed since it was read. */
+  async changedPath(): Promise<string | undefined> {
+    const paths = [...this.#reads.keys()];
+    if (paths.length <= 1) return paths[0];
+    const { kv, signal } = this.#options;
+    const hasChanged = await Promise.all(
+      [...this.#reads].map(async ([path, read]) => {
+        const { keyValue } = await kv.get(utf8(path), { ...(signal && { signal }) });
+        return keyValue?.modRevision !== (await read).keyValue?.modRevision;
+      }),
+    );
+    return paths[hasChanged.indexOf(true)];
+  }
+
+  async #stored(path: string): Promise<Uint8Array | undefined> {
+    const assumed = this.#assumed.get(path);
+    // A copy, since a codec may hand it to a function that changes it.
+    if (assumed !== undefined) return Buffer.from(assumed);
+    const read = this.#reads.get(path) ?? this.#read(path);
+    this.#first ??= read;
+    this.#reads.set(path, read);
+    return (await read).keyValue?.value;
   }
 
   async #send(txn: Txn): Promise<TxnResult> {
@@ -123,7 +173,9 @@ export class Attempt {
     const key = utf8(path);
     const value = await write.bytes;
     if (value === undefined) return { kind: 'deleteRange', range: { key }, withPrevious: false };
-    const { ttlSeconds, leaseId: given = NO_ID, ignoreLease = false } = write;
+    // Naming the key's lease instead would need permission for all keys that share it.
+    const ignoreLease = write.keepTtl === true && (await this.#stored(path)) !== undefined;
+    const { ttlSeconds, leaseId: given = NO_ID }: ExpiryOptions = ignoreLease ? {} : write;
     const leaseId = ttlSeconds === undefined ? given : await this.#options.leases.take(ttlSeconds);
     return { kind: 'put', key, value, leaseId, ignoreLease, withPrevious: false };
   }
@@ -134,7 +186,11 @@ export class Attempt {
   }
 }
 
-async function unchanged([path, read]: readonly [string, Promise<GetResult>]): Promise<Compare> {
-  const number = (await read).keyValue?.modRevision ?? 0;
-  return { range: { key: utf8(path) }, operator: 'equal', target: 'modRevision', number };
+async function unchanged(
+  path: string,
+  read: Promise<GetResult>,
+  target: 'modRevision' | 'createRevision',
+): Promise<Compare> {
+  const number = (await read).keyValue?.[target] ?? 0;
+  return { range: { key: utf8(path) }, operator: 'equal', target, number };
 }

@@ -39,12 +39,14 @@ export interface ValuesOptions<Value, Input = Value> {
   readonly onInvalid?: ((error: StoreError) => void) | undefined;
 }
 
-/** When a key is deleted. At most one of the two may be set. */
+/** When a key is deleted. `ttlSeconds` and `leaseId` exclude each other. */
 export interface ExpiryOptions {
   /** After this time, or up to 5 % and about 2 s later. */
   readonly ttlSeconds?: number | undefined;
   /** When this lease ends. */
   readonly leaseId?: string | undefined;
+  /** An existing key keeps its expiry, so `ttlSeconds` or `leaseId` applies only to a new key. */
+  readonly keepTtl?: boolean | undefined;
 }
 
 /** Options of a transaction, and of every write of a view. */

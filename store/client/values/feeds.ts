@@ -25,10 +25,16 @@ export function watchValues<Value>(
   given: AbortSignal | undefined,
 ): Feed<ValueChange<Value>> {
   async function* changes(watch: KvWatch): AsyncGenerator<ValueChange<Value>, void> {
+    /** The event of a deletion does not show that its key was a lock. */
+    const locks = new Set<string>();
     for await (const batch of watch) {
       for (const event of batch.kind === 'events' ? batch.events : []) {
         const change = await changeOf(format, event);
-        if (change !== undefined) yield change;
+        if (change === undefined) continue;
+        const wasLock = locks.delete(change.key);
+        if (change.kind === 'put') yield change;
+        else if (await format.isLock(event.keyValue)) locks.add(change.key);
+        else if (!wasLock) yield change;
       }
     }
   }

@@ -6,9 +6,12 @@ import { isUtf8 } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import { checkArgument, isOptions, show, type Rule } from '../../../base/arguments/check-fields';
 import { utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { describeWithCauses } from '../../../base/thrown';
 import { storeError, type StoreError } from '../../errors';
+import { isInRange } from '../../key-range';
 import type { KeyValue } from '../../kv';
+import { leaseIdOf, WEB_LOCKS_RANGE } from '../../lock';
 import { asBuffer } from '../buffers';
 import { STRICT_BYTES, toBytes } from '../keys';
 import type { SchemaIssue, ValueCodec, ValueEntry, ValuesOptions } from './contract';
@@ -49,14 +52,17 @@ export class ValueFormat<Value> {
     try {
       if (input === undefined) throw new Error('it is undefined. To remove a key, delete it');
       if (this.#options.schema === undefined) return encode(input as Value);
-      const bytes = encode(await this.#validate(input));
+      const value = await this.#validate(input);
+      const bytes = encode(value);
       const read = await this.#read(bytes, 'the schema rejects its own output, as stored: ');
       const again = encode(read);
-      if (Buffer.compare(again, bytes) === 0) return bytes;
       // A codec may encode one value in several ways, as one that encrypts does.
-      const [first, second] = [bytes, again].map((each) => this.#codec.decode(Buffer.from(each)));
-      if (isDeepStrictEqual(first, second)) return bytes;
-      throw new Error('the schema changes its own output, so a read would return another value');
+      const decode = (each: Uint8Array): unknown => this.#codec.decode(Buffer.from(each));
+      if (Buffer.compare(again, bytes) !== 0 && !isDeepStrictEqual(decode(bytes), decode(again))) {
+        throw new Error('the schema changes its own output, so a read would return another value');
+      }
+      if (this.#options.codec === undefined) checkRestored(value, read, '');
+      return bytes;
     } catch (cause) {
       throw invalid(`The value for "${path}" cannot be stored`, path, cause);
     }
@@ -71,8 +77,24 @@ export class ValueFormat<Value> {
     }
   }
 
-  /** Undefined if the pair is invalid and `onInvalid` has been told. */
+  /**
+   * Whether a pair belongs to a lock or an election. A program may also name a key after its lease,
+   * so such a key counts only if the view cannot have written its value.
+   */
+  async isLock({ key, value, leaseId }: KeyValue): Promise<boolean> {
+    if (leaseId === NO_ID || leaseIdOf(key) !== leaseId) return false;
+    try {
+      const decoded = this.#codec.decode(Buffer.from(value));
+      if (value.length === 0) await this.#validate(decoded);
+      return isInRange(key, WEB_LOCKS_RANGE);
+    } catch {
+      return true;
+    }
+  }
+
+  /** Undefined for a lock, or if the pair is invalid and `onInvalid` has been told. */
   async entryOf(keyValue: KeyValue): Promise<ValueEntry<Value> | undefined> {
+    if (keyValue.leaseId !== NO_ID && (await this.isLock(keyValue))) return undefined;
     const key = this.keyOf(keyValue);
     const path = asBuffer(keyValue.key).toString();
     try {
@@ -124,8 +146,7 @@ function jsonCodec(allowsToJson: boolean): ValueCodec<unknown> {
     const original = this[name];
     const isKept = value === undefined ? !Array.isArray(this) : isJson(value);
     if (isKept && (allowsToJson || value === original)) return value;
-    const where = name === '' ? '' : ` in "${name}"`;
-    throw new Error(`JSON cannot hold ${show(original)}${where}. Convert it, or pass a codec`);
+    throw notJson(original, name);
   }
   return {
     encode: (value) => utf8(JSON.stringify(value, check)),
@@ -134,6 +155,34 @@ function jsonCodec(allowsToJson: boolean): ValueCodec<unknown> {
       return JSON.parse(bytes.toString()) as unknown;
     },
   };
+}
+
+/** Throws if a schema has not restored what `toJSON` converted. Both values have the same JSON. */
+function checkRestored(written: unknown, read: unknown, name: string): void {
+  if (written === read || (hasToJson(written) && hasToJson(read))) return;
+  const isSameKind = [Array.isArray, isOptions].some((is) => is(written) && is(read));
+  if (!isSameKind) throw notJson(written, name);
+  const [before, after] = [written as object, read as object];
+  try {
+    for (const key of Object.keys({ ...before, ...after })) {
+      checkRestored(Reflect.get(before, key), Reflect.get(after, key), key);
+    }
+  } catch (error) {
+    throw hasToJson(written) ? notJson(written, name) : error;
+  }
+}
+
+function notJson(value: unknown, name: string): Error {
+  const where = name === '' ? '' : ` in "${name}"`;
+  const remedy = hasToJson(value)
+    ? 'It would come back as the result of its toJSON(). Restore it with a schema, or accept that ' +
+      'with the option codec: { encode: JSON.stringify, decode: (bytes) => JSON.parse(bytes.toString()) }'
+    : 'Convert it, or pass a codec';
+  return new Error(`JSON cannot hold ${show(value)}${where}. ${remedy}`);
+}
+
+function hasToJson(value: unknown): boolean {
+  return typeof Reflect.get(Object(value) as object, 'toJSON') === 'function';
 }
 
 function isJson(value: unknown): boolean {

@@ -148,3 +148,17 @@ t.test('a live view catches up after its member was down during a compaction', a
   while (state?.entries.get('new') !== 2) state = await run(next());
   t.strictSame(Object.fromEntries(state.entries), { same: 1, new: 2 });
 });
+
+t.test('queued updates count once in a failover, and fail together in an outage', async (t) => {
+  const { cluster, leader, run, connect } = await setUp(t);
+  const views = [1, 2].map(() => connect('eve').values<number>('/own/'));
+  const addAll = () =>
+    Array.from({ length: 80 }, (_, i) => views[i % 2]!.update('n', (n = 0) => n + 1));
+  const adding = addAll();
+  await run(Promise.race(adding.slice(20)));
+  cluster.kill(leader);
+  t.equal(new Set(await run(Promise.all(adding))).size, 80);
+  t.equal(await run(views[0]!.get('n')), 80);
+  cluster.kill(await cluster.leader());
+  await t.rejects(run(Promise.any(addAll())), { name: 'AggregateError' });
+});

@@ -45,6 +45,35 @@ withClients('what would not be read back is not stored', async (t, { store }) =>
   t.equal(await salted.update('salted', () => 'text'), 'text');
 });
 
+withClients('a schema must restore what toJSON converts', async (t, { store }) => {
+  const view = store.values('/v/', { schema: z.object({ any: z.unknown() }) });
+  const cookie: unknown = Object.create({ toJSON: () => ({ expires: new Date(0) }) });
+  for (const any of [new Date(0), new Date(NaN), [{ deep: Buffer.of(1) }], cookie]) {
+    await t.rejects(view.set('k', { any }), { code: 'STORE_INVALID', message: /JSON.stringify/ });
+  }
+  class Point {
+    x = -0;
+    y = undefined;
+    toJSON() {
+      return { x: this.x };
+    }
+  }
+  t.strictSame(await view.update('k', () => ({ any: new Point() })), { any: { x: 0 } });
+});
+
+withClients('a view leaves out locks and elections', async (t, { store }) => {
+  const view = store.values('/');
+  const next = readerOf(view.watch());
+  await store.election('/leader').campaign('host-a');
+  const list = () => store.withLock('/users/ada', () => view.list());
+  t.strictSame(await store.locks.request('job', list), []);
+  const { leaseId } = await store.grantLease(60, { leaseId: '1234567812345678' });
+  await store.put(`/web-locks/job/shared/${leaseId}`, leaseId, { leaseId });
+  await view.set(`hosts/${leaseId}`, 'a value', { leaseId });
+  t.match(await next(), { value: 'a value' });
+  t.equal(keysOf((await readerOf(view.live())())!.changes), `hosts/${leaseId}`);
+});
+
 withClients('a schema validates both ways, and supplies the types', async (t, { store }) => {
   const schema = z
     .object({ due: z.coerce.date(), tries: z.number().default(0) })

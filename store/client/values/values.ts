@@ -21,7 +21,7 @@ import {
 import type { Attempt } from './attempt';
 import { liveValues, watchValues, type Source } from './feeds';
 import { TEXT, ValueFormat } from './format';
-import type { Transactions } from './transactions';
+import type { Transactions, Work } from './transactions';
 import type {
   EntryQuery,
   ExpiryOptions,
@@ -108,7 +108,7 @@ export class Values<Value, Input = Value> {
     });
   }
 
-  /** Creates or overwrites a key. Without `ttlSeconds` or `leaseId`, it becomes permanent. */
+  /** Creates or overwrites a key. Without an option for its expiry, it becomes permanent. */
   async set(
     key: string,
     value: Input,
@@ -116,9 +116,17 @@ export class Values<Value, Input = Value> {
   ): Promise<{ readonly revision: Revision }> {
     const expiry = toExpiry('set', options, SET_RULES);
     const path = this.#format.pathOf('set', key);
-    const attempt = this.#host.transactions.begin(options);
-    attempt.write(path, this.#format.encode(path, value), expiry);
-    return { revision: (await attempt.commit()).revision };
+    const { transactions } = this.#host;
+    let attempt = transactions.begin(options);
+    const bytes = this.#format.encode(path, value);
+    transactions.noteWrite(path);
+    for (;;) {
+      attempt.write(path, bytes, expiry);
+      const { succeeded, revision } = await attempt.commit();
+      if (succeeded) return { revision };
+      // With `keepTtl`, the key was created or deleted meanwhile.
+      attempt = transactions.begin(options);
+    }
   }
 
   /** Resolves with whether the key existed. */
@@ -154,16 +162,19 @@ export class Values<Value, Input = Value> {
     const expiry = toExpiry('update', options, SET_RULES);
     const format = this.#format;
     const path = format.pathOf('update', key);
-    const work = async (attempt: Attempt): Promise<Value | undefined> => {
+    const { keepTtl = expiry.ttlSeconds === undefined && expiry.leaseId === undefined } = expiry;
+    const work: Work<Value | undefined> = async (attempt, invoke) => {
       const current = await attempt.get(path);
-      const next = await change(current && (await format.decode(path, current)));
+      const value = current && (await format.decode(path, current));
+      const next = await invoke(() => change(value));
       if (next === undefined && current !== undefined) throw new TypeError(NO_RESULT);
       const bytes = next === undefined ? undefined : format.encode(path, next);
-      attempt.write(path, bytes, expiry ?? { ignoreLease: current !== undefined });
+      attempt.write(path, bytes, { ...expiry, keepTtl });
       return read(attempt, format, path);
     };
     const { transactions } = this.#host;
-    return transactions.inTurn(path, options.signal, () => transactions.run(options, work));
+    transactions.noteWrite(path);
+    return transactions.run(options, work, path);
   }
 
   /** The selected entries in key order, all at one revision. */
@@ -235,16 +246,17 @@ export async function transact<T>(
     if (found?.host === host) return found.format as ValueFormat<Value>;
     throw new TypeError('transaction: "view" must come from values() of the same client');
   };
-  return host.transactions.run(options, (attempt) =>
-    work({
-      get: async (view, key) => read(attempt, formatOf(view), formatOf(view).pathOf('get', key)),
-      set: (view, key, value, given = {}) => {
-        const expiry = toExpiry('set', given, EXPIRY_RULES);
-        const path = formatOf(view).pathOf('set', key);
-        attempt.write(path, formatOf(view).encode(path, value), expiry);
-      },
-      delete: (view, key) => attempt.write(formatOf(view).pathOf('delete', key), undefined),
-    }),
+  const transactionOf = (attempt: Attempt): Transaction => ({
+    get: async (view, key) => read(attempt, formatOf(view), formatOf(view).pathOf('get', key)),
+    set: (view, key, value, given = {}) => {
+      const expiry = toExpiry('set', given, EXPIRY_RULES);
+      const path = formatOf(view).pathOf('set', key);
+      attempt.write(path, formatOf(view).encode(path, value), expiry);
+    },
+    delete: (view, key) => attempt.write(formatOf(view).pathOf('delete', key), undefined),
+  });
+  return host.transactions.run(options, (attempt, invoke) =>
+    invoke(() => work(transactionOf(attempt))),
   );
 }
 

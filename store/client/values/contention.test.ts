@@ -1,0 +1,180 @@
+/** Many calls on one key or one lock, and calls that get in their own way. */
+import { getEventListeners } from 'node:events';
+import { STORE_LIMITS } from '../../limits';
+import { readerOf, withClients } from './test-support';
+
+const times = <T>(length: number, call: (i: number) => Promise<T>) =>
+  Promise.all(Array.from({ length }, (_, i) => call(i)));
+const add = (n = 0) => n + 1;
+
+withClients('transactions on one key take turns', async (t, { store, other }) => {
+  let attempts = 0;
+  await times(100, (i) => {
+    const client = i % 2 ? store : other;
+    const view = client.values<number>('/');
+    return client.transaction(async (tx) => {
+      attempts += 1;
+      for (const key of [`own${i}`, 'last']) tx.set(view, key, add(await tx.get(view, key)));
+    });
+  });
+  t.equal(await store.values('/').get('last'), 100);
+  t.ok(attempts <= 300, `${attempts} attempts`);
+});
+
+withClients('queued updates share a read, and each is a change', async (t, setting) => {
+  const { store, served, overrides } = setting;
+  let reads = 0;
+  overrides.get = (...given) => ((reads += 1), served.get(...given));
+  const view = store.values<number>('/');
+  const next = readerOf(view.watch());
+  const results = await times(20, () => view.update('n', add, { ttlSeconds: 9, keepTtl: true }));
+  t.equal(reads, 2);
+  for (const value of results) t.match(await next(), { value, revision: value + 1 });
+});
+
+withClients('an update does not depend on a write that has failed', async (t, { store }) => {
+  const view = store.values<string>('/');
+  const lock = await store.lock('lock');
+  await lock.release();
+  const picky = (text = '') => (text === 'lost' ? Promise.reject(new Error(text)) : `${text}b`);
+  for (const change of [(text = '') => `${text}a`, picky]) {
+    const fenced = view.update('k', () => 'lost', { fence: lock.fence });
+    await Promise.all([t.rejects(fenced), view.update('k', change)]);
+  }
+  t.equal(await view.get('k'), 'ab');
+  const sizes = [10_000, STORE_LIMITS.requestBytesMax - 1_000];
+  await t.resolves(Promise.all(sizes.map((size) => view.update('k', () => 'x'.repeat(size)))));
+});
+
+withClients(
+  'a call that waits for itself, or conflicts with itself, fails',
+  async (t, { store, pass }) => {
+    const view = store.values<number>('/');
+    const inner = () => pass(1).then(() => view.update('a', add));
+    for (const change of [inner, () => view.update('b', inner)]) {
+      await t.rejects(view.update('a', change), /"\/a" is updated inside its own update/);
+    }
+    t.equal(await store.currentRevision(), 1);
+    const writes = [
+      inner,
+      () => view.set('a', 1),
+      () => store.put('/a', '1'),
+      () => store.transaction((tx) => tx.set(view, 'a', 1)),
+    ];
+    for (const write of writes) {
+      const looping = store.transaction(async (tx) => {
+        tx.set(view, 'b', add(await tx.get(view, 'a')));
+        await write();
+      });
+      await t.rejects(looping, { name: 'TypeError', message: /conflicts with itself.*"\/a"/ });
+    }
+    await t.rejects(
+      view.update('a', () => view.set('a', 1).then(() => 2)),
+      /conflicts with itself/,
+    );
+  },
+);
+
+withClients('nested calls that can finish do so', async (t, { store, pass }) => {
+  const view = store.values<number>('/');
+  let later: Promise<number> | undefined;
+  await view.update('later', () => ((later = view.update('later', add)), pass(100).then(() => 1)));
+  t.equal(await later, 2);
+  t.equal(await view.update('lazy', (n) => n ?? view.set('lazy', 5).then(() => 0)), 5);
+  const cross = (own: string, key: string) => view.update(own, () => view.update(key, add));
+  await t.resolves(Promise.all([cross('a', 'b'), cross('b', 'a')]));
+  void view.update('stuck', () => new Promise<number>(() => undefined));
+  t.equal(await view.update('stuck', add), 1);
+  t.equal(
+    Math.max(...(await times(5, () => view.update('slow', (n) => pass(8_000).then(() => add(n)))))),
+    5,
+  );
+});
+
+withClients('with keepTtl, only the first write sets the TTL', async (t, { store, pass }) => {
+  const view = store.values<number>('/');
+  const ttl = { ttlSeconds: 10, keepTtl: true };
+  await view.set('permanent', 1);
+  for (let round = 0; round < 2; round++) {
+    await times(3, () => view.update('update', add, ttl));
+    await times(3, (i) => view.set('set', i, ttl));
+    await store.transaction((tx) => {
+      tx.delete(view, 'recreated');
+      for (const key of ['tx', 'permanent', 'recreated']) tx.set(view, key, 1, ttl);
+      tx.set(view, 'tx', 2, { keepTtl: true });
+    });
+    t.equal((await view.list()).length, 5);
+    await pass(7_000);
+  }
+  t.strictSame(
+    (await view.list()).map(({ key }) => key),
+    ['permanent', 'recreated'],
+  );
+});
+
+withClients('calls share one listener on their signal', async (t, { store }) => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const view = store.values<number>('/');
+  const calls = times(3, async () => {
+    store.watch('k', { signal });
+    const all = [
+      view.get('k', { signal }),
+      view.update('k', add, { signal }),
+      store.lock('l', { signal }),
+    ];
+    await t.rejects(Promise.any(all));
+  });
+  t.equal(getEventListeners(signal, 'abort').length, 1);
+  controller.abort();
+  await calls;
+});
+
+withClients('a lock is independent of longer names', async (t, { store, other }) => {
+  await times(3, (i) => other.lock(`/srv/app/before${i}`));
+  const election = store.election('/srv/app');
+  t.equal(await election.leader(), undefined);
+  const lock = await store.tryLock('/srv/app');
+  await times(3, (i) => other.lock(`/srv/app/after${i}`));
+  t.strictSame((await election.leader())?.key, lock!.key);
+  await Promise.all([
+    other.withLock('/srv/app', () => t.ok(lock!.signal.aborted)),
+    other.tryLock('/srv/app').then((second) => (t.equal(second, undefined), lock!.release())),
+  ]);
+});
+
+withClients('many waiters hold a lock in order, with few scans', async (t, setting) => {
+  const { store, other, served, overrides, pass } = setting;
+  let scans = 0;
+  overrides.list = (...given) => ((scans += 1), served.list(...given));
+  for (const isWeb of [false, true]) {
+    const holders = new Map<number, string>();
+    const order: number[] = [];
+    const impatient = new AbortController();
+    scans = 0;
+    await times(120, async (i) => {
+      const client = i % 30 ? store : other;
+      const mode = isWeb && i % 4 ? 'shared' : 'exclusive';
+      const work = async ({ fencingRevision }: { fencingRevision: number }) => {
+        holders.set(i, mode);
+        if (holders.size > 1 && [...holders.values()].includes('exclusive')) t.fail('two holders');
+        if (mode === 'exclusive' && order.push(fencingRevision) === 10) impatient.abort();
+        await pass(order.length === 1 ? 2_000 : 20);
+        holders.delete(i);
+      };
+      const options = i === 100 ? { signal: impatient.signal } : {};
+      const held = isWeb
+        ? client.locks.request('l', { ...options, mode }, work)
+        : client.withLock('l', work, options);
+      await (i === 100 ? t.rejects(held) : held);
+    });
+    t.strictSame(
+      order,
+      order.toSorted((a, b) => a - b),
+    );
+    t.ok(scans < 100, `${scans} scans`);
+  }
+  scans = 0;
+  t.equal((await times(50, () => store.tryLock('l'))).filter(Boolean).length, 1);
+  t.ok(scans < 25, `${scans} scans`);
+});

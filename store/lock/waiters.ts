@@ -1,0 +1,110 @@
+/**
+ * The waiters of one client. To find an entry's predecessor, the store scans the whole queue, so n
+ * waiters would cost n² reads. Beyond a few, the waiters of a queue therefore share one reader,
+ * which follows the queue from its oldest entry.
+ */
+import { abortable } from '../../base/async/abortable';
+import { deferred, type Deferred } from '../../base/async/deferred';
+import { ABORTED } from '../../base/async/shared-abort';
+import { firstEntry, OLDEST_FIRST, type FirstEntry } from './observe';
+import { awaitRemoval, awaitTurn, queueRange, type QueueEntry, type QueueStore } from './queue';
+
+/** Up to this many wait on their own, since every release of any client wakes a shared reader. */
+const SEPARATE_MAX = 16;
+const PAGE_SIZE = 1_000;
+
+/** Reads queues for all locks of a client. */
+export class Waiters {
+  readonly #store: QueueStore;
+  readonly #queues = new Map<string, { count: number; reader?: QueueReader }>();
+  readonly #firstReads = new Map<string, Promise<FirstEntry>>();
+
+  constructor(store: QueueStore) {
+    this.#store = store;
+  }
+
+  /** Like {@link awaitTurn}. */
+  async awaitTurn(name: Uint8Array, entry: QueueEntry, signal: AbortSignal): Promise<void> {
+    const id = name.join();
+    const queue = this.#queues.get(id) ?? { count: 0 };
+    this.#queues.set(id, queue);
+    try {
+      if (++queue.count <= SEPARATE_MAX) await awaitTurn(this.#store, name, entry, signal);
+      else await (queue.reader ??= new QueueReader(this.#store, name)).reach(entry, signal);
+    } finally {
+      if (--queue.count === 0) {
+        this.#queues.delete(id);
+        queue.reader?.close();
+      }
+    }
+  }
+
+  /** Whether the entry is the oldest of its queue. Concurrent calls share a read. */
+  async isFirst(name: Uint8Array, entry: QueueEntry): Promise<boolean> {
+    const id = name.join();
+    for (;;) {
+      let read = this.#firstReads.get(id);
+      read ??= firstEntry(this.#store, name).finally(() => this.#firstReads.delete(id));
+      this.#firstReads.set(id, read);
+      const { revision, first } = await read;
+      if (revision >= entry.createRevision) return first?.leaseId === entry.leaseId;
+    }
+  }
+}
+
+class QueueReader {
+  readonly #store: QueueStore;
+  readonly #name: Uint8Array;
+  readonly #closed = new AbortController();
+  /** Oldest first. */
+  readonly #waiting: (Deferred & { readonly revision: number })[] = [];
+  /** No entry that was created before this revision is left. */
+  #reached = 0;
+  #isReading = false;
+
+  constructor(store: QueueStore, name: Uint8Array) {
+    this.#store = store;
+    this.#name = name;
+  }
+
+  /** Resolves when no older entry is left. */
+  async reach({ createRevision: revision }: QueueEntry, signal: AbortSignal): Promise<void> {
+    if (revision <= this.#reached) return;
+    const waiting = this.#waiting;
+    const waiter = { ...deferred(), revision };
+    waiting.splice(waiting.findLastIndex((each) => each.revision < revision) + 1, 0, waiter);
+    if (!this.#isReading) void this.#read();
+    await abortable(waiter.promise, signal).catch((error: unknown) => {
+      if (waiting.includes(waiter)) waiting.splice(waiting.indexOf(waiter), 1);
+      throw error;
+    });
+  }
+
+  close(): void {
+    this.#closed.abort(ABORTED);
+  }
+
+  async #read(): Promise<void> {
+    const { signal } = this.#closed;
+    const read = { limit: PAGE_SIZE, keysOnly: true, selection: OLDEST_FIRST, signal };
+    this.#isReading = true;
+    try {
+      while (this.#waiting.length > 0) {
+        const { revision, keyValues } = await this.#store.list(queueRange(this.#name), read);
+        if (keyValues.length === 0) this.#advance(revision);
+        for (const entry of keyValues) {
+          this.#advance(entry.createRevision);
+          await awaitRemoval(this.#store, entry, signal);
+        }
+      }
+    } catch (error) {
+      for (const { reject } of this.#waiting.splice(0)) reject(error);
+    }
+    this.#isReading = false;
+  }
+
+  #advance(revision: number): void {
+    this.#reached = revision;
+    while ((this.#waiting[0]?.revision ?? Infinity) <= revision) this.#waiting.shift()?.resolve();
+  }
+}
