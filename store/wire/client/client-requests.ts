@@ -13,6 +13,7 @@ import { WIRE_LIMITS } from '../flow-control';
 import type { ClientBody, ServerBody } from '../messages';
 import { isReplicaUnusable, PendingRequest, type RequestKind } from './pending-request';
 import type { RunningTime } from './running-time';
+import { writeRequest } from './write-request';
 import type { WriteSessions } from './write-sessions';
 
 const SWEEP_INTERVAL_MS = 250;
@@ -263,7 +264,7 @@ export class ClientRequests {
     pending.connection = connection;
     pending.isSent = false;
     this.#sent.set(id, pending);
-    const refusal = write(connection, id, pending, this.#host.time);
+    const refusal = writeRequest(connection, id, pending, this.#host.time);
     if (refusal === undefined) return;
     this.#sent.delete(id);
     pending.giveUp(refusal);
@@ -385,23 +386,4 @@ function bytesOf(body: ClientBody): number {
 
 function closedError({ kind }: ClientBody): StoreError {
   return storeError('STORE_STOPPED', `Store request ${kind} failed: the client is closed`);
-}
-
-/** Adds a request to the frame of this turn; the failure of one that cannot be sent. */
-function write(
-  connection: ClientConnection,
-  id: number,
-  pending: PendingRequest,
-  clock: Clock,
-): StoreError | undefined {
-  const { body } = pending.start;
-  try {
-    if (connection.write(id, body, pending, pending.attempt(clock))) return undefined;
-    const message = `Store request ${body.kind} is too large: it exceeds ${WIRE_LIMITS.requestBytesMax} bytes`;
-    return storeError('STORE_TOO_LARGE', message);
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    const message = `Failed to encode store request ${body.kind}: ${error.message}`;
-    return storeError('STORE_INVALID', message, { cause: error });
-  }
 }
