@@ -8,7 +8,7 @@ import type { QueueStore } from './queue';
 const SLASH = 0x2f;
 const PAGE_SIZE = 1_000;
 
-/** A store whose lists of a queue, which are sorted by age, leave out the entries of longer names. */
+/** A store whose lists of a queue, sorted by age, leave out the entries of longer names. */
 export function withoutNested(store: QueueStore): QueueStore {
   return {
     get: (key, options) => store.get(key, options),
