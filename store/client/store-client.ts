@@ -76,7 +76,7 @@ import {
 } from './options';
 import { iterateRange } from './pages';
 import { toCount, toGet, toIterate, toList, toWatch } from './reads';
-import { operationsOf, toPut, toTxn, type TxnInput } from './txn';
+import { keysPutBy, operationsOf, toPut, toTxn, type TxnInput } from './txn';
 import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
 import { Transactions } from './values/transactions';
 import type { TransactionOptions, ValuesOptions } from './values/contract';
@@ -188,14 +188,17 @@ export class StoreClient extends MemberCalls implements KvClient {
     options: RequestOptions & { readonly leaseId?: string } = {},
   ): Promise<OptimisticResult<Buffer>> {
     const bytes = toBytes('optimisticPut', 'key', key);
-    this.#values.transactions.noteWrite(bytes);
-    const result = await this.#kvFor(options).optimisticPut(
+    const write = this.#kvFor(options).optimisticPut(
       bytes,
       toBytes('optimisticPut', 'value', value),
       toExpectedRevision('optimisticPut', expectedModRevision),
       readFields<{ leaseId?: string }>('optimisticPut', options, LEASE_RULES, [], ['signal']),
     );
-    return optimisticResultOf(result);
+    return optimisticResultOf(
+      await this.#values.transactions.recording(write, ({ succeeded }) =>
+        succeeded ? [bytes] : [],
+      ),
+    );
   }
 
   /** Deletes if the key's `modRevision` is as expected. */
@@ -375,10 +378,10 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   #txn(kv: KvClient, txn: Txn): Promise<TxnResult> {
-    const operations = operationsOf(txn);
-    for (const each of operations)
-      if (each.kind === 'put') this.#values.transactions.noteWrite(each.key);
-    return this.#host.leases.ending(kv.txn(txn), leasesAtRisk(operations), (result, { key }) =>
+    const write = this.#values.transactions.recording(kv.txn(txn), (result) =>
+      keysPutBy(txn, result),
+    );
+    return this.#host.leases.ending(write, leasesAtRisk(operationsOf(txn)), (result, { key }) =>
       hasDeleted(txn, result, key),
     );
   }

@@ -16,7 +16,7 @@ import {
 } from '../../base/arguments/read-fields';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import type { Compare, Operation, Revision, Selection, Txn } from '../kv';
+import type { Compare, Operation, Revision, Selection, Txn, TxnResult } from '../kv';
 import {
   BYTES,
   checkWithin,
@@ -265,4 +265,13 @@ export function operationsOf({ success, failure }: Txn): Operation[] {
   return [...success, ...failure].flatMap((each) =>
     each.kind === 'txn' ? operationsOf(each.txn) : each,
   );
+}
+
+/** The keys of the puts that ran. */
+export function keysPutBy(txn: Txn, { succeeded, results }: TxnResult): Uint8Array[] {
+  return (succeeded ? txn.success : txn.failure).flatMap((each, i) => {
+    const own = results[i];
+    if (each.kind === 'txn' && own?.kind === 'txn') return keysPutBy(each.txn, own.result);
+    return each.kind === 'put' ? [each.key] : [];
+  });
 }

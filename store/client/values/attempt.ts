@@ -33,11 +33,9 @@ export class Attempt {
   readonly #options: AttemptOptions;
   readonly #reads = new Map<string, Promise<GetResult>>();
   readonly #writes = new Map<string, Write>();
-  readonly #assumed = new Map<string, Uint8Array>();
   #first: Promise<GetResult> | undefined;
   #isCompacted = false;
   #hasEnded = false;
-  #isSent = false;
 
   constructor(options: AttemptOptions) {
     this.#options = options;
@@ -48,22 +46,15 @@ export class Attempt {
     return this.#isCompacted;
   }
 
-  /** Whether its commit may have reached the store. */
-  get isSent(): boolean {
-    return this.#isSent;
+  /** The keys that it has both read and written. */
+  get updatedPaths(): string[] {
+    return [...this.#writes.keys()].filter((path) => this.#reads.has(path));
   }
 
-  get writtenPaths(): string[] {
-    return [...this.#writes.keys()];
-  }
-
-  hasRead(path: string): boolean {
-    return this.#reads.has(path);
-  }
-
-  /** Takes a key's value as given. The commit compares that value, in place of a revision. */
-  assume(path: string, bytes: Uint8Array): void {
-    this.#assumed.set(path, bytes);
+  /** Whether it has read the key as it was before `revision`. */
+  async hasReadBefore(path: string, revision: Revision): Promise<boolean> {
+    const first = await this.#first;
+    return this.#reads.has(path) && first !== undefined && first.revision < revision;
   }
 
   /** The key's value, with the attempt's own writes applied. */
@@ -94,7 +85,7 @@ export class Attempt {
   }
 
   /** Applies the writes. `succeeded` is false after a conflict. */
-  async commit(onSent?: (writes: readonly Operation[]) => void): Promise<TxnResult> {
+  async commit(): Promise<TxnResult> {
     const { leases, signal } = this.#options;
     const writes = [...this.#writes];
     const seen = new Set(this.#reads.keys());
@@ -108,14 +99,8 @@ export class Attempt {
           unchanged(path, read, seen.has(path) ? 'modRevision' : 'createRevision'),
         ),
       );
-      for (const [path, value] of this.#assumed) {
-        compare.push({ range: { key: utf8(path) }, operator: 'equal', target: 'value', value });
-      }
       try {
-        this.#isSent = true;
-        const sending = this.#send({ compare, success, failure: [] });
-        onSent?.(success);
-        return await sending;
+        return await this.#send({ compare, success, failure: [] });
       } catch (error) {
         const isLeaseGone = sharesLeases && hasCode(error, 'STORE_LEASE_NOT_FOUND');
         if (!isLeaseGone || tries === LEASE_TRIES) throw error;
@@ -139,9 +124,6 @@ export class Attempt {
   }
 
   async #stored(path: string): Promise<Uint8Array | undefined> {
-    const assumed = this.#assumed.get(path);
-    // A copy, since a codec may hand it to a function that changes it.
-    if (assumed !== undefined) return Buffer.from(assumed);
     const read = this.#reads.get(path) ?? this.#read(path);
     this.#first ??= read;
     this.#reads.set(path, read);

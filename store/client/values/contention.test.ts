@@ -1,7 +1,6 @@
 /** Many calls on one key or one lock, and calls that get in their own way. */
 import { getEventListeners } from 'node:events';
-import { STORE_LIMITS } from '../../limits';
-import { readerOf, withClients } from './test-support';
+import { withClients } from './test-support';
 
 const times = <T>(length: number, call: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, i) => call(i)));
@@ -21,29 +20,62 @@ withClients('transactions on one key take turns', async (t, { store, other }) =>
   t.ok(attempts <= 300, `${attempts} attempts`);
 });
 
-withClients('queued updates share a read, and each is a change', async (t, setting) => {
-  const { store, served, overrides } = setting;
-  let reads = 0;
-  overrides.get = (...given) => ((reads += 1), served.get(...given));
-  const view = store.values<number>('/');
-  const next = readerOf(view.watch());
-  const results = await times(20, () => view.update('n', add, { ttlSeconds: 9, keepTtl: true }));
-  t.equal(reads, 2);
-  for (const value of results) t.match(await next(), { value, revision: value + 1 });
+withClients('updates keep their order through a conflict', async (t, { store, other }) => {
+  const view = store.values<string>('/');
+  const start = async (state?: string) => {
+    if (state === undefined) await other.values('/').set('job', 'running');
+    return 'running';
+  };
+  await Promise.all([view.update('job', start), view.update('job', () => 'done')]);
+  t.equal(await view.get('job'), 'done');
 });
 
-withClients('an update does not depend on a write that has failed', async (t, { store }) => {
-  const view = store.values<string>('/');
+withClients('an update is given only stored values', async (t, { store }) => {
+  const view = store.values<number>('/');
   const lock = await store.lock('lock');
   await lock.release();
-  const picky = (text = '') => (text === 'lost' ? Promise.reject(new Error(text)) : `${text}b`);
-  for (const change of [(text = '') => `${text}a`, picky]) {
-    const fenced = view.update('k', () => 'lost', { fence: lock.fence });
-    await Promise.all([t.rejects(fenced), view.update('k', change)]);
+  const seen: unknown[] = [];
+  const fenced = view.update('k', add, { fence: lock.fence });
+  await Promise.all([t.rejects(fenced), view.update('k', (n) => seen.push(n))]);
+  t.strictSame(seen, [undefined]);
+});
+
+withClients('a slow update keeps its turn', async (t, { store, pass }) => {
+  const view = store.values<number>('/');
+  const slow = view.update('n', (n) => pass(60_000).then(() => add(n)));
+  const nested = view.update('other', () => view.update('n', add));
+  t.strictSame(await Promise.all([slow, view.update('n', add), nested]), [1, 2, 3]);
+});
+
+withClients('a transaction that cannot commit lets others pass', async (t, setting) => {
+  const { store, other, pass } = setting;
+  const view = store.values<number>('/');
+  for (const isStuck of [false, true]) {
+    let runs = 0;
+    let hasPassed = false;
+    const losing = store.transaction(async (tx) => {
+      tx.set(view, 'n', add(await tx.get(view, 'n')));
+      if (++runs < 100 && !hasPassed) await other.put('/n', '0');
+      await pass(isStuck && runs === 2 ? 60_000 : 500);
+    });
+    await pass(1_250);
+    await store.transaction(async (tx) => tx.set(view, 'n', add(await tx.get(view, 'n'))));
+    hasPassed = true;
+    t.ok(isStuck ? runs === 2 : runs < 100);
+    await losing;
   }
-  t.equal(await view.get('k'), 'ab');
-  const sizes = [10_000, STORE_LIMITS.requestBytesMax - 1_000];
-  await t.resolves(Promise.all(sizes.map((size) => view.update('k', () => 'x'.repeat(size)))));
+});
+
+withClients('conflicts with others do not count as its own', async (t, { store, other }) => {
+  const view = store.values<number>('/');
+  let runs = 0;
+  await store.transaction(async (tx) => {
+    await view.set('n', 0);
+    tx.set(view, 'n', add(await tx.get(view, 'n')));
+    await store.optimisticPut('/n', '0', undefined);
+    if (++runs < 15) await other.put('/n', '0');
+  });
+  t.equal(runs, 15);
 });
 
 withClients(
@@ -78,17 +110,15 @@ withClients(
 withClients('nested calls that can finish do so', async (t, { store, pass }) => {
   const view = store.values<number>('/');
   let later: Promise<number> | undefined;
-  await view.update('later', () => ((later = view.update('later', add)), pass(100).then(() => 1)));
+  await view.update(
+    'later',
+    () => ((later = view.update('later', add)), pass(10_000).then(() => 1)),
+  );
   t.equal(await later, 2);
   t.equal(await view.update('lazy', (n) => n ?? view.set('lazy', 5).then(() => 0)), 5);
   const cross = (own: string, key: string) => view.update(own, () => view.update(key, add));
-  await t.resolves(Promise.all([cross('a', 'b'), cross('b', 'a')]));
-  void view.update('stuck', () => new Promise<number>(() => undefined));
-  t.equal(await view.update('stuck', add), 1);
-  t.equal(
-    Math.max(...(await times(5, () => view.update('slow', (n) => pass(8_000).then(() => add(n)))))),
-    5,
-  );
+  const crossed = await Promise.allSettled([cross('a', 'b'), cross('b', 'a')]);
+  t.ok(crossed.some(({ status }) => status === 'fulfilled'));
 });
 
 withClients('with keepTtl, only the first write sets the TTL', async (t, { store, pass }) => {

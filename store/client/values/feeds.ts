@@ -32,9 +32,11 @@ export function watchValues<Value>(
         const change = await changeOf(format, event);
         if (change === undefined) continue;
         const wasLock = locks.delete(change.key);
-        if (change.kind === 'put') yield change;
-        else if (await format.isLock(event.keyValue)) locks.add(change.key);
-        else if (!wasLock) yield change;
+        const isLock = change.kind === 'delete' && (await format.isLock(event.keyValue));
+        if (isLock) locks.add(change.key);
+        // A key that has existed before may have held a value.
+        const isNewLock = isLock && event.keyValue.version === 1;
+        if (change.kind === 'put' || !(wasLock || isNewLock)) yield change;
       }
     }
   }

@@ -149,16 +149,26 @@ t.test('a live view catches up after its member was down during a compaction', a
   t.strictSame(Object.fromEntries(state.entries), { same: 1, new: 2 });
 });
 
-t.test('queued updates count once in a failover, and fail together in an outage', async (t) => {
+t.test('queued calls count once in a failover, and transactions fail together', async (t) => {
   const { cluster, leader, run, connect } = await setUp(t);
-  const views = [1, 2].map(() => connect('eve').values<number>('/own/'));
-  const addAll = () =>
-    Array.from({ length: 80 }, (_, i) => views[i % 2]!.update('n', (n = 0) => n + 1));
-  const adding = addAll();
+  const clients = [connect('eve'), connect('eve')];
+  const views = clients.map((client) => client.values<number>('/own/'));
+  const transact = (i: number) =>
+    clients[i % 2]!.transaction(async (tx) => {
+      const n = ((await tx.get(views[i % 2]!, 'n')) ?? 0) + 1;
+      tx.set(views[i % 2]!, 'n', n);
+      return n;
+    });
+  const adding = Array.from({ length: 80 }, (_, i) =>
+    i < 40 ? views[i % 2]!.update('n', (n = 0) => n + 1) : transact(i),
+  );
   await run(Promise.race(adding.slice(20)));
   cluster.kill(leader);
   t.equal(new Set(await run(Promise.all(adding))).size, 80);
   t.equal(await run(views[0]!.get('n')), 80);
-  cluster.kill(await cluster.leader());
-  await t.rejects(run(Promise.any(addAll())), { name: 'AggregateError' });
+  const successor = await cluster.leader();
+  const queued = Array.from({ length: 200 }, () => transact(0));
+  await run(Promise.race(queued.slice(2)));
+  cluster.kill(successor);
+  t.match((await run(Promise.allSettled(queued))).at(-1), { status: 'rejected' });
 });

@@ -72,6 +72,9 @@ withClients('a view leaves out locks and elections', async (t, { store }) => {
   await view.set(`hosts/${leaseId}`, 'a value', { leaseId });
   t.match(await next(), { value: 'a value' });
   t.equal(keysOf((await readerOf(view.live())())!.changes), `hosts/${leaseId}`);
+  await store.put(`/hosts/${leaseId}`, 'no JSON', { leaseId });
+  await view.set('last', 1);
+  t.match(await next(), { kind: 'delete', key: `hosts/${leaseId}` });
 });
 
 withClients('a schema validates both ways, and supplies the types', async (t, { store }) => {

@@ -119,7 +119,6 @@ export class Values<Value, Input = Value> {
     const { transactions } = this.#host;
     let attempt = transactions.begin(options);
     const bytes = this.#format.encode(path, value);
-    transactions.noteWrite(path);
     for (;;) {
       attempt.write(path, bytes, expiry);
       const { succeeded, revision } = await attempt.commit();
@@ -172,9 +171,7 @@ export class Values<Value, Input = Value> {
       attempt.write(path, bytes, { ...expiry, keepTtl });
       return read(attempt, format, path);
     };
-    const { transactions } = this.#host;
-    transactions.noteWrite(path);
-    return transactions.run(options, work, path);
+    return this.#host.transactions.update(path, options, work);
   }
 
   /** The selected entries in key order, all at one revision. */
