@@ -1,6 +1,6 @@
 /** Many calls on one key or one lock, and calls that get in their own way. */
 import { getEventListeners } from 'node:events';
-import { withClients } from './test-support';
+import { readerOf, withClients } from './test-support';
 
 const times = <T>(length: number, call: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, i) => call(i)));
@@ -158,6 +158,22 @@ withClients('calls share one listener on their signal', async (t, { store }) => 
   t.equal(getEventListeners(signal, 'abort').length, 1);
   controller.abort();
   await calls;
+});
+
+withClients('a view leaves out locks and elections', async (t, { store }) => {
+  const view = store.values('/');
+  const next = readerOf(view.watch());
+  await store.election('/leader').campaign('host-a');
+  const list = () => store.withLock('/users/ada', () => view.list());
+  t.strictSame(await store.locks.request('job', list), []);
+  const { leaseId } = await store.grantLease(60, { leaseId: '1234567812345678' });
+  await store.put(`/web-locks/job/shared/${leaseId}`, leaseId, { leaseId });
+  await view.set(`hosts/${leaseId}`, 'a value', { leaseId });
+  t.match(await next(), { value: 'a value' });
+  t.strictSame([...(await readerOf(view.live())())!.entries.keys()], [`hosts/${leaseId}`]);
+  await store.put(`/hosts/${leaseId}`, 'no JSON', { leaseId });
+  await view.set('last', 1);
+  t.match(await next(), { kind: 'delete', key: `hosts/${leaseId}` });
 });
 
 withClients('a lock is independent of longer names', async (t, { store, other }) => {

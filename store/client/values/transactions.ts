@@ -213,9 +213,9 @@ export class Transactions {
     const cancel = this.#clock.after(DEADLOCK_MS, () => {
       const blockers = new Set([this.#updating.get(path)]);
       for (const run of blockers) {
-        if (run !== undefined && outer.includes(run)) return listener();
         for (const each of run?.nested ?? []) blockers.add(this.#updating.get(each.path));
       }
+      if (outer.some((run) => blockers.has(run))) listener();
     });
     return () => {
       cancel();

@@ -7,7 +7,7 @@ import { deferred, type Deferred } from '../../../base/async/deferred';
 /** A place in the queue of a key. */
 export interface Turn {
   readonly started: Deferred;
-  /** Its owner resolves this to leave the queue, before or after the start. */
+  /** The caller resolves this to leave the queue, before or after the start. */
   readonly ended: Deferred;
 }
 

@@ -61,22 +61,6 @@ withClients('a schema must restore what toJSON converts', async (t, { store }) =
   t.strictSame(await view.update('k', () => ({ any: new Point() })), { any: { x: 0 } });
 });
 
-withClients('a view leaves out locks and elections', async (t, { store }) => {
-  const view = store.values('/');
-  const next = readerOf(view.watch());
-  await store.election('/leader').campaign('host-a');
-  const list = () => store.withLock('/users/ada', () => view.list());
-  t.strictSame(await store.locks.request('job', list), []);
-  const { leaseId } = await store.grantLease(60, { leaseId: '1234567812345678' });
-  await store.put(`/web-locks/job/shared/${leaseId}`, leaseId, { leaseId });
-  await view.set(`hosts/${leaseId}`, 'a value', { leaseId });
-  t.match(await next(), { value: 'a value' });
-  t.equal(keysOf((await readerOf(view.live())())!.changes), `hosts/${leaseId}`);
-  await store.put(`/hosts/${leaseId}`, 'no JSON', { leaseId });
-  await view.set('last', 1);
-  t.match(await next(), { kind: 'delete', key: `hosts/${leaseId}` });
-});
-
 withClients('a schema validates both ways, and supplies the types', async (t, { store }) => {
   const schema = z
     .object({ due: z.coerce.date(), tries: z.number().default(0) })
