@@ -22,6 +22,7 @@ import type { Link, LinkHandler, Network, Protocol } from '../../../../base/port
 import { describeWithCauses } from '../../../../base/thrown';
 import type { MemberThread } from '../member/member-thread';
 import type { SharedDirectory } from './shared-directory';
+import { TakeoverClock } from './takeover-clock';
 
 /** After a failed start, the other processes have this long to take the lock. */
 const PAUSE_MS = 2_000;
@@ -42,6 +43,8 @@ type Role =
 export class HostNetwork implements Network {
   /** Resolves with the cause if this process can no longer use the store. */
   readonly failed: Promise<unknown>;
+  /** For the deadlines of requests. */
+  readonly requestClock: TakeoverClock;
   readonly #options: HostNetworkOptions;
   readonly #socket: WsNetwork;
   readonly #failed = deferred<unknown>();
@@ -54,7 +57,8 @@ export class HostNetwork implements Network {
 
   constructor(options: HostNetworkOptions) {
     this.#options = options;
-    const { socketPath } = options.directory;
+    const { path, socketPath } = options.directory;
+    this.requestClock = new TakeoverClock(options.clock, path);
     this.#socket = new WsNetwork({ security: { kind: 'plaintext' }, socketPath });
     this.failed = this.#failed.promise;
   }
@@ -78,7 +82,10 @@ export class HostNetwork implements Network {
     }
     if (this.#role.kind !== 'guest') return dialPort((port) => void this.#connect(port), handler);
     const link = this.#socket.dial(address, protocol, {
-      onOpen: () => handler.onOpen?.(),
+      onOpen: () => {
+        this.requestClock.resume('serving');
+        handler.onOpen?.();
+      },
       onFrame: (frame) => handler.onFrame(frame),
       onDrain: () => handler.onDrain?.(),
       onClose: ({ code, message }) => {
@@ -109,7 +116,7 @@ export class HostNetwork implements Network {
     if (this.#role.kind !== 'host') return;
     const { thread, lock } = this.#role;
     try {
-      await thread.stop();
+      await this.requestClock.pauseDuring(thread.stop());
     } catch (error) {
       // A missing file would hide the cause.
       if (!this.#options.directory.isGone()) throw error;
@@ -123,18 +130,20 @@ export class HostNetwork implements Network {
     const lock = await lockDirectory(directory.path);
     if ('heldBy' in lock) {
       this.#obstacle = `the directory is locked by ${lock.heldBy ?? UNKNOWN_HOLDER}`;
-      return;
+      return this.requestClock.checkHolder();
     }
     if (this.#isClosed) return lock.release();
     this.#role = { kind: 'starting' };
     try {
-      const thread = await start();
+      const thread = await this.requestClock.pauseDuring(start());
+      this.requestClock.resume('serving');
       this.#role = { kind: 'host', thread, lock };
       void thread.failed.then((cause) => {
         if (!this.failIfGone()) this.#failed.resolve(cause);
       });
     } catch (error) {
       this.#role = { kind: 'guest' };
+      this.requestClock.resume('failed');
       await lock.release();
       throw error;
     }

@@ -37,7 +37,13 @@ export async function openShared(options: DurableOptions): Promise<OpenedStore> 
   };
   const network = new HostNetwork({ directory, clock, logger, start });
   const { random } = systemRandom();
-  const kv = createKvClient({ network, clock, random, endpoints: [path], requestTimeoutMs });
+  const kv = createKvClient({
+    network,
+    clock: network.requestClock,
+    random,
+    endpoints: [path],
+    requestTimeoutMs,
+  });
   const owner = new LockOwner(folder);
   const closed = new AbortController();
   const stop = async (): Promise<void> => {
@@ -79,7 +85,7 @@ function noHostError(path: string, obstacle: string, cause: unknown): Error {
   return storeError(
     'STORE_UNREACHABLE',
     `Cannot open ${path}: no host responds, and ${obstacle}. A process that has the lock may be ` +
-      'frozen or still starting, or may have opened the directory without "shared: true".',
+      'frozen, or may have opened the directory without "shared: true".',
     { cause },
   );
 }

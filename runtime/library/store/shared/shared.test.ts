@@ -2,12 +2,16 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { deferred } from '../../../../base/async/deferred';
+import { RealClock } from '../../../../base/node';
 import { nullLogger } from '../../../../base/ports/logger';
+import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { LIFELONG_TTL_SECONDS } from '../../../../store/client';
 import { openStore, type OpenedStore } from '../../../store-entry';
 import type { DurableOptions } from '../open-options';
+import { HostNetwork } from './host-network';
 import { LockOwner } from './lock-owners';
-import { checkFileSystem } from './shared-directory';
+import { checkFileSystem, openSharedDirectory } from './shared-directory';
 
 const open = (directory: string, options: Partial<DurableOptions> = {}) =>
   openStore({ directory, shared: true, requestTimeoutMs: 60_000, ...options });
@@ -47,6 +51,45 @@ t.test('when the host closes, writes, watches and locks continue', async (t) => 
   }
   t.equal(await other.tryLock('lock'), undefined);
   t.ok((await guest.txn({ compare: [lock.fence] })).succeeded);
+});
+
+t.test('a guest waits for a host that starts, but not for one that shows no life', async (t) => {
+  const root = t.testdir();
+  const started = deferred<never>();
+  const startHost = async (name: string, clock: RealClock) => {
+    const directory = await openSharedDirectory(join(root, name));
+    t.teardown(() => directory.close());
+    const locked = deferred();
+    const start = () => (locked.resolve(), started.promise);
+    void t.rejects(new HostNetwork({ directory, clock, logger: nullLogger, start }).tryToHost());
+    await locked.promise;
+    return directory.path;
+  };
+  const live = await startHost('live', new RealClock());
+  const withoutTimers = Object.assign(new RealClock(), { after: () => () => undefined });
+  const frozen = await startHost('frozen', withoutTimers);
+  const cancel = new AbortController();
+  const waits = t.rejects(open(live, { requestTimeoutMs: 1_500, signal: cancel.signal }), /enough/);
+  await t.rejects(open(frozen, { requestTimeoutMs: 2_500 }), /no host responds/);
+  cancel.abort(new Error('enough'));
+  await waits;
+  started.reject(new Error('the test is over'));
+});
+
+t.test("a process's own start takes no request time, unless the last one failed", async (t) => {
+  const directory = await openSharedDirectory(t.testdir());
+  t.teardown(() => directory.close());
+  const clock = new ManualClock();
+  const start = async (): Promise<never> => {
+    await Promise.resolve();
+    clock.advance(60_000);
+    throw new Error('damaged');
+  };
+  const network = new HostNetwork({ directory, clock, logger: nullLogger, start });
+  for (const countedMs of [0, 60_000]) {
+    await t.rejects(network.tryToHost(), /damaged/);
+    t.equal(network.requestClock.monotonicMs(), countedMs);
+  }
 });
 
 t.test('only the owner can reach the socket, in a directory that all may read', async (t) => {
