@@ -1,5 +1,5 @@
 /** `member.json` in the directory of a member: whose data lies there. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode, type RealDisk } from '../../base/node';
@@ -113,23 +113,51 @@ export function lineageOf(directory: string): readonly string[] {
   return [...formerClusterIds, clusterId];
 }
 
-/** Throws unless the directory is empty or a member's. */
-export function checkMemberDirectory(directory: string): void {
-  const entries = readdirSync(directory);
-  // A crash in the first moment leaves member.json under the name that it is written by.
-  const isEmpty = entries.every((entry) => /^(lock|lost\+found)$|^member\.json\./.test(entry));
-  if (isEmpty || entries.includes('member.json')) return;
+/** A crash in the first moment leaves member.json under the name that it is written by. */
+const IN_EMPTY_DIRECTORY = /^(lock|lost\+found)$|^member\.json\./;
+/** What a member writes, and what marks a cluster's or etcd's data. macOS ignores the case. */
+const RESERVED = [
+  /^(state|shared|rejected|never-started|member|wal(\.new|\.damaged-\d+)?)$/i,
+  /^(cluster|up|unproven|rebuilt|auth-seen|client-urls)\.json$/i,
+];
+
+/** Whether a new member's directory may have files of others, as a folder of a project does. */
+type OtherFiles = 'allowed' | 'rejected';
+
+/** Throws unless the directory is a member's, or can become one. */
+export function checkMemberDirectory(directory: string, otherFiles: OtherFiles): void {
+  const entries = readdirSync(directory).filter((entry) => !IN_EMPTY_DIRECTORY.test(entry));
+  // After the listing, because another process may be creating the member.
+  if (entries.length === 0 || existsSync(join(directory, 'member.json'))) return;
+  const isInTheWay = (entry: string): boolean =>
+    otherFiles === 'rejected' || RESERVED.some((names) => names.test(entry));
+  const name = hasForeignLock(directory) ? 'lock' : entries.find(isInTheWay);
+  if (name === undefined) return;
   throw new CommandError(
-    `${directory} is not a member directory: it is not empty and has no member.json.`,
+    `${directory} is not a member directory: it is not empty and has no member.json. ` +
+      `${join(directory, name)} is in the way. Choose another directory, such as a new one inside it.`,
   );
 }
 
+function hasForeignLock(directory: string): boolean {
+  try {
+    return !/^(process \d+, .*\n|\0*)$/.test(readFileSync(join(directory, 'lock'), 'utf8'));
+  } catch (error) {
+    return systemCode(error) !== 'ENOENT';
+  }
+}
+
 /** `member.json` says whose directory it is; another member's data is never opened. */
-export function checkMemberFile(directory: string, member: MemberFile, mustExist: boolean): void {
+export function checkMemberFile(
+  directory: string,
+  member: MemberFile,
+  mustExist: boolean,
+  otherFiles: OtherFiles = 'rejected',
+): void {
   const { clusterId, memberId, name } = member;
   const found = readMemberFile(directory);
   if (found === 'missing') {
-    checkMemberDirectory(directory);
+    checkMemberDirectory(directory, otherFiles);
     if (mustExist) {
       throw new CommandError(
         `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +

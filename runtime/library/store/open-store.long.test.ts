@@ -1,7 +1,7 @@
 /** `openStore` in processes that are killed or blocked, over TLS, and with snapshots. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
+import { readFileSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -124,6 +124,27 @@ t.test(
     t.same(await follower.ask(`[${next}, ${next}]`), ['before', 'after']);
   },
 );
+
+t.test('a sole store warns neither of a stall nor of exits without close', async (t) => {
+  const directory = t.testdir();
+  await (await openStore({ directory })).close();
+  writeFileSync(join(directory, 'unproven.json'), '{"starts":4}\n');
+  const program = `
+    const log = (print) => (message) => {
+      print(message);
+      if (message.includes('stalled') && isOpen) process.exit();
+    };
+    const logger = { info: log(console.log), warn: log(console.error), error: console.error };
+    let isOpen = false;
+    require('keelson/store').openStore({ directory: process.argv[1], logger }).then(() => {
+      isOpen = true;
+      require('node:child_process').exec('kill -STOP PID; sleep 2; kill -CONT PID'.replaceAll('PID', process.pid));
+    });`;
+  const args = ['-e', program, directory];
+  const output = await promisify(execFile)(process.execPath, args, { cwd: packageRoot() });
+  t.match(output.stdout, /repeated crashes[^]*stalled/);
+  t.equal(output.stderr, '');
+});
 
 t.test('over TLS, a member joins, and a snapshot is saved, restored and opened', async (t) => {
   const validity = { validDays: 1, nowMs: Date.now() };

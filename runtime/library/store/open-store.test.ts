@@ -181,9 +181,26 @@ t.test('the end of its thread reaches the program, which can open it again', asy
 
 t.test('a directory with foreign files is left as it is', async (t) => {
   const directory = t.testdir({ lock: 'mine', 'notes.txt': '' });
-  await t.rejects(openStore({ directory }), /is not a member directory/);
+  await t.rejects(openStore({ directory }), /is not a member directory.*lock is in the way/);
   t.same(readdirSync(directory), ['lock', 'notes.txt']);
   t.equal(readFileSync(join(directory, 'lock'), 'utf8'), 'mine');
+});
+
+t.test("a project's files may stay, and an error names one that is in the way", async (t) => {
+  const files = { '.gitkeep': '', '.DS_Store': '', 'app.db': 'mine', uploads: { a: '' } };
+  const root = t.testdir({ true: files, false: files, a: { State: '' }, b: { wal: {} }, c: '' });
+  for (const shared of [true, false]) {
+    const directory = join(root, String(shared));
+    await using store = await openStore({ directory, shared });
+    await store.put('key', '');
+    t.equal(readFileSync(join(directory, 'app.db'), 'utf8'), 'mine');
+    for (const [name, file] of Object.entries({ a: 'a/State', b: 'b/wal', c: 'c', 'c/d': 'c' })) {
+      await t.rejects(openStore({ directory: join(root, name), shared }), {
+        code: 'RAFT_DIRECTORY_UNUSABLE',
+        message: new RegExp(`/${file} is in the way`),
+      });
+    }
+  }
 });
 
 t.test('three members share a store, and one that lost its disk is replaced', async (t) => {

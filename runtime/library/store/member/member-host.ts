@@ -234,7 +234,7 @@ async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> 
   const disk = new RealDisk(directory);
   await disk.makeDirectory('');
   // Before the lock, which would overwrite a foreign file of its name.
-  checkMemberDirectory(directory);
+  checkMemberDirectory(directory, 'allowed');
   if (plan.sharedFolder === undefined) {
     const sharing = plan.network === undefined ? ', or pass shared: true in every call' : '';
     const remedy = `Close the store there first${sharing}.`;
@@ -242,7 +242,7 @@ async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> 
     defer(() => lock.release());
   }
   defer(() => disk.close());
-  checkMemberFile(directory, config, false);
+  checkMemberFile(directory, config, false, 'allowed');
   requireNotRejected(directory);
   return disk;
 }

@@ -10,6 +10,12 @@ import type { RaftLogger } from '../../raft/options';
 import type { Failure, MemberHost } from './member-host';
 import type { MemberPlan } from './plan';
 
+/**
+ * Warnings that a store without peers logs as information. A stall costs it no election, and each
+ * `process.exit` of a short program counts as a crash.
+ */
+const HARMLESS_ALONE = /^(the event loop was stalled|checking the whole state after repeated)/;
+
 /** A member that listens. */
 export interface MemberThread {
   /** Resolves with the cause if the member stops by itself. */
@@ -30,7 +36,8 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
     builtPath('runtime/library/store/member/worker.ts'),
     (_id, line) => {
       const [level, message, fields] = JSON.parse(line) as [keyof RaftLogger, string, LogFields?];
-      logger[level](message, fields ?? {});
+      const isHarmless = plan.network === undefined && HARMLESS_ALONE.test(message);
+      logger[isHarmless ? 'info' : level](message, fields ?? {});
     },
     replicaThreadLimits(),
   );

@@ -1,5 +1,6 @@
 /** Checks the options of a durable store, and derives who the member is. */
-import { resolve } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import {
   BOOLEAN,
   checkArgument,
@@ -81,6 +82,7 @@ export async function planMember(
   const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
   const { joinUser: user, joinPassword: password = '' } = options;
   const directory = resolve(options.directory);
+  rejectFile(directory);
   const found = readMemberFile(directory);
   const mustExist = options.bootstrap === false && !join;
   if (mustExist && found === 'missing') {
@@ -122,6 +124,15 @@ export async function planMember(
     },
     network: peerOptionsOf(options),
   };
+}
+
+/** The system's error would name a path below the file. */
+function rejectFile(directory: string): void {
+  let path = directory;
+  while (!existsSync(path) && path !== dirname(path)) path = dirname(path);
+  if (statSync(path).isDirectory()) return;
+  const message = `Cannot use ${directory} as a directory: the file ${path} is in the way.`;
+  throw raftError('RAFT_DIRECTORY_UNUSABLE', message);
 }
 
 /** The options that concern the other members, if there are any. */

@@ -58,7 +58,7 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
   }
   try {
     // Before the lock, which would overwrite a foreign file of its name.
-    checkMemberDirectory(path);
+    checkMemberDirectory(path, 'allowed');
   } catch (error) {
     throw raftError('RAFT_DIRECTORY_UNUSABLE', describeWithCauses(error));
   }
