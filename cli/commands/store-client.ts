@@ -3,28 +3,31 @@ import { hasCode } from '../../base/error';
 import { CommandError, describeFailure } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import type { StoreOptions } from '../../runtime/options';
-import { openStoreAccess } from '../../runtime/client/store-access';
+import { withStoreAccess } from '../../runtime/client/command-access';
+import type { Need } from '../../runtime/client/library-access';
 import { createKvClient, type KvClient } from '../../store/wire';
 
 /** Runs `run` with a client of the store that the flags name. */
 export async function withStoreClient(
   flags: StoreOptions,
+  need: Need,
   run: (client: KvClient) => Promise<void>,
 ): Promise<void> {
-  const { network, endpoints } = openStoreAccess(flags);
-  const client = createKvClient({
-    network,
-    clock: new RealClock(),
-    random: systemRandom().random,
-    endpoints,
+  await withStoreAccess(flags, need, async ({ network, endpoints }) => {
+    const client = createKvClient({
+      network,
+      clock: new RealClock(),
+      random: systemRandom().random,
+      endpoints,
+    });
+    try {
+      await run(client);
+    } catch (error) {
+      throw withHint(error);
+    } finally {
+      client.close();
+    }
   });
-  try {
-    await run(client);
-  } catch (error) {
-    throw withHint(error);
-  } finally {
-    client.close();
-  }
 }
 
 /** Aborts when the user stops the command. */

@@ -55,8 +55,8 @@ export async function readStoppedMember<T>(
   }
 }
 
-/** In a container with a read-only root, only `/dev/shm` may be writable. */
-function makeScratch(): string {
+/** A new temporary directory. In a read-only container, only `/dev/shm` may be writable. */
+export function makeScratch(): string {
   let problem: string | undefined;
   for (const parent of [tmpdir(), '/dev/shm']) {
     try {

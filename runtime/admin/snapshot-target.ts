@@ -11,7 +11,11 @@ import { backupKindOf, HEAD_BYTES } from './backup-kind';
  * empty file that `mktemp` made. Throws for any other file, unless `force` is set. Returns the
  * name under which it has kept the file, if it has.
  */
-export async function prepareTarget(path: string, force: boolean): Promise<string | undefined> {
+export async function prepareTarget(
+  path: string,
+  force: boolean,
+  remedy = 'pass --force to replace it',
+): Promise<string | undefined> {
   const existing = statSync(path, { throwIfNoEntry: false });
   if (existing === undefined) {
     const directory = dirname(resolve(path));
@@ -27,8 +31,7 @@ export async function prepareTarget(path: string, force: boolean): Promise<strin
       return keep(path);
     case 'other':
       throw new CommandError(
-        `${path} exists and is not a keelson snapshot. Choose another name, or pass --force to ` +
-          'replace it.',
+        `${path} exists and is not a keelson snapshot. Choose another name, or ${remedy}.`,
       );
   }
 }

@@ -11,7 +11,7 @@ import {
   readState,
 } from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
-import { openStoreAccess } from '../client/store-access';
+import { withStoreAccess } from '../client/command-access';
 import { writeEtcdFile } from '../etcd/snapshot/etcd-file';
 import { checkOrigin } from '../etcd/snapshot/etcd-file-check';
 import { prepareTarget } from './snapshot-target';
@@ -36,7 +36,7 @@ export interface SaveSettings {
   readonly format?: 'keelson' | 'etcd';
 }
 
-/** Saves a snapshot of a running store to `path`. Only `force` replaces an unrelated file. */
+/** Saves a snapshot of a store to `path`. Only `force` replaces an unrelated file. */
 export async function saveSnapshot(
   path: string,
   options: StoreOptions & SaveSettings,
@@ -44,17 +44,18 @@ export async function saveSnapshot(
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
   const kept = await prepareTarget(path, options.force === true);
-  const { network, endpoints } = openStoreAccess(options);
   const { serializable = false } = options;
   const clock = new RealClock();
-  const saved = await downloadSnapshot(path, {
-    network,
-    clock,
-    endpoints,
-    serializable,
-    onProgress,
-    ...(options.format === 'etcd' && { write: writeEtcdFile }),
-  });
+  const saved = await withStoreAccess(options, 'read', ({ network, endpoints }) =>
+    downloadSnapshot(path, {
+      network,
+      clock,
+      endpoints,
+      serializable,
+      onProgress,
+      ...(options.format === 'etcd' && { write: writeEtcdFile }),
+    }),
+  );
   return { ...summaryOf(saved), ...(kept !== undefined && { kept }) };
 }
 

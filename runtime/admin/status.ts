@@ -10,7 +10,8 @@ import { readUpFile } from '../cluster/up-file';
 import { dataPaths, type ClusterMember } from '../data-dir/data-directory';
 import { etcdPaths } from '../etcd/member/identity';
 import type { StoreOptions } from '../options';
-import { openStoreAccess } from '../client/store-access';
+import { withStoreAccess } from '../client/command-access';
+import type { StoreAccess } from '../client/store-access';
 
 /** The status of every endpoint; an unreachable one is reported, not thrown. */
 export interface ClusterStatus {
@@ -44,7 +45,11 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
       backups: new Map(),
     };
   }
-  const access = openStoreAccess(options);
+  return withStoreAccess(options, 'read', replicaStatus);
+}
+
+async function replicaStatus(access: StoreAccess): Promise<ClusterStatus> {
+  const [clock, { random }] = [new RealClock(), systemRandom()];
   const { network, endpoints, members } = access;
   const client = createKvClient({ network, clock, random, endpoints });
   const responses = await client.endpointStatus();

@@ -58,10 +58,17 @@ export async function downloadSnapshot(
   );
 }
 
-async function saveFrom(
+/** Saves the snapshot of one replica, and fails with that replica's error. */
+export async function saveFrom(
   address: string,
   path: string,
-  { network, clock, serializable, onProgress, write = writeSnapshotFile }: SaveOptions,
+  {
+    network,
+    clock,
+    serializable,
+    onProgress,
+    write = writeSnapshotFile,
+  }: Omit<SaveOptions, 'endpoints'>,
 ): Promise<CheckedSnapshot> {
   const options = { network, clock, address, serializable, silenceMs: SILENCE_MS };
   const reading = await openAfterSweeps(options);

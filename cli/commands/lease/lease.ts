@@ -19,7 +19,7 @@ export async function runLeaseGrant(
   flags: LeaseFlags & { readonly id?: string },
 ): Promise<void> {
   const chosen = flags.id === undefined ? {} : { leaseId: flags.id };
-  await withStoreClient(flags, async (client) => {
+  await withStoreClient(flags, 'live', async (client) => {
     const granted = await client.grantLease(ttlSeconds, chosen);
     print(flags.output === 'json' ? JSON.stringify(granted) : granted.leaseId);
   });
@@ -27,7 +27,7 @@ export async function runLeaseGrant(
 
 /** Ends a lease and deletes its keys. */
 export async function runLeaseRevoke(leaseId: string, flags: LeaseFlags): Promise<void> {
-  await withStoreClient(flags, async (client) => {
+  await withStoreClient(flags, 'live', async (client) => {
     const { revision } = await client.revokeLease(leaseId);
     print(flags.output === 'json' ? JSON.stringify({ revision }) : `revision ${revision}`);
   });
@@ -40,7 +40,7 @@ export async function runLeaseKeepAlive(
 ): Promise<void> {
   const signal = stopSignal();
   const clock = new RealClock();
-  await withStoreClient(flags, async (client) => {
+  await withStoreClient(flags, 'live', async (client) => {
     while (!signal.aborted) {
       const renewed = await client.keepAliveLease(leaseId);
       if (renewed.ttlSeconds === 0) throw noLease(leaseId);
@@ -53,7 +53,7 @@ export async function runLeaseKeepAlive(
 
 /** Prints the ids of all leases, the first to end first. */
 export async function runLeaseList(flags: LeaseFlags): Promise<void> {
-  await withStoreClient(flags, async (client) => {
+  await withStoreClient(flags, 'read', async (client) => {
     const list = await client.leaseList();
     if (flags.output === 'json') print(JSON.stringify(list));
     else list.leaseIds.forEach(print);
@@ -65,7 +65,7 @@ export async function runLeaseTimeToLive(
   leaseId: string,
   flags: LeaseFlags & { readonly keys?: boolean },
 ): Promise<void> {
-  await withStoreClient(flags, async (client) => {
+  await withStoreClient(flags, 'read', async (client) => {
     const lease = await client.leaseTimeToLive(leaseId, { withKeys: flags.keys === true });
     if (lease.remainingSeconds < 0) throw noLease(leaseId);
     const keys = lease.keys.map((key) => Buffer.from(key).toString('utf8'));

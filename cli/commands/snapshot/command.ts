@@ -29,7 +29,8 @@ export function registerSnapshot(program: Command): void {
     .command('save <file>')
     .description(
       'Save a snapshot of a running store.\n\n' +
-        'It includes every write acknowledged before the command started. The file appears only ' +
+        '--data-dir may also be a directory of openStore that is shared or closed. ' +
+        'The snapshot includes every write acknowledged before the command started. The file appears only ' +
         'once it is complete and verified. It replaces an empty file or an earlier snapshot, ' +
         'also a compressed or encrypted one.',
     )

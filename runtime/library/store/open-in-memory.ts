@@ -48,5 +48,5 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
     server.close();
     return local.close();
   };
-  return new OpenedStore({ clock, kv, cluster: kv, failed, stop });
+  return new OpenedStore({ clock, kv, network, address: 'memory', cluster: kv, failed, stop });
 }

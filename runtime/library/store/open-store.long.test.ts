@@ -1,7 +1,7 @@
 /** `openStore` in processes that are killed or blocked, over TLS, and with snapshots. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -125,10 +125,8 @@ t.test(
   },
 );
 
-t.test('a sole store warns neither of a stall nor of exits without close', async (t) => {
+t.test('a sole store does not warn of a stall', async (t) => {
   const directory = t.testdir();
-  await (await openStore({ directory })).close();
-  writeFileSync(join(directory, 'unproven.json'), '{"starts":4}\n');
   const program = `
     const log = (print) => (message) => {
       print(message);
@@ -142,7 +140,7 @@ t.test('a sole store warns neither of a stall nor of exits without close', async
     });`;
   const args = ['-e', program, directory];
   const output = await promisify(execFile)(process.execPath, args, { cwd: packageRoot() });
-  t.match(output.stdout, /repeated crashes[^]*stalled/);
+  t.match(output.stdout, /stalled/);
   t.equal(output.stderr, '');
 });
 
@@ -181,4 +179,32 @@ t.test('over TLS, a member joins, and a snapshot is saved, restored and opened',
   const directory = join(root, 'restored', 'replica-1');
   await using restored = await openStore({ directory });
   t.equal((await restored.get('key')).keyValue?.value.toString(), 'saved');
+});
+
+t.test('a client saves a snapshot during writes, which restores to a directory', async (t) => {
+  const root = t.testdir({ 'notes.txt': 'my notes' });
+  const [directory, file] = [join(root, 'data'), join(root, 'snapshot')];
+  await using host = await openStore({ directory, shared: true });
+  await using guest = await openStore({ directory, shared: true });
+  await using memory = await openStore();
+  for (const store of [memory, host]) t.match(await store.saveSnapshot(file), { keys: 0 });
+  await host.lock('lock');
+  const { leaseId } = await host.grantLease(9_000);
+  const before = await host.put('leased', '', { leaseId });
+  const done = new AbortController();
+  const saving = guest.saveSnapshot(file).finally(() => done.abort());
+  while (!done.signal.aborted) await host.put('count', '');
+  const { revision } = await saving;
+
+  await t.rejects(guest.saveSnapshot(join(root, 'notes.txt')), { code: 'STORE_INVALID' });
+  await t.rejects(guest.saveSnapshot(file, { force: true } as never), /unknown option "force"/);
+  await t.rejects(guest.saveSnapshot(file, { signal: done.signal }), { name: 'AbortError' });
+  await guest.close();
+  await t.rejects(guest.saveSnapshot(file), { code: 'STORE_STOPPED' });
+
+  await keelson('snapshot', 'restore', file, `--data-dir=${root}/restored`, '--replicas=1');
+  await t.rejects(openStore({ directory: join(root, 'restored') }), /cluster.json is in the way/);
+  await using restored = await openStore({ directory: join(root, 'restored', 'replica-1') });
+  t.equal((await restored.get('count')).keyValue?.version ?? 0, revision - before.revision);
+  t.strictSame((await restored.leaseList()).leaseIds, [leaseId], 'the lock is free');
 });

@@ -187,8 +187,14 @@ t.test('a directory with foreign files is left as it is', async (t) => {
 });
 
 t.test("a project's files may stay, and an error names one that is in the way", async (t) => {
-  const files = { '.gitkeep': '', '.DS_Store': '', 'app.db': 'mine', uploads: { a: '' } };
-  const root = t.testdir({ true: files, false: files, a: { State: '' }, b: { wal: {} }, c: '' });
+  const files = () => ({ '.gitkeep': '', '.DS_Store': '', 'app.db': 'mine', uploads: { a: '' } });
+  const root = t.testdir({
+    true: files(),
+    false: files(),
+    a: { State: '' },
+    b: { wal: {} },
+    c: '',
+  });
   for (const shared of [true, false]) {
     const directory = join(root, String(shared));
     await using store = await openStore({ directory, shared });

@@ -18,7 +18,8 @@ export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedS
     return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
   }
   if ((options as Partial<DurableOptions> | null)?.shared === true) {
-    return (require('./shared/open-shared') as typeof Shared).openShared(options as DurableOptions);
+    const { openShared } = require('./shared/open-shared') as typeof Shared;
+    return (await openShared(options as DurableOptions)).store;
   }
   return (require('./member/open-member') as typeof Member).openMember(options as DurableOptions);
 }

@@ -1,10 +1,12 @@
 /** The client of a store that runs in this process, which it owns. */
+import { checkArgument, checkFields, SIGNAL, STRING } from '../../../base/arguments/check-fields';
 import { deferred } from '../../../base/async/deferred';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
+import type { Network } from '../../../base/ports/network';
 import { KeelsonError } from '../../../base/error';
 import { describeWithCauses } from '../../../base/thrown';
-import { isStoreError, type StoreError } from '../../../store';
+import { isStoreError, type Revision, type StoreError } from '../../../store';
 import {
   CLOSE_STEPS,
   StoreClient,
@@ -12,6 +14,7 @@ import {
   type RequestOptions,
 } from '../../../store/client';
 import type { AbortableKvClient } from '../../../store/wire';
+import type * as Save from './save-snapshot';
 
 /** Without a quorum no lease can be revoked, and `close` must not wait for one. */
 const REVOKE_MS = 2_000;
@@ -22,6 +25,9 @@ export interface RunningStore {
   readonly clock: Clock;
   /** Connected to this process's own store. */
   readonly kv: AbortableKvClient;
+  /** The way that `kv` takes, for a snapshot, which needs a connection of its own. */
+  readonly network: Network;
+  readonly address: string;
   /** Connects to any member. */
   readonly cluster: AbortableKvClient;
   readonly lockTracker?: LockTracker;
@@ -68,6 +74,22 @@ export class OpenedStore extends StoreClient {
       }
       await delay(this.#running.clock, RETRY_MS);
     }
+  }
+
+  /**
+   * Saves a backup for `keelson snapshot restore` while the store serves. It has every write that
+   * was acknowledged before the call. The file appears once it is complete and verified.
+   */
+  async saveSnapshot(
+    path: string,
+    options: RequestOptions = {},
+  ): Promise<{ readonly revision: Revision; readonly keys: number; readonly bytes: number }> {
+    checkArgument('saveSnapshot', 'path', path, STRING);
+    checkFields('saveSnapshot', options, { signal: SIGNAL });
+    // Unlike the download, a read waits for a host or a leader, and fails if the store is closed.
+    await this.currentRevision(options);
+    const { saveSnapshot } = require('./save-snapshot') as typeof Save;
+    return saveSnapshot(path, this.#running, options.signal);
   }
 
   /**

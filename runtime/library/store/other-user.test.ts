@@ -16,6 +16,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { keepOwner } from '../../../base/node/keep-owner';
 import { builtPath } from '../../../base/node/package-info';
+import { nullLogger } from '../../../base/ports/logger';
 import { openStore } from '../../store-entry';
 
 const run = promisify(execFile);
@@ -51,6 +52,22 @@ t.test('keelson verify changes nothing, also after a crash', async (t) => {
   t.match((await verify()).stdout, /ok, revision 2, 1 keys/);
   t.strictSame(stamps(), before);
   t.notMatch(readdirSync(temporary).join(), 'keelson-state');
+});
+
+const keelson = async (...args: string[]) =>
+  (await run(process.execPath, [builtPath('bin/keelson.ts'), ...args])).stdout;
+
+t.test('commands take a shared or a closed directory, and keep its format', async (t) => {
+  const root = t.testdir();
+  const [directory, file] = [join(root, 'data'), join(root, 'snapshot')];
+  const flag = `--data-dir=${directory}`;
+  const store = await openStore({ directory, shared: true, holdFormat: true, logger: nullLogger });
+  await store.put('key', 'open');
+  t.equal(await keelson('kv', 'get', 'key', flag), 'open\n');
+  await store.close();
+  t.equal(await keelson('kv', 'put', 'key', 'closed', flag), 'revision 3\n');
+  t.match(await keelson('status', flag), /local +leader[^]*Format of local: 1,/);
+  t.match(await keelson('snapshot', 'save', file, flag), /revision 3, 1 keys/);
 });
 
 const skip = process.geteuid?.() !== 0 && 'needs root';
@@ -90,4 +107,22 @@ t.test('root keeps its older files, and those of a replaced directory', { skip }
   symlinkSync(system, service);
   giveBack();
   t.equal(lstatSync(join(system, 'data/passwd')).uid, 0);
+});
+
+t.test("root's commands leave no file in another user's directory", { skip }, async (t) => {
+  const root = t.testdir();
+  const [directory, file] = [join(root, 'data'), join(root, 'snapshot')];
+  const flag = `--data-dir=${directory}`;
+  const store = await openStore({ directory, shared: true });
+  for (const path of pathsIn(directory)) chownSync(path, 1234, 1234);
+  t.equal(await keelson('kv', 'put', 'key', 'value', flag), 'revision 2\n');
+  await store.close();
+  const stamps = () => pathsIn(directory).map((path) => `${path} ${lstatSync(path).ctimeMs}`);
+  const before = stamps();
+  t.match(await keelson('snapshot', 'save', file, flag), /revision 2, 1 keys/);
+  await t.rejects(keelson('kv', 'put', 'key', 'lost', flag), /closed and belongs to user 1234/);
+  t.strictSame(stamps(), before);
+  await using unshared = await openStore({ directory });
+  await t.rejects(keelson('status', flag), /locked by process.*without "shared: true"/);
+  t.equal(await unshared.currentRevision(), 2);
 });

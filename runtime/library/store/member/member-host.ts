@@ -218,7 +218,9 @@ export class MemberHost {
         given,
       });
     } else if (members.filter(({ role }) => role !== 'learner').length !== 1) {
-      throw new CommandError(`${directory} belongs to a cluster (${stored}): pass "members".`);
+      throw new CommandError(
+        `${directory} belongs to a cluster (${stored}): pass "members" to openStore, or --endpoints to a command.`,
+      );
     }
   }
 }

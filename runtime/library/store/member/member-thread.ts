@@ -10,11 +10,8 @@ import type { RaftLogger } from '../../raft/options';
 import type { Failure, MemberHost } from './member-host';
 import type { MemberPlan } from './plan';
 
-/**
- * Warnings that a store without peers logs as information. A stall costs it no election, and each
- * `process.exit` of a short program counts as a crash.
- */
-const HARMLESS_ALONE = /^(the event loop was stalled|checking the whole state after repeated)/;
+/** A store without peers logs this as information, because a stall costs it no election. */
+const STALL_WARNING = 'the event loop was stalled';
 
 /** A member that listens. */
 export interface MemberThread {
@@ -36,7 +33,7 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
     builtPath('runtime/library/store/member/worker.ts'),
     (_id, line) => {
       const [level, message, fields] = JSON.parse(line) as [keyof RaftLogger, string, LogFields?];
-      const isHarmless = plan.network === undefined && HARMLESS_ALONE.test(message);
+      const isHarmless = plan.network === undefined && message === STALL_WARNING;
       logger[isHarmless ? 'info' : level](message, fields ?? {});
     },
     replicaThreadLimits(),

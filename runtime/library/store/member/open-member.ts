@@ -36,6 +36,8 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const store = new OpenedStore({
     clock,
     kv: createKvClient({ ...common, network, endpoints: [config.address] }),
+    network,
+    address: config.address,
     cluster: createKvClient({
       ...common,
       network,

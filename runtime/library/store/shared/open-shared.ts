@@ -18,7 +18,9 @@ import { openSharedDirectory } from './shared-directory';
 const CHECK_INTERVAL_MS = 250;
 
 /** Resolves once a host has responded, in this process or another. */
-export async function openShared(options: DurableOptions): Promise<OpenedStore> {
+export async function openShared(
+  options: DurableOptions,
+): Promise<{ readonly store: OpenedStore; readonly network: HostNetwork }> {
   checkOptions(options);
   const { signal, requestTimeoutMs } = options;
   signal?.throwIfAborted();
@@ -52,7 +54,16 @@ export async function openShared(options: DurableOptions): Promise<OpenedStore> 
     await network.close().finally(() => directory.close());
   };
   const { failed } = network;
-  const store = new OpenedStore({ clock, kv, cluster: kv, failed, stop, lockTracker: owner });
+  const store = new OpenedStore({
+    clock,
+    kv,
+    network,
+    address: path,
+    cluster: kv,
+    failed,
+    stop,
+    lockTracker: owner,
+  });
   try {
     await network.tryToHost();
     await kv.withSignal(signal).currentRevision();
@@ -74,7 +85,7 @@ export async function openShared(options: DurableOptions): Promise<OpenedStore> 
   };
   // It cannot reject, and ends with the store.
   void keepChecking();
-  return store;
+  return { store, network };
 }
 
 function planOf(options: DurableOptions): Promise<MemberPlan> {

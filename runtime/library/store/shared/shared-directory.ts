@@ -42,18 +42,15 @@ export interface SharedDirectory {
 
 /** Creates the directory if it is missing, and rejects one that cannot be shared. */
 export async function openSharedDirectory(path: string): Promise<SharedDirectory> {
-  const hasProc = process.platform === 'linux' && existsSync(DESCRIPTORS);
   if (process.platform === 'win32') throw unshareable(path, 'Windows is not supported');
-  if (!hasProc && Buffer.byteLength(join(path, FOLDER, SOCKET)) > PATH_BYTES_MAX) {
+  if (!hasProc() && Buffer.byteLength(join(path, FOLDER, SOCKET)) > PATH_BYTES_MAX) {
     throw unshareable(path, 'its path is too long for a socket. Pass a symbolic link to it');
   }
   await makeDirectory(path);
   if (process.platform === 'linux') checkFileSystem(path, statfsSync(path).type);
-  const ownerOf = (name: string): number | undefined =>
-    statSync(join(path, name), { throwIfNoEntry: false })?.uid;
-  const owner = ownerOf(FOLDER) ?? ownerOf('member.json');
+  const owner = otherOwnerOf(path);
   // As the host, root would leave files that the owner cannot open.
-  if (owner !== undefined && owner !== process.geteuid?.()) {
+  if (owner !== undefined) {
     throw unshareable(path, `it belongs to user ${owner}. Run all its processes as that user`);
   }
   try {
@@ -62,11 +59,28 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
   } catch (error) {
     throw raftError('RAFT_DIRECTORY_UNUSABLE', describeWithCauses(error));
   }
+  return pinDirectory(path);
+}
+
+/** The id of the user whose store is in `path`, unless this process runs as that user. */
+export function otherOwnerOf(path: string): number | undefined {
+  const ownerOf = (name: string): number | undefined =>
+    statSync(join(path, name), { throwIfNoEntry: false })?.uid;
+  const owner = ownerOf(FOLDER) ?? ownerOf('member.json');
+  return owner === process.geteuid?.() ? undefined : owner;
+}
+
+function hasProc(): boolean {
+  return process.platform === 'linux' && existsSync(DESCRIPTORS);
+}
+
+/** Opens an existing directory, and changes nothing in it. */
+export function pinDirectory(path: string): SharedDirectory {
   // While it is open, no other directory gets its inode.
   const fd = openSync(path, 'r');
   const { dev, ino } = fstatSync(fd, { bigint: true });
   // This path is short enough for a socket, and never leads to a directory that replaces this one.
-  const pinnedFolder = join(hasProc ? `${DESCRIPTORS}/${fd}` : path, FOLDER);
+  const pinnedFolder = join(hasProc() ? `${DESCRIPTORS}/${fd}` : path, FOLDER);
   return {
     path,
     folder: join(path, FOLDER),

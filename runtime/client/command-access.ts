@@ -1,0 +1,22 @@
+/** The way to the store for the commands that also take the directory of `openStore`. */
+import { existsSync } from 'node:fs';
+import { dataPaths, holdsOneMember } from '../data-dir/data-directory';
+import type { StoreOptions } from '../options';
+import type * as Library from './library-access';
+import { openStoreAccess, type StoreAccess } from './store-access';
+
+/** Runs `use` with a way to the store that the flags name. */
+export async function withStoreAccess<T>(
+  options: StoreOptions,
+  need: Library.Need,
+  use: (access: StoreAccess) => Promise<T>,
+): Promise<T> {
+  const paths = dataPaths(options.dataDir);
+  const isCluster = options.endpoints !== undefined || existsSync(paths.cluster);
+  if (isCluster || !holdsOneMember(paths)) return use(openStoreAccess(options));
+  const { withLibraryStore } = require('./library-access') as typeof Library;
+  const { root } = paths;
+  return withLibraryStore(root, need, (network) =>
+    use({ network, endpoints: [root], members: [] }),
+  );
+}

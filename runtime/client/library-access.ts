@@ -1,0 +1,84 @@
+/**
+ * How a command reaches the directory of `openStore`. For its owner, the command is one more
+ * process that shares it. Another user, such as root, must leave no file there, even if it is
+ * killed. So it only connects to a running host, or reads a copy.
+ */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasCode } from '../../base/error';
+import { CommandError } from '../../base/failure';
+import { copyToScratch } from '../../base/files/durable';
+import { RealClock, WsNetwork } from '../../base/node';
+import { lockForReading, UNKNOWN_HOLDER } from '../../base/node/directory-lock';
+import { nullLogger } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
+import { askEndpoint } from '../../store/wire';
+import { makeScratch } from '../admin/offline-member';
+import { openShared } from '../library/store/shared/open-shared';
+import { otherOwnerOf, pinDirectory } from '../library/store/shared/shared-directory';
+
+/** The program's options are unknown. With these, a command drops no history and no way back. */
+const AS_COMMAND = {
+  bootstrap: false,
+  holdFormat: true,
+  historyKeptMs: Infinity,
+  quotaBytes: Number.MAX_SAFE_INTEGER,
+  logger: nullLogger,
+};
+const HOST_TIMEOUT_MS = 10_000;
+const MEMBER_HINT = 'For a member of a cluster, pass --endpoints.';
+
+/** `live`: the command writes or watches, so a copy of the store would not do. */
+export type Need = 'read' | 'live';
+type Use<T> = (network: Network) => Promise<T>;
+
+/** Runs `use` with a network in which every address leads to the store in `directory`. */
+export async function withLibraryStore<T>(directory: string, need: Need, use: Use<T>): Promise<T> {
+  const owner = otherOwnerOf(directory);
+  if (owner === undefined) return share(directory, use);
+  const lock = await lockForReading(directory);
+  if ('heldBy' in lock) return connect(directory, lock.heldBy ?? UNKNOWN_HOLDER, use);
+  if (need === 'live') {
+    await lock.release();
+    throw new CommandError(
+      `${directory} is closed and belongs to user ${owner}. Run this command as that user.`,
+    );
+  }
+  return share(await copyOf(directory).finally(() => lock.release()), use);
+}
+
+async function share<T>(directory: string, use: Use<T>): Promise<T> {
+  const opening = openShared({ ...AS_COMMAND, directory });
+  const { store, network } = await opening.catch((error: unknown) => {
+    throw hasCode(error, 'STORE_UNREACHABLE')
+      ? new CommandError(`${error.message} ${MEMBER_HINT}`)
+      : error;
+  });
+  return use(network).finally(() => store.close());
+}
+
+async function connect<T>(directory: string, holder: string, use: Use<T>): Promise<T> {
+  const pinned = pinDirectory(directory);
+  const network = new WsNetwork({ security: { kind: 'plaintext' }, socketPath: pinned.socketPath });
+  try {
+    const host = await askEndpoint({ network, clock: new RealClock() }, directory, HOST_TIMEOUT_MS);
+    if (host.reachable) return await use(network);
+    throw new CommandError(
+      `${directory} is locked by ${holder}, which does not respond (${host.reason}). It may be ` +
+        `starting, or may have opened the directory without "shared: true". ${MEMBER_HINT}`,
+    );
+  } finally {
+    pinned.close();
+  }
+}
+
+/** The copy is removed at the exit, which a closed pipe causes at any moment. */
+async function copyOf(directory: string): Promise<string> {
+  const copy = makeScratch();
+  process.once('exit', () => rmSync(copy, { recursive: true, force: true }));
+  for (const name of ['member.json', 'state', 'wal', 'never-started', 'shared/deadlines']) {
+    if (existsSync(join(directory, name)))
+      await copyToScratch(join(directory, name), join(copy, name));
+  }
+  return copy;
+}
