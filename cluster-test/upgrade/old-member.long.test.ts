@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
 import { freeMembers, memberOptions } from '../../runtime/library/store/test-support';
-import { connectStore, type openStore } from '../../runtime/store-entry';
+import { connectStore, openStore } from '../../runtime/store-entry';
 import { ALL_RELEASES, releaseFolder, whyUnavailable } from './release';
 
 for (const release of ALL_RELEASES.slice(ALL_RELEASES.indexOf('0.4.0'))) {
@@ -42,3 +42,29 @@ for (const release of ALL_RELEASES.slice(ALL_RELEASES.indexOf('0.4.0'))) {
     t.strictSame(await view.getMany(['1', '2', '4']), [1, 2, undefined]);
   });
 }
+
+t.test('a sole store of 0.6.0 grows', { skip: whyUnavailable('0.6.0') }, async (t) => {
+  const load = createRequire(join(releaseFolder('0.6.0'), 'package.json'));
+  const released = load('keelson/store') as { openStore: typeof openStore };
+  const [root, members] = [t.testdir(), await freeMembers('local', 'b', 'c')];
+  const local = memberOptions(root, 'local', members);
+  const joining = (id: string) => ({ ...memberOptions(root, id, members), join: true });
+  const sole = await released.openStore({ directory: local.directory });
+  const { leaseId } = await sole.grantLease(9_000);
+  const { revision } = await sole.put('key', 'old');
+  await sole.put('key', 'new', { leaseId });
+  const before = await sole.get('key');
+  await sole.close();
+  await using old = await released.openStore(local);
+  await t.rejects(openStore(joining('b')), /has stored no address/);
+  await old.close();
+
+  await using first = await openStore(local);
+  await using b = await openStore(joining('b'));
+  await using c = await openStore(joining('c'));
+  await first.close();
+  await b.ready();
+  t.strictSame(await b.get('key'), before);
+  t.equal(String((await c.get('key', { revision })).keyValue?.value), 'old');
+  t.equal((await c.keepAliveLease(leaseId)).ttlSeconds, 9_000);
+});

@@ -1,7 +1,7 @@
 /** `openStore` in processes that are killed or blocked, over TLS, and with snapshots. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, readdirSync, readlinkSync } from 'node:fs';
+import { readFileSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -207,4 +207,42 @@ t.test('a client saves a snapshot during writes, which restores to a directory',
   await using restored = await openStore({ directory: join(root, 'restored', 'replica-1') });
   t.equal((await restored.get('count')).keyValue?.version ?? 0, revision - before.revision);
   t.strictSame((await restored.leaseList()).leaseIds, [leaseId], 'the lock is free');
+});
+
+t.test('a killed store grows with its deadlines, and without the locks of the dead', async (t) => {
+  const [root, members] = [t.testdir(), await freeMembers('local', 'b', 'c')];
+  const options = (id: string) => ({ ...memberOptions(root, id, members), bootstrap: false });
+  const { directory } = options('local');
+  const service = startService(t, { directory, shared: true });
+  const leaseId = await service.ask<string>('(await store.grantLease(9000)).leaseId');
+  await service.ask("void (await store.lock('lock'))");
+  await service.kill();
+  const file = join(directory, 'shared/deadlines');
+  const earlier = (ms: string) => ` ${Number(ms) - 6_000_000}`;
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/ \d+(?=\s)/g, earlier));
+
+  await using first = await openStore(options('local'));
+  const { remainingSeconds } = await first.leaseTimeToLive(leaseId);
+  t.ok(remainingSeconds > 2_000 && remainingSeconds <= 3_001);
+  const joining = ['b', 'c'].map((id) => openStore({ ...options(id), join: true }));
+  await using b = await joining[0]!;
+  await using c = await joining[1]!;
+  await first.close();
+  await c.ready();
+  t.strictSame((await c.leaseList()).leaseIds, [leaseId]);
+  t.match(await b.saveSnapshot(join(root, 'snapshot')), { keys: 0 });
+});
+
+t.test('a join that cannot succeed says why, and can be repeated', async (t) => {
+  const root = t.testdir();
+  const { listen, ...members } = await freeMembers('local', 'b', 'listen');
+  const local = memberOptions(root, 'local', members);
+  const b = { ...memberOptions(root, 'b', members), join: true };
+  await (await openStore({ directory: local.directory })).close();
+  await t.rejects(openStore({ ...b, requestTimeoutMs: 100 }), /Cannot join: no member responds/);
+  await using first = await openStore(local);
+  await t.rejects(openStore({ ...b, listen, requestTimeoutMs: 2_000 }), /Cannot join: the leader/);
+  await first.put('key', '');
+  await using second = await openStore(b);
+  t.ok((await second.get('key')).keyValue);
 });

@@ -71,6 +71,8 @@ export class OpenedStore extends StoreClient {
         return;
       } catch (error) {
         if (this.#closing !== undefined || !isStoreError(error) || !error.retriable) throw error;
+        // The reason may itself be retriable, as that of a lost lock is.
+        if (error === options?.signal?.reason) throw error;
       }
       await delay(this.#running.clock, RETRY_MS);
     }

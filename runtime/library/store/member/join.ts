@@ -1,6 +1,6 @@
 /** Joins a running cluster. Each step can be repeated, so the next start continues a join. */
 import { delay, type Clock } from '../../../../base/ports/clock';
-import { isStoreError } from '../../../../store';
+import { isStoreError, storeError } from '../../../../store';
 import { joinDenied, type ReplicaConfig } from '../../../../store/replica';
 import {
   createKvClient,
@@ -11,6 +11,7 @@ import {
 import type { RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import type { OpenedStore } from '../opened-store';
+import { SOLE_ADDRESS } from './plan';
 
 const RETRY_MS = 100;
 /** Reasons to retry a promotion. The second covers a learner that caught up, then fell silent. */
@@ -29,6 +30,7 @@ export async function askClusterId(
       try {
         return (await kv.withSignal(signal).status()).clusterId;
       } catch (error) {
+        signal?.throwIfAborted();
         if (!isStoreError(error) || !error.retriable) throw error;
         logger.warn('waiting for a member to join', { error: error.message });
       }
@@ -39,10 +41,17 @@ export async function askClusterId(
   }
 }
 
+interface Joiner {
+  readonly memberId: string;
+  readonly add: () => Promise<void>;
+  /** Whether to wait for another member's join. `signal` must abort if that one is stuck. */
+  readonly waitsItsTurn?: boolean;
+}
+
 /** Adds the member as a learner, and promotes it once it has caught up. */
 export async function join(
   store: OpenedStore,
-  { memberId, add }: { readonly memberId: string; readonly add: () => Promise<void> },
+  { memberId, add, waitsItsTurn }: Joiner,
   clock: Clock,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -58,7 +67,9 @@ export async function join(
     } catch (error) {
       signal?.throwIfAborted();
       if (!isStoreError(error)) throw error;
-      if (!error.retriable && !PASSING.includes(error.details['reason'])) throw error;
+      const { reason } = error.details;
+      const isQueued = waitsItsTurn === true && reason === 'tooManyLearners';
+      if (!error.retriable && !PASSING.includes(reason) && !isQueued) throw error;
     }
     await delay(clock, RETRY_MS);
   }
@@ -81,6 +92,10 @@ export async function addMember(
   const [asMember, asUser] = [connect({ isMember: true }), connect(joinLogin ?? {})];
   try {
     const { members } = await asMember.withSignal(signal).memberList();
+    if (members.some((each) => each.address === SOLE_ADDRESS)) {
+      const remedy = 'Open it again with "members", and with this version of keelson.';
+      throw storeError('STORE_MEMBER_REFUSED', `The first member has stored no address. ${remedy}`);
+    }
     if (members.some((each) => each.memberId === memberId && each.address === address)) return;
     await asUser.withSignal(signal).memberAdd({ memberId, name, address });
   } catch (error) {

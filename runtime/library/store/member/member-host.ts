@@ -36,7 +36,12 @@ import {
   type PeerVerdict,
 } from '../../raft/peer-verdict';
 import { watchOwners } from '../shared/lock-owners';
-import { takeFolderOf, takeSharedFolder, type HostFolder } from '../shared/shared-directory';
+import {
+  inheritedDeadlines,
+  takeFolderOf,
+  takeSharedFolder,
+  type HostFolder,
+} from '../shared/shared-directory';
 import { MemberNetwork } from './member-network';
 import type { MemberPlan } from './plan';
 
@@ -120,13 +125,13 @@ export class MemberHost {
       createEngines,
       waitsForSpace: false,
       leaseClock: new ElapsedClock(),
-      leaseJournal: folder?.deadlines,
+      leaseJournal: folder?.deadlines ?? inheritedDeadlines(root),
     });
     network.rejectsClients = true;
     defer(() => replica.close());
     defer(disk.waitForDescriptors({ clock, logger }));
     this.#password = replica.keys?.sign(MEMBER_LOGIN) ?? '';
-    await this.#checkMembers(plan, replica);
+    if (plan.network === undefined) await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);
     defer(observeCluster(replica, clock, (view) => log.observe(view)));
     const running = replica.run();
@@ -138,6 +143,10 @@ export class MemberHost {
     const ended = Promise.race([running, failed]);
     const refusal = await Promise.race([ended, checked]);
     if (refusal instanceof Error) throw refusal;
+    if (plan.network !== undefined) {
+      await Promise.race([ended, this.#takeAddress(plan, replica, defer)]);
+      await this.#checkMembers(plan, replica);
+    }
     network.rejectsClients = false;
     if (folder !== undefined) {
       // A process that has just opened the store must find no overdue key, nor a stale lock.
@@ -153,6 +162,35 @@ export class MemberHost {
       if (isShared) defer(await network.share(folder.socketPath));
     }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  /** Stores the given address of the only voter. Members that join dial the stored one. */
+  async #takeAddress(
+    { directory, config }: MemberPlan,
+    replica: Replica,
+    defer: Defer,
+  ): Promise<void> {
+    const { memberId, address } = config;
+    const { kv } = replica;
+    const { members } = await kv.membership.memberList();
+    const own = members.find((each) => each.memberId === memberId);
+    if (replica.voters.join() !== memberId || own?.address === address) return;
+    const waited = new AbortController();
+    try {
+      // The read waits until this member leads.
+      await kv.currentRevision();
+      // No cluster would ever revoke the lock of a process that shared the directory.
+      const folder = await takeFolderOf(directory);
+      const released = folder && this.#releaseLocks(folder.path, replica, false, defer);
+      await Promise.race([released, delay(this.#clock, EXPIRY_WAIT_MS, waited.signal)]);
+      await kv.membership.memberMove(memberId, address);
+    } catch (error) {
+      // As on a full disk. The store must open nevertheless, and the next start tries again.
+      if (!(error instanceof KeelsonError)) throw error;
+      this.#logger.warn("failed to store this member's address", { error: error.message });
+    } finally {
+      waited.abort();
+    }
   }
 
   /** Resolves once the locks of dead processes are released. That goes on in the background. */

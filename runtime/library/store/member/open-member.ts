@@ -12,6 +12,7 @@ import { warnOfEmptyStart } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { addMember, askClusterId, join } from './join';
+import { isGrowing, watchJoin } from './join-watch';
 import { startMemberThread, type MemberThread } from './member-thread';
 import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 
@@ -25,7 +26,11 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const common = { clock, random: systemRandom().random, requestTimeoutMs };
   const joining = { ...common, network: withLogin(peers, { isMember: true }) };
-  const plan = await planMember(options, () => askClusterId(options, joining, sink));
+  const plan = await planMember(options, () =>
+    watchJoin(options, joining, sink, (signal) =>
+      askClusterId({ ...options, signal }, joining, sink),
+    ),
+  );
   const { config } = plan;
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
   const logger = adaptLogger(sink, names, { member: config.name });
@@ -50,8 +55,11 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   try {
     // Not earlier: to the next start, a thread that was ended midway would look like a crash.
     signal?.throwIfAborted();
-    const add = (): Promise<void> => addMember(config, { ...common, network: peers }, signal);
-    if (config.isJoining === true) await join(store, { ...config, add }, clock, signal);
+    if (config.isJoining !== true) return store;
+    await watchJoin(options, joining, logger, (signal) => {
+      const add = (): Promise<void> => addMember(config, { ...common, network: peers }, signal);
+      return join(store, { ...config, add, waitsItsTurn: isGrowing(options) }, clock, signal);
+    });
     return store;
   } catch (error) {
     await store.close();

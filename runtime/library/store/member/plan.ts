@@ -43,8 +43,8 @@ const CALLER = 'openStore';
 
 /** Defaults that are stored in the directory, or determine its ids, and so must never change. */
 const DEFAULT_CLUSTER = 'store';
-const SOLE_ID = 'local';
-const SOLE_ADDRESS = 'localhost:0';
+export const SOLE_ID = 'local';
+export const SOLE_ADDRESS = 'localhost:0';
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */
 const IF_LEFT_OUT = {
@@ -95,6 +95,13 @@ export async function planMember(
   }
   const stored = typeof found === 'object' ? found : undefined;
   const id = options.id ?? stored?.name ?? SOLE_ID;
+  if (stored?.name === SOLE_ID && id !== SOLE_ID) {
+    throw raftError(
+      'RAFT_DIRECTORY_UNUSABLE',
+      `${directory} belongs to ${SOLE_ID} of cluster ${stored.clusterId}. To grow this store, ` +
+        `open it with the id "${SOLE_ID}". Each member that joins needs an empty directory.`,
+    );
+  }
   // Founders need the same order everywhere.
   const names = members === undefined ? [id] : Object.keys(members).sort();
   const clusterId =

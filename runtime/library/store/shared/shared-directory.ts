@@ -10,11 +10,13 @@ import { makeDirectory } from '../../../../base/files/durable';
 import { PATH_BYTES_MAX } from '../../../../base/node/unix-socket';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
+import type { LeaseJournal } from '../../../../store/replica';
 import { checkMemberDirectory } from '../../../data-dir/member-file';
 import { DeadlineFile } from './deadline-file';
 
 const FOLDER = 'shared';
 const SOCKET = 'socket';
+const DEADLINES = 'deadlines';
 const DESCRIPTORS = '/proc/self/fd';
 
 /** The names of network file systems, by the type that Linux's statfs reports. */
@@ -111,13 +113,25 @@ export async function takeSharedFolder(path: string): Promise<HostFolder> {
   // A socket is created with the mode of the umask, so its folder must keep others out.
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, 0o700);
-  const deadlines = new DeadlineFile(join(path, 'deadlines'));
+  const deadlines = new DeadlineFile(join(path, DEADLINES));
   return { path, socketPath: join(path, SOCKET), deadlines };
 }
 
 /** Prepares the folder for a store without `shared`, which can do without it, as on a full disk. */
 export function takeFolderOf(directory: string): Promise<HostFolder | undefined> {
   return takeSharedFolder(join(directory, FOLDER)).catch(() => undefined);
+}
+
+/**
+ * The deadlines that a member of a cluster inherits from its time as a sole store. It records none,
+ * since its successor may run elsewhere, so they count only in its first term.
+ */
+export function inheritedDeadlines(directory: string): LeaseJournal | undefined {
+  const path = join(directory, FOLDER, DEADLINES);
+  if (!existsSync(path)) return undefined;
+  const ignore = (): void => undefined;
+  const recover: LeaseJournal['recover'] = (term) => new DeadlineFile(path).recover(term);
+  return { recover, begin: ignore, extend: ignore, forget: ignore, onExpiry: ignore };
 }
 
 /** Throws for a network file system, which may ignore the lock and so allow two hosts. */
