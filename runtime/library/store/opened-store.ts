@@ -14,7 +14,7 @@ import {
   type RequestOptions,
 } from '../../../store/client';
 import type { AbortableKvClient } from '../../../store/wire';
-import type * as Save from './save-snapshot';
+import type * as Save from '../../admin/library-snapshot';
 
 /** Without a quorum no lease can be revoked, and `close` must not wait for one. */
 const REVOKE_MS = 2_000;
@@ -90,7 +90,7 @@ export class OpenedStore extends StoreClient {
     checkFields('saveSnapshot', options, { signal: SIGNAL });
     // Unlike the download, a read waits for a host or a leader, and fails if the store is closed.
     await this.currentRevision(options);
-    const { saveSnapshot } = require('./save-snapshot') as typeof Save;
+    const { saveSnapshot } = require('../../admin/library-snapshot') as typeof Save;
     return saveSnapshot(path, this.#running, options.signal);
   }
 

@@ -81,7 +81,7 @@ async function findLeader(
   return leader ?? 'the cluster has no leader. Start a majority of its members';
 }
 
-/** Undefined while the leader's `list` shows a learner catching up: `id`, or the one ahead of it. */
+/** Undefined while the leader's `list` shows a learner catching up: `id`, or one ahead of it. */
 function obstacleOf(
   id: string | undefined,
   leader: MemberInfo,

@@ -1,5 +1,5 @@
 /**
- * The clock of a shared store's client. It stands still while a host starts or stops, which on a
+ * The clock of a shared store's client. It is paused while a host starts or stops, which on a
  * busy machine takes longer than any request timeout. Meanwhile the host keeps touching its lock
  * file. One that is frozen does not, so the clock runs again and requests time out.
  */

@@ -1,10 +1,10 @@
 /** Writes the snapshot of `OpenedStore.saveSnapshot`. It loads at the first call. */
-import { abortable } from '../../../base/async/abortable';
-import { CommandError } from '../../../base/failure';
-import { installNativeCrc32 } from '../../../base/node/native-crc32';
-import { storeError, type Revision } from '../../../store';
-import { saveFrom, type SaveOptions } from '../../../store/backup/save';
-import { prepareTarget } from '../../admin/snapshot-target';
+import { abortable } from '../../base/async/abortable';
+import { CommandError } from '../../base/failure';
+import { installNativeCrc32 } from '../../base/node/native-crc32';
+import { storeError, type Revision } from '../../store';
+import { saveFrom, type SaveOptions } from '../../store/backup/save';
+import { prepareTarget } from './snapshot-target';
 
 /** Saves the state of the member at `address`. An abort ends the download at its next piece. */
 export async function saveSnapshot(
