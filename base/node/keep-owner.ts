@@ -12,6 +12,7 @@ import {
   type BigIntStats,
 } from 'node:fs';
 import { join } from 'node:path';
+import { isMemberEntry } from '../files/member-entries';
 
 const DESCRIPTORS = '/proc/self/fd';
 
@@ -26,14 +27,17 @@ interface Entry {
 /**
  * If root opens a member whose WAL belongs to another user, gives root's new files there to that
  * user: when the returned function is called, or else when the process exits. Root's older files
- * stay its own, since they may be keys or programs that the user must not read or change.
+ * stay its own, since they may be keys or programs that the user must not read or change. So do
+ * the files of a project beside a store. A Raft node, which has no `member.json`, allows none.
  */
 export function keepOwner(directory: string): () => void {
   if (process.geteuid?.() !== 0 || !existsSync(directory)) return () => undefined;
   const real = realpathSync(directory);
+  const isOwn = existsSync(join(real, 'member.json')) ? isMemberEntry : () => true;
+  const namesIn = (path: string): string[] => readdirSync(path).filter(isOwn);
   const before = withEntry(real, ({ id, path }) => {
     const { uid, gid } = lstatSync(join(path, 'wal'));
-    return uid === 0 ? undefined : { id, uid, gid, kept: olderEntriesOfRoot(path) };
+    return uid === 0 ? undefined : { id, uid, gid, kept: olderEntriesOfRoot(path, namesIn(path)) };
   });
   if (before === undefined) return () => undefined;
   const give = ({ fd, id, stats }: Entry): boolean => {
@@ -45,16 +49,18 @@ export function keepOwner(directory: string): () => void {
   const giveBack = (): void => {
     process.off('exit', giveBack);
     // The user may have put a link to a system directory in the place of the member's.
-    withEntry(real, ({ id, path }) => (id === before.id ? walk(path, give) : undefined));
+    withEntry(real, ({ id, path }) =>
+      id === before.id ? walk(path, namesIn(path), give) : undefined,
+    );
   };
   process.on('exit', giveBack);
   return giveBack;
 }
 
 /** Root's entries that predate this process, which may itself have written some before the lock. */
-function olderEntriesOfRoot(directory: string): ReadonlySet<string> {
+function olderEntriesOfRoot(directory: string, names: string[]): ReadonlySet<string> {
   const ids = new Set<string>();
-  walk(directory, ({ id, stats }) => {
+  walk(directory, names, ({ id, stats }) => {
     if (stats.uid === 0n && stats.mtimeMs < performance.timeOrigin) ids.add(id);
     return !ids.has(id);
   });
@@ -62,10 +68,11 @@ function olderEntriesOfRoot(directory: string): ReadonlySet<string> {
 }
 
 /** Visits each entry, and enters the directories for which `visit` returns true. */
-function walk(directory: string, visit: (entry: Entry) => boolean): void {
-  for (const name of readdirSync(directory)) {
+function walk(directory: string, names: string[], visit: (entry: Entry) => boolean): void {
+  for (const name of names) {
     withEntry(join(directory, name), (entry) => {
-      if (visit(entry) && entry.stats.isDirectory()) walk(entry.path, visit);
+      if (visit(entry) && entry.stats.isDirectory())
+        walk(entry.path, readdirSync(entry.path), visit);
     });
   }
 }

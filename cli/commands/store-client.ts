@@ -6,6 +6,7 @@ import type { StoreOptions } from '../../runtime/options';
 import { withStoreAccess } from '../../runtime/client/command-access';
 import type { Need } from '../../runtime/client/library-access';
 import { createKvClient, type KvClient } from '../../store/wire';
+import { removeCopyOnSignal } from './exit-on-signal';
 
 /** Runs `run` with a client of the store that the flags name. */
 export async function withStoreClient(
@@ -13,6 +14,7 @@ export async function withStoreClient(
   need: Need,
   run: (client: KvClient) => Promise<void>,
 ): Promise<void> {
+  if (need === 'read') removeCopyOnSignal(flags);
   await withStoreAccess(flags, need, async ({ network, endpoints }) => {
     const client = createKvClient({
       network,

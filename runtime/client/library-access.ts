@@ -1,9 +1,10 @@
 /**
  * How a command reaches the directory of `openStore`. For its owner, the command is one more
  * process that shares it. Another user, such as root, must leave no file there, even if it is
- * killed. So it only connects to a running host, or reads a copy.
+ * killed. So it only connects to a running host, or reads a copy. The owner too reads a copy of a
+ * directory that no sole store has used, such as a stopped replica or a fresh restore.
  */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
@@ -25,6 +26,7 @@ const AS_COMMAND = {
   quotaBytes: Number.MAX_SAFE_INTEGER,
   logger: nullLogger,
 };
+const COPIED = ['member.json', 'state', 'wal', 'never-started', 'rejected', 'shared/deadlines'];
 const HOST_TIMEOUT_MS = 10_000;
 const MEMBER_HINT = 'For a member of a cluster, pass --endpoints.';
 
@@ -34,8 +36,10 @@ type Use<T> = (network: Network) => Promise<T>;
 
 /** Runs `use` with a network in which every address leads to the store in `directory`. */
 export async function withLibraryStore<T>(directory: string, need: Need, use: Use<T>): Promise<T> {
+  if (process.geteuid?.() === 0) rejectForeignLinks(directory, ['lock', 'shared', ...COPIED]);
   const owner = otherOwnerOf(directory);
-  if (owner === undefined) return share(directory, use);
+  const mayHost = need === 'live' || existsSync(join(directory, 'shared'));
+  if (owner === undefined && mayHost) return share(directory, use);
   const lock = await lockForReading(directory);
   if ('heldBy' in lock) return connect(directory, lock.heldBy ?? UNKNOWN_HOLDER, use);
   if (need === 'live') {
@@ -44,7 +48,25 @@ export async function withLibraryStore<T>(directory: string, need: Need, use: Us
       `${directory} is closed and belongs to user ${owner}. Run this command as that user.`,
     );
   }
-  return share(await copyOf(directory).finally(() => lock.release()), use);
+  const copy = await copyOf(directory).finally(() => lock.release());
+  return share(copy, use).catch((error: unknown) => {
+    if (!(error instanceof Error) || !error.message.includes(copy)) throw error;
+    throw new CommandError(error.message.replaceAll(copy, directory));
+  });
+}
+
+/** A user's link must not make root read or change what is not that user's. */
+function rejectForeignLinks(directory: string, names: readonly string[]): void {
+  for (const path of names.map((name) => join(directory, name))) {
+    const entry = lstatSync(path, { throwIfNoEntry: false });
+    const target = statSync(path, { throwIfNoEntry: false });
+    if (entry?.isSymbolicLink() === true && entry.uid !== 0 && entry.uid !== target?.uid) {
+      throw new CommandError(
+        `${path} is a link to a file that user ${entry.uid} does not own. Run this command as that user.`,
+      );
+    }
+    if (target?.isDirectory() === true) rejectForeignLinks(path, readdirSync(path));
+  }
 }
 
 async function share<T>(directory: string, use: Use<T>): Promise<T> {
@@ -72,11 +94,11 @@ async function connect<T>(directory: string, holder: string, use: Use<T>): Promi
   }
 }
 
-/** The copy is removed at the exit, which a closed pipe causes at any moment. */
+/** The copy is removed at the exit, which a signal or a closed pipe causes at any moment. */
 async function copyOf(directory: string): Promise<string> {
   const copy = makeScratch();
-  process.once('exit', () => rmSync(copy, { recursive: true, force: true }));
-  for (const name of ['member.json', 'state', 'wal', 'never-started', 'shared/deadlines']) {
+  process.once('exit', () => rmSync(copy, { recursive: true, force: true, maxRetries: 5 }));
+  for (const name of COPIED) {
     if (existsSync(join(directory, name)))
       await copyToScratch(join(directory, name), join(copy, name));
   }

@@ -1,6 +1,7 @@
 /** `member.json` in the directory of a member: whose data lies there. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isMemberEntry } from '../../base/files/member-entries';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode, type RealDisk } from '../../base/node';
 import type { MemberAddress } from '../../store/membership';
@@ -115,11 +116,9 @@ export function lineageOf(directory: string): readonly string[] {
 
 /** A crash in the first moment leaves member.json under the name that it is written by. */
 const IN_EMPTY_DIRECTORY = /^(lock|lost\+found)$|^member\.json\./;
-/** What a member writes, and what marks a cluster's or etcd's data. macOS ignores the case. */
-const RESERVED = [
-  /^(state|shared|rejected|never-started|member|wal(\.new|\.damaged-\d+)?)$/i,
-  /^(cluster|up|unproven|rebuilt|auth-seen|client-urls)\.json$/i,
-];
+/** Marks the data of a cluster or of etcd, or an unfinished restore. */
+const OTHER_DATA =
+  /^(member|(cluster|up)\.json|keelson\.(restoring|initializing)|\.keelson-unfinished)$/;
 
 /** Whether a new member's directory may have files of others, as a folder of a project does. */
 type OtherFiles = 'allowed' | 'rejected';
@@ -130,12 +129,16 @@ export function checkMemberDirectory(directory: string, otherFiles: OtherFiles):
   // After the listing, because another process may be creating the member.
   if (entries.length === 0 || existsSync(join(directory, 'member.json'))) return;
   const isInTheWay = (entry: string): boolean =>
-    otherFiles === 'rejected' || RESERVED.some((names) => names.test(entry));
+    otherFiles === 'rejected' ||
+    isMemberEntry(entry) ||
+    OTHER_DATA.test(entry) ||
+    // The path is one level too high, and an empty store would look like lost data.
+    ['member.json', 'state'].every((name) => existsSync(join(directory, entry, name)));
   const name = hasForeignLock(directory) ? 'lock' : entries.find(isInTheWay);
   if (name === undefined) return;
   throw new CommandError(
     `${directory} is not a member directory: it is not empty and has no member.json. ` +
-      `${join(directory, name)} is in the way. Choose another directory, such as a new one inside it.`,
+      `${join(directory, name)} is in the way. Choose a store's own directory, or a new one.`,
   );
 }
 

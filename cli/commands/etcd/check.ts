@@ -1,6 +1,6 @@
 /** `keelson etcd check`: what a move would do to this member, while etcd still runs. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import { constants, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { CommandError } from '../../../base/failure';
@@ -12,6 +12,7 @@ import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { logOptionsOf, memberOptionsOf } from './member-options';
 import type { GivenSettings } from './sources';
+import { exitOnSignal } from '../exit-on-signal';
 
 /** Prints a line for each finding, and throws if one is a failure. */
 export async function runCheck(backup: string, read: () => GivenSettings): Promise<void> {
@@ -61,8 +62,6 @@ async function withScratch(use: (directory: string) => Promise<void>): Promise<v
   }
   const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   process.once('exit', remove);
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.once(signal, () => process.exit(128 + constants.signals[signal]));
-  }
+  exitOnSignal();
   await use(directory).finally(remove);
 }

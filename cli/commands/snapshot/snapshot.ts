@@ -8,6 +8,7 @@ import {
 } from '../../../runtime/admin/snapshot';
 import type { StoreOptions } from '../../../runtime/options';
 import { withProgress } from '../../output/progress-line';
+import { removeCopyOnSignal } from '../exit-on-signal';
 
 export interface SnapshotOutputFlags {
   readonly output: 'text' | 'json';
@@ -19,6 +20,7 @@ export type SnapshotConvertFlags = Pick<SnapshotSaveFlags, 'output' | 'force'>;
 
 /** Saves a snapshot and prints its summary. */
 export async function runSnapshotSave(path: string, flags: SnapshotSaveFlags): Promise<void> {
+  removeCopyOnSignal(flags);
   printSaved(await withProgress((show) => saveSnapshot(path, flags, show)), flags);
 }
 

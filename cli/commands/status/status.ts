@@ -9,6 +9,7 @@ import type { Alarm, Alarms, MemberFormat } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';
 import { undecodableLines } from '../../output/undecodable';
+import { removeCopyOnSignal } from '../exit-on-signal';
 
 export interface StatusFlags extends StoreOptions {
   readonly output: 'json' | 'table';
@@ -52,6 +53,7 @@ const COLUMNS = [
 
 /** Asks every member and prints what it says, or why it says nothing. */
 export async function runStatus(flags: StatusFlags): Promise<void> {
+  removeCopyOnSignal(flags);
   const { storage, responses, members, backups } = await clusterStatus(flags);
   const names = new Map(members.map((member) => [member.address, member.name]));
   const rows = responses.map((response) => ({

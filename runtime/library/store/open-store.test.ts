@@ -194,13 +194,23 @@ t.test("a project's files may stay, and an error names one that is in the way", 
     a: { State: '' },
     b: { wal: {} },
     c: '',
+    e: { 'keelson.restoring': {} },
+    f: { app: { 'member.json': '', state: {} } },
   });
   for (const shared of [true, false]) {
     const directory = join(root, String(shared));
     await using store = await openStore({ directory, shared });
     await store.put('key', '');
     t.equal(readFileSync(join(directory, 'app.db'), 'utf8'), 'mine');
-    for (const [name, file] of Object.entries({ a: 'a/State', b: 'b/wal', c: 'c', 'c/d': 'c' })) {
+    const obstacles = {
+      a: 'a/State',
+      b: 'b/wal',
+      c: 'c',
+      'c/d': 'c',
+      e: 'e/keelson.restoring',
+      f: 'f/app',
+    };
+    for (const [name, file] of Object.entries(obstacles)) {
       await t.rejects(openStore({ directory: join(root, name), shared }), {
         code: 'RAFT_DIRECTORY_UNUSABLE',
         message: new RegExp(`/${file} is in the way`),

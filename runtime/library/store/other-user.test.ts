@@ -1,19 +1,24 @@
 /** An administrator's commands and programs must leave a service's store usable. */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   appendFileSync,
   chownSync,
+  lchownSync,
   linkSync,
   lstatSync,
   readdirSync,
   renameSync,
+  rmSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { copyToScratch } from '../../../base/files/durable';
 import { keepOwner } from '../../../base/node/keep-owner';
 import { builtPath } from '../../../base/node/package-info';
 import { nullLogger } from '../../../base/ports/logger';
@@ -25,6 +30,8 @@ const pathsIn = (directory: string): string[] => [
   directory,
   ...readdirSync(directory, { recursive: true }).map((name) => join(directory, String(name))),
 ];
+const stampsIn = (directory: string): string[] =>
+  pathsIn(directory).map((path) => `${path} ${lstatSync(path).ctimeMs}`);
 
 t.test('keelson verify changes nothing, also after a crash', async (t) => {
   const root = t.testdir({ tmp: {} });
@@ -47,10 +54,9 @@ t.test('keelson verify changes nothing, also after a crash', async (t) => {
   );
   for (let n = 10; n < 30; n++)
     writeFileSync(join(data, `state/1/0000${n}.ldb`), 'x', { flag: 'a' });
-  const stamps = () => pathsIn(data).map((path) => `${path} ${lstatSync(path).ctimeMs}`);
-  const before = stamps();
+  const before = stampsIn(data);
   t.match((await verify()).stdout, /ok, revision 2, 1 keys/);
-  t.strictSame(stamps(), before);
+  t.strictSame(stampsIn(data), before);
   t.notMatch(readdirSync(temporary).join(), 'keelson-state');
 });
 
@@ -70,6 +76,35 @@ t.test('commands take a shared or a closed directory, and keep its format', asyn
   t.match(await keelson('snapshot', 'save', file, flag), /revision 3, 1 keys/);
 });
 
+t.test("a read of a replica's directory replays the WAL in a private copy", async (t) => {
+  const root = t.testdir({ tmp: {} });
+  const [directory, temporary] = [join(root, 'data'), join(root, 'tmp')];
+  const [state, older] = [join(directory, 'state'), join(root, 'older')];
+  await (await openStore({ directory })).close();
+  await copyToScratch(state, older);
+  const store = await openStore({ directory });
+  await store.put('key', 'x'.repeat(1_000_000));
+  await store.close();
+  for (const path of [state, join(directory, 'shared')]) rmSync(path, { recursive: true });
+  renameSync(older, state);
+  const before = stampsIn(directory);
+  const args = [builtPath('bin/keelson.ts'), 'kv', 'get', 'key', `--data-dir=${directory}`];
+  const child = spawn(process.execPath, args, { env: { ...process.env, TMPDIR: temporary } });
+  const exited = once(child, 'exit');
+  // The value fills the pipe, so the command cannot end.
+  await once(child.stdout, 'readable');
+  const copies = () => readdirSync(temporary).filter((name) => name.startsWith('keelson-state'));
+  t.strictSame(
+    copies().map((name) => lstatSync(join(temporary, name)).mode & 0o777),
+    [0o700],
+  );
+  child.kill('SIGINT');
+  t.match(await text(child.stdout), /^xxx/);
+  await exited;
+  t.strictSame(copies(), []);
+  t.strictSame(stampsIn(directory), before);
+});
+
 const skip = process.geteuid?.() !== 0 && 'needs root';
 
 t.test("root gives its files to the store's owner, but none behind a link", { skip }, async (t) => {
@@ -84,29 +119,32 @@ t.test("root gives its files to the store's owner, but none behind a link", { sk
     .then((store) => store.put('a', 'b')).then(() => process.exit(0))`;
   await run(process.execPath, ['-e', script, builtPath('runtime/store-entry.ts'), data]);
   t.strictSame(ofRoot(data), [], 'also at an exit without close');
-  symlinkSync(system, join(data, 'soft'));
-  linkSync(join(system, 'hard'), join(data, 'hard'));
+  symlinkSync(system, join(data, 'shared/soft'));
+  linkSync(join(system, 'hard'), join(data, 'shared/hard'));
   await (await openStore({ directory: data })).close();
   t.equal(ofRoot(system).length, 3);
 });
 
 t.test('root keeps its older files, and those of a replaced directory', { skip }, async (t) => {
-  const root = t.testdir({ service: {}, system: { data: { passwd: '' } } });
+  const root = t.testdir({ service: {}, system: { data: { state: '' } } });
   const [service, system] = [join(root, 'service'), join(root, 'system')];
   const data = join(service, 'data');
   await (await openStore({ directory: data })).close();
   for (const path of pathsIn(data)) chownSync(path, 1234, 1234);
-  const key = join(data, 'root.key');
+  const key = join(data, 'shared/root.key');
   writeFileSync(key, '');
   utimesSync(key, 0, 0);
-  await (await openStore({ directory: data })).close();
+  const store = await openStore({ directory: data });
+  writeFileSync(join(data, '.env'), '');
+  await store.close();
   t.equal(lstatSync(key).uid, 0);
+  t.equal(lstatSync(join(data, '.env')).uid, 0, "and a project's new ones");
 
   const giveBack = keepOwner(data);
   renameSync(service, `${service}.old`);
   symlinkSync(system, service);
   giveBack();
-  t.equal(lstatSync(join(system, 'data/passwd')).uid, 0);
+  t.equal(lstatSync(join(system, 'data/state')).uid, 0);
 });
 
 t.test("root's commands leave no file in another user's directory", { skip }, async (t) => {
@@ -117,12 +155,23 @@ t.test("root's commands leave no file in another user's directory", { skip }, as
   for (const path of pathsIn(directory)) chownSync(path, 1234, 1234);
   t.equal(await keelson('kv', 'put', 'key', 'value', flag), 'revision 2\n');
   await store.close();
-  const stamps = () => pathsIn(directory).map((path) => `${path} ${lstatSync(path).ctimeMs}`);
-  const before = stamps();
+  const before = stampsIn(directory);
   t.match(await keelson('snapshot', 'save', file, flag), /revision 2, 1 keys/);
   await t.rejects(keelson('kv', 'put', 'key', 'lost', flag), /closed and belongs to user 1234/);
-  t.strictSame(stamps(), before);
+  t.strictSame(stampsIn(directory), before);
   await using unshared = await openStore({ directory });
   await t.rejects(keelson('status', flag), /locked by process.*without "shared: true"/);
   t.equal(await unshared.currentRevision(), 2);
+});
+
+t.test("root's commands follow no user's link to root's files", { skip }, async (t) => {
+  const root = t.testdir({ system: {} });
+  const [directory, system] = [join(root, 'data'), join(root, 'system')];
+  await (await openStore({ directory })).close();
+  rmSync(join(directory, 'shared'), { recursive: true });
+  symlinkSync(system, join(directory, 'shared'));
+  for (const path of pathsIn(directory)) lchownSync(path, 1234, 1234);
+  const before = stampsIn(system);
+  await t.rejects(keelson('status', `--data-dir=${directory}`), /shared is a link/);
+  t.strictSame(stampsIn(system), before);
 });

@@ -1,0 +1,13 @@
+/** The names that a store's member writes in its directory. All others may be a project's. */
+
+/** macOS ignores the case. */
+const NAMES = [
+  /^(lock|state|shared|rejected|removed|never-started|wal(\.new|\.damaged-\d+)?)$/i,
+  /^(member|unproven|rebuilt|auth-seen|client-urls|peers|peer-access)\.json$/i,
+];
+const TEMPORARY = /(\.keelson-\d+)?\.tmp$/;
+
+/** Whether a member may create, replace or delete the entry `name` of its directory. */
+export function isMemberEntry(name: string): boolean {
+  return NAMES.some((names) => names.test(name.replace(TEMPORARY, '')));
+}
