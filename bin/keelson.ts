@@ -4,6 +4,7 @@ import * as nodeModule from 'node:module';
 import { join } from 'node:path';
 import { runWithCompiledCode } from '../base/node/compiled-code';
 import { keepNextTickFast } from '../base/node/next-tick';
+import { restartWithMallocSettings } from '../runtime/malloc-tuning';
 
 const { enableCompileCache } = nodeModule as { readonly enableCompileCache?: () => unknown };
 
@@ -21,8 +22,7 @@ function cacheNameOf([command = '', ...flags]: readonly string[]): string {
 }
 
 if (require.main === module && ['etcd', 'replica'].includes(process.argv[2] ?? '')) {
-  const tuning = require('../runtime/malloc-tuning') as typeof import('../runtime/malloc-tuning');
-  tuning.restartWithMallocSettings(process.argv0, process.argv.slice(1));
+  restartWithMallocSettings(process.argv0, process.argv.slice(1));
 }
 keepNextTickFast();
 if (enableCompileCache === undefined) {

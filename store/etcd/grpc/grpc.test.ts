@@ -157,7 +157,7 @@ t.test('a watch stream buffers a burst only while the member holds little else',
   const memory = new HeldMemory();
   const options = { clock: new ManualClock(), memory } as unknown as ServerCallOptions;
   const isCongested = (mib: number) => {
-    const stream = { queuedBytes: mib * 2 ** 20 } as Http2Stream;
+    const stream = { queuedBytes: mib * 2 ** 20 } as unknown as Http2Stream;
     return new ServerCall(stream, {}, Watch.watch, options).isCongested;
   };
   t.strictSame([1, 8, 9].map(isCongested), [false, false, true]);
