@@ -207,7 +207,7 @@ t.test('the pieces of a response join to its bytes, and watches share their even
   const kvs = Array.from({ length: 5 }, (_, at) => ({ value: new Uint8Array(40_000).fill(at) }));
   const range = { header, kvs, more: true, count: 9 };
   const pieces = encodePieces(etcd.RangeResponse, range, 5);
-  t.equal(pieces.length, 5, 'the header, three pieces of pairs, and the rest');
+  t.equal(pieces.length, 7, 'the header, five pieces of at most 64 KiB, and the rest');
   t.ok(Buffer.concat(pieces).subarray(5).equals(etcd.RangeResponse.encode(range)));
 
   const watch = { header, watchId: ID, events: kvs.map((kv) => ({ kv })) };

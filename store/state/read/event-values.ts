@@ -35,7 +35,7 @@ export class EventValues {
   readonly #engine: KvEngine;
   readonly #view: ReadView;
   /** Where most puts of the last group were found, and so where the next are looked up first. */
-  #isMostlyCurrent = false;
+  #isMostlyCurrent: boolean | undefined;
 
   constructor(engine: KvEngine, view: ReadView) {
     this.#engine = engine;
@@ -77,7 +77,8 @@ export class EventValues {
   async #find(puts: readonly Wanted[], replaced: readonly Wanted[]): Promise<void> {
     const all = [...puts, ...replaced];
     if (all.length === 0) return;
-    const isCurrentFirst = this.#isMostlyCurrent;
+    const isRecent = ({ main }: Wanted): boolean => this.#view.revision - main < GROUP.recordsMax;
+    const isCurrentFirst = this.#isMostlyCurrent ?? puts.every(isRecent);
     if (!isCurrentFirst) await this.#fromHistory(all);
     const currentCount = await this.#fromCurrent(puts.filter(isMissing));
     if (isCurrentFirst) await this.#fromHistory(all.filter(isMissing));
