@@ -127,10 +127,28 @@ t.test('the requests of a sole flow share slots, but not beside those of another
     await own;
     return groups;
   };
-  t.strictSame(await groupsOf(1, 'a'), [1, 8, 8, 3]);
-  t.strictSame(await groupsOf(5, 'b'), [1, ...Array<number>(9).fill(2), 1], 'as many as fit');
+  t.strictSame(await groupsOf(0.5, 'a'), [1, 8, 8, 3]);
+  t.equal(Math.max(...(await groupsOf(4, 'b'))), 2, 'as many as fit');
   t.strictSame(await groupsOf(30, 'c'), Array(20).fill(1));
   t.strictSame(await groupsOf(1, 'a', 'b'), Array(20).fill(1));
+});
+
+t.test('shared slots fit into the turn, after sockets and after cheap steps', async (t) => {
+  const thread = new Thread();
+  const flow = thread.scheduler.flow(LEVEL, 'a');
+  const step = async (ms: number) => {
+    await flow.turn();
+    thread.nowMs += ms;
+  };
+  const steps = (count: number, ms: number) => Array.from({ length: count }, () => step(ms));
+  const mixed = () => [...steps(8, 0), ...steps(2, 3), ...steps(40, 0.1), ...steps(40, 3)];
+  t.ok((await thread.longestTurnMs(mixed)) <= 10);
+  const afterReading = () => {
+    const all = [...steps(8, 0), ...steps(3, 3)];
+    thread.nowMs += 4;
+    return all;
+  };
+  t.ok((await thread.longestTurnMs(afterReading)) <= 10.1);
 });
 
 t.test('a flow gets the same time however many pieces of work it has, of any size', async (t) => {

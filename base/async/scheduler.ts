@@ -22,8 +22,13 @@ import { OwnWork } from './own-work';
 /** A request needs several turns, so its latency is a multiple of their length. */
 const TURN_MS = 5;
 const SLICE_MS = 2;
-/** Requests share a slot as long as they fit into this time, by the cost of the last ones. */
+/** Requests share a slot as long as they fit into a turn of this length, with what it has used. */
 const SHARED_SLICE_MS = 10;
+/**
+ * A flow's steps count as its most expensive recent ones, whose weight halves with this much of its
+ * work. In a burst, the cheap steps before the bodies say nothing about those that follow.
+ */
+const COST_HALF_LIFE_MS = 50;
 /** A garbage collection or a preemption during a slice must not cost its flow many turns. */
 const CHARGE_MS_MAX = 2 * TURN_MS;
 /** Keeps flows alternating if the clock is too coarse to measure a slice. */
@@ -115,6 +120,8 @@ interface Slots {
   count: number;
   /** How many waiters they have resumed. */
   resumed: number;
+  /** When a socket or a timer of their turn first added a waiter. */
+  arrivedMs: number | undefined;
 }
 
 /** The scheduler of one thread. Its queue is bounded by the concurrency of its callers. */
@@ -134,7 +141,7 @@ export class Scheduler {
   #nextSlots: Slots | undefined;
   #slice: Slice | undefined;
   #untimedSteps = 0;
-  /** The flow whose steps had the latest slot for steps, and what each of them cost. */
+  /** The flow whose steps had the latest slot for steps, and what each of them may cost. */
   #lastSteps: { readonly name: FlowName; readonly ms: number } | undefined;
   /** The latest slot that short steps wait for. */
   #shared: { readonly name: FlowName; readonly slot: Promise<void>; steps: number } | undefined;
@@ -253,7 +260,7 @@ export class Scheduler {
 
   #slotsOfNextTurn(): Slots {
     if (this.#nextSlots === undefined) {
-      this.#nextSlots = { count: 0, resumed: 0 };
+      this.#nextSlots = { count: 0, resumed: 0, arrivedMs: undefined };
       this.#clock.after(0, () => this.#renewBudget());
     }
     return this.#nextSlots;
@@ -276,6 +283,8 @@ export class Scheduler {
       if (queue.isEmpty) this.#levels.push(level.name, 0, queue, level.weight);
       queue.push(key, 0, waiter);
       this.#count(waiter, 1);
+      if (this.#slice === undefined)
+        this.#slotsOfNextTurn().arrivedMs ??= this.#clock.monotonicMs();
       this.#addSlots();
     });
   }
@@ -304,14 +313,15 @@ export class Scheduler {
     }
     if (slots.resumed >= SLOTS_PER_TURN_MAX || nowMs >= this.#useTurn()) return;
     const level = this.#levels.take();
-    if (level !== undefined) slots.resumed += this.#beginSlice(level, nowMs);
+    const usedMs = nowMs - Math.min(slots.arrivedMs ?? nowMs, this.#useTurn() - TURN_MS);
+    if (level !== undefined) slots.resumed += this.#beginSlice(level, nowMs, usedMs);
   }
 
   /** Resumes the level's next waiters, and returns their number. */
-  #beginSlice(level: Slice['level'], startMs: number): number {
+  #beginSlice(level: Slice['level'], startMs: number, usedMs: number): number {
     const queue = level.value;
     const turn = queue.take() as Turn<Waiter>;
-    const countMax = this.#sharersMax(turn);
+    const countMax = this.#sharersMax(turn, SHARED_SLICE_MS - usedMs);
     let count = 0;
     for (let waiter: Waiter | undefined = turn.value; waiter !== undefined;) {
       this.#count(waiter, -1);
@@ -326,11 +336,11 @@ export class Scheduler {
   }
 
   /** How many waiters may share the slot of this one. */
-  #sharersMax({ value, flow }: Turn<Waiter>): number {
+  #sharersMax({ value, flow }: Turn<Waiter>, leftMs: number): number {
     const last = this.#lastSteps;
     if (!isStep(value) || last === undefined || !isSame(last.name, value.name)) return 1;
     const isAlone = flow.size + 1 === this.#waiting - this.#own.waiting;
-    return isAlone ? Math.min(Math.round(SHARED_SLICE_MS / last.ms), UNTIMED_STEPS_MAX) : 1;
+    return isAlone ? Math.min(Math.floor(leftMs / last.ms), UNTIMED_STEPS_MAX) : 1;
   }
 
   #endSlice({ level, flow, startMs, count }: Slice, nowMs: number): void {
@@ -338,7 +348,12 @@ export class Scheduler {
     const ms = Math.max(nowMs - startMs, CHARGE_MS_MIN);
     const charge = Math.min(ms, count * CHARGE_MS_MAX);
     this.#slice = undefined;
-    if (isStep(flow.value)) this.#lastSteps = { name, ms: ms / count };
+    if (isStep(flow.value)) {
+      const last = this.#lastSteps;
+      const earlierMs = last !== undefined && isSame(last.name, name) ? last.ms : 0;
+      const fadedMs = earlierMs / 2 ** (ms / COST_HALF_LIFE_MS);
+      this.#lastSteps = { name, ms: Math.max(charge / count, fadedMs) };
+    }
     level.value.charge(flow, charge);
     this.#levels.charge(level, charge);
     if (level.value.isEmpty) this.#queues.delete(name.level.name);
