@@ -92,7 +92,9 @@ export class LogWriter {
     if (!(await reserve.ensure())) return false;
     if (this.hasRoom(size, isSmall)) return true;
     try {
-      return await this.startSegment({ prevEnd: this.#offset, batchSize: size, previous });
+      const segment = await this.startSegment({ prevEnd: this.#offset, batchSize: size, previous });
+      if (files.mayGrow && (await files.grow())) reserve.take();
+      return segment;
     } catch (error) {
       if (!isNoSpace(error) || segmentBytesFor(size) <= files.segmentBytes) throw error;
       reserve.lacksSpace();

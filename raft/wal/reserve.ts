@@ -73,7 +73,7 @@ export class Reserve {
     return this.#hasSpare;
   }
 
-  /** Records that the spare was used for a segment. */
+  /** Records that the spare was used for a segment, or has become too small for one. */
   take(): void {
     this.#hasSpare = false;
   }

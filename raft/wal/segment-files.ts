@@ -15,23 +15,30 @@ const FILL_BYTES = 1024 * 1024;
 export const LARGE_NEW = 'large.new';
 /** A spare is built only where this many times its size is free. */
 const SPACE_FACTOR = 1.5;
+const GROWTH_FACTOR = 4;
+/** Segments grow only where this many of the new size fit, so that growth never fills a disk. */
+const GROWTH_SPACE_FACTOR = 4;
 
 /** The files of one log. */
 export class SegmentFiles {
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #segmentBytes: number;
+  readonly #segmentBytesMax: number;
   readonly #faultPoint: FaultPoint;
+  #segmentBytes: number;
 
   constructor(options: {
     readonly disk: Disk;
     readonly directory: string;
     readonly segmentBytes: number;
+    /** The size until `grow` raises it to `segmentBytes`. */
+    readonly initialBytes?: number;
     readonly faultPoint?: FaultPoint;
   }) {
     this.#disk = options.disk;
     this.#directory = options.directory;
-    this.#segmentBytes = options.segmentBytes;
+    this.#segmentBytesMax = options.segmentBytes;
+    this.#segmentBytes = Math.min(options.initialBytes ?? Infinity, options.segmentBytes);
     this.#faultPoint = options.faultPoint ?? noFaults;
   }
 
@@ -42,6 +49,19 @@ export class SegmentFiles {
   /** The standard segment size, which is also the size of the spare. */
   get segmentBytes(): number {
     return this.#segmentBytes;
+  }
+
+  /** Whether the standard size is below its maximum. */
+  get mayGrow(): boolean {
+    return this.#segmentBytes < this.#segmentBytesMax;
+  }
+
+  /** Raises the standard size if there is space. If it returns true, the spare is too small. */
+  async grow(): Promise<boolean> {
+    const bytes = Math.min(GROWTH_FACTOR * this.#segmentBytes, this.#segmentBytesMax);
+    if ((await this.#disk.freeBytes(this.#directory)) < GROWTH_SPACE_FACTOR * bytes) return false;
+    this.#segmentBytes = bytes;
+    return true;
   }
 
   /**

@@ -15,6 +15,7 @@ import {
   type MemberId,
   type Term,
 } from '../core';
+import { cutUnusedTail } from './cut-tail';
 import type { Wal } from './wal';
 
 const SEGMENT_BYTES = 1024 * 1024;
@@ -269,3 +270,26 @@ t.test(
     t.same([wal.reserve, machine.disk.usedBytes()], ['ok', usedBytes]);
   },
 );
+
+t.test('a closed log gives up its unused end, but no sign of damage', async (t) => {
+  for (const tail of ['zeros', 'garbage', 'truncated']) {
+    const machine = new Machine(tail, OPTIONS);
+    const wal = await machine.open();
+    await machine.save(wal, [entry(1), entry(2)], hardState(3, 0, MEMBER));
+    const disk = machine.disk.of(machine.process);
+    const cut = async () => {
+      await wal.close();
+      const file = await disk.open(machine.path(wal), { create: false });
+      if (tail === 'garbage') await file.writeAt(SEGMENT_BYTES / 2, Uint8Array.of(1));
+      if (tail === 'truncated') await file.truncate(SEGMENT_BYTES / 2);
+      const usedBytes = machine.disk.usedBytes();
+      await cutUnusedTail(disk, 'wal');
+      return Math.round((10 * (usedBytes - machine.disk.usedBytes())) / SEGMENT_BYTES);
+    };
+    t.equal(await machine.simulator.runUntilSettled(cut()), tail === 'zeros' ? 10 : 0, tail);
+    if (tail !== 'zeros') continue;
+    machine.powerCut();
+    const { log } = await machine.open();
+    t.same([log.lastIndex(), log.initialState().hardState], [2, hardState(3, 0, MEMBER)]);
+  }
+});

@@ -43,6 +43,8 @@ export interface WalOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly segmentBytes?: number;
+  /** @internal A new log's segments have this size, and grow to `segmentBytes` as they fill. */
+  readonly firstSegmentBytes?: number | undefined;
   readonly batchBytesMax?: number;
   readonly batchEntriesMax?: number;
   /**
@@ -81,7 +83,7 @@ export async function openWal(options: WalOptions): Promise<Wal> {
     logger,
     releasedIndex: options.releasedIndex ?? (0 as Index),
     durableAppliedIndex: options.durableAppliedIndex ?? (0 as Index),
-    catchUpBytes: options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes,
+    catchUpBytes: options.firstSegmentBytes ?? options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes,
   });
   const { installedSnapshot, isCreationAllowed } = options;
   if (found === undefined && (isCreationAllowed === false || installedSnapshot !== undefined)) {
@@ -133,7 +135,12 @@ export class Wal {
     const segmentBytes = options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes;
     assert(segmentBytes % SECTOR_BYTES === 0, 'a segment is made of sectors', { segmentBytes });
     const points = faultPoint === undefined ? {} : { faultPoint };
-    this.#files = new SegmentFiles({ disk, directory, segmentBytes, ...points });
+    // Segments never shrink, because the spare is also the state's reserve on a full disk.
+    const initialBytes = (found?.segments ?? []).reduce(
+      (bytes, { header }) => Math.max(bytes, header.bytes),
+      options.firstSegmentBytes ?? segmentBytes,
+    );
+    this.#files = new SegmentFiles({ disk, directory, segmentBytes, initialBytes, ...points });
     const { promise: whenFailed, resolve: fail } = deferred<unknown>();
     this.whenFailed = whenFailed;
     const shared = { files: this.#files, disk, directory, clock, logger };

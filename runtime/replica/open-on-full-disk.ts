@@ -1,7 +1,9 @@
 /** Opens a replica whose disk may be full. LevelDB needs some space to open, even for reads. */
 import { backoff } from '../../base/backoff';
+import { isNoSpace } from '../../base/no-space';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
+import { cutUnusedTail } from '../../raft/wal/cut-tail';
 import { removeRetained } from '../../raft/wal/retained-log';
 import type { EngineSet } from '../../store/engine';
 import { isShortage } from '../../store/engine/level-errors';
@@ -13,7 +15,7 @@ const SPARE_SEGMENT = 'wal/spare';
 
 type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
   readonly createEngines: () => EngineSet;
-  /** Whether to wait for space, if the WAL's spare and retained segments do not free enough. */
+  /** Whether to wait for space, if the WAL cannot free enough. */
   readonly waitsForSpace: boolean;
 };
 
@@ -32,13 +34,20 @@ export async function openOnFullDisk(given: Options): Promise<Replica> {
         await options.disk.remove(SPARE_SEGMENT);
         continue;
       }
-      if (!waitsForSpace) throw error;
       if (retries === 1) {
+        // A segment that has just begun holds the spare's space. Even its rename may lack space.
+        await cutUnusedTail(options.disk, 'wal').catch((cause: unknown) => {
+          if (!isNoSpace(cause)) throw cause;
+        });
+        continue;
+      }
+      if (!waitsForSpace) throw error;
+      if (retries === 2) {
         options.logger?.error('waiting for disk space to start', {
           cause: describeWithCauses(error),
         });
       }
-      await delay(options.clock, backoff(RETRY_MS, retries - 1));
+      await delay(options.clock, backoff(RETRY_MS, retries - 2));
     }
   }
 }

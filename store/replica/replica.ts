@@ -280,6 +280,7 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     ...log,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
     isRetaining: true,
+    firstSegmentBytes: config.walFirstSegmentBytes,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
     ...(walBatchEntriesMax !== undefined && { batchEntriesMax: walBatchEntriesMax }),

@@ -52,7 +52,7 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly quotaBytes?: number | undefined;
   /**
    * Disk space for the log that lagging members catch up from. Default: twice the state, at least
-   * 64 MiB.
+   * 64 MiB, and none without `members`.
    */
   readonly retainedLogBytes?: number | undefined;
   /** Keeps the cluster in its current storage format, so that an upgrade can be undone. */

@@ -46,6 +46,9 @@ const DEFAULT_CLUSTER = 'store';
 export const SOLE_ID = 'local';
 export const SOLE_ADDRESS = 'localhost:0';
 
+/** Without peers, the log needs no room for elections, and no entries for others to catch up. */
+const SOLE_SEGMENT_BYTES = 128 * 1024;
+
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */
 const IF_LEFT_OUT = {
   directory: 'a store in memory, which keeps nothing',
@@ -111,6 +114,7 @@ export async function planMember(
     name,
     address: members?.[name] ?? SOLE_ADDRESS,
   });
+  const retainedBytes = options.retainedLogBytes ?? (members === undefined ? 0 : 'auto');
   return {
     directory,
     config: {
@@ -126,7 +130,8 @@ export async function planMember(
       // Progress keeps an idle watch within the history.
       watchProgressMs: 5_000,
       holdFormat: options.holdFormat,
-      retention: { ...DEFAULT_LOG_RETENTION, retainedBytes: options.retainedLogBytes ?? 'auto' },
+      retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
+      walFirstSegmentBytes: members === undefined ? SOLE_SEGMENT_BYTES : undefined,
       ...(quotaBytes !== undefined && { quotaBytes }),
     },
     network: peerOptionsOf(options),
