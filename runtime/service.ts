@@ -1,5 +1,5 @@
 /** The lifecycle shared by a replica and an API server that run in this process. */
-import { installNativeCrc32 } from '../base/node';
+import { installNativeCrc32 } from '../base/node/native-crc32';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';

@@ -21,15 +21,15 @@ const HEADER_BYTES = 12;
 const KEEP_AFTER_MS = 5000;
 
 /**
- * Runs an ASCII-only CommonJS file that exports nothing. Processes with the same `use` run the same
- * part of it, and share a cache.
+ * Runs an ASCII-only CommonJS file, and returns its exports. Processes with the same `use` run the
+ * same part of it, and share a cache.
  */
-export function runWithCompiledCode(path: string, use: string): void {
+export function runWithCompiledCode(path: string, use: string): unknown {
   const cachePath = `${path}.${use}-${process.version}-${process.arch}.cache`;
   const changedMs = statSync(path).mtimeMs;
   const cachedData = readCompiled(cachePath, changedMs);
   const script = new Script(
-    `(function (exports, require, __filename, __dirname) {${readFileSync(path, 'latin1')}\n})`,
+    `(function (exports, require, module, __filename, __dirname) {${readFileSync(path, 'latin1')}\n})`,
     {
       filename: path,
       importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
@@ -40,7 +40,9 @@ export function runWithCompiledCode(path: string, use: string): void {
     keepLater(() => writeCompiled(cachePath, changedMs, script.createCachedData()));
   }
   const run = script.runInThisContext() as (...args: readonly unknown[]) => void;
-  run({}, createRequire(path), path, dirname(path));
+  const loaded = { exports: {} };
+  run(loaded.exports, createRequire(path), loaded, path, dirname(path));
+  return loaded.exports;
 }
 
 function readCompiled(cachePath: string, changedMs: number): Buffer | undefined {

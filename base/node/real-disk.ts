@@ -64,8 +64,12 @@ export class RealDisk implements Disk {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
     const wait = options.neverWaits === true ? undefined : this.#wait;
     const fd = await withDescriptors(wait, () => openAsync(this.#resolve(path), flags, FILE_MODE));
-    const worker = (): DiskWorker => (this.#worker ??= new DiskWorker(this.#onLogSync));
-    return new RealFile(fd, worker);
+    return new RealFile(fd, () => this.#writer());
+  }
+
+  /** Starts the log writer thread now, so that the first write need not wait for it. */
+  prepareWriter(): void {
+    this.#writer();
   }
 
   async readFile(path: string): Promise<Uint8Array | undefined> {
@@ -139,6 +143,10 @@ export class RealDisk implements Disk {
   async close(): Promise<void> {
     await this.#worker?.close();
     this.#worker = undefined;
+  }
+
+  #writer(): DiskWorker {
+    return (this.#worker ??= new DiskWorker(this.#onLogSync));
   }
 
   #resolve(path: string): string {

@@ -1,7 +1,7 @@
 /** Deletes the temporary files of writers that were killed, since they may hold private keys. */
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { systemCode } from '../../base/node';
+import { systemCode } from '../../base/node/errors';
 
 const TEMPORARY = /\.keelson-(?<pid>\d+)\.tmp$/;
 /** Matches the `NAME.tmp` and `NAME.PID.tmp` of 0.3.0 and before. Only key names count as ours. */

@@ -18,6 +18,7 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
   'bin/worker': 'testing/worker/main.ts',
   // In place of the compiled modules.
   'runtime/library/store/open-in-memory': 'runtime/library/store/open-in-memory.ts',
+  'runtime/library/store/open-durable': 'runtime/library/store/open-durable.ts',
   'runtime/library/store/member/worker': 'runtime/library/store/member/worker.ts',
 };
 

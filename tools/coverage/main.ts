@@ -16,7 +16,7 @@ const NOT_PRODUCT = [
   '**/{test-support,generated,conformance}/**',
   '**/{test-support,*conformance}.js',
   'dist/base/esm/**',
-  'dist/runtime/library/store/{open-in-memory,member/worker}.js',
+  'dist/runtime/library/store/{open-in-memory,open-durable,member/worker}.js',
 ];
 
 function runNode(args: readonly string[], env: NodeJS.ProcessEnv = {}): number {

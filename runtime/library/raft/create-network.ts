@@ -7,13 +7,10 @@ import {
   STRING,
   type Rule,
 } from '../../../base/arguments/check-fields';
-import {
-  isLoopback,
-  parseAddress,
-  WsNetwork,
-  type ConnectionLimit,
-  type TlsIdentity,
-} from '../../../base/node';
+import { isLoopback, parseAddress } from '../../../base/node/address';
+import type { ConnectionLimit } from '../../../base/node/connection-limit';
+import type { TlsIdentity } from '../../../base/node/https-server';
+import { loadWsNetwork } from '../../../base/node/load-ws-network';
 import type { Network } from '../../../base/ports/network';
 
 /** For mutual TLS. Each is PEM text, not a path. */
@@ -84,13 +81,13 @@ export function openNetwork(
       throw new TypeError(`${caller}: pass either "tls" or "insecurePlaintext", not both`);
     }
     const identity = identityOf(caller, tls, [...names, peerName]);
-    return new WsNetwork({
+    return loadWsNetwork({
       security: { kind: 'tls', identity, peerName },
       listenAddress,
       connections,
     });
   }
-  const network = new WsNetwork({
+  const network = loadWsNetwork({
     security: { kind: 'plaintext' },
     listenAddress,
     connections,

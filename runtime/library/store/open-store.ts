@@ -1,10 +1,16 @@
 /** Opens a store inside the calling process. Each form loads only its own code. */
+import { Module } from 'node:module';
+import { join } from 'node:path';
 import { isOptions } from '../../../base/arguments/check-fields';
-import type * as Member from './member/open-member';
+import type * as Compiled from '../../../base/node/compiled-code';
+import type * as Durable from './open-durable';
 import type * as InMemory from './open-in-memory';
 import { COMMON_RULES, type DurableOptions, type OpenStoreOptions } from './open-options';
 import type { OpenedStore } from './opened-store';
-import type * as Shared from './shared/open-shared';
+
+const OWN_FILE = join('runtime', 'library', 'store', 'open-store.js');
+
+let durable: typeof Durable | undefined;
 
 /**
  * A store in this process, with the client of `connectStore`: in memory, durable in a `directory`,
@@ -17,9 +23,15 @@ export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedS
   if (hasNoDirectory && Object.keys(options).every((name) => name in COMMON_RULES)) {
     return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
   }
-  if ((options as Partial<DurableOptions> | null)?.shared === true) {
-    const { openShared } = require('./shared/open-shared') as typeof Shared;
-    return (await openShared(options as DurableOptions)).store;
+  return (durable ??= loadDurable()).openDurable(options as DurableOptions);
+}
+
+/** Uses the code cache, unless a bundler, a test runner or another runtime has loaded this file. */
+function loadDurable(): typeof Durable {
+  const isNode = !('Bun' in globalThis || 'Deno' in globalThis);
+  if (!isNode || !(module instanceof Module) || !module.filename.endsWith(OWN_FILE)) {
+    return require('./open-durable') as typeof Durable;
   }
-  return (require('./member/open-member') as typeof Member).openMember(options as DurableOptions);
+  const { runWithCompiledCode } = require('../../../base/node/compiled-code') as typeof Compiled;
+  return runWithCompiledCode(join(module.path, 'open-durable.js'), 'client') as typeof Durable;
 }

@@ -2,15 +2,13 @@
 import type { MessagePort } from 'node:worker_threads';
 import { KeelsonError } from '../../../../base/error';
 import { CommandError } from '../../../../base/failure';
-import {
-  ConnectionLimit,
-  openFilesLimit,
-  RealClock,
-  realCredentials,
-  RealDisk,
-  systemCode,
-  systemRandom,
-} from '../../../../base/node';
+import { ConnectionLimit } from '../../../../base/node/connection-limit';
+import { systemCode } from '../../../../base/node/errors';
+import { openFilesLimit } from '../../../../base/node/open-files-limit';
+import { RealClock } from '../../../../base/node/real-clock';
+import { realCredentials } from '../../../../base/node/real-credentials';
+import { RealDisk } from '../../../../base/node/real-disk';
+import { systemRandom } from '../../../../base/node/real-random';
 import { ElapsedClock } from '../../../../base/node/elapsed-clock';
 import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
@@ -282,6 +280,7 @@ async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> 
     defer(() => lock.release());
   }
   defer(() => disk.close());
+  disk.prepareWriter();
   checkMemberFile(directory, config, false, 'allowed');
   requireNotRejected(directory);
   return disk;

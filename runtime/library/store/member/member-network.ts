@@ -3,7 +3,8 @@
  * program, and of the processes that share its directory.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { WsNetwork, type ConnectionLimit } from '../../../../base/node';
+import type { ConnectionLimit } from '../../../../base/node/connection-limit';
+import { loadWsNetwork } from '../../../../base/node/load-ws-network';
 import { acceptPort } from '../../../../base/node/port-link';
 import type {
   Acceptor,
@@ -57,7 +58,7 @@ export class MemberNetwork implements Network {
 
   /** Takes the links of the owner's other processes. Resolves with how to end them. */
   async share(socketPath: string): Promise<() => Promise<void>> {
-    const network = new WsNetwork({ security: { kind: 'plaintext' } });
+    const network = loadWsNetwork({ security: { kind: 'plaintext' } });
     const listener = await network.listen(`unix://${socketPath}`, (link, protocol) =>
       protocol === 'kv' ? this.#acceptOwn(link) : undefined,
     );

@@ -27,10 +27,8 @@ export interface MemberThread {
 
 /** Starts the member. If that fails, its thread has ended. */
 export async function startMemberThread(plan: MemberPlan, logger: Logger): Promise<MemberThread> {
-  // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
-  requireNative('level');
   const thread = new CallThread<MemberHost>(
-    builtPath('runtime/library/store/member/worker.ts'),
+    builtPath('runtime/library/store/member/entry.ts'),
     (_id, line) => {
       const [level, message, fields] = JSON.parse(line) as [keyof RaftLogger, string, LogFields?];
       const isHarmless = plan.network === undefined && message === STALL_WARNING;
@@ -38,6 +36,13 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
     },
     replicaThreadLimits(),
   );
+  try {
+    // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
+    requireNative('level');
+  } catch (error) {
+    await thread.exit();
+    throw error;
+  }
   // The thread's own handler does not run when the program exits.
   const giveBack = keepOwner(plan.directory);
   const exit = (): Promise<void> => thread.exit().finally(giveBack);

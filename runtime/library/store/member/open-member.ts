@@ -2,7 +2,8 @@
  * The durable forms of `openStore`, on the program's side of the member's thread. The client stays
  * with its own member, over a message port. Only calls that need another member use the network.
  */
-import { RealClock, systemRandom } from '../../../../base/node';
+import { RealClock } from '../../../../base/node/real-clock';
+import { systemRandom } from '../../../../base/node/real-random';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import { dialPort } from '../../../../base/node/port-link';
 import type { Network } from '../../../../base/ports/network';

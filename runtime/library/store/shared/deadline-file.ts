@@ -18,7 +18,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { deferred } from '../../../../base/async/deferred';
 import { syncDirectorySync } from '../../../../base/files/durable';
-import { systemCode } from '../../../../base/node';
+import { systemCode } from '../../../../base/node/errors';
 import { SYSTEM_CLOCKS, UPTIME_STEP_MS } from '../../../../base/node/elapsed-clock';
 import type { LeaseJournal } from '../../../../store/replica';
 

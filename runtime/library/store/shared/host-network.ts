@@ -11,7 +11,7 @@
  */
 import type { MessagePort } from 'node:worker_threads';
 import { deferred } from '../../../../base/async/deferred';
-import { WsNetwork } from '../../../../base/node';
+import { loadWsNetwork } from '../../../../base/node/load-ws-network';
 import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/directory-lock';
 import { dialPort } from '../../../../base/node/port-link';
 import { unusableLink } from '../../../../base/node/unusable-link';
@@ -46,8 +46,8 @@ export class HostNetwork implements Network {
   /** For the deadlines of requests. */
   readonly requestClock: TakeoverClock;
   readonly #options: HostNetworkOptions;
-  readonly #socket: WsNetwork;
   readonly #failed = deferred<unknown>();
+  #socket: Network | undefined;
   #role: Role = { kind: 'guest' };
   #attempt: Promise<void> | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -57,9 +57,7 @@ export class HostNetwork implements Network {
 
   constructor(options: HostNetworkOptions) {
     this.#options = options;
-    const { path, socketPath } = options.directory;
-    this.requestClock = new TakeoverClock(options.clock, path);
-    this.#socket = new WsNetwork({ security: { kind: 'plaintext' }, socketPath });
+    this.requestClock = new TakeoverClock(options.clock, options.directory.path);
     this.failed = this.#failed.promise;
   }
 
@@ -81,6 +79,8 @@ export class HostNetwork implements Network {
       return unusableLink(address, handler, 'the store has stopped');
     }
     if (this.#role.kind !== 'guest') return dialPort((port) => void this.#connect(port), handler);
+    const { socketPath } = this.#options.directory;
+    this.#socket ??= loadWsNetwork({ security: { kind: 'plaintext' }, socketPath });
     const link = this.#socket.dial(address, protocol, {
       onOpen: () => {
         this.requestClock.resume('serving');

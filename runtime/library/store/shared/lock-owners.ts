@@ -11,7 +11,7 @@ import { closeSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isAborted } from '../../../../base/async/is-aborted';
 import { hasCode } from '../../../../base/error';
-import { systemCode } from '../../../../base/node';
+import { systemCode } from '../../../../base/node/errors';
 import { mayBeLocked, tryLockFile } from '../../../../base/node/file-lock';
 import { delay, type Clock } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';

@@ -1,6 +1,7 @@
 /** The form of `openStore` that any number of processes open at once. See docs/store/shared.md. */
 import { hasCode } from '../../../../base/error';
-import { RealClock, systemRandom } from '../../../../base/node';
+import { RealClock } from '../../../../base/node/real-clock';
+import { systemRandom } from '../../../../base/node/real-random';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import { delay } from '../../../../base/ports/clock';
 import { storeError } from '../../../../store';

@@ -1,0 +1,7 @@
+/** Loads ws, and HTTP and TLS with it, only for a program that opens a socket. */
+import type * as Ws from './ws-network';
+
+/** Like `new WsNetwork`. */
+export function loadWsNetwork(options: Ws.WsNetworkOptions): Ws.WsNetwork {
+  return new (require('./ws-network') as typeof Ws).WsNetwork(options);
+}

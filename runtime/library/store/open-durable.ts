@@ -1,0 +1,17 @@
+/**
+ * The forms of `openStore` with a directory. The build replaces this module with a bundle, because
+ * loading its hundreds of files would take most of a short program's time.
+ */
+import type * as Member from './member/open-member';
+import type { DurableOptions } from './open-options';
+import type { OpenedStore } from './opened-store';
+import type * as Shared from './shared/open-shared';
+
+/** Opens a shared directory, or starts a member. Each checks the options. */
+export async function openDurable(options: DurableOptions): Promise<OpenedStore> {
+  if ((options as Partial<DurableOptions> | null)?.shared === true) {
+    const { openShared } = require('./shared/open-shared') as typeof Shared;
+    return (await openShared(options)).store;
+  }
+  return (require('./member/open-member') as typeof Member).openMember(options);
+}

@@ -1,0 +1,51 @@
+/** What a program loads and stores for a small store. */
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import t from 'tap';
+import { builtPath } from '../../../base/node/package-info';
+import { openStore } from '../../store-entry';
+
+/** The files and built-in modules that a new process loads for one read. */
+async function loadedFor(options: object) {
+  const script = `
+    require(process.argv[1]).openStore(${JSON.stringify(options)}).then(async (store) => {
+      await store.get('a');
+      console.log([...Object.keys(require.cache), ...process.moduleLoadList].join('\\n'));
+      await store.close();
+    });`;
+  const args = ['-e', script, builtPath('runtime/store-entry.ts')];
+  return (await promisify(execFile)(process.execPath, args)).stdout;
+}
+
+t.test('a sole store loads no TLS, and a guest no engine', async (t) => {
+  const directory = t.testdir();
+  const sole = await loadedFor({ directory });
+  t.match(sole, /classic-level/);
+  t.notMatch(sole, /^NativeModule (tls|http2?)$/m);
+  await using host = await openStore({ directory, shared: true });
+  await host.ready();
+  t.notMatch(await loadedFor({ directory, shared: true }), /classic-level|store\/engine/);
+});
+
+t.test('the bundles hold nothing of Kubernetes, gRPC or metrics', (t) => {
+  const sourcesOf = (path: string) => readFileSync(path, 'latin1').match(/^\/\/ \S+$/gm)!;
+  const client = sourcesOf(builtPath('runtime/library/store/open-durable.ts'));
+  const member = sourcesOf(builtPath('runtime/library/store/member/worker.ts'));
+  const foreign = /apiserver\/|workloads\/|store\/etcd\/|base\/metrics\/|prom-client|peculiar/;
+  t.notMatch([...client, ...member].join(), foreign);
+  t.match(member.join(), /store\/engine\/level-engine/);
+  t.notMatch(client.join(), /store\/engine\/level-/);
+  t.end();
+});
+
+t.test('a store with one key takes less than 1 MiB', async (t) => {
+  const directory = t.testdir();
+  for (let run = 0; run < 2; run++) {
+    await using store = await openStore({ directory });
+    await store.put('run', `${run}`);
+  }
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  t.ok(names.reduce((sum, name) => sum + statSync(join(directory, name)).size, 0) < 2 ** 20);
+});
