@@ -313,15 +313,19 @@ export class Scheduler {
     }
     if (slots.resumed >= SLOTS_PER_TURN_MAX || nowMs >= this.#useTurn()) return;
     const level = this.#levels.take();
-    const usedMs = nowMs - Math.min(slots.arrivedMs ?? nowMs, this.#useTurn() - TURN_MS);
-    if (level !== undefined) slots.resumed += this.#beginSlice(level, nowMs, usedMs);
+    if (level === undefined) return;
+    const budgetEndMs = this.#useTurn();
+    const beganMs = Math.min(slots.arrivedMs ?? nowMs, budgetEndMs - TURN_MS);
+    // Single slots would use the rest of the budget too, at a higher cost.
+    const leftMs = Math.max(beganMs + SHARED_SLICE_MS, budgetEndMs) - nowMs;
+    slots.resumed += this.#beginSlice(level, nowMs, leftMs);
   }
 
   /** Resumes the level's next waiters, and returns their number. */
-  #beginSlice(level: Slice['level'], startMs: number, usedMs: number): number {
+  #beginSlice(level: Slice['level'], startMs: number, leftMs: number): number {
     const queue = level.value;
     const turn = queue.take() as Turn<Waiter>;
-    const countMax = this.#sharersMax(turn, SHARED_SLICE_MS - usedMs);
+    const countMax = this.#sharersMax(turn, leftMs);
     let count = 0;
     for (let waiter: Waiter | undefined = turn.value; waiter !== undefined;) {
       this.#count(waiter, -1);

@@ -8,7 +8,16 @@
  *     8   u32   crc32 of the rest: V8 itself does not notice damage
  *     12  ...   compiled code, rejected by V8 if it is of another version or has other flags
  */
-import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants as fileConstants,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
@@ -37,7 +46,7 @@ export function runWithCompiledCode(path: string, use: string): unknown {
     },
   );
   if (cachedData === undefined || script.cachedDataRejected === true) {
-    keepLater(() => writeCompiled(cachePath, changedMs, script.createCachedData()));
+    keepLater(() => writeCompiled(cachePath, changedMs, script));
   }
   const run = script.runInThisContext() as (...args: readonly unknown[]) => void;
   const loaded = { exports: {} };
@@ -59,12 +68,14 @@ function readCompiled(cachePath: string, changedMs: number): Buffer | undefined 
 }
 
 /** Writes to a temporary name first, since several processes may write at the same time. */
-function writeCompiled(cachePath: string, changedMs: number, compiled: Buffer): void {
-  const header = Buffer.alloc(HEADER_BYTES);
-  header.writeDoubleLE(changedMs, 0);
-  header.writeUInt32LE(crc32(compiled), 8);
+function writeCompiled(cachePath: string, changedMs: number, script: Script): void {
   const aside = `${cachePath}.${String(process.pid)}`;
   try {
+    accessSync(dirname(cachePath), fileConstants.W_OK);
+    const compiled = script.createCachedData();
+    const header = Buffer.alloc(HEADER_BYTES);
+    header.writeDoubleLE(changedMs, 0);
+    header.writeUInt32LE(crc32(compiled), 8);
     writeFileSync(aside, Buffer.concat([header, compiled]));
     renameSync(aside, cachePath);
   } catch {

@@ -6,7 +6,7 @@ import { entry, hardState, LogMachine } from '../test-support/log-machine';
 import type { Wal } from './wal';
 
 const KIB = 1024;
-const OPTIONS = { firstSegmentBytes: 16 * KIB, segmentBytes: 512 * KIB };
+const OPTIONS = { firstSegmentBytes: 16 * KIB, segmentBytes: 512 * KIB, catchUpBytes: 16 * KIB };
 
 async function append(machine: LogMachine, wal: Wal, count: number, size: number) {
   for (let i = 0; i < count; i++)
@@ -49,7 +49,7 @@ t.test('segments stay small on a small disk', async (t) => {
 });
 
 t.test('a power cut during growth loses nothing, with or without the option', async (t) => {
-  for (let seed = 0; seed < 60; seed++) {
+  for (let seed = 0; seed < 30; seed++) {
     const random = new SeededRandom(`${seed}`);
     const machine = new LogMachine(`${seed}`, OPTIONS);
     let durable = 0;

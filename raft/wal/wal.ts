@@ -45,6 +45,8 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   /** @internal A new log's segments have this size, and grow to `segmentBytes` as they fill. */
   readonly firstSegmentBytes?: number | undefined;
+  /** @internal How much of the applied log a start reads, for peers. Default: one segment. */
+  readonly catchUpBytes?: number;
   readonly batchBytesMax?: number;
   readonly batchEntriesMax?: number;
   /**
@@ -83,7 +85,7 @@ export async function openWal(options: WalOptions): Promise<Wal> {
     logger,
     releasedIndex: options.releasedIndex ?? (0 as Index),
     durableAppliedIndex: options.durableAppliedIndex ?? (0 as Index),
-    catchUpBytes: options.firstSegmentBytes ?? options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes,
+    catchUpBytes: options.catchUpBytes ?? options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes,
   });
   const { installedSnapshot, isCreationAllowed } = options;
   if (found === undefined && (isCreationAllowed === false || installedSnapshot !== undefined)) {
@@ -135,7 +137,7 @@ export class Wal {
     const segmentBytes = options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes;
     assert(segmentBytes % SECTOR_BYTES === 0, 'a segment is made of sectors', { segmentBytes });
     const points = faultPoint === undefined ? {} : { faultPoint };
-    // Segments never shrink, because the spare is also the state's reserve on a full disk.
+    // A grown log keeps its size, because the spare is also the state's reserve on a full disk.
     const initialBytes = (found?.segments ?? []).reduce(
       (bytes, { header }) => Math.max(bytes, header.bytes),
       options.firstSegmentBytes ?? segmentBytes,

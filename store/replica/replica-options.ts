@@ -81,7 +81,7 @@ export interface ReplicaConfig {
   /** Size of a log segment; default of `raft/limits`. */
   readonly walSegmentBytes?: number;
   /** A smaller size for a new log's segments, and for the applied log that a start reads. */
-  readonly walFirstSegmentBytes?: number | undefined;
+  readonly smallWal?: { readonly firstSegmentBytes: number; readonly catchUpBytes: number };
   /** How many entries the log writes at once; default of `raft/limits`. */
   readonly walBatchEntriesMax?: number;
   /** How much of the applied log is kept; default of `raft/node`. */

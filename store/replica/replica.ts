@@ -280,7 +280,7 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     ...log,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
     isRetaining: true,
-    firstSegmentBytes: config.walFirstSegmentBytes,
+    ...config.smallWal,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
     ...(walBatchEntriesMax !== undefined && { batchEntriesMax: walBatchEntriesMax }),

@@ -1,8 +1,12 @@
 /** Another program fills the disks of running members to the last byte. Needs root for a tmpfs. */
 import { equal, match } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { hasCode } from '../../../base/error';
+import { RealDisk } from '../../../base/node';
+import { cutUnusedTail } from '../../../raft/wal/cut-tail';
 import { empty, fill, smallDiskObstacle } from '../../fault-injection/harness/small-disk';
 import { page, startLimited, type LimitedMember } from './limited-cluster';
 
@@ -127,6 +131,13 @@ t.test(
     await checkKeys(t, members, ['before']);
     await resume(members);
     await member.program.kill();
+    // As just after a new segment has begun: the only reserve is that segment's unused end.
+    rmSync(join(member.directory, 'wal', 'spare'), { force: true });
+    fill(member.directory);
+    member.program.start();
+    await checkKeys(t, members, ['before']);
+    await resume(members);
+    await member.program.kill();
     fill(member.directory);
     member.program.start();
     await checkKeys(t, members, ['before']);
@@ -134,6 +145,7 @@ t.test(
     fill(member.directory);
     await member.program.kill('SIGTERM');
     t.match(member.log(), /INFO +stopped/);
+    await cutUnusedTail(new RealDisk(member.directory), 'wal');
     fill(member.directory);
     member.program.start();
     await member.program.ready(() => {

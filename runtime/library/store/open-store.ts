@@ -1,6 +1,7 @@
 /** Opens a store inside the calling process. Each form loads only its own code. */
 import { Module } from 'node:module';
 import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
 import { isOptions } from '../../../base/arguments/check-fields';
 import type * as Compiled from '../../../base/node/compiled-code';
 import type * as Durable from './open-durable';
@@ -29,7 +30,9 @@ export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedS
 /** Uses the code cache, unless a bundler, a test runner or another runtime has loaded this file. */
 function loadDurable(): typeof Durable {
   const isNode = !('Bun' in globalThis || 'Deno' in globalThis);
-  if (!isNode || !(module instanceof Module) || !module.filename.endsWith(OWN_FILE)) {
+  const isOwnFile = isNode && module instanceof Module && module.filename.endsWith(OWN_FILE);
+  // Vitest's contexts have a `Module` of their own.
+  if (!isOwnFile || runInThisContext('Object') !== Object) {
     return require('./open-durable') as typeof Durable;
   }
   const { runWithCompiledCode } = require('../../../base/node/compiled-code') as typeof Compiled;

@@ -46,8 +46,11 @@ const DEFAULT_CLUSTER = 'store';
 export const SOLE_ID = 'local';
 export const SOLE_ADDRESS = 'localhost:0';
 
-/** Without peers, the log needs no room for elections, and no entries for others to catch up. */
-const SOLE_SEGMENT_BYTES = 128 * 1024;
+/**
+ * Without peers, the log needs no room for elections. On a full disk, the spare must still free
+ * more than the floor of `level-headroom.ts`.
+ */
+const SOLE_WAL = { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 };
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */
 const IF_LEFT_OUT = {
@@ -131,7 +134,7 @@ export async function planMember(
       watchProgressMs: 5_000,
       holdFormat: options.holdFormat,
       retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
-      walFirstSegmentBytes: members === undefined ? SOLE_SEGMENT_BYTES : undefined,
+      ...(members === undefined && { smallWal: SOLE_WAL }),
       ...(quotaBytes !== undefined && { quotaBytes }),
     },
     network: peerOptionsOf(options),
