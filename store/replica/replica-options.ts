@@ -82,6 +82,8 @@ export interface ReplicaConfig {
   readonly walSegmentBytes?: number;
   /** A smaller size for a new log's segments, and for the applied log that a start reads. */
   readonly smallWal?: { readonly firstSegmentBytes: number; readonly catchUpBytes: number };
+  /** A state up to this size serves before its keys are counted. Default: none does. */
+  readonly uncountedBytesMax?: number;
   /** How many entries the log writes at once; default of `raft/limits`. */
   readonly walBatchEntriesMax?: number;
   /** How much of the applied log is kept; default of `raft/node`. */

@@ -52,6 +52,8 @@ export interface ReplicaStateOptions {
   readonly engine: KvEngine;
   /** Options for this state and each one that replaces it. */
   readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
+  /** A state up to this size opens at once, and builds its count index in the background. */
+  readonly uncountedBytesMax?: number | undefined;
   readonly random: Random;
   /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
@@ -69,8 +71,11 @@ export class ReplicaState implements ServedState {
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
-    const { engine } = options;
-    return new ReplicaState(options, await openCounted({ ...options.store, engine }));
+    const { engine, uncountedBytesMax } = options;
+    const isSmall =
+      uncountedBytesMax !== undefined && (await engine.sizeBytes()) <= uncountedBytesMax;
+    const store = { ...options.store, engine };
+    return new ReplicaState(options, await (isSmall ? StateStore.open(store) : openCounted(store)));
   }
 
   private constructor(options: ReplicaStateOptions, current: StateStore) {

@@ -279,7 +279,8 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
   const walOptions = {
     ...log,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
-    isRetaining: true,
+    // A short program ends before the node trims what is retained.
+    isRetaining: config.smallWal === undefined,
     ...config.smallWal,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),

@@ -40,12 +40,27 @@ t.test('the bundles hold nothing of Kubernetes, gRPC or metrics', (t) => {
   t.end();
 });
 
-t.test('a store with one key takes less than 1 MiB', async (t) => {
+t.test('a store with one key takes less than 1 MiB, however often it is opened', async (t) => {
   const directory = t.testdir();
-  for (let run = 0; run < 2; run++) {
+  for (let run = 0; run < 10; run++) {
     await using store = await openStore({ directory });
     await store.put('run', `${run}`);
   }
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   t.ok(names.reduce((sum, name) => sum + statSync(join(directory, name)).size, 0) < 2 ** 20);
+  t.notMatch(names.join(), /retained/);
+});
+
+t.test('counts and deletes are right at once, before the keys are indexed', async (t) => {
+  const directory = t.testdir();
+  const first = await openStore({ directory });
+  for (let group = 0; group < 50; group++) {
+    const keys = Array.from({ length: 100 }, (_, n) => `/${group % 2}/${group}/${n}`);
+    await first.txn({ success: keys.map((key) => ({ kind: 'put', key, value: '' })) });
+  }
+  await first.close();
+  await using store = await openStore({ directory });
+  t.equal((await store.delete({ prefix: '/1/' })).deleted, 2_500);
+  await store.put('/0/new', '');
+  t.equal((await store.count({ prefix: '/' })).count, 2_501);
 });

@@ -40,6 +40,7 @@ export async function openReplicaState(
         ...(faults !== undefined && { faults }),
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
       },
+      uncountedBytesMax: config.uncountedBytesMax,
       random: random.fork('snapshots'),
       onDamage: (error) => opened.parts?.jobs.damaged(error),
     });

@@ -46,11 +46,13 @@ const DEFAULT_CLUSTER = 'store';
 export const SOLE_ID = 'local';
 export const SOLE_ADDRESS = 'localhost:0';
 
-/**
- * Without peers, the log needs no room for elections. On a full disk, the spare must still free
- * more than the floor of `level-headroom.ts`.
- */
-const SOLE_WAL = { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 };
+/** A store without peers is often small, and opened by short programs. */
+const SOLE_CONFIG = {
+  // On a full disk, the spare segment must free more than the floor of `level-headroom.ts`.
+  smallWal: { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 },
+  // About 250,000 keys at most, which a first count scans well within its timeout.
+  uncountedBytesMax: 8 * 1024 * 1024,
+};
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */
 const IF_LEFT_OUT = {
@@ -134,7 +136,7 @@ export async function planMember(
       watchProgressMs: 5_000,
       holdFormat: options.holdFormat,
       retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
-      ...(members === undefined && { smallWal: SOLE_WAL }),
+      ...(members === undefined && SOLE_CONFIG),
       ...(quotaBytes !== undefined && { quotaBytes }),
     },
     network: peerOptionsOf(options),
