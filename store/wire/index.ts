@@ -34,3 +34,4 @@ export type {
   WatchSink,
   WatchSource,
 } from './server/watch-source';
+export { Turns } from './turns';

@@ -8,7 +8,7 @@ import { hasCode } from '../../../base/error';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import type { Revision, Txn } from '../../kv';
-import type { AbortableKvClient } from '../../wire';
+import { Turns, type AbortableKvClient } from '../../wire';
 import { asBuffer } from '../buffers';
 import { isTransient } from '../retry';
 import { keysPutBy, toCompare } from '../txn';
@@ -16,7 +16,6 @@ import { Attempt } from './attempt';
 import { ExpiryLeases } from './expiry-leases';
 import type { TransactionOptions } from './contract';
 import { Scopes } from './scopes';
-import { Turns } from './turns';
 
 const BACKOFF_MS = { first: 1, max: 100 };
 /** A transaction's turn ends after this time, since its function may wait for one behind it. */

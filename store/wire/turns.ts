@@ -2,7 +2,7 @@
  * Lets calls on one key take turns. Run together, n of them would take n² attempts. Turns are no
  * locks: each commit still compares what its attempt has read.
  */
-import { deferred, type Deferred } from '../../../base/async/deferred';
+import { deferred, type Deferred } from '../../base/async/deferred';
 
 /** A place in the queue of a key. */
 export interface Turn {
