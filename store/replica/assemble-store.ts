@@ -10,6 +10,7 @@ import type { MemberStatus, TransferResult } from '../kv';
 import type { RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';
+import { MemberTurns } from '../wire';
 import type { Applier } from './applier';
 import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
@@ -178,6 +179,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     holdLog: () => options.holdLog?.(state.current.applied().index),
     onDamage: (error) => options.onDamage?.(error),
   });
+  const turns = new MemberTurns(clock);
   const store = new ReplicatedStore({
     state,
     readings,
@@ -193,6 +195,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     status: () => options.status(),
     transfer: (targetId) => options.transfer(targetId),
     membership,
+    turns,
     formatGate: options.formatGate ?? (() => undefined),
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
     limits: requestLimitsOf(options.limits),
@@ -203,6 +206,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     onOutcome: (outcome) => feed.publish(outcome),
     onCommand: (command, result) => {
       leases.applied(command, result);
+      turns.applied(command, result);
       const { requestId } = command;
       if (requestId.memberId !== memberId || requestId.incarnation !== incarnation) return;
       proposals.applied(requestId.counter, result);
@@ -274,6 +278,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       leaderRounds.stop();
       restart.end();
       feed.stop();
+      turns.stop();
       readings.stop();
     },
   };

@@ -48,6 +48,7 @@ import { checkKey, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
 import type {
   LeasedAttempt,
   LeaseKeysOptions,
+  MemberTurns,
   ServedLeases,
   ServedStore,
   SnapshotReading,
@@ -89,6 +90,7 @@ export interface ReplicatedStoreOptions {
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
+  readonly turns: MemberTurns;
   readonly formatGate: FormatGate;
   readonly sessionsMax: number;
   readonly limits: RequestLimits;
@@ -101,6 +103,7 @@ const LEASE_ID_ATTEMPTS = 8;
 /** The store of one replica. */
 export class ReplicatedStore implements ServedStore {
   readonly membership: Membership;
+  readonly turns: MemberTurns;
   readonly atLeader: ServedLeases;
   readonly #options: ReplicatedStoreOptions;
   readonly #writes: ClientWrites;
@@ -108,6 +111,7 @@ export class ReplicatedStore implements ServedStore {
   constructor(options: ReplicatedStoreOptions) {
     this.#options = options;
     this.membership = options.membership;
+    this.turns = options.turns;
     const { leases, state, proposals, caller, reads, formatGate } = options;
     this.#writes = new ClientWrites({
       state,

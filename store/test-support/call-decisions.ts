@@ -144,8 +144,11 @@ const NATIVE: {
     ['member', { serializable: true, withSessions }],
   ]),
   ping: [['none', {}]],
+  // It never fails. The member's table decides whether the turn is granted.
+  takeTurn: [],
   // These act only on their own connection, or on what an authorized call has opened there.
   logIn: [],
+  endTurn: [],
   readSnapshot: [],
   cancelWatch: [],
   credit: [],

@@ -171,6 +171,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('leaseList'), atLeader: flag }),
   fc.record({ kind: kind('status') }),
   fc.record({ kind: kind('ping') }),
+  fc.record({ kind: kind('endTurn') }),
   fc.record({
     kind: kind('watch'),
     range,
@@ -273,6 +274,7 @@ export const serverBody = fc.oneof(
     }),
   }),
   fc.record({ kind: kind('pong') }),
+  fc.record({ kind: kind('turn'), isGranted: fc.boolean() }),
   fc.record({ kind: kind('watchStarted'), startRevision: revision }),
   fc.record({
     kind: kind('events'),

@@ -34,4 +34,6 @@ export type {
   WatchSink,
   WatchSource,
 } from './server/watch-source';
+export { claimTxn, LAPSE_MS } from './claims';
+export { MemberTurns } from './server/member-turns';
 export { Turns } from './turns';

@@ -38,6 +38,12 @@ export interface Login {
   readonly isMember: boolean;
 }
 
+/** The key to take a turn on, and those that the client expects to write. */
+export interface TurnKeys {
+  readonly key: Uint8Array;
+  readonly otherKeys: readonly Uint8Array[];
+}
+
 /** A client's request, without its id. */
 export type ClientBody =
   | { readonly kind: 'get'; readonly key: Uint8Array; readonly read: WireRead }
@@ -93,6 +99,9 @@ export type ClientBody =
   | { readonly kind: 'openSession' }
   /** Only as the first message, to a replica whose hello has `takesLogin`. */
   | ({ readonly kind: 'logIn' } & Login)
+  /** Only to a replica whose hello has `hasTurns`. */
+  | ({ readonly kind: 'takeTurn' } & TurnKeys)
+  | { readonly kind: 'endTurn' }
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
   | {
@@ -153,6 +162,7 @@ export type ServerBody =
       /** Older releases send none of these. */
       readonly hasSessions?: boolean;
       readonly takesLogin?: boolean;
+      readonly hasTurns?: boolean;
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }
@@ -160,7 +170,13 @@ export type ServerBody =
   /** Without a session while some member is not known to support them (S57). */
   | { readonly kind: 'session'; readonly session: Session | undefined }
   | { readonly kind: 'failure'; readonly failure: WireFailure }
-  | { readonly kind: 'get'; readonly revision: Revision; readonly keyValue: KeyValue | undefined }
+  | {
+      readonly kind: 'get';
+      readonly revision: Revision;
+      readonly keyValue: KeyValue | undefined;
+      readonly isContended?: boolean;
+    }
+  | { readonly kind: 'turn'; readonly isGranted: boolean }
   | {
       readonly kind: 'list';
       readonly revision: Revision;

@@ -14,6 +14,16 @@ export interface Turn {
 /** Queues by key, each in the order of arrival. */
 export class Turns {
   readonly #queues = new Map<string, Set<Turn>>();
+  readonly #onIdle: ((path: string) => void) | undefined;
+
+  /** `onIdle` is called when the last turn of a queue has ended. */
+  constructor(onIdle?: (path: string) => void) {
+    this.#onIdle = onIdle;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
 
   has(path: string): boolean {
     return this.#queues.has(path);
@@ -41,5 +51,6 @@ export class Turns {
       queue.delete(turn);
     }
     this.#queues.delete(path);
+    this.#onIdle?.(path);
   }
 }

@@ -1,5 +1,11 @@
 /** Failures across the wire: code, message and details arrive as they left. */
-import { STORE_ERRORS, storeError, type StoreError, type StoreErrorCode } from '../errors';
+import {
+  STORE_ERRORS,
+  isStoreError,
+  storeError,
+  type StoreError,
+  type StoreErrorCode,
+} from '../errors';
 import type { WireFailure } from './messages';
 
 /** A failure as it travels. Details that are neither text nor a counter stay behind. */
@@ -26,4 +32,10 @@ export function fromWireFailure({ code, message, details }: WireFailure): StoreE
 
 function isStoreErrorCode(code: string): code is StoreErrorCode {
   return Object.hasOwn(STORE_ERRORS, code);
+}
+
+/** Anything but a store error is a bug, which only `bin` catches. */
+export function expectStoreError(error: unknown): StoreError {
+  if (isStoreError(error)) return error;
+  throw error;
 }

@@ -7,7 +7,8 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { hasCode } from '../../../base/error';
 import { storeError } from '../../errors';
-import type { Compare, GetResult, Operation, Revision, Txn, TxnKv, TxnResult } from '../../kv';
+import type { Compare, KeyValue, Operation, Revision, Txn, TxnResult } from '../../kv';
+import type { AbortableKvClient } from '../../wire';
 import type { ExpiryLeases } from './expiry-leases';
 import type { ExpiryOptions } from './contract';
 
@@ -17,10 +18,16 @@ const LEASE_TRIES = 3;
 /** What an attempt runs on. */
 export interface AttemptOptions {
   /** The store, with requests that end when `signal` aborts. */
-  readonly kv: Pick<TxnKv, 'get' | 'txn'>;
+  readonly kv: Pick<AbortableKvClient, 'get' | 'txn'>;
   readonly leases: ExpiryLeases;
   readonly signal: AbortSignal | undefined;
   readonly fence: Compare | undefined;
+}
+
+/** A key as it was at a revision. */
+export interface Read {
+  readonly revision: Revision;
+  readonly keyValue: (Pick<KeyValue, 'value' | 'modRevision'> & Partial<KeyValue>) | undefined;
 }
 
 interface Write extends ExpiryOptions {
@@ -31,9 +38,10 @@ interface Write extends ExpiryOptions {
 /** Keys are whole, with the prefix of their view. */
 export class Attempt {
   readonly #options: AttemptOptions;
-  readonly #reads = new Map<string, Promise<GetResult>>();
+  readonly #reads = new Map<string, Promise<Read>>();
   readonly #writes = new Map<string, Write>();
-  #first: Promise<GetResult> | undefined;
+  readonly #contended = new Set<string>();
+  #first: Promise<Read> | undefined;
   #isCompacted = false;
   #hasEnded = false;
 
@@ -49,6 +57,23 @@ export class Attempt {
   /** The keys that it has both read and written. */
   get updatedPaths(): string[] {
     return [...this.#writes.keys()].filter((path) => this.#reads.has(path));
+  }
+
+  /** Whether its read of the key found clients taking turns on it. */
+  isContended(path: string): boolean {
+    return this.#contended.has(path);
+  }
+
+  /** Takes the place of its first read. The commit compares it like any other. */
+  assume(path: string, read: Read): void {
+    this.#first = Promise.resolve(read);
+    this.#reads.set(path, this.#first);
+  }
+
+  /** What a read would give for a key that it has put, after its commit at `revision`. */
+  async committed(path: string, revision: Revision): Promise<Read | undefined> {
+    const value = await this.#writes.get(path)?.bytes;
+    return value && { revision, keyValue: { value, modRevision: revision } };
   }
 
   /** Whether it has read the key as it was before `revision`. */
@@ -140,11 +165,13 @@ export class Attempt {
     throw storeError('STORE_KEY_NOT_FOUND', 'Nothing was written: the lock of "fence" is not held');
   }
 
-  async #read(path: string): Promise<GetResult> {
+  async #read(path: string): Promise<Read> {
     const revision = this.#first === undefined ? (0 as Revision) : (await this.#first).revision;
     const { kv, signal } = this.#options;
     try {
-      return await kv.get(utf8(path), { revision, ...(signal && { signal }) });
+      const read = await kv.get(utf8(path), { revision, ...(signal && { signal }) });
+      if (read.isContended) this.#contended.add(path);
+      return read;
     } catch (error) {
       if (hasCode(error, 'STORE_COMPACTED')) this.#isCompacted = true;
       throw error;
@@ -170,7 +197,7 @@ export class Attempt {
 
 async function unchanged(
   path: string,
-  read: Promise<GetResult>,
+  read: Promise<Read>,
   target: 'modRevision' | 'createRevision',
 ): Promise<Compare> {
   const number = (await read).keyValue?.[target] ?? 0;

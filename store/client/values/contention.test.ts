@@ -40,6 +40,35 @@ withClients('an update is given only stored values', async (t, { store }) => {
   t.strictSame(seen, [undefined]);
 });
 
+withClients('queued updates share a read, and keep their revisions', async (t, setting) => {
+  const { store, served, overrides } = setting;
+  let reads = 0;
+  overrides.get = (...given) => ((reads += 1), served.get(...given));
+  const results = await times(32, () => store.values<number>('/').update('n', add));
+  t.strictSame(
+    results,
+    results.map((_, i) => i + 1),
+  );
+  t.strictSame([reads, await store.currentRevision()], [2, 33]);
+});
+
+withClients('an update sees what was written before its call', async (t, setting) => {
+  const { store, other, served, overrides, pass } = setting;
+  const view = store.values<number>('/');
+  const seen: unknown[] = [];
+  let later: Promise<number> | undefined;
+  overrides.txn = async (...given) => {
+    delete overrides.txn;
+    const result = await served.txn(...given);
+    await other.put('/n', '7');
+    later = view.update('n', (n) => seen.push(n));
+    return pass(1).then(() => result);
+  };
+  await view.update('n', add);
+  await later;
+  t.strictSame(seen, [7]);
+});
+
 withClients('a slow update keeps its turn', async (t, { store, pass }) => {
   const view = store.values<number>('/');
   const slow = view.update('n', (n) => pass(60_000).then(() => add(n)));

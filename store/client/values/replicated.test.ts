@@ -1,11 +1,14 @@
 /** Typed values on three simulated members: through a follower, with users, and across failovers. */
 import t, { type Test } from 'tap';
+import { deferred } from '../../../base/async/deferred';
 import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { realCredentials } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { AuthChange } from '../../auth';
+import { isStoreError } from '../../errors';
 import { SimReplicas } from '../../test-support/sim-replicas';
-import { createKvClient, withLogin } from '../../wire';
+import { claimTxn, createKvClient, withLogin } from '../../wire';
 import { StoreClient } from '../store-client';
 import { ExpiryLeases } from './expiry-leases';
 import { readerOf } from './test-support';
@@ -40,9 +43,18 @@ async function setUp(t: Test) {
       random: simulator.random.fork(`client ${clients}`),
       endpoints,
     });
-    return new StoreClient(kv, process.clock);
+    return Object.assign(new StoreClient(kv, process.clock), { kv, process });
   };
   return { cluster, simulator, leader, follower, run, connect };
+}
+
+/** Adds one to `/own/n` in a transaction, which calls `during` after its read. */
+function increment(store: StoreClient, during: () => unknown = () => undefined): Promise<void> {
+  const view = store.values<number>('/own/');
+  return store.transaction(async (tx) => {
+    tx.set(view, 'n', ((await tx.get(view, 'n')) ?? 0) + 1);
+    await during();
+  });
 }
 
 t.test('a user needs permission only for its own keys', async (t) => {
@@ -172,3 +184,168 @@ t.test('queued calls count once in a failover, and transactions fail together', 
   cluster.kill(successor);
   t.match((await run(Promise.allSettled(queued))).at(-1), { status: 'rejected' });
 });
+
+t.test('attempts and log entries grow in line with the number of clients', async (t) => {
+  const { cluster, leader, run, connect } = await setUp(t);
+  const status = () => run(leader.replica!.kv.status());
+  // Clients, their members, and the most attempts and entries for each. One entry opens a session.
+  const rows = [
+    [1, 1, 1, 2],
+    [50, 1, 2, 3],
+    [50, 3, 4, 7],
+  ] as const;
+  for (const [length, members, attemptsMax, entriesMax] of rows) {
+    const before = await status();
+    let attempts = 0;
+    const clients = Array.from({ length }, (_, i) =>
+      connect('eve', [cluster.endpoints[i % members]!]),
+    );
+    await run(Promise.all(clients.map((each) => increment(each, () => attempts++))));
+    const after = await status();
+    const entries = after.commitIndex - before.commitIndex;
+    t.ok(attempts <= attemptsMax * length, `${attempts} attempts of ${length} clients`);
+    t.ok(entries <= entriesMax * length, `${entries} entries of ${length} clients`);
+    t.equal(after.revision - before.revision, length);
+    for (const each of clients) each.close();
+  }
+});
+
+t.test('a slow transaction commits against fast updates on every member', async (t) => {
+  const { cluster, follower, run, connect } = await setUp(t);
+  const slow = connect('eve', [follower.address]);
+  let isDone = false;
+  const fast = cluster.endpoints.map(async (endpoint, i) => {
+    const view = connect('eve', [endpoint]).values<number>('/own/');
+    while (!isDone) {
+      await view.update(i === 0 ? 'm' : 'n', (n = 0) => n + 1);
+      await delay(slow.process.clock, 100);
+    }
+  });
+  let attempts = 0;
+  const view = slow.values<number>('/own/');
+  const summing = slow.transaction(async (tx) => {
+    if (++attempts > 6) throw new Error('It starves');
+    const [m = 0, n = 0] = [await tx.get(view, 'm'), await tx.get(view, 'n')];
+    await delay(slow.process.clock, 1_500);
+    tx.set(view, 'sum', m + n);
+  });
+  await t.resolves(run(Promise.all([summing.finally(() => (isDone = true)), ...fast])));
+});
+
+t.test('a client that stops in its turn, or under its claim, delays others briefly', async (t) => {
+  const { simulator, follower, run, connect } = await setUp(t);
+  const other = connect('eve', [follower.address]);
+  for (const losses of [1, 2]) {
+    for (const fault of ['kill', 'pause', 'close', 'hang'] as const) {
+      const holder = connect('eve', [follower.address]);
+      const stuck = deferred();
+      let attempts = 0;
+      void increment(holder, async () => {
+        if (++attempts <= losses) return other.put('/own/n', '0');
+        stuck.resolve();
+        return deferred().promise;
+      });
+      await run(stuck.promise);
+      t.ok((await run(other.kv.get(utf8('/own/n')))).isContended);
+      if (fault === 'close') holder.close();
+      else if (fault !== 'hang') holder.process[fault]();
+      await t.resolves(simulator.runUntilSettled(increment(other), 1_000), fault);
+    }
+  }
+});
+
+t.test('a turn or a claim needs the permission to write', async (t) => {
+  const { leader, run, connect } = await setUp(t);
+  const key = utf8('/readable');
+  const permission = { kind: 'read', range: { key } } as const;
+  await run(
+    leader.replica!.kv.changeAuth({ kind: 'roleGrantPermission', role: 'eve', permission }),
+  );
+  const { kv } = connect('eve');
+  await t.rejects(run(kv.txn(claimTxn(key, true))), { code: 'STORE_AUTH_REFUSED' });
+  t.equal(await run(kv.takeTurn({ key, otherKeys: [] })!.isGranted), false);
+  t.notOk((await run(kv.get(key))).isContended);
+});
+
+t.test('clients that wait for a turn fail together without a quorum', async (t) => {
+  const { cluster, simulator, follower, run, connect } = await setUp(t);
+  const calls = Array.from({ length: 40 }, () => increment(connect('eve', [follower.address])));
+  await run(Promise.race(calls));
+  for (const each of cluster.members) if (each !== follower) cluster.kill(each);
+  await t.resolves(simulator.runUntilSettled(Promise.allSettled(calls), 15_000));
+});
+
+for (let seed = 0; seed < 3; seed++) {
+  t.test(`no update is lost, doubled or reordered under faults, seed ${seed}`, async (t) => {
+    const { cluster, simulator, run, connect } = await setUp(t);
+    const random = simulator.random.fork('calls');
+    const clients = [1, 2, 3, 4].map(() => connect('eve'));
+    const failure = new Error('The function failed');
+    /** By call, whether it was applied. One with an unknown outcome is missing. */
+    const outcomes = new Map<string, boolean>();
+    type Link = { id: string; after: string };
+    const call = async (client: (typeof clients)[number], id: string) => {
+      const { clock } = client.process;
+      const view = client.values<Link>('/own/');
+      const kind = random.below(12);
+      if (kind === 0) return void (await view.delete('k'));
+      const controller = new AbortController();
+      if (kind === 1) clock.after(random.below(200), () => controller.abort(failure));
+      const change = async (current?: Link) => {
+        if (kind === 2) throw failure;
+        if (kind === 3) await delay(clock, random.below(700));
+        return { id, after: current?.id ?? '' };
+      };
+      const options = { signal: controller.signal, ...(kind === 4 && { ttlSeconds: 600 }) };
+      try {
+        outcomes.set(id, (await view.update('k', change, options)).id === id);
+      } catch (error) {
+        if (error === failure) outcomes.set(id, false);
+        else if (!isStoreError(error) || error.outcome !== 'unknown') throw error;
+      }
+    };
+    const lanes = clients.flatMap((client, i) => {
+      let calls = 0;
+      return [1, 2, 3, 4].map(async () => {
+        while (calls < 30) await call(client, `${i} ${++calls}`);
+      });
+    });
+    for (const settled of [10, 25, 40, 55, 70]) {
+      while (outcomes.size < settled) await simulator.runFor(5);
+      // The leader applies writes whose responses never arrive.
+      const leader = await cluster.leader();
+      for (const { process } of clients) cluster.network.clog(leader.name, process.name);
+      await simulator.runFor(random.below(100));
+      cluster.kill(leader);
+      cluster.network.heal();
+      await cluster.start(leader);
+    }
+    await run(Promise.all(lanes));
+
+    const view = connect('eve').values<Link>('/own/');
+    const end = await run(view.set('end', { id: '', after: '' }));
+    const next = readerOf(view.watch({ startRevision: 2 }));
+    const history: (Link | undefined)[] = [];
+    while (history.length < end.revision - 2) history.push((await run(next()))!.value);
+    const ids = history.flatMap((link) => link?.id ?? []);
+    t.strictSame(
+      history.filter((link, i) => link && link.after !== (history[i - 1]?.id ?? '')),
+      [],
+    );
+    t.strictSame(
+      [...outcomes].filter(([id, isApplied]) => ids.includes(id) !== isApplied),
+      [],
+    );
+    t.equal(new Set(ids).size, ids.length);
+    for (const i of clients.keys()) {
+      const order = ids
+        .filter((id) => id.startsWith(`${i} `) && outcomes.has(id))
+        .map((id) => Number(id.slice(2)));
+      t.strictSame(
+        order,
+        order.toSorted((a, b) => a - b),
+      );
+    }
+    t.strictSame(cluster.failures, []);
+  });
+}

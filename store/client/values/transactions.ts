@@ -1,25 +1,24 @@
 /**
  * Repeats the optimistic transactions of one client until they commit. The updates of a key run in
- * the order of their calls. Transactions have no order, and take turns only after a conflict.
+ * the order of their calls. Transactions have no order. Both take turns only on a contended key.
  */
 import { abortable } from '../../../base/async/abortable';
-import { backoff } from '../../../base/backoff';
 import { hasCode } from '../../../base/error';
-import { delay, type Clock } from '../../../base/ports/clock';
-import { SeededRandom, type Random } from '../../../base/ports/random';
+import type { Clock } from '../../../base/ports/clock';
+import { SeededRandom } from '../../../base/ports/random';
 import type { Revision, Txn } from '../../kv';
 import { Turns, type AbortableKvClient } from '../../wire';
 import { asBuffer } from '../buffers';
 import { isTransient } from '../retry';
 import { keysPutBy, toCompare } from '../txn';
-import { Attempt } from './attempt';
+import { Attempt, type Read } from './attempt';
+import { Contender, type ContenderHost } from './contender';
 import { ExpiryLeases } from './expiry-leases';
 import type { TransactionOptions } from './contract';
 import { Scopes } from './scopes';
 
-const BACKOFF_MS = { first: 1, max: 100 };
-/** A transaction's turn ends after this time, since its function may wait for one behind it. */
-const TURN_MS = 1_000;
+/** The most updates that share a read and a turn, while other clients may be waiting. */
+const STREAK_MAX = 16;
 /** A nested update is harmless if the outer function does not await it, which only time shows. */
 const DEADLOCK_MS = 15_000;
 /** A function may well cause a few of its conflicts, as when it first creates a missing key. */
@@ -41,29 +40,61 @@ interface Run {
   readonly nested: Set<{ readonly path: string }>;
 }
 
+/**
+ * Consecutive updates of a key, each of which starts from the commit before it. They cannot be sent
+ * together: no compare tells that commit from an equal write of another client.
+ */
+interface Streak {
+  readonly contender: Contender;
+  readonly length: number;
+  committed?: Read | undefined;
+  /** The last update that was called before that commit. For a later one, it could be stale. */
+  readonly lastCall: number;
+}
+
+/** An update or a transaction. */
+interface Call<T> {
+  readonly options: TransactionOptions;
+  readonly work: Work<T>;
+  readonly contender: Contender;
+  /** A nested call takes no turns, since the outer one may have the turn that it needs. */
+  readonly isNested: boolean;
+  /** The key of an update, and its state if that needs no read. */
+  readonly path?: string;
+  readonly known?: Read | undefined;
+}
+
 type Caller = 'update' | 'transaction';
 
+interface Success<T> {
+  readonly result: T;
+  readonly committed?: Read | undefined;
+}
+
 /** How an attempt has ended. A conflict names its key, if that is known. */
-type Ending<T> = { result: T } | { conflict?: string | undefined; isOwn?: boolean };
+type Ending<T> = Success<T> | { conflict?: string | undefined; isOwn?: boolean };
 
 /** Shared by all views of a client. */
 export class Transactions {
   readonly #kv: AbortableKvClient;
   readonly #clock: Clock;
   readonly #leases: ExpiryLeases;
-  readonly #random: Random;
-  readonly #updates = new Turns();
+  readonly #host: ContenderHost;
+  readonly #updates = new Turns((path) => this.#endStreak(path));
+  readonly #streaks = new Map<string, Streak>();
   readonly #retries = new Turns();
   /** By key, the update whose function is running. */
   readonly #updating = new Map<string, Run>();
   readonly #scopes = new Scopes<Run>();
+  #updateCalls = 0;
 
   constructor(kv: AbortableKvClient, clock: Clock) {
     this.#kv = kv;
     this.#clock = clock;
     this.#leases = new ExpiryLeases(kv, clock);
     // It only spreads out retries.
-    this.#random = new SeededRandom(`${clock.wallMs()} ${clock.monotonicMs()}`);
+    const random = new SeededRandom(`${clock.wallMs()} ${clock.monotonicMs()}`);
+    this.#host = { kv, clock, random };
   }
 
   /** An attempt on its own, for calls that have no function to repeat. */
@@ -95,88 +126,105 @@ export class Transactions {
 
   /** Runs an update, once the earlier updates of its key have settled. */
   async update<T>(path: string, options: TransactionOptions, work: Work<T>): Promise<T> {
+    const call = ++this.#updateCalls;
+    const isNested = this.#scopes.enclosing.length > 0;
     const { started, ended } = this.#updates.join(path);
     try {
       const stop = this.#onDeadlock(path, () => started.reject(nestedUpdate(path)));
       await abortable(started.promise, options.signal).finally(stop);
-      return await this.#repeat('update', options, () => this.#attempt(options, work, { path }));
+      const { contender, length, committed: known } = this.#streakFor(path, call);
+      const streak: Streak = { contender, length: length + 1, lastCall: this.#updateCalls };
+      this.#streaks.set(path, streak);
+      const success = await this.#repeat({ options, work, contender, isNested, path, known });
+      streak.committed = success.committed;
+      return success.result;
     } finally {
       ended.resolve();
     }
   }
 
   /** Runs a transaction. Each repetition waits for a turn on the key of the last conflict. */
-  run<T>(options: TransactionOptions, work: Work<T>): Promise<T> {
-    // A nested transaction takes no turns, since the outer one may have the turn that it needs.
+  async run<T>(options: TransactionOptions, work: Work<T>): Promise<T> {
     const isNested = this.#scopes.enclosing.length > 0;
-    return this.#repeat('transaction', options, async (conflict) => {
-      if (isNested) return this.#attempt(options, work, {});
-      if (conflict === undefined) return this.#attempt(options, work, { isNew: true });
-      return this.#inTurn(conflict, options.signal, () => this.#attempt(options, work, {}));
-    });
+    const contender = new Contender(this.#host, this.#retries);
+    try {
+      return (await this.#repeat({ options, work, contender, isNested })).result;
+    } finally {
+      contender.leave();
+    }
+  }
+
+  #streakFor(path: string, call: number): Streak {
+    const streak = this.#streaks.get(path);
+    if (streak?.committed && call <= streak.lastCall && streak.length < STREAK_MAX) return streak;
+    this.#endStreak(path);
+    return { contender: new Contender(this.#host), length: 0, lastCall: call };
+  }
+
+  #endStreak(path: string): void {
+    this.#streaks.get(path)?.contender.leave();
+    this.#streaks.delete(path);
   }
 
   /** Only a conflict repeats an attempt, never an unknown outcome. */
-  async #repeat<T>(
-    caller: Caller,
-    { signal }: TransactionOptions,
-    attempt: (conflict: string | undefined) => Promise<Ending<T>>,
-  ): Promise<T> {
+  async #repeat<T>(call: Call<T>): Promise<Success<T>> {
+    const { signal } = call.options;
     let conflict: string | undefined;
     let ownConflicts = 0;
-    for (let conflicts = 0; ; conflicts++) {
-      const ending = await attempt(conflict);
-      if ('result' in ending) return ending.result;
-      conflict = ending.conflict ?? conflict;
-      ownConflicts = ending.isOwn === true ? ownConflicts + 1 : 0;
-      if (conflict !== undefined && ownConflicts === OWN_CONFLICTS_MAX) {
-        throw selfConflict(caller, conflict);
-      }
-      if (conflicts === 0) continue;
-      await delay(this.#clock, this.#random.unit() * backoff(BACKOFF_MS, conflicts), signal);
-    }
-  }
-
-  async #inTurn<T>(
-    path: string,
-    signal: AbortSignal | undefined,
-    attempt: () => Promise<T>,
-  ): Promise<T> {
-    const { started, ended } = this.#retries.join(path);
     try {
-      await abortable(started.promise, signal);
-      return await attempt().finally(this.#clock.after(TURN_MS, ended.resolve));
+      for (let earlierLosses = 0; ; earlierLosses++) {
+        const startMs = this.#clock.monotonicMs();
+        const attempt = this.begin(call.options);
+        const ending = await this.#attempt(attempt, call, earlierLosses === 0);
+        if ('result' in ending) return ending;
+        conflict = ending.conflict ?? conflict;
+        ownConflicts = ending.isOwn === true ? ownConflicts + 1 : 0;
+        if (conflict !== undefined && ownConflicts === OWN_CONFLICTS_MAX) {
+          throw selfConflict(call.path === undefined ? 'transaction' : 'update', conflict);
+        }
+        const path = call.isNested ? undefined : conflict;
+        const tookMs = this.#clock.monotonicMs() - startMs;
+        const { updatedPaths } = attempt;
+        await call.contender.wait({ path, updatedPaths, tookMs, earlierLosses }, signal);
+      }
     } catch (error) {
       // In an outage, the waiting transactions would time out one after another.
       const isOutage = isTransient(error) && !hasCode(error, 'STORE_OVERLOADED');
-      if (isOutage && signal?.aborted !== true) this.#retries.startAll(path);
+      if (isOutage && conflict !== undefined && signal?.aborted !== true)
+        this.#retries.startAll(conflict);
       throw error;
-    } finally {
-      ended.resolve();
     }
   }
 
-  /** `path` is the key of an update. `isNew` marks a transaction that has had no conflict. */
-  async #attempt<T>(
-    options: TransactionOptions,
-    work: Work<T>,
-    { path, isNew = false }: { path?: string; isNew?: boolean },
-  ): Promise<Ending<T>> {
-    const { signal } = options;
-    const attempt = this.begin(options);
+  async #attempt<T>(attempt: Attempt, call: Call<T>, isFirst: boolean): Promise<Ending<T>> {
+    const { work, path, known } = call;
+    const { signal } = call.options;
+    // A new call gives way to those that wait, or it would keep overtaking them.
+    const isNew = isFirst && !call.isNested;
+    const isNewTransaction = isNew && path === undefined;
     const run: Run = { path, written: new Map(), nested: new Set() };
     try {
+      if (path !== undefined) {
+        if (isFirst && known !== undefined) attempt.assume(path, known);
+        await attempt.get(path);
+        if (isNew && attempt.isContended(path)) return { conflict: path };
+      }
       const working = work(attempt, async (own) =>
-        isNew ? own() : this.#invoke(run, own, signal),
+        isNewTransaction ? own() : this.#invoke(run, own, signal),
       );
       const result = await abortable(working, signal);
       attempt.end();
       if (attempt.isCompacted) return {};
       if (attempt.isReadOnly) return { result };
-      // New transactions would otherwise keep overtaking those that wait.
-      const queued = attempt.updatedPaths.find((each) => this.#retries.has(each));
-      if (isNew && queued !== undefined) return { conflict: queued };
-      if ((await attempt.commit()).succeeded) return { result };
+      const queued = attempt.updatedPaths.find(
+        (each) => this.#retries.has(each) || attempt.isContended(each),
+      );
+      if (isNewTransaction && queued !== undefined) return { conflict: queued };
+      const { succeeded, revision: committedAt } = await attempt.commit();
+      if (succeeded) {
+        if (path === undefined) return { result };
+        return { result, committed: await attempt.committed(path, committedAt) };
+      }
       for (const [conflict, revision] of run.written) {
         if (await attempt.hasReadBefore(conflict, revision)) return { conflict, isOwn: true };
       }

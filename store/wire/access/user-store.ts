@@ -263,6 +263,11 @@ export class UserStore {
     return this.#refusedTo(reading(range)) === undefined;
   }
 
+  /** Whether the caller may write a key, as far as this member knows. */
+  mayWrite(key: Uint8Array): boolean {
+    return this.#refusedTo((rights) => rights.mayWrite({ key })) === undefined;
+  }
+
   /** Rejects a caller that may not read the range. */
   requireReading(range: KeyRange): Promise<void> {
     return this.#admit(reading(range));

@@ -10,9 +10,9 @@ import type { StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { Session } from '../../write-id';
-import type { ServerBody, ServerMessage } from '../messages';
+import type { ServerBody, ServerMessage, TurnKeys } from '../messages';
 import { fromWireFailure } from '../wire-failure';
-import type { ClientConnection } from './client-connection';
+import type { ClientConnection, MemberTurn } from './client-connection';
 import { ClientRequests } from './client-requests';
 import { ReplicaSelector } from './replica-selector';
 import { WatchTable } from './client-watch-table';
@@ -104,6 +104,10 @@ export class ClientChannel {
   /** The newest revision in any response so far (S50). */
   get seenRevision(): Revision {
     return this.#seenRevision;
+  }
+
+  takeTurn(keys: TurnKeys): MemberTurn | undefined {
+    return this.selector.current?.takeTurn(this.#nextId(), keys);
   }
 
   close(failure?: StoreError): void {

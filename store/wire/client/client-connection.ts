@@ -16,6 +16,7 @@ import {
   type LeaderView,
   type ServerBody,
   type ServerMessage,
+  type TurnKeys,
 } from '../messages';
 import { readServerFrame } from '../codec/server-codec';
 import { ListParts } from './list-parts';
@@ -35,6 +36,13 @@ export interface ClientConnectionOwner {
   onGone(connection: ClientConnection, reason: string): void;
 }
 
+/** A place in a member's queue. Its owner must end it, whether or not it was granted. */
+export interface MemberTurn {
+  /** Resolves when the caller may proceed, with false if it has to do so without a turn. */
+  readonly isGranted: Promise<boolean>;
+  readonly end: () => void;
+}
+
 type Hello = Extract<ServerBody, { readonly kind: 'hello' }>;
 
 /** A connection from dialling to its end. */
@@ -44,6 +52,8 @@ export class ClientConnection implements LinkHandler {
   readonly #link: Link;
   readonly #listParts = new ListParts();
   readonly #cork: FrameCork;
+  /** Unlike requests, turns have no deadline, and do not move to another replica. */
+  readonly #turns = new Map<number, (isGranted: boolean) => void>();
   #state: 'dialling' | 'ready' | 'gone' = 'dialling';
   #hello: Hello | undefined;
   #hasLeader = false;
@@ -138,6 +148,16 @@ export class ClientConnection implements LinkHandler {
     return true;
   }
 
+  /** Undefined if the replica cannot give turns. */
+  takeTurn(id: number, keys: TurnKeys): MemberTurn | undefined {
+    if (!this.isReady || this.#hello?.hasTurns !== true || !this.#hasLeader) return undefined;
+    if (!this.write(id, { kind: 'takeTurn', ...keys })) return undefined;
+    const end = (): void => {
+      if (this.#turns.delete(id) && this.isReady) this.write(id, { kind: 'endTurn' });
+    };
+    return { isGranted: new Promise((resolve) => this.#turns.set(id, resolve)), end };
+  }
+
   /** Schedules a flush, so that the owner's `beforeFlush` runs in this turn. */
   touch(): void {
     this.#cork.touch();
@@ -183,8 +203,11 @@ export class ClientConnection implements LinkHandler {
     else if (body.kind === 'health') {
       this.#hasLeader = body.hasLeader;
       this.#leaderView = body.leaderView;
+      // In an outage, the waiting calls would time out one after another.
+      if (!body.hasLeader) for (const resolve of this.#turns.values()) resolve(false);
       this.#owner.onHealth(this);
     } else if (body.kind === 'goodbye') this.#owner.onGoodbye(this);
+    else if (body.kind === 'turn') this.#turns.get(message.id)?.(body.isGranted);
     else this.#owner.onMessage(this, message);
   }
 
@@ -214,6 +237,7 @@ export class ClientConnection implements LinkHandler {
   #end(reason: string): void {
     if (this.#state === 'gone') return;
     this.#state = 'gone';
+    for (const resolve of this.#turns.values()) resolve(false);
     this.#owner.onGone(this, reason);
   }
 }

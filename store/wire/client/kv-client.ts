@@ -37,10 +37,11 @@ import {
 } from '../../membership';
 import { isReadOnly } from '../../mvcc';
 import { ClientChannel, type ChannelOptions } from './client-channel';
+import type { MemberTurn } from './client-connection';
 import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status';
 import { LeaderAffinity } from './leader-affinity';
 import { WireLeases } from '../lease-calls';
-import type { ClientBody, ServerBody, WireRead } from '../messages';
+import type { ClientBody, ServerBody, TurnKeys, WireRead } from '../messages';
 import { WriteGroups } from './write-groups';
 
 /** The endpoints, dependencies and routing preferences of a client. */
@@ -77,6 +78,10 @@ export interface KvClient extends TxnKv, Membership {
 export interface AbortableKvClient extends KvClient {
   /** A view of this client whose requests end when `signal` aborts. */
   withSignal(signal: AbortSignal | undefined): KvClient;
+  /** `isContended` says that clients are taking turns on the key. */
+  get(key: Uint8Array, options?: ReadOptions): Promise<GetResult & { readonly isContended?: true }>;
+  /** Queues for an advisory turn. Undefined unless a connected replica gives turns. */
+  takeTurn(keys: TurnKeys): MemberTurn | undefined;
   /** With a `failure`, all requests and watches throw that, now and later. */
   close(failure?: StoreError): void;
 }
@@ -123,8 +128,12 @@ class WireClient implements AbortableKvClient {
 
   async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
     const body = { kind: 'get', key, read: this.#read(options) } as const;
-    const { revision, keyValue } = await this.#ask(body, 'get', options.signal);
-    return { revision, keyValue };
+    const { revision, keyValue, isContended } = await this.#ask(body, 'get', options.signal);
+    return { revision, keyValue, ...(isContended === true && { isContended }) };
+  }
+
+  takeTurn(keys: TurnKeys): MemberTurn | undefined {
+    return this.#channel.takeTurn(keys);
   }
 
   async list(range: KeyRange, options: ListOptions = {}): Promise<ListResult> {

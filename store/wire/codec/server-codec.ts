@@ -1,6 +1,9 @@
 /** Responses as frames (`ServerFrame` of `kv-wire.proto`). Most have the same shape in both. */
 import { hexIdFromBytes, hexIdToBytes } from '../../../base/encoding/hex-id';
 import type { Given, MessageBuffer } from '../../../base/protobuf';
+import { txnAnswerBytes } from '../../answer-size';
+import type { TxnResult } from '../../kv';
+import { WIRE_LIMITS } from '../flow-control';
 import type { ServerBody, ServerMessage, WireFailure } from '../messages';
 import * as proto from './generated/kv-wire';
 import {
@@ -30,6 +33,15 @@ export function writeServerMessage(frame: MessageBuffer, id: number, body: Serve
 export function readServerFrame(frame: Uint8Array): ServerMessage[] {
   const { messages } = proto.ServerFrame.decode(frame, DECODING);
   return messages.map(({ id, body }) => ({ id, body: bodyFromProto(body) }));
+}
+
+/**
+ * An encoded transaction response can be many times the size of its pairs in memory. The estimate
+ * overcounts small pairs severalfold, so anything that might fit is encoded and measured.
+ */
+export function isCertainlyTooLarge(result: TxnResult): boolean {
+  const bytes = 8 * WIRE_LIMITS.answerBytesMax;
+  return txnAnswerBytes(result, bytes) > bytes;
 }
 
 function listBytes(pairs: readonly proto.KeyValue[]): number {

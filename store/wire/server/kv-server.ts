@@ -86,7 +86,7 @@ export class KvServer {
       store,
       origin,
       access: new ConnectionAccess(store, origin, this.#authentication),
-      hello: () => this.#hello(),
+      hello: () => this.#hello(origin),
       isStopping: () => this.#isStopping,
       onGone: (gone) => {
         this.#connections.delete(gone);
@@ -141,7 +141,7 @@ export class KvServer {
     this.#connections.clear();
   }
 
-  #hello(): ServerBody {
+  #hello(origin: LinkOrigin): ServerBody {
     const { clusterId, memberId, elections } = this.#options;
     return {
       kind: 'hello',
@@ -149,6 +149,7 @@ export class KvServer {
       clusterId,
       memberId,
       hasSessions: true,
+      ...(origin.mayBeClient && { hasTurns: true }),
       ...(this.#authentication && { takesLogin: true }),
       ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),
       ...this.#health(),

@@ -4,9 +4,8 @@
  * response to the write that made it and any progress notification for that revision.
  */
 import type { Link, LinkHandler } from '../../../base/ports/network';
-import { txnAnswerBytes } from '../../answer-size';
-import { isStoreError, storeError, type StoreError } from '../../errors';
-import type { ReadOptions, Revision, TxnResult } from '../../kv';
+import { storeError, type StoreError } from '../../errors';
+import type { ReadOptions, Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { OnPart } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
@@ -15,23 +14,24 @@ import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
-import { writeServerMessage } from '../codec/server-codec';
+import { isCertainlyTooLarge, writeServerMessage } from '../codec/server-codec';
 import type { ConnectionAccess, RequestStore } from './connection-access';
 import { HeldResponses } from './held-responses';
 import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
 import { callMembership, type MemberBody } from './member-calls';
 import { ServedSnapshot } from './served-snapshot';
+import { ServedTurns } from './served-turns';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
 import { WatchGuard } from './watch-guard';
 import type { ServedStore, WatchHandle, WatchSink } from './watch-source';
 import { callWrite, type WriteBody } from './write-calls';
-import { toWireFailure } from '../wire-failure';
+import { expectStoreError, toWireFailure } from '../wire-failure';
 
 /** What a connection needs of its server. */
 export interface ServerContext {
   /** For watches, which a guard authorizes. Requests get their store from `access`. */
-  readonly store: Pick<ServedStore, 'localRevision' | 'currentRevision' | 'openWatch'>;
+  readonly store: Pick<ServedStore, 'localRevision' | 'currentRevision' | 'openWatch' | 'turns'>;
   readonly access: ConnectionAccess;
   readonly origin: LinkOrigin;
   /** The first message of each connection. */
@@ -56,6 +56,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #snapshot = new ServedSnapshot();
   readonly #outbox: WatchOutbox;
   readonly #held: HeldResponses;
+  readonly #turns: ServedTurns;
   #requests = 0;
   #isFirstMessage = true;
   #isPaused = false;
@@ -70,6 +71,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       beforeFlush: () => this.#outbox.flush(),
     });
     this.#outbox = new WatchOutbox(this.#cork.writer);
+    this.#turns = new ServedTurns(context.store.turns, (id, isGranted) =>
+      this.write(id, { kind: 'turn', isGranted }),
+    );
     this.write(0, context.hello());
   }
 
@@ -98,6 +102,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
     this.#snapshot.close();
+    this.#turns.close();
     this.#held.drain(Infinity);
     this.#context.onGone(this);
   }
@@ -189,6 +194,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.#watches.delete(id);
         this.write(id, { kind: 'watchEnded', failure: undefined });
         return;
+      case 'takeTurn':
+        return this.#turns.take(id, body, this.#context.access.user);
+      case 'endTurn':
+        return this.#turns.end(id);
       case 'credit':
         return this.#watches.get(id)?.credit(body.bytes);
       case 'progress': {
@@ -246,9 +255,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     const store = this.#context.access.storeFor(body);
     switch (body.kind) {
       case 'get':
-        return store.get(body.key, this.#readOptions(body.read)).then(
-          ({ revision, keyValue }) => ({ kind: 'get', revision, keyValue }), //
-        );
+        return store.get(body.key, this.#readOptions(body.read)).then(({ revision, keyValue }) => {
+          const isContended = this.#context.store.turns.isContended(body.key);
+          return { kind: 'get', revision, keyValue, isContended };
+        });
       case 'list': {
         const { limit, keysOnly, withCount, selection } = body;
         const onPart: OnPart = (part) => {
@@ -378,18 +388,3 @@ type ReadBody = Extract<
   }
 >;
 type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
-
-/**
- * An encoded transaction response can be many times the size of its pairs in memory. The estimate
- * overcounts small pairs severalfold, so anything that might fit is encoded and measured.
- */
-function isCertainlyTooLarge(result: TxnResult): boolean {
-  const bytes = 8 * WIRE_LIMITS.answerBytesMax;
-  return txnAnswerBytes(result, bytes) > bytes;
-}
-
-/** Anything but a store error is a bug, which only `bin` catches. */
-function expectStoreError(error: unknown): StoreError {
-  if (isStoreError(error)) return error;
-  throw error;
-}

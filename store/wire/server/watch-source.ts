@@ -30,6 +30,7 @@ import type { KeySelection } from '../../lease';
 import type { Membership } from '../../membership';
 import type { PickedPairs, WantedPairs } from '../../mvcc';
 import type { Session, WriteAttempt } from '../../write-id';
+import type { MemberTurns } from './member-turns';
 import type { SnapshotSource } from './served-snapshot';
 
 /** Where the batches of a watch go. Called synchronously; must not throw and not call back. */
@@ -145,6 +146,7 @@ export interface ServedStore
   setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
   /** The members, and changes of them. */
   readonly membership: Membership;
+  readonly turns: MemberTurns;
   /** Users and roles, as this member knows them. */
   auth(): AuthTable;
   changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }>;
