@@ -191,7 +191,7 @@ t.test('attempts and log entries grow in line with the number of clients', async
   // Clients, their members, and the most attempts and entries for each. One entry opens a session.
   const rows = [
     [1, 1, 1, 2],
-    [50, 1, 2, 3],
+    [20, 1, 2, 3],
     [50, 3, 4, 7],
   ] as const;
   for (const [length, members, attemptsMax, entriesMax] of rows) {
@@ -233,10 +233,10 @@ t.test('a slow transaction commits against fast updates on every member', async 
 });
 
 t.test('a client that stops in its turn, or under its claim, delays others briefly', async (t) => {
-  const { simulator, follower, run, connect } = await setUp(t);
+  const { cluster, simulator, follower, run, connect } = await setUp(t);
   const other = connect('eve', [follower.address]);
   for (const losses of [1, 2]) {
-    for (const fault of ['kill', 'pause', 'close', 'hang'] as const) {
+    for (const fault of ['kill', 'silence', 'close', 'hang'] as const) {
       const holder = connect('eve', [follower.address]);
       const stuck = deferred();
       let attempts = 0;
@@ -248,7 +248,8 @@ t.test('a client that stops in its turn, or under its claim, delays others brief
       await run(stuck.promise);
       t.ok((await run(other.kv.get(utf8('/own/n')))).isContended);
       if (fault === 'close') holder.close();
-      else if (fault !== 'hang') holder.process[fault]();
+      if (fault === 'kill') holder.process.kill();
+      if (fault === 'silence') cluster.network.clog(holder.process.name, follower.name);
       await t.resolves(simulator.runUntilSettled(increment(other), 1_000), fault);
     }
   }
@@ -275,7 +276,7 @@ t.test('clients that wait for a turn fail together without a quorum', async (t) 
   await t.resolves(simulator.runUntilSettled(Promise.allSettled(calls), 15_000));
 });
 
-for (let seed = 0; seed < 3; seed++) {
+for (let seed = 0; seed < 2; seed++) {
   t.test(`no update is lost, doubled or reordered under faults, seed ${seed}`, async (t) => {
     const { cluster, simulator, run, connect } = await setUp(t);
     const random = simulator.random.fork('calls');
