@@ -171,6 +171,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('leaseList'), atLeader: flag }),
   fc.record({ kind: kind('status') }),
   fc.record({ kind: kind('ping') }),
+  fc.record({ kind: kind('takeTurn'), key: bytes, otherKeys: fc.array(bytes, { maxLength: 3 }) }),
   fc.record({ kind: kind('endTurn') }),
   fc.record({
     kind: kind('watch'),

@@ -289,7 +289,10 @@ for (let seed = 0; seed < 2; seed++) {
       const { clock } = client.process;
       const view = client.values<Link>('/own/');
       const kind = random.below(12);
-      if (kind === 0) return void (await view.delete('k'));
+      if (kind === 0) {
+        await view.delete('k');
+        return;
+      }
       const controller = new AbortController();
       if (kind === 1) clock.after(random.below(200), () => controller.abort(failure));
       const change = async (current?: Link) => {

@@ -40,7 +40,7 @@ t.test('every client message has the bytes of kv-wire.proto, and reads back equa
     }),
     { numRuns: 600 },
   );
-  t.equal(kinds.size, 28, 'all kinds were drawn');
+  t.equal(kinds.size, 30, 'all kinds were drawn');
   t.end();
 });
 
@@ -60,7 +60,7 @@ t.test('every server message has the bytes of kv-wire.proto, and reads back equa
     }),
     { numRuns: 600 },
   );
-  t.equal(kinds.size, 24, 'all kinds were drawn');
+  t.equal(kinds.size, 25, 'all kinds were drawn');
   t.end();
 });
 

@@ -25,7 +25,7 @@ export class MemberTurns {
     return this.#queues.has(bytesId(key)) || this.#claims.has(bytesId(key));
   }
 
-  /** Queues for `key`, and then waits for the claims on all the keys. Returns what ends the turn. */
+  /** Queues for `key`, then waits for the claims on all the keys. Returns what ends the turn. */
   take(key: Uint8Array, otherKeys: readonly Uint8Array[], onStart: () => void): Cancel {
     const { started, ended } = this.#queues.join(bytesId(key));
     void started.promise.then(async () => {

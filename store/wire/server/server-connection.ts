@@ -195,9 +195,11 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.write(id, { kind: 'watchEnded', failure: undefined });
         return;
       case 'takeTurn':
-        return this.#turns.take(id, body, this.#context.access.user);
+        this.#turns.take(id, body, this.#context.access.user);
+        return;
       case 'endTurn':
-        return this.#turns.end(id);
+        this.#turns.end(id);
+        return;
       case 'credit':
         return this.#watches.get(id)?.credit(body.bytes);
       case 'progress': {
