@@ -11,6 +11,7 @@ import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
 import { benchBuilds, BUILD_PARTS } from './kubernetes/builds';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
+import { benchLibrary } from './library/library';
 import { benchExpiry } from './maintenance/expiry';
 import { benchBackup } from './maintenance/backup';
 import { benchMaintenance } from './maintenance/maintenance';
@@ -45,6 +46,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
                               [--beside BUILD]... [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
+       npm run bench -- library [--rounds N] [--beside BUILD]...
        npm run bench -- testing [--node PATH]...
        npm run bench -- kind
        npm run bench -- workloads [--only PART,...]
@@ -80,6 +82,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           parts: ${Object.keys(FAILOVER_PARTS).join(', ')}
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
           (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
+  library  keelson/store from its tarball beside @deno/kv, better-sqlite3 and lmdb, which npm
+          installs into a temporary folder; other builds must be 0.6.0 or later
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
   kind    the stand-in for kind: a cluster's start, a Pod's start, and memory per Pod
   workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
@@ -127,6 +131,7 @@ const BENCHMARKS = [
   'nodes',
   'failover',
   'operators',
+  'library',
   'testing',
   'kind',
   'workloads',
@@ -208,6 +213,7 @@ async function run(name: string, values: Values): Promise<number> {
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
   const clusterRun = { seconds, members: number('members'), beside };
+  if (name === 'library') return benchLibrary(number('rounds'), beside);
   if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);
   if (name === 'catch-up') {
     const parts = partsOf(CATCH_UP_PARTS, only);
