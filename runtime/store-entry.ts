@@ -4,6 +4,7 @@
  */
 import type { StoreClient } from '../store/client';
 import type * as Connect from './library/store/connect-store';
+import './library/store/traced-files';
 
 export { NO_ID } from '../base/encoding/hex-id';
 export * from '../store';

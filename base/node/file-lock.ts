@@ -65,11 +65,20 @@ export function isLocked(path: string): boolean {
 }
 
 function loadAddon(): Addon | undefined {
+  let addon: Addon;
   try {
-    return requireNative('fs-native-extensions') as Addon;
+    addon = requireNative('fs-native-extensions') as Addon;
   } catch (error) {
     const code = systemCode(error);
     if (code === 'ADDON_NOT_FOUND' || code === 'CANNOT_LOAD') return undefined;
     throw error;
   }
+  // The addon calls functions of libuv that Deno lacks, so the linker would end the process. Going
+  // without locks is unsafe here: a process of Node.js would take this one for dead.
+  if ('Deno' in globalThis) {
+    throw new Error(
+      'keelson cannot lock a directory under Deno. Open it with Node.js, or use connectStore.',
+    );
+  }
+  return addon;
 }

@@ -33,7 +33,10 @@ export function packageRoot(): string {
     return dirname(createRequire(__filename).resolve('keelson/package.json'));
   } catch (cause) {
     const need = 'This part of keelson needs native modules and files that a bundle cannot hold';
-    throw new Error(`${need}. Install keelson where ${__filename} can require it.`, { cause });
+    const cure = process.env['NEXT_RUNTIME']
+      ? "Add serverExternalPackages: ['keelson'] to next.config.js"
+      : `Install keelson where ${__filename} can require it`;
+    throw new Error(`${need}. ${cure}.`, { cause });
   }
 }
 

@@ -62,6 +62,8 @@ function bundle(entryPoints: Readonly<Record<string, string>>): readonly string[
     outdir: 'dist',
     bundle: true,
     platform: 'node',
+    // A user's webpack would run a package's AMD branch, which replaces the bundle's exports.
+    define: { 'define.amd': 'false' },
     target: 'node20',
     format: 'cjs',
     external: EXTERNAL_PACKAGES,

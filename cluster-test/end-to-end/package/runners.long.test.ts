@@ -1,12 +1,12 @@
 /**
- * The packed libraries under jest and vitest, as an ES module, and in a bundle of esbuild. Needs the
- * npm registry for the test runners.
+ * The packed libraries under jest and vitest, as an ES module, in a bundle of esbuild, and as
+ * Next.js and Deno use them. Needs the npm registry for the test runners.
  */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { buildSync, type BuildOptions } from 'esbuild';
+import { build, buildSync, type BuildOptions, type PluginBuild } from 'esbuild';
 import t, { type Test } from 'tap';
 import { packageRoot, packageVersion } from '../../../base/node/package-info';
 import { reserveAddress } from '../../../base/test-support/free-ports';
@@ -119,7 +119,8 @@ for (const [name, options] of Object.entries(BUNDLES)) {
   t.test(`keelson/store in the bundle ${name}`, async (t) => {
     const beside = project(app, { 'main.mjs': BUNDLED });
     const [entry, outfile] = [join(beside, 'main.mjs'), join(beside, name)];
-    buildSync({ entryPoints: [entry], outfile, bundle: true, platform: 'node', ...options });
+    const files = { entryPoints: [entry], outfile };
+    t.strictSame(buildSync({ ...files, bundle: true, platform: 'node', ...options }).warnings, []);
     const alone = project(root, { [name]: fs.readFileSync(outfile, 'utf8') });
     const done = { exitCode: 0, output: 'done\n' };
     t.strictSame(await node(alone, name, 'memory'), done);
@@ -128,3 +129,64 @@ for (const [name, options] of Object.entries(BUNDLES)) {
     t.match((await node(alone, name, 'directory')).output, /Error: .* Install keelson where/);
   });
 }
+
+t.test('a bundle of Next.js names the setting that a directory needs', async (t) => {
+  const entryPoints = [join(project(app, { 'main.mjs': BUNDLED }), 'main.mjs')];
+  const outfile = join(app, 'next.cjs');
+  const define = {
+    'process.env.NEXT_RUNTIME': '"nodejs"',
+    __dirname: '"/ROOT/node_modules/keelson"',
+    __filename: '"/ROOT/node_modules/keelson/a.js"',
+  };
+  buildSync({ entryPoints, outfile, bundle: true, platform: 'node', define });
+  const { output } = await node(app, outfile, 'directory');
+  t.match(output, /Error: .* Add serverExternalPackages: \['keelson'\] to next.config.js/);
+});
+
+/** The files and packages that a tracer finds: the literals of `require` and `require.resolve`. */
+async function trace(entry: string) {
+  const setup = (plugin: PluginBuild): void =>
+    plugin.onLoad({ filter: /\.js$/ }, ({ path }) => ({
+      contents: fs.readFileSync(path, 'utf8').replaceAll('require.resolve(', 'require('),
+    }));
+  const { metafile } = await build({
+    absWorkingDir: app,
+    entryPoints: [entry],
+    bundle: true,
+    platform: 'node',
+    packages: 'external',
+    write: false,
+    metafile: true,
+    plugins: [{ name: 'trace', setup }],
+  });
+  const imports = Object.values(metafile.inputs).flatMap((input) => input.imports);
+  const names = new Set(imports.filter((each) => each.external).map(({ path }) => path));
+  const packages = [...names].map((name) => join('node_modules', name));
+  return { files: Object.keys(metafile.inputs), packages };
+}
+
+t.test('the files that a tracer finds can open a directory', async (t) => {
+  const { files, packages } = await trace('./node_modules/keelson/dist/runtime/store-entry.js');
+  const copy = project(root, { 'main.mjs': BUNDLED });
+  for (const file of [...files, 'node_modules/keelson/package.json']) {
+    fs.cpSync(join(app, file), join(copy, file));
+  }
+  const links = packages.flatMap((path) => /^node_modules\/(?:@.+?\/)?[^/]+/.exec(path) ?? []);
+  for (const link of new Set(links)) {
+    fs.mkdirSync(dirname(join(copy, link)), { recursive: true });
+    fs.symlinkSync(join(app, link), join(copy, link));
+  }
+  const hasAmd = (file: string) => fs.readFileSync(join(app, file), 'utf8').includes('define.amd');
+  t.strictSame(files.filter(hasAmd), [], 'webpack finds no AMD module in them');
+  t.strictSame(await node(copy, 'main.mjs', 'directory'), { exitCode: 0, output: 'done\n' });
+  const lockAddon = packages.find((path) => path.includes(`/${process.platform}-${process.arch}/`));
+  t.ok(lockAddon !== undefined && fs.existsSync(join(app, lockAddon)), 'with file locks');
+});
+
+t.test('under Deno, a directory is rejected before the addon is called', async (t) => {
+  const main = `globalThis.Deno = {};
+    require('keelson/store').openStore({ directory: 'data', shared: true })
+      .then((store) => store.close(), (error) => console.log(error.message));`;
+  const result = await node(project(app, { 'main.js': main }), 'main.js');
+  t.match(result, { exitCode: 0, output: /cannot lock a directory under Deno/ });
+});
