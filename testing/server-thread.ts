@@ -2,9 +2,8 @@
  * The worker thread that runs a test's servers. All servers share one thread and its compiled
  * code; it ends with the last of them. Forks alone do not keep the process alive.
  */
-import { builtPath } from '../base/node/package-info';
 import type { KeelsonOptions } from './options';
-import { CallThread } from '../base/node/thread/call-thread';
+import { KitThread } from './kit-thread';
 import type { ServerCalls } from './worker/protocol';
 
 /** What the test's side knows of one server. */
@@ -14,7 +13,7 @@ export interface Reservation {
 }
 
 /** The test's side of the thread. */
-export class ServerThread extends CallThread<ServerCalls> {
+export class ServerThread extends KitThread<ServerCalls> {
   static #current: ServerThread | undefined;
   /** By id. */
   readonly #servers = new Map<number, Reservation>();
@@ -27,7 +26,7 @@ export class ServerThread extends CallThread<ServerCalls> {
   }
 
   private constructor() {
-    super(builtPath('testing/worker/entry.ts'), (id, line) => this.#servers.get(id)?.log?.(line));
+    super('kit-server', (id, line) => this.#servers.get(id)?.log?.(line));
     // Node loads its fetch classes on first access, which takes 30 ms. This thread is idle now.
     Reflect.get(globalThis, 'Response');
   }

@@ -36,11 +36,6 @@ const installed = join(root, 'node_modules', 'keelson');
 mkdirSync(installed, { recursive: true });
 execFileSync('tar', ['-xzf', tarball, '-C', installed, '--strip-components=1']);
 symlinkSync(join(fixture, 'node_modules', 'vitest'), join(root, 'node_modules', 'vitest'));
-// Only the type declarations refer to it.
-symlinkSync(
-  join(packageRoot(), 'node_modules', 'prom-client'),
-  join(root, 'node_modules', 'prom-client'),
-);
 
 function newProject() {
   const project = mkdtempSync(join(root, 'project-'));

@@ -1,5 +1,5 @@
 /** Replaces attribute values in an HTML page, and keeps every other character. */
-import { Tokenizer } from '../../base/esm/html-tokenizer';
+import { Tokenizer } from '../../base/bundled/html-tokenizer';
 
 /** An attribute of a start tag. The names are in lower case, and the value is as written. */
 export interface HtmlAttribute {

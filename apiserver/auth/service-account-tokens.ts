@@ -4,7 +4,7 @@
  * `service-account-authenticator.ts` checks that the account still exists.
  */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
-import { CompactSign, compactVerify, decodeProtectedHeader } from '../../base/esm/jose';
+import { CompactSign, compactVerify, decodeProtectedHeader } from '../../base/bundled/jose';
 import { encodeJson, parseTrustedJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 

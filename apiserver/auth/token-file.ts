@@ -3,7 +3,7 @@
  * `token,user,uid[,"group1,group2"]`. Beyond that, a line that starts with `#` is a comment and
  * spaces around a field are dropped. Errors name the line and never quote it: it is a secret.
  */
-import { CsvError, parse } from 'csv-parse/sync';
+import { CsvError, parse } from '../../base/bundled/csv-parse';
 import type { StaticToken } from './bearer';
 
 const FORMAT = 'expected token,user,uid[,"group1,group2"]';

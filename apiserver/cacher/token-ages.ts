@@ -3,7 +3,7 @@
  * cache's history has no such end while a resource is idle, so it times its paginated lists. A
  * token holds only a revision, so all lists at one revision share the age of the latest.
  */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../base/bundled/lru-cache';
 import { utf8 } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
 import type { Kv, Revision } from '../../store/index';

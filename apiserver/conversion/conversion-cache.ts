@@ -1,5 +1,5 @@
 /** The converted objects of all resources of one API server, within one memory bound. */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../base/bundled/lru-cache';
 import type { EncodedObject } from '../storage';
 
 const BYTES_MAX = 64 * 1024 * 1024;

@@ -3,7 +3,12 @@
  * at the start, periodically, and when a token fits none of them. A failed fetch keeps the known
  * keys, so that an outage of the provider does not lock out users who have a token.
  */
-import { compactVerify, createLocalJWKSet, errors, type JSONWebKeySet } from '../../base/esm/jose';
+import {
+  compactVerify,
+  createLocalJWKSet,
+  errors,
+  type JSONWebKeySet,
+} from '../../base/bundled/jose';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { isJsonArray, isJsonObject } from '../machinery/json';

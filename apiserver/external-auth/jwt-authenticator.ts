@@ -1,6 +1,6 @@
 /** Authentication by the JWTs of identity providers (K94). A token's `iss` selects the provider. */
-import { decodeJwt } from '../../base/esm/jose';
-import { LRUCache } from 'lru-cache';
+import { decodeJwt } from '../../base/bundled/jose';
+import { LRUCache } from '../../base/bundled/lru-cache';
 import type { AuthenticationResult } from '../auth';
 import type { Json, JsonObject } from '../machinery/object';
 import type { JwtIssuer } from './authentication-config';

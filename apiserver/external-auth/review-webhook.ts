@@ -2,7 +2,7 @@
  * Sends TokenReviews or SubjectAccessReviews to a webhook (K95). Identical reviews share one call,
  * responses are cached, and failures are not.
  */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../base/bundled/lru-cache';
 import { delay, type Cancel } from '../../base/ports/clock';
 import { ConfigError, ConfigField } from '../machinery/config-field';
 import type { JsonObject } from '../machinery/object';

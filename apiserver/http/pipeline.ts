@@ -6,7 +6,7 @@
  *   → authentication → audit → impersonation → injected faults → priority and fairness
  *   → authorization → router (decoding, admission, store)
  */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../base/bundled/lru-cache';
 import type { Flow, Level } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';

@@ -3,7 +3,7 @@
  * in `pattern-program.ts`, where every step is counted: a text of a megabyte and a large pattern
  * take minutes in any engine, which would hold up the whole server.
  */
-import { RE2JS, RE2JSSyntaxException } from 're2js';
+import { RE2JS, RE2JSSyntaxException } from '../../base/bundled/re2js';
 import { PatternProgram, type CompiledProgram, type SpendSteps } from './pattern-program';
 import { patternSize } from './pattern-size';
 

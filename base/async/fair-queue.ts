@@ -5,7 +5,7 @@
  * A cost is either given in advance (self-clocked fair queueing, Golestani 1994), so that a small
  * value overtakes large ones, or charged afterwards (start-time fair queueing, Goyal et al. 1996).
  */
-import { Heap } from 'heap-js';
+import { Heap } from '../bundled/heap-js';
 
 /** A value's place in the queue. */
 export interface Place<Value> {

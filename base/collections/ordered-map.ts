@@ -4,7 +4,7 @@
  *
  * To modify the map during an iteration, iterate over a snapshot.
  */
-import BTree from 'sorted-btree';
+import { BTree } from '../bundled/sorted-btree';
 
 /** Order of keys: negative, 0 or positive. Must be total and never change. */
 export type Compare<K> = (a: K, b: K) => number;

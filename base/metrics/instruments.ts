@@ -2,7 +2,7 @@
  * prom-client's counter, gauge and histogram behind the interface that `ApiServer.metrics` offers
  * to plugins. Label values are positional, in the order of `labelNames`.
  */
-import * as prom from 'prom-client';
+import * as prom from '../bundled/prom-client';
 import { readSeries, readTexts } from './sync-read';
 
 export interface MetricOptions {
@@ -37,6 +37,7 @@ export interface HistogramSeries {
 export class Counter {
   readonly #metric: prom.Counter;
 
+  /** @internal */
   constructor(options: MetricOptions, registry: prom.Registry) {
     this.#metric = new prom.Counter(configuration(options, registry));
   }
@@ -83,6 +84,7 @@ export class Gauge {
   readonly #metric: prom.Gauge;
   #collect: ((gauge: Gauge) => void) | undefined;
 
+  /** @internal */
   constructor(options: MetricOptions, registry: prom.Registry) {
     const collect = (): void => this.#collect?.(this);
     this.#metric = new prom.Gauge({ ...configuration(options, registry), collect });
@@ -123,6 +125,7 @@ export class Histogram {
   readonly #metric: prom.Histogram;
   readonly #options: HistogramOptions;
 
+  /** @internal */
   constructor(options: HistogramOptions, registry: prom.Registry) {
     const buckets = [...options.buckets];
     this.#metric = new prom.Histogram({ ...configuration(options, registry), buckets });

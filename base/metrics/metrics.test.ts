@@ -1,4 +1,4 @@
-import { register } from 'prom-client';
+import { register } from '../bundled/prom-client';
 import t from 'tap';
 import { MetricsRegistry } from '.';
 

@@ -1,5 +1,5 @@
 /** A private prom-client registry. The global one belongs to the program that embeds keelson. */
-import { Registry, type Metric } from 'prom-client';
+import { Registry, type Metric } from '../bundled/prom-client';
 import {
   Counter,
   Gauge,

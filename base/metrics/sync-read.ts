@@ -2,7 +2,7 @@
  * Synchronous reads of prom-client metrics. `ApiServer.metrics` offers them, but prom-client's own
  * reads all return promises. Only this file relies on its internals; a test compares the two.
  */
-import type { Metric } from 'prom-client';
+import type { Metric } from '../bundled/prom-client';
 
 /** One series as prom-client stores it: a value, or the three fields of a histogram. */
 export interface StoredSeries {
@@ -24,19 +24,19 @@ interface Internals {
   readonly hashMap: Readonly<Record<string, StoredSeries>>;
 }
 
-/** Returns the series with these label values, if it exists. */
+/** @internal Returns the series with these label values, if it exists. */
 export function readSeries(metric: Metric, values: readonly string[]): StoredSeries | undefined {
   const { hashMap, labelNames, sortedLabelNames } = metric as unknown as Internals;
   const key = sortedLabelNames.map((name) => `${name}:${values[labelNames.indexOf(name)] ?? ''},`);
   return hashMap[key.join('')];
 }
 
-/** Returns every series of a metric. */
+/** @internal Returns every series of a metric. */
 export function readAllSeries(metric: Metric): readonly StoredSeries[] {
   return Object.values((metric as unknown as Internals).hashMap);
 }
 
-/** Yields a metric in the Prometheus text format: its head, then one series at a time. */
+/** @internal Yields a metric in the Prometheus text format: its head, then one series at a time. */
 export function* readTexts(metric: Metric): Generator<string> {
   const { name, help, type, upperBounds, hashMap } = metric as unknown as Internals;
   yield `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n`;

@@ -1,6 +1,5 @@
 /** Reads what `node:crypto` does not expose: some extensions, and revocation lists. */
-import { AsnConvert, BitString } from '@peculiar/asn1-schema';
-import * as x509 from '@peculiar/asn1-x509';
+import { AsnConvert, BitString, x509 } from '../bundled/asn1';
 
 const NETSCAPE_TYPE = '2.16.840.1.113730.1.1';
 const CRL_BLOCK = /-----BEGIN X509 CRL-----([^-]*)/g;

@@ -11,8 +11,7 @@ import {
   X509Certificate,
   type KeyObject,
 } from 'node:crypto';
-import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
-import * as x509 from '@peculiar/asn1-x509';
+import { AsnConvert, OctetString, x509 } from '../bundled/asn1';
 import type { CertificateSpec } from '../ports/certificate-issuer';
 import type { AuthorityRequest, CertificateRequest, CertifiedKey } from './certificate-request';
 

@@ -3,7 +3,7 @@ import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { aesGcm } from './aes-gcm';
 
 type Cipher = typeof aesGcm;
-type Salsa = typeof import('../esm/salsa');
+type Salsa = typeof import('../bundled/salsa');
 
 const IV_BYTES = 16;
 const NONCE_BYTES = 24;
@@ -54,5 +54,5 @@ export const ciphers = { aesgcm: aesGcm, aescbc, secretbox };
 /** Loaded on first use, since every process imports this file. */
 function loadSalsa(): Salsa {
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- ciphers are synchronous
-  return require('../esm/salsa') as Salsa;
+  return require('../bundled/salsa') as Salsa;
 }

@@ -1,6 +1,6 @@
 /** JSON Web Tokens through jose, with keys in the PEM forms that Go reads. */
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { errors, jwtVerify, SignJWT } from '../esm/jose';
+import { errors, jwtVerify, SignJWT } from '../bundled/jose';
 import type { JwtKey } from '../ports/credentials';
 
 /** The contents of key files. For an HMAC, every byte of the private one is the secret. */

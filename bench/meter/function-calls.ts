@@ -1,6 +1,7 @@
 /** Turns V8's coverage into calls by source file. */
 import { existsSync, readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
+import { SourceMap, type SourceMapPayload } from 'node:module';
 
 /** How often one function ran. */
 export interface FunctionCalls {
@@ -12,16 +13,37 @@ export interface FunctionCalls {
 /** Rarer functions belong to timers, not to the request. */
 const LISTED_CALLS_MIN = 0.05;
 
+/** Names the source file at an offset of a bundle. */
+type FileFinder = (offset: number) => string | undefined;
+
+const finders = new Map<string, FileFinder>();
+
+function fileFinder(path: string): FileFinder {
+  if (!path.endsWith('bin/main.js') || !existsSync(path)) return () => undefined;
+  const source = readFileSync(path, 'utf8');
+  if (!existsSync(`${path}.map`)) {
+    // Up to 0.6.0, a comment names each source file.
+    const starts = [...source.matchAll(/^\/\/ (\S+\.[cm]?[jt]s)$/gm)];
+    return (offset) => starts.findLast(({ index }) => index < offset)?.[1];
+  }
+  const map = new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')) as SourceMapPayload);
+  const lineStarts = [...source.matchAll(/^/gm)].map(({ index }) => index);
+  return (offset) => {
+    const line = lineStarts.findLastIndex((start) => start <= offset);
+    const entry = map.findEntry(line, offset - (lineStarts[line] ?? 0));
+    return 'originalSource' in entry ? entry.originalSource.replace('../../', '') : undefined;
+  };
+}
+
 /** The functions that ran. */
 export function functionsOf(scripts: readonly Profiler.ScriptCoverage[]): FunctionCalls[] {
   return scripts.flatMap(({ url, functions }) => {
     const path = url.replace('file://', '');
-    // In a bundle, a comment names each source file.
-    const source = path.endsWith('main.js') && existsSync(path) ? readFileSync(path, 'utf8') : '';
-    const starts = [...source.matchAll(/^\/\/ (\S+\.[cm]?[jt]s)$/gm)];
+    const fileAt = finders.get(path) ?? fileFinder(path);
+    finders.set(path, fileAt);
     return functions.flatMap(({ functionName, ranges: [whole] }) => {
       if (whole === undefined || whole.count === 0) return [];
-      const file = starts.findLast(({ index }) => index < whole.startOffset)?.[1] ?? path;
+      const file = fileAt(whole.startOffset) ?? path;
       return { file, name: functionName || '()', calls: whole.count };
     });
   });

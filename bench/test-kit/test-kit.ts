@@ -38,7 +38,7 @@ const ROWS: readonly Row[] = [
 export async function benchTestKit(runtimes: readonly Runtime[]): Promise<number> {
   if (!printControlPlaneVersions()) return 2;
   for (const name of readdirSync(builtPath('bin'))) {
-    if (/^worker\.js\..*\.cache$/.test(name)) rmSync(builtPath(`bin/${name}`));
+    if (/^main\.js\.kit-server-.*\.cache$/.test(name)) rmSync(builtPath(`bin/${name}`));
   }
   const kits = [];
   for (const { execPath } of runtimes) {

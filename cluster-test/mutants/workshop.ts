@@ -50,7 +50,7 @@ export class Workshop {
       cpSync(join(this.#root, folder), join(place, folder), { recursive: true, filter });
     }
     // Bypass the bundle, which would not contain the patches.
-    writeFileSync(join(place, 'dist', 'bin', 'main.js'), `require('../cli/main');`);
+    writeFileSync(join(place, 'dist', 'bin', 'main.js'), `require('./programs');`);
     return place;
   }
 

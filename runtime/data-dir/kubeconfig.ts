@@ -125,6 +125,6 @@ function parsed(text: string): Kubeconfig {
 /**
  * Loads `yaml` on demand: it is slow to load, and needed only once kubectl has written the file.
  */
-function yaml(): typeof import('yaml') {
-  return require('yaml') as typeof import('yaml');
+function yaml(): typeof import('../../base/bundled/yaml') {
+  return require('../../base/bundled/yaml') as typeof import('../../base/bundled/yaml');
 }

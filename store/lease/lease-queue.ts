@@ -3,7 +3,7 @@
  * entry: the old entry is moved when it reaches the top. A lease therefore has one entry however
  * often it is renewed.
  */
-import { Heap } from 'heap-js';
+import { Heap } from '../../base/bundled/heap-js';
 
 interface Place {
   readonly leaseId: string;

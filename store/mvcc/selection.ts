@@ -8,7 +8,7 @@
  */
 import { assertNever } from '../../base/assert';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
-import { Heap } from 'heap-js';
+import { Heap } from '../../base/bundled/heap-js';
 import { pairBytes } from '../answer-size';
 import type { KeyValue, Selection, SortTarget } from '../kv';
 

@@ -1,16 +1,15 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
-import { builtPath } from '../../base/node/package-info';
 import { ControlClient } from '../../runtime/client/control/client';
 import { checkFields, DURATION } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';
-import { CallThread } from '../../base/node/thread/call-thread';
+import { KitThread } from '../kit-thread';
 import type { Cluster } from './cluster';
 import type { ClusterHost, ClusterInfo } from './cluster-host';
 import { checkClusterOptions, type ClusterOptions } from './options';
 
-type Thread = CallThread<ClusterHost>;
+type Thread = KitThread<ClusterHost>;
 
 /**
  * Starts what `keelson up` does, on free loopback ports, and resolves when it is ready. If it
@@ -21,7 +20,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   if (process.platform === 'win32') {
     throw new Error('startCluster needs Linux or macOS. On Windows, use startKeelson.');
   }
-  const thread: Thread = new CallThread(builtPath('testing/cluster/worker.ts'));
+  const thread: Thread = new KitThread('kit-cluster');
   try {
     return handleOf(thread, await thread.call('start', JSON.stringify(options)));
   } catch (error) {

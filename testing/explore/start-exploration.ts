@@ -9,10 +9,9 @@ import {
   STRINGS,
 } from '../../base/arguments/check-fields';
 import { rulesOf, type GivenOptions } from '../../base/arguments/settings';
-import { builtPath } from '../../base/node/package-info';
 import { VERSION_SETTINGS } from '../../runtime/settings';
 import type { ExploreReport } from './report/report';
-import { CallThread } from '../../base/node/thread/call-thread';
+import { KitThread } from '../kit-thread';
 import type { ExploreCalls } from './worker';
 
 /** Options of {@link explore}. Most are named after the flags of `keelson explore`. */
@@ -55,7 +54,7 @@ const PATH = {
 export async function explore(options: ExploreOptions): Promise<ExploreResult> {
   checkOptions(options);
   const { scenario, cwd, env } = options;
-  const thread = new CallThread<ExploreCalls>(builtPath('testing/explore/worker.ts'));
+  const thread = new KitThread<ExploreCalls>('kit-explore');
   try {
     return await thread.call('explore', {
       ...options,

@@ -1,5 +1,6 @@
-/** The thread's entry point: loads `main.ts`, which the build bundles into `bin/worker.js`. */
+/** The entry point of a `KitThread`. Each program has a code cache of its own. */
+import { workerData } from 'node:worker_threads';
 import { runWithCompiledCode } from '../../base/node/compiled-code';
 import { builtPath } from '../../base/node/package-info';
 
-runWithCompiledCode(builtPath('bin/worker.js'), 'server');
+runWithCompiledCode(builtPath('bin/main.js'), workerData as string);

@@ -55,7 +55,7 @@ t.test('a step runs again only after a change or a failure', (t) => {
 });
 
 t.test('a bundle that a build skips cannot run old code', (t) => {
-  const bundle = { 'main.js': 'old', 'worker.js': 'old' };
+  const bundle = { 'main.js': 'old' };
   const runtime = { library: { store: { member: {} } } };
   const sources = { 'package-lock.json': '{}', 'tsconfig.json': '{}', 'a.ts': '1' };
   t.chdir(t.testdir({ ...sources, dist: { bin: bundle, runtime } }));

@@ -1,6 +1,6 @@
 /**
- * Bundles the `keelson` command, the worker threads and the in-memory store, each into one
- * file. They would spend most of their start opening hundreds of modules. The modules stay in
+ * Bundles the `keelson` command with the test kit's threads, a store's thread and the in-memory
+ * store. They would spend most of their start opening hundreds of modules. The modules stay in
  * `dist/` for tests, and for programs that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -14,8 +14,7 @@ import { isCurrent, removeStamp, runIfChanged } from './steps';
  * esbuild can put all modules in one scope, and drop unused ones (`sideEffects` in package.json).
  */
 export const PROGRAMS: Readonly<Record<string, string>> = {
-  'bin/main': 'cli/main.ts',
-  'bin/worker': 'testing/worker/main.ts',
+  'bin/main': 'bin/programs.ts',
   // In place of the compiled modules.
   'runtime/library/store/open-in-memory': 'runtime/library/store/open-in-memory.ts',
   'runtime/library/store/open-durable': 'runtime/library/store/open-durable.ts',
@@ -47,12 +46,15 @@ export function disableStaleBundles(productSources: readonly string[]): void {
   }
 }
 
-/** Replaces each module of `base/esm` by a bundle of the package that it exports. */
-export function bundleEsmPackages(): void {
-  const sources = filesBelow('base/esm');
+/**
+ * Replaces each module of `base/bundled` by a bundle of what it exports. Users then need not
+ * install its package, most of whose files would never run.
+ */
+export function bundlePackages(): void {
+  const sources = filesBelow('base/bundled');
   const entries = sources.map((path) => [path.replace(/\.ts$/, ''), path] as const);
   const inputs = [...sources, 'tools/build/bundle.ts'];
-  runIfChanged('esm', inputs, () => bundle(Object.fromEntries(entries)));
+  runIfChanged('packages', inputs, () => bundle(Object.fromEntries(entries)));
 }
 
 /** Returns the files that went into the bundles. */
@@ -67,18 +69,24 @@ function bundle(entryPoints: Readonly<Record<string, string>>): readonly string[
     target: 'node20',
     format: 'cjs',
     external: EXTERNAL_PACKAGES,
+    // White space is a third of a bundle. Names and short lines stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 120,
+    // For the benchmarks, which count calls by source file. Maps are not shipped.
+    sourcemap: 'external',
+    sourcesContent: false,
     legalComments: 'none',
     logLevel: 'warning',
     metafile: true,
   });
-  for (const output of Object.keys(metafile.outputs)) {
+  for (const output of Object.keys(metafile.outputs).filter((path) => path.endsWith('.js'))) {
     writeFileSync(output, toAscii(readFileSync(output, 'utf8')));
   }
   return Object.keys(metafile.inputs);
 }
 
 /**
- * esbuild leaves non-ASCII characters in comments and regular expressions. A single one makes V8
+ * esbuild leaves non-ASCII characters in regular expressions. A single one makes V8
  * hold the source in twice the memory, and costs each process 20 ms.
  */
 function toAscii(code: string): string {

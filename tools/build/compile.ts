@@ -27,7 +27,7 @@ export function compileSources(sources: readonly string[]): void {
   writeStamp('compile', JSON.stringify([...before]));
 
   // Some bundles take the place of a compiled module, which is about to overwrite them.
-  if (outdated.some((path) => path.startsWith('base/esm/'))) removeStamp('esm');
+  if (outdated.some((path) => path.startsWith('base/bundled/'))) removeStamp('packages');
   if (outdated.some((path) => !path.endsWith('.test.ts'))) removeStamp('bundle');
 
   for (const output of deleted.flatMap(outputsOf)) rmSync(output, { force: true });

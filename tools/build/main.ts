@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { bundleEsmPackages, bundleProgramsIfChanged, disableStaleBundles } from './bundle';
+import { bundlePackages, bundleProgramsIfChanged, disableStaleBundles } from './bundle';
 import { compileSources, removeUnknownOutput } from './compile';
 import { generateIfChanged } from './generate';
 import { bundlePageIfChanged } from './page';
@@ -50,7 +50,7 @@ stampWhenDone(bundles ? ['modules', 'complete'] : ['modules'], () => {
   const sources = listSources();
   const productSources = sources.filter((path) => !path.endsWith('.test.ts'));
   compileSources(sources);
-  bundleEsmPackages();
+  bundlePackages();
 
   const apiGenerator = 'dist/tools/generate-api/main.js';
   const apiTables = ['types', 'resources'].map(

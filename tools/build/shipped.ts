@@ -13,7 +13,7 @@ const OTHER_FILES = [
   ...['index.html', 'app.js', 'app.css', 'licenses.txt'].map((name) => `dist/ui/${name}`),
 ];
 
-const REQUIRED = /\brequire\(["'](\.[^"']*)/g;
+const REQUIRED = /\brequire\(\s*["'](\.[^"']*)/g;
 const LOADED_BY_PATH = /\bbuiltPath\)?\(\s*["']([^"']+)/g;
 const IMPORTED = /\b(?:from |import[ (])["'](\.[^"']*)/g;
 
@@ -53,7 +53,8 @@ function shippedFiles(): ReadonlySet<string> {
 function filesNeededBy(file: string): readonly string[] {
   const [extension] = /\.(?:js|d\.ts)$/.exec(file) ?? [];
   if (extension === undefined) return [];
-  const text = readFileSync(file, 'latin1');
+  // A bundle may continue a string on the next line.
+  const text = readFileSync(file, 'latin1').replaceAll('\\\n', '');
   const find = (pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, at = '']) => at);
   const modules = find(extension === '.js' ? REQUIRED : IMPORTED).flatMap((specifier) => {
     const path = join(dirname(file), specifier);

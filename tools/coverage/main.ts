@@ -15,7 +15,7 @@ const NOT_PRODUCT = [
   '**/*.test.js',
   '**/{test-support,generated,conformance}/**',
   '**/{test-support,*conformance}.js',
-  'dist/base/esm/**',
+  'dist/base/bundled/**',
   'dist/runtime/library/store/{open-in-memory,open-durable,member/worker}.js',
 ];
 

@@ -1,7 +1,7 @@
 /**
  * Generates `dist/api` at build time (K92). Types and resources come from the committed tables,
  * descriptions from `@kubernetes/client-node`. The files describe the default version. The first
- * three have a merge patch for each other one under `others`.
+ * three have a merge patch for each other one under `others`. Those in `openapi` are compressed.
  *
  *   resources.json         names, scope, verbs, kinds, the index of OpenAPI documents
  *   proto.json             the Go types, for the JSON and protobuf codecs
@@ -37,6 +37,7 @@ import {
 } from '../../apiserver/schema';
 import { readClientNode, type ClientNode } from './client-node';
 import { componentSchema, serverSchema, swaggerSchema } from './component-schema';
+import { writeCompressed } from './compressed-file';
 import { buildDefinitions } from './definitions';
 import { kindDefinition, kindsOf, markKinds, packagesByApiVersion, schemaNames } from './kinds';
 import { mergePatchOf } from './merge-patch';
@@ -46,7 +47,12 @@ import { reachable, type Definitions, type SchemaJson } from './schema-json';
 import { readTypeTable, type TypeTable } from './type-table';
 
 const OUTPUT = join(packageRoot(), 'dist', 'api');
-const CLIENT_NODE = join(packageRoot(), 'node_modules', '@kubernetes', 'client-node');
+export const CLIENT_NODE: string = join(
+  packageRoot(),
+  'node_modules',
+  '@kubernetes',
+  'client-node',
+);
 
 const PATCH_TYPES = [
   'application/apply-patch+yaml',
@@ -87,13 +93,17 @@ function main(): void {
   }
   for (const [name, document] of Object.entries(documents)) writeJson(name, document);
   const protobuf = encodeOpenapiV2(documents[OPENAPI_V2_FILES.json] ?? {});
-  writeFileSync(join(OUTPUT, OPENAPI_V2_FILES.protobuf), Buffer.from(protobuf).toString('base64'));
+  writeCompressed(
+    join(OUTPUT, OPENAPI_V2_FILES.protobuf),
+    Buffer.from(protobuf).toString('base64'),
+  );
   copyFileSync(join(CLIENT_NODE, 'LICENSE'), join(OUTPUT, 'LICENSE'));
   writeFileSync(join(OUTPUT, 'NOTICE'), noticeText(clientNode));
   console.log(`dist/api: Kubernetes ${KUBERNETES_VERSIONS.join(', ')}`);
 }
 
-function filesOf(
+/** A version's files, before they are reduced to patches. */
+export function filesOf(
   kubernetesVersion: KubernetesVersion,
   clientNode: ClientNode,
 ): { readonly tables: Files; readonly documents: Files } {
@@ -211,7 +221,8 @@ function openapiV3(api: Api): readonly (BuiltinOpenapiDocument & { document: Jso
 }
 
 function writeJson(name: string, value: unknown): void {
-  writeFileSync(join(OUTPUT, name), JSON.stringify(value));
+  const write = name.startsWith('openapi/') ? writeCompressed : writeFileSync;
+  write(join(OUTPUT, name), JSON.stringify(value));
 }
 
-main();
+if (require.main === module) main();

@@ -1,5 +1,4 @@
 /** Bootstraps an API server of each version, and records what it stored as an image. */
-import { writeFileSync } from 'node:fs';
 import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer, ServiceAccountTokens } from '../../apiserver/auth';
 import type { ControllerName } from '../../apiserver/controllers';
@@ -12,6 +11,7 @@ import { SeededRandom } from '../../base/ports/random';
 import { imageFile, type BootstrapImage } from '../../runtime/memory/bootstrap-image';
 import { MemoryStore } from '../../runtime/memory/memory-store';
 import { SoleLeader } from '../../runtime/memory/sole-leader';
+import { writeCompressed } from '../generate-api/compressed-file';
 
 const TIME = '2001-01-01T00:00:00Z';
 
@@ -53,7 +53,7 @@ async function writeImage(version: KubernetesVersion): Promise<void> {
   const after = await record(store, version, ['cluster-role-aggregation']);
   const changed = Object.entries(after).filter(([key, value]) => value !== values[key]);
   const image: BootstrapImage = { time: TIME, values, aggregated: Object.fromEntries(changed) };
-  writeFileSync(builtPath(`api/${imageFile(version)}`), JSON.stringify(image));
+  writeCompressed(builtPath(`api/${imageFile(version)}`), JSON.stringify(image));
 }
 
 async function main(): Promise<void> {

@@ -1,5 +1,5 @@
 /** Counts repetitions of a request in windows of time, for a bounded number of keys. */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import { evidenceLine } from './wording';
 
 /** The repetitions of one key since its window began. */

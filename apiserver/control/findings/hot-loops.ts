@@ -2,7 +2,7 @@
  * Finds a client that keeps writing an object to no effect. Many healthy operators write
  * unconditionally in each reconcile, so only the writes beyond what recent changes explain count.
  */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { RecentCount } from './recent-count';

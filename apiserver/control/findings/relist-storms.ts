@@ -2,7 +2,7 @@
  * Finds a client that keeps restarting a watch, usually with a list each time. Lists alone are not
  * counted: tests and scripts poll with them. Suites with a watch per test also change objects.
  */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { sightingKey, type Sighting } from './sighting';

@@ -1,5 +1,5 @@
 /** Remembers the last change of recently written fields, to recognize a write that undoes it. */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import { KEYS_MAX } from './bursts';
 import type { DigestedChange } from './field-values';
 import type { FindingClient } from './finding';

@@ -1,5 +1,5 @@
 /** Finds terminating objects that wait for a client's finalizer, and have stopped changing. */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import type { Kv } from '../../../store/index';
 import { numberAt, textAt, textsAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';

@@ -1,5 +1,5 @@
 /** Finds the deletions of a key. That scans the revision log of all keys, so results are kept. */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import { keyAfter } from '../../../base/encoding/bytes';
 import type { Revision } from '../../../store/index';
 import { serviceUnavailable } from '../../machinery/status';

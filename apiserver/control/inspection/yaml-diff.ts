@@ -1,7 +1,6 @@
 /** The diff of two states of an object, as text. */
 import type { StructuredPatchHunk } from 'diff';
-// The whole package takes three times as long to load, which a request would wait for.
-import { structuredPatch } from 'diff/lib/patch/create.js';
+import { structuredPatch } from '../../../base/bundled/diff';
 import { objectAt, withoutFields } from '../../machinery/fields';
 import type { JsonObject } from '../../machinery/object';
 import { stringifyYaml } from '../../machinery/yaml';

@@ -3,7 +3,7 @@
  * count of the first, and so do many similar ones. Events are best effort: one that exceeds a limit
  * or is rejected is dropped.
  */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 import type { Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
 import { isApiError } from '../../machinery/status';

@@ -1,5 +1,5 @@
 /** Decides when Events that differ only in their message are combined (k8s: EventAggregator). */
-import { LRUCache } from 'lru-cache';
+import { LRUCache } from '../../../base/bundled/lru-cache';
 
 const GROUPS_MAX = 4096;
 const DISTINCT_MESSAGES_MAX = 9;

@@ -1,5 +1,5 @@
 /** Writes YAML that Kubernetes' parser and standard ones all read back as the same value. */
-import { DEFAULT_SCHEMA, dump, Type } from 'js-yaml';
+import { DEFAULT_SCHEMA, dump, Type } from '../../../base/bundled/js-yaml';
 import type { Work } from '../../../base/async/scheduler';
 import { JsonNumber, type Json, type JsonObject } from '../object';
 import { resolvePlain } from './scalars';

@@ -6,7 +6,14 @@
  * and `"on"`. So its listener replaces each finished value with an index into a table of nodes.
  * Indexes are unique and ascending, so as keys they keep every entry, in document order.
  */
-import { loadAll, Schema, Type, YAMLException, type EventType, type State } from 'js-yaml';
+import {
+  loadAll,
+  Schema,
+  Type,
+  YAMLException,
+  type EventType,
+  type State,
+} from '../../../base/bundled/js-yaml';
 import { lineOf } from '../../../base/encoding/text-file';
 import { jsonDepthMax } from '../../../base/encoding/json-parser';
 import { YamlError } from './error';

@@ -26,10 +26,11 @@ export class CallThread<Calls extends Methods<Calls>> {
     script: string,
     log?: (serverId: number, line: string) => void,
     resourceLimits: ResourceLimits = {},
+    workerData?: string,
   ) {
     // The test runner's loaders, mocks and coverage are not for the server.
     const env = { ...process.env, NODE_OPTIONS: resolverOptions(), NODE_V8_COVERAGE: '' };
-    this.#worker = new Worker(script, { execArgv: [], env, resourceLimits });
+    this.#worker = new Worker(script, { execArgv: [], env, resourceLimits, workerData });
     this.#worker.on('message', (reply: Reply) => {
       if (reply.kind === 'log') log?.(reply.serverId, reply.line);
       else this.#pending.get(reply.callId)?.(reply);

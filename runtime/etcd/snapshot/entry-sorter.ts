@@ -6,7 +6,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { Heap } from 'heap-js';
+import { Heap } from '../../../base/bundled/heap-js';
 import { CommandError } from '../../../base/failure';
 import type { Disk, DiskFile } from '../../../base/ports/disk';
 import type { BboltEntry } from './bbolt-format';

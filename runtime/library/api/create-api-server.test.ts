@@ -1,8 +1,16 @@
 /** The main export, used as its page describes. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
 import t from 'tap';
 import { get1, type Http1Request } from '../../../apiserver/test-support/tls-client';
-import { createApiServer, forbidden, openMemoryStore, standardPlugins } from '../../api-entry';
+import {
+  allowAllAuthorizer,
+  createApiServer,
+  forbidden,
+  openMemoryStore,
+  standardPlugins,
+} from '../../api-entry';
 import type { AdmissionPlugin } from '../../api-entry';
 
 const CONFIGMAPS = '/api/v1/namespaces/default/configmaps';
@@ -103,5 +111,23 @@ t.test('a wrong option is a TypeError that names it', async (t) => {
   ] as const) {
     const options = { kv: store.kv, ...extra };
     t.throws(() => createApiServer(options as never), { name: 'TypeError', message });
+  }
+});
+
+t.test("OpenAPI is served with a caller's own reader of dist/api", async (t) => {
+  await using store = await openMemoryStore();
+  await using api = createApiServer({
+    kv: store.kv,
+    readApiFile: (name) => readFileSync(join(__dirname, '../../../api', name), 'utf8'),
+    authorizer: () => allowAllAuthorizer,
+    controllers: [],
+    bootstrap: [],
+    limits: { shutdownWatchSpreadMs: 0 },
+  });
+  await api.start();
+  const { url, ca } = await api.listen();
+  const target = { port: Number(new URL(url).port), authority: ca };
+  for (const path of ['/openapi/v2', '/openapi/v3/api/v1']) {
+    t.equal((await get1(target, { path })).status, 200, path);
   }
 });

@@ -98,6 +98,18 @@ async function settleVersion(
   await recordVersion(store, kubernetesVersion, stored);
 }
 
+/** A caller's own reader of `dist/api` does not find the compressed OpenAPI documents. */
+function withOpenapiFiles(read: (name: string) => string | undefined): typeof readApiFile {
+  return (name) => {
+    try {
+      return read(name) ?? readApiFile(name);
+    } catch (error) {
+      if (!name.startsWith('openapi/')) throw error;
+      return readApiFile(name);
+    }
+  };
+}
+
 function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions {
   const { clock = new RealClock(), serviceAccountTokens: tokens = serviceAccountTokens() } = given;
   const { workloads } = given;
@@ -114,7 +126,7 @@ function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions
     workloads: workloads ? simulatedWorkloads(workloads === true ? {} : workloads) : undefined,
     random: given.random ?? systemRandom().random,
     logger: given.logger ?? nullLogger,
-    readApiFile: given.readApiFile ?? readApiFile,
+    readApiFile: withOpenapiFiles(given.readApiFile ?? readApiFile),
     serviceAccountTokens: tokens,
     authenticators: given.authenticators ?? defaultAuthenticators,
     authorizer:

@@ -74,7 +74,7 @@ function jsonValueEnd(text: string): number {
 
 /** The line of a field, or of its nearest ancestor that exists. Runs only to report an error. */
 export function lineOfField(text: string, field: string): number {
-  const yaml = require('yaml') as typeof import('yaml');
+  const yaml = require('../../../base/bundled/yaml') as typeof import('../../../base/bundled/yaml');
   const lineCounter = new yaml.LineCounter();
   let node: Node | null = yaml.parseDocument(text, { lineCounter }).contents;
   let offset = node?.range?.[0] ?? 0;

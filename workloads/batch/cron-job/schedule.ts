@@ -2,7 +2,7 @@
  * When a CronJob runs. The schedule is parsed by the code that validated it, and croner gets plain
  * lists of numbers, so that its own extensions of the syntax never apply. It does the calendar.
  */
-import { Cron } from 'croner';
+import { Cron } from '../../../base/bundled/croner';
 import { parseDuration } from '../../../apiserver/cel';
 import type { CronJobSpec } from '../../../apiserver/controllers';
 import { parseSchedule, type CronField } from '../../../apiserver/machinery/cron-schedule';

@@ -1,0 +1,2 @@
+/** A priority queue. The build replaces this file with a bundle. */
+export { Heap } from 'heap-js';

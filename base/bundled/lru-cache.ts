@@ -1,0 +1,2 @@
+/** A bounded cache. The build replaces this file with a bundle. */
+export { LRUCache } from 'lru-cache';

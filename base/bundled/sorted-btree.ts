@@ -1,0 +1,2 @@
+/** A sorted map. The build replaces this file with a bundle. */
+export { default as BTree } from 'sorted-btree';
