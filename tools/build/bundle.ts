@@ -1,7 +1,7 @@
 /**
- * Bundles the `keelson` command with the test kit's threads, a store's thread and the in-memory
- * store. They would spend most of their start opening hundreds of modules. The modules stay in
- * `dist/` for tests, and for programs that import the package.
+ * Bundles the `keelson` command with the test kit's threads, and the parts of `openStore`. They
+ * would spend most of their start opening hundreds of modules. The modules stay in `dist/`
+ * for tests, and for programs that import the package.
  */
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

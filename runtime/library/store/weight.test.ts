@@ -30,7 +30,8 @@ t.test('a sole store loads no TLS, and a guest no engine', async (t) => {
 });
 
 t.test('the bundles hold nothing of Kubernetes, gRPC or metrics', (t) => {
-  const sourcesOf = (path: string) => readFileSync(path, 'latin1').match(/^\/\/ \S+$/gm)!;
+  const sourcesOf = (path: string) =>
+    (JSON.parse(readFileSync(`${path}.map`, 'utf8')) as { sources: string[] }).sources;
   const client = sourcesOf(builtPath('runtime/library/store/open-durable.ts'));
   const member = sourcesOf(builtPath('runtime/library/store/member/worker.ts'));
   const foreign = /apiserver\/|workloads\/|store\/etcd\/|base\/metrics\/|prom-client|peculiar/;
