@@ -29,7 +29,6 @@ export { NodeHttpsClient } from './https-client';
 export { LineWriter } from './line-writer';
 export { installNativeCrc32 } from './native-crc32';
 export { lockDirectory, lockName } from './directory-lock';
-export { withFileLock } from './file-lock';
 export { openFilesLimit } from './open-files-limit';
 export { RealClock } from './real-clock';
 export { realCredentials } from './real-credentials';

@@ -72,7 +72,7 @@ interface Lmdb {
   get(key: string): unknown;
   put(key: string, value: unknown): Promise<boolean>;
   putSync(key: string, value: unknown): void;
-  transactionSync(run: () => void): void;
+  transaction(run: () => void): Promise<void>;
   getRange(range: object): Iterable<unknown>;
   close(): Promise<void>;
 }
@@ -84,7 +84,7 @@ function openLmdb(exported: unknown, path: string): Store {
     get: (key) => db.get(key),
     set: (key, value) => db.put(key, value),
     setAll: (keys, value) => Promise.all(keys.map((key) => db.put(key, value))),
-    increment: (key) => db.transactionSync(() => db.putSync(key, next(db.get(key)))),
+    increment: (key) => db.transaction(() => db.putSync(key, next(db.get(key)))),
     list: () => [...db.getRange({ start: 'k', end: 'l' })],
     close: () => db.close(),
   };

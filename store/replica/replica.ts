@@ -280,7 +280,7 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     ...log,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
     // A short program ends before the node trims what is retained.
-    isRetaining: config.smallWal === undefined,
+    isRetaining: config.smallWal === undefined || config.retention?.retainedBytes !== 0,
     ...config.smallWal,
     ...(installedSnapshot !== undefined && { installedSnapshot }),
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),

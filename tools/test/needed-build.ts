@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 const REQUIRED = /\brequire\(["'](\.[^"']*)/g;
 /** Code that can reach a bundle or the bootstrap image: by a path, or as one of their modules. */
 const REACHES_PACKAGE =
-  /\.(builtPath|packageRoot)\)\(|\/(open-in-memory|open-durable|member\/worker|bootstrap-image)["']\)/;
+  /\.(builtPath|packageRoot)\)\(|\/(open-(in-memory|durable)|member\/worker|bootstrap-image)["']\)/;
 
 /** Whether one of the compiled test files, or a module that it imports, needs the whole build. */
 export function needsBundles(tests: readonly string[]): boolean {

@@ -21,6 +21,8 @@ export function tracedFiles(): readonly string[] {
         require.resolve('fs-native-extensions/prebuilds/linux-arm64/fs-native-extensions.node'),
         require.resolve('fs-native-extensions/prebuilds/darwin-x64/fs-native-extensions.node'),
         require.resolve('fs-native-extensions/prebuilds/darwin-arm64/fs-native-extensions.node'),
+        require.resolve('fs-native-extensions/prebuilds/win32-x64/fs-native-extensions.node'),
+        require.resolve('fs-native-extensions/prebuilds/win32-arm64/fs-native-extensions.node'),
       ];
     } catch {
       // Outside a `try`, esbuild warns of each `require.resolve`.
