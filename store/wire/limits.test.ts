@@ -7,6 +7,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link } from '../../base/ports/network';
 import { MessageBuffer } from '../../base/protobuf';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { pairBytes } from '../answer-size';
 import type {
   KeyValue,
@@ -24,6 +25,7 @@ import { FrameCork } from './frame-cork';
 import type { ClientBody, ServerBody } from './messages';
 import { ConnectionAccess } from './server/connection-access';
 import { ANY_ORIGIN } from './server/link-origin';
+import { MemberTurns } from './server/member-turns';
 import { ServerConnection } from './server/server-connection';
 import { readServerFrame, writeServerMessage } from './codec/server-codec';
 import { ServerWatch } from './server/server-watch';
@@ -295,7 +297,8 @@ class FakeLink implements Link {
 async function connected(store: Partial<ServedStore>) {
   const link = new FakeLink();
   const nothing = (): void => undefined;
-  const served = { localRevision: () => NONE, ...store } as ServedStore;
+  const turns = new MemberTurns(new ManualClock());
+  const served = { localRevision: () => NONE, turns, ...store } as ServedStore;
   const connection = new ServerConnection(link, {
     store: served,
     access: new ConnectionAccess(served, ANY_ORIGIN),

@@ -33,7 +33,10 @@ export class Turns {
     const turn: Turn = { started: deferred(), ended: deferred() };
     const queue = this.#queues.get(path);
     if (queue === undefined) void this.#serve(path, new Set([turn]));
-    else queue.add(turn);
+    else {
+      queue.add(turn);
+      void turn.ended.promise.then(() => queue.delete(turn));
+    }
     return turn;
   }
 

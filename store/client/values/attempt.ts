@@ -73,7 +73,8 @@ export class Attempt {
   /** What a read would give for a key that it has put, after its commit at `revision`. */
   async committed(path: string, revision: Revision): Promise<Read | undefined> {
     const value = await this.#writes.get(path)?.bytes;
-    return value && { revision, keyValue: { value, modRevision: revision } };
+    // A copy, since a codec may have given these bytes to the caller as its result.
+    return value && { revision, keyValue: { value: Buffer.from(value), modRevision: revision } };
   }
 
   /** Whether it has read the key as it was before `revision`. */

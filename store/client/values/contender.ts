@@ -103,6 +103,7 @@ export class Contender {
 
   #send(path: string, isHeld: boolean): void {
     // A claim is only advice, and the commit reports what is wrong with the store.
-    this.#host.kv.txn(claimTxn(utf8(path), isHeld)).catch(() => undefined);
+    // Further renewals would keep the process of a closed client alive.
+    this.#host.kv.txn(claimTxn(utf8(path), isHeld)).catch(() => this.#cancelRenewal?.());
   }
 }

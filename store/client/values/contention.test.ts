@@ -52,6 +52,14 @@ withClients('queued updates share a read, and keep their revisions', async (t, s
   t.strictSame([reads, await store.currentRevision()], [2, 33]);
 });
 
+withClients('queued updates share no bytes', async (t, { store }) => {
+  const same = (bytes: Uint8Array) => bytes;
+  const view = store.values<Uint8Array>('/', { codec: { encode: same, decode: same } });
+  const change = (bytes: Uint8Array = Uint8Array.of(0)) => bytes.fill(add(bytes[0]));
+  const results = await times(3, () => view.update('n', change));
+  t.strictSame([...Buffer.concat(results)], [1, 2, 3]);
+});
+
 withClients('an update sees what was written before its call', async (t, setting) => {
   const { store, other, served, overrides, pass } = setting;
   const view = store.values<number>('/');

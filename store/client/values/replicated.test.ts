@@ -255,6 +255,23 @@ t.test('a client that stops in its turn, or under its claim, delays others brief
   }
 });
 
+t.test('a closed client stops renewing its claim', async (t) => {
+  const { simulator, run, connect } = await setUp(t);
+  const [holder, other] = [connect('eve'), connect('eve')];
+  const stuck = deferred();
+  let attempts = 0;
+  void increment(holder, async () => {
+    if (++attempts === 1) return delay(other.process.clock, 1_000).then(() => increment(other));
+    stuck.resolve();
+    return deferred().promise;
+  });
+  await run(stuck.promise);
+  holder.close();
+  const claims = t.capture(holder.kv, 'txn', holder.kv.txn.bind(holder.kv));
+  await simulator.runFor(1_000);
+  t.equal(claims.calls.length, 1);
+});
+
 t.test('a turn or a claim needs the permission to write', async (t) => {
   const { leader, run, connect } = await setUp(t);
   const key = utf8('/readable');

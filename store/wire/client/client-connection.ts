@@ -186,7 +186,7 @@ export class ClientConnection implements LinkHandler {
   }
 
   onStale(): void {
-    if (this.#state === 'ready') this.#owner.onGoodbye(this);
+    if (this.#state === 'ready') this.#onGoodbye();
     else this.close('the certificates were replaced');
   }
 
@@ -204,11 +204,21 @@ export class ClientConnection implements LinkHandler {
       this.#hasLeader = body.hasLeader;
       this.#leaderView = body.leaderView;
       // In an outage, the waiting calls would time out one after another.
-      if (!body.hasLeader) for (const resolve of this.#turns.values()) resolve(false);
+      if (!body.hasLeader) this.#giveUpTurns();
       this.#owner.onHealth(this);
-    } else if (body.kind === 'goodbye') this.#owner.onGoodbye(this);
+    } else if (body.kind === 'goodbye') this.#onGoodbye();
     else if (body.kind === 'turn') this.#turns.get(message.id)?.(body.isGranted);
     else this.#owner.onMessage(this, message);
+  }
+
+  #onGoodbye(): void {
+    // The link gets no more pings, so a replica that froze now would go unnoticed.
+    this.#giveUpTurns();
+    this.#owner.onGoodbye(this);
+  }
+
+  #giveUpTurns(): void {
+    for (const resolve of this.#turns.values()) resolve(false);
   }
 
   #greet(hello: Hello): void {
@@ -237,7 +247,7 @@ export class ClientConnection implements LinkHandler {
   #end(reason: string): void {
     if (this.#state === 'gone') return;
     this.#state = 'gone';
-    for (const resolve of this.#turns.values()) resolve(false);
+    this.#giveUpTurns();
     this.#owner.onGone(this, reason);
   }
 }

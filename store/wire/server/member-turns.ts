@@ -2,7 +2,7 @@
  * Lets the clients of a member take turns on a key. Turns are only advice, so they live in memory,
  * and no read or write waits for one. Each member has its own queues, which pause for claims.
  */
-import { deferred, type Deferred } from '../../../base/async/deferred';
+import { abortable } from '../../../base/async/abortable';
 import { bytesId } from '../../../base/encoding/bytes';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Command, CommandResult } from '../../command';
@@ -14,7 +14,7 @@ export class MemberTurns {
   readonly #clock: Clock;
   readonly #queues = new Turns();
   /** By key, and then by the session of the client. */
-  readonly #claims = new Map<string, Map<number, { ended: Deferred; cancel: Cancel }>>();
+  readonly #claims = new Map<string, Map<number, { ended: AbortController; cancel: Cancel }>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -28,12 +28,12 @@ export class MemberTurns {
   /** Queues for `key`, then waits for the claims on all the keys. Returns what ends the turn. */
   take(key: Uint8Array, otherKeys: readonly Uint8Array[], onStart: () => void): Cancel {
     const { started, ended } = this.#queues.join(bytesId(key));
+    const ids = [...new Set([key, ...otherKeys].map(bytesId))];
     void started.promise.then(async () => {
       // Later claims do not count, or they could keep a queue waiting for ever.
-      const claims = [key, ...otherKeys].flatMap((each) => [
-        ...(this.#claims.get(bytesId(each))?.values() ?? []),
-      ]);
-      await Promise.all(claims.map((claim) => claim.ended.promise));
+      const claims = ids.flatMap((id) => [...(this.#claims.get(id)?.values() ?? [])]);
+      // The end of the turn ends this wait too, or a long claim would collect ended turns.
+      await Promise.allSettled(claims.map((claim) => abortable(ended.promise, claim.ended.signal)));
       onStart();
       await ended.promise.then(this.#clock.after(LAPSE_MS, ended.resolve));
     });
@@ -53,12 +53,12 @@ export class MemberTurns {
 
   #setClaim(id: string, sessionId: number, isHeld: boolean): void {
     const claims = new Map(this.#claims.get(id));
-    const { ended = deferred(), cancel } = claims.get(sessionId) ?? {};
+    const { ended = new AbortController(), cancel } = claims.get(sessionId) ?? {};
     cancel?.();
     claims.delete(sessionId);
     const lapse = (): void => this.#setClaim(id, sessionId, false);
     if (isHeld) claims.set(sessionId, { ended, cancel: this.#clock.after(LAPSE_MS, lapse) });
-    else ended.resolve();
+    else ended.abort();
     if (claims.size === 0) this.#claims.delete(id);
     else this.#claims.set(id, claims);
   }
