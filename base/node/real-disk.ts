@@ -67,7 +67,7 @@ export class RealDisk implements Disk {
     return new RealFile(fd, () => this.#writer());
   }
 
-  /** Starts the log writer thread now, so that the first write need not wait for it. */
+  /** @internal Starts the log writer thread now, so that the first write need not wait for it. */
   prepareWriter(): void {
     this.#writer();
   }
