@@ -3,17 +3,17 @@
  * effect depends only on the entry and the state (S2). The member's side effects run in the turn in
  * which the batch becomes visible: first watch events, then responses to its own callers.
  */
-import {
-  decodeConfChange,
-  type AppliedState,
-  type ConfState,
-  type Entry,
-  type Index,
-  type SnapshotMeta,
-  type SnapshotSink,
-  type AnyStateMachine,
-  type StateSnapshot,
+import type {
+  AppliedState,
+  ConfState,
+  Entry,
+  Index,
+  SnapshotMeta,
+  SnapshotSink,
+  AnyStateMachine,
+  StateSnapshot,
 } from '../../raft';
+import { decodeConfChange } from '../../raft/core';
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import { decodeFencedProposal } from '../../raft/service';

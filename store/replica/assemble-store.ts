@@ -10,7 +10,7 @@ import type { MemberStatus, TransferResult } from '../kv';
 import type { RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';
-import { MemberTurns } from '../wire';
+import { MemberTurns } from '../wire/server/member-turns';
 import type { Applier } from './applier';
 import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';

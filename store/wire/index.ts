@@ -35,5 +35,5 @@ export type {
   WatchSource,
 } from './server/watch-source';
 export { claimTxn, LAPSE_MS } from './claims';
-export { MemberTurns } from './server/member-turns';
+export type { MemberTurns } from './server/member-turns';
 export { Turns } from './turns';

@@ -109,12 +109,14 @@ export const OPEN_FOLDERS: readonly string[] = [
 /** Files that their folder's index omits on purpose, so that not every importer gets them. */
 export const SIDE_DOORS: readonly string[] = [
   'raft/core/position.ts',
+  'raft/limits.ts',
   'raft/node/apply-whole-log.ts',
   'raft/service/member-table.ts',
   'raft/wal/heal.ts',
   'store/engine/level-engine.ts',
   'store/engine/level-errors.ts',
   'store/engine/level-engine-set.ts',
+  'store/wire/server/member-turns.ts',
 ];
 
 /** For each restricted external module, the files that may import it. */

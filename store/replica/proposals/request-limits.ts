@@ -1,5 +1,5 @@
 /** The limits that a member applies to its clients' requests, before anything is proposed (S25). */
-import { RAFT_LIMITS } from '../../../raft';
+import { RAFT_LIMITS } from '../../../raft/limits';
 import type { AuthChange } from '../../auth';
 import { sessionExpired } from '../../command';
 import { storeError, type StoreError } from '../../errors';
