@@ -131,13 +131,6 @@ t.test(
     await checkKeys(t, members, ['before']);
     await resume(members);
     await member.program.kill();
-    // As just after a new segment has begun: the only reserve is that segment's unused end.
-    rmSync(join(member.directory, 'wal', 'spare'), { force: true });
-    fill(member.directory);
-    member.program.start();
-    await checkKeys(t, members, ['before']);
-    await resume(members);
-    await member.program.kill();
     fill(member.directory);
     member.program.start();
     await checkKeys(t, members, ['before']);
@@ -156,3 +149,16 @@ t.test(
     await checkKeys(t, members, ['before']);
   },
 );
+
+t.test("without a spare, a start uses the last segment's unused end", { skip }, async (t) => {
+  const members = await startLimited(t, { count: 1, hasSmallDisks: true });
+  const [member] = members as [LimitedMember];
+  await member.client.put('before', VALUE);
+  await member.client.put('other', randomBytes(500_000));
+  await member.program.kill();
+  for (const name of ['spare', 'spare.new'])
+    rmSync(join(member.directory, 'wal', name), { force: true });
+  fill(member.directory);
+  member.program.start();
+  await checkKeys(t, members, ['before']);
+});
