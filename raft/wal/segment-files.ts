@@ -8,6 +8,7 @@
  */
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import { SECTOR_BYTES } from './record';
 import { cutName, encodeSegmentHeader, segmentName, type SegmentHeader } from './segment';
 
 const FILL_BYTES = 1024 * 1024;
@@ -66,19 +67,23 @@ export class SegmentFiles {
 
   /**
    * Creates a segment of at least `bytesMin` and returns it open, with its header durable. A
-   * standard one uses the spare, which must exist; a tight one is no larger than needed.
+   * standard one uses the spare, which must exist. A tight one uses a quarter of the spare and
+   * frees the rest; without a spare, it is no larger than needed.
    */
   async create(
     fields: Omit<SegmentHeader, 'bytes'>,
     bytesMin: number,
     isTight = false,
   ): Promise<{ readonly file: DiskFile; readonly name: string; readonly header: SegmentHeader }> {
-    const bytes = isTight ? bytesMin : Math.max(this.#segmentBytes, bytesMin);
+    const hasSpare = !isTight || (await this.#disk.list(this.#directory)).includes('spare');
+    const share = isTight ? this.#segmentBytes / 4 : this.#segmentBytes;
+    const sectors = Math.ceil(Math.max(hasSpare ? share : 0, bytesMin) / SECTOR_BYTES);
+    const bytes = sectors * SECTOR_BYTES;
     const header: SegmentHeader = { ...fields, bytes };
-    const isOrdinary = !isTight && bytes === this.#segmentBytes;
     // One entry larger than a segment gets a file of its own size; the spare stays for the next.
-    const source = isOrdinary ? 'spare' : LARGE_NEW;
-    if (!isOrdinary) await this.#fill(source, bytes);
+    const source = hasSpare && bytes <= this.#segmentBytes ? 'spare' : LARGE_NEW;
+    if (source === LARGE_NEW) await this.#fill(source, bytes);
+    else if (bytes < this.#segmentBytes) await this.truncate(source, bytes);
     const name = segmentName(header.sequence, header.nextIndex);
     const file = await this.#disk.open(this.path(source), { create: false });
     await file.writeAndSync(0, encodeSegmentHeader(header));
@@ -87,7 +92,13 @@ export class SegmentFiles {
     return { file, name, header };
   }
 
-  /** Frees the unused space after the batches of a segment that has a live successor. */
+  /** Whether half a segment is free for the state machine, once `last` is truncated at `end`. */
+  async leavesSpace(last: { name: string; header: SegmentHeader }, end: number): Promise<boolean> {
+    const unused = cutName(last.name) === last.name ? 0 : last.header.bytes - end;
+    return unused + (await this.#disk.freeBytes(this.#directory)) >= this.#segmentBytes / 2;
+  }
+
+  /** Frees the unused end of the spare, or of a segment that has a live successor. */
   async truncate(name: string, bytes: number): Promise<void> {
     const file = await this.#disk.open(this.path(name), { create: false });
     await file.truncate(bytes);

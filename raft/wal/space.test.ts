@@ -293,3 +293,20 @@ t.test('a closed log gives up its unused end, but no sign of damage', async (t) 
     t.same([log.lastIndex(), log.initialState().hardState], [2, hardState(3, 0, MEMBER)]);
   }
 });
+
+t.test('a start on a full disk leaves space for the state machine (S66)', async (t) => {
+  for (const entryBytes of [100, 0.4 * SEGMENT_BYTES, 0.9 * SEGMENT_BYTES]) {
+    const machine = new Machine(`start after ${entryBytes}`, OPTIONS);
+    const wal = await machine.open();
+    await machine.simulator.runFor(100);
+    await machine.save(wal, [entry(1, 1, Math.floor(entryBytes))], hardState(1, 0));
+    await machine.save(wal, [entry(2)], hardState(1, 1));
+    machine.powerCut();
+    const capacityBytes = (machine.disk.conditions.capacityBytes = machine.disk.usedBytes());
+    await machine.save(await machine.open(), [], hardState(2, 1, MEMBER));
+    t.ok(capacityBytes - machine.disk.usedBytes() >= SEGMENT_BYTES / 2);
+    machine.powerCut();
+    const { log } = await machine.open();
+    t.same([log.lastIndex(), log.initialState().hardState], [2, hardState(2, 1, MEMBER)]);
+  }
+});

@@ -350,12 +350,14 @@ export class Wal {
 
   /**
    * A full disk must not keep a member from voting. If there is no space for a segment, frees the
-   * unused end of the last one and returns false, which requests a tight segment.
+   * unused end of the last one and returns false, which requests a tight segment. So does a spare
+   * that holds the only space for the state machine.
    */
   async #buildFirstSpare(found: RecoveredLog | undefined): Promise<boolean> {
     try {
       await this.#files.buildSpare({ mayTakeLast: true });
-      return true;
+      const last = this.#segments.at(-1);
+      return !found || !last || (await this.#files.leavesSpace(last, found.lastEnd));
     } catch (error) {
       if (isNoSpace(error) && (await this.retained.dropAll())) return this.#buildFirstSpare(found);
       const last = this.#segments.pop();

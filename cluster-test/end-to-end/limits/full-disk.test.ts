@@ -161,4 +161,11 @@ t.test("without a spare, a start uses the last segment's unused end", { skip }, 
   fill(member.directory);
   member.program.start();
   await checkKeys(t, members, ['before']);
+
+  // The last segment is short now, so the next start has only the spare.
+  await resume(members);
+  await member.program.kill();
+  fill(member.directory);
+  member.program.start();
+  await checkKeys(t, members, ['before']);
 });
