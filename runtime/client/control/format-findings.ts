@@ -25,9 +25,10 @@ export function formatFindings(page: FindingPage): string {
   return paragraphs.map((lines) => lines.map(escapeControls).join('\n')).join('\n\n');
 }
 
-function causeOf({ kind, clients, resource, field, message, remedy }: Finding): string {
+function causeOf({ kind, clients, resource, field, message, remedy, evidence }: Finding): string {
   // A workload's message starts with its kind and name.
-  if (remedy !== undefined) return JSON.stringify([kind, message.split(' ').slice(2), remedy]);
+  if (remedy !== undefined)
+    return JSON.stringify([kind, message.split(' ').slice(2), remedy, evidence]);
   // Each denial is another missing permission, and each finalizer has another controller.
   const detail = kind === 'rbac-denied' ? message : '';
   const finalizer = kind === 'stuck-finalizer' ? message.split(' of ', 1) : '';

@@ -1,0 +1,21 @@
+import t from 'tap';
+import type { FindingPage } from '../../../apiserver/control/findings/finding';
+import { formatFindings } from './format-findings';
+
+t.test('failures are the same only if their output is', (t) => {
+  const workloads = Object.entries({ a: 'disk full', b: 'wrong password', c: 'disk full' }).map(
+    ([name, output]) => ({
+      kind: 'not-ready',
+      name,
+      message: `Pod ${name} has failed`,
+      remedy: '',
+      evidence: [output],
+    }),
+  );
+  t.equal(
+    formatFindings({ items: [], workloads, truncated: [] } as unknown as FindingPage),
+    'not-ready: Pod a has failed\n    disk full\n    The same for c.\n\n' +
+      'not-ready: Pod b has failed\n    wrong password',
+  );
+  t.end();
+});
