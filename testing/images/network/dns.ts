@@ -66,8 +66,9 @@ function respond(bytes: Buffer, lookup: Lookup, bytesMax?: number): Buffer | und
       type: 'response',
       id,
       flags: echoed | dns.AUTHORITATIVE_ANSWER | dns.RECURSION_AVAILABLE | code,
-      questions,
-      additionals: edns === undefined ? [] : [{ ...edns, udpPayloadSize, options: [] }],
+      // Further questions are an error, and without compression they might not fit.
+      questions: questions.slice(0, 1),
+      additionals: edns === undefined ? [] : [{ ...edns, name: '.', udpPayloadSize, options: [] }],
     };
     return encodeWithin(bytesMax ?? udpPayloadSize, head, answers);
   } catch {
