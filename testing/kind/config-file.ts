@@ -1,5 +1,5 @@
 /** Parses a configuration as kind does: any scalar is a string, and no field may be unknown. */
-import { parseAllDocuments } from 'yaml';
+import { isPair, parseAllDocuments, visit, type Document, type Scalar } from 'yaml';
 import type { Json } from '../../apiserver/machinery/object';
 import { Section } from '../../runtime/client/control/kubeconfig/section';
 
@@ -53,16 +53,32 @@ export function parseConfig(text: string): Section {
 
 /** The documents of a YAML text, in which `1.10` and `true` stay as they are spelled. */
 export function parseDocuments(text: string): readonly Section[] {
-  const documents = parseAllDocuments(text.replace(/\r\n?/g, '\n'), {
-    schema: 'failsafe',
-    customTags: ['null'],
-    merge: true,
-  });
-  return documents.map((document) => {
+  const source = text.replace(/\r\n?/g, '\n');
+  return parseYaml(source).map((document) => {
     const [error] = document.errors;
     if (error !== undefined) throw new Error(error.message.replace(/:\n.*/s, ''));
+    visit(document, {
+      Scalar: (_, scalar, path) => {
+        const field = path.at(-2);
+        if (isPair(field) && String(field.key) === 'kubeadmConfigPatches')
+          checkPatch(scalar, source);
+      },
+    });
     return new Section(document.toJS({ maxAliasCount: 10_000 }) as Json, '');
   });
+}
+
+function parseYaml(text: string): readonly Document[] {
+  return parseAllDocuments(text, { schema: 'failsafe', customTags: ['null'], merge: true });
+}
+
+/** Throws a patch's syntax error with its line in `file`. Only a literal block keeps its lines. */
+function checkPatch({ value, type, range }: Scalar, file: string): void {
+  const [error] = parseYaml(String(value)).flatMap(({ errors }) => errors);
+  if (error === undefined) return;
+  const first = file.slice(0, range?.[0]).split('\n').length;
+  const line = first + (type === 'BLOCK_LITERAL' ? (error.linePos?.[0].line ?? 0) : 0);
+  throw new Error(`${error.message.replace(/ at line .*/s, '')} in the patch at line ${line}`);
 }
 
 /** Reads a field that must be one of `choices`, the first by default. */

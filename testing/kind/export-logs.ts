@@ -12,10 +12,14 @@ import type { KindCluster } from './cluster';
 
 const IDLE_TIMEOUT_MS = 30_000;
 
-/** Writes `keelson.log` and `NODE/pods/NAMESPACE_POD_UID/CONTAINER/RESTARTS.log`. */
-export async function exportLogs({ paths }: KindCluster, directory: string): Promise<void> {
+/** Writes `keelson.log`, even if the server has died. */
+export function exportServerLog({ paths }: KindCluster, directory: string): void {
   mkdirSync(directory, { recursive: true });
   copyFileSync(join(paths.logs, 'up.log'), join(directory, 'keelson.log'));
+}
+
+/** Writes `NODE/pods/NAMESPACE_POD_UID/CONTAINER/RESTARTS.log`. */
+export async function exportPodLogs({ paths }: KindCluster, directory: string): Promise<void> {
   const { url, tls } = findControlTarget({ dataDir: paths.root });
   const get = (path: string): Promise<IncomingMessage> =>
     sendRequest({ ...tls, url: `${url}/api/v1/${path}`, idleTimeoutMs: IDLE_TIMEOUT_MS });

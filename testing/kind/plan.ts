@@ -124,7 +124,7 @@ function versionOf(nodes: readonly Section[], overrides: Overrides, warn: Warn):
   const imageOf = (node?: Section): string => overrides.image ?? node?.text('image') ?? '';
   const minorOf = (image: string): string | undefined => /:v?(1\.\d+)[^/]*$/.exec(image)?.[1];
   const first = imageOf(nodes.find((node) => roleOf(node) === 'control-plane'));
-  const version = parseKubernetesVersion(
+  const version = parseVersion(
     overrides.kubernetesVersion ?? minorOf(first) ?? DEFAULT_KUBERNETES_VERSION,
   );
   for (const image of nodes.map(imageOf)) {
@@ -132,6 +132,15 @@ function versionOf(nodes: readonly Section[], overrides: Overrides, warn: Warn):
     warn(`the image ${image} has no effect: all Nodes have Kubernetes ${version}`);
   }
   return version;
+}
+
+function parseVersion(text: string): KubernetesVersion {
+  try {
+    return parseKubernetesVersion(text);
+  } catch (cause) {
+    const remedy = 'To override the node image, pass one to `keelson kind --kubernetes-version`';
+    throw new RangeError(`${(cause as Error).message}. ${remedy}`, { cause });
+  }
 }
 
 function networkOf(networking: Section, warn: Warn): ClusterPlan['network'] {

@@ -141,12 +141,14 @@ t.test('a cluster that cannot be is an error', (t) => {
     'nodes: [{role: master}]': 'nodes[0].role must be',
     'nodes: [{label: {a: b}}]': 'nodes[0].label is not a field',
     'nodes: [{labels: {a: b c}}]': 'a=b c',
-    'nodes: [{image: "kindest/node:v1.21.1"}]': 'unknown Kubernetes version "1.21"',
+    'nodes: [{image: "kindest/node:v1.21.1"}]': /version "1.21".*--kubernetes-version/,
     'networking: {ipFamily: ipv6}': 'only IPv4',
     'nodes: [{extraMounts: [{hostPath: /a, containerPath: /a, readOnly: 2}]}]': 'true or false',
     'networking: {apiServerPort: x}': 'must be a port',
     'name: ../a': 'Node "../a-control-plane"',
     'name: a\nname: b': 'line 4',
+    'nodes:\n- kubeadmConfigPatches:\n  - |\n\n    a: 1\n    a: 2': /in the patch at line 8$/,
+    'kubeadmConfigPatches:\n- "{a: 1, a: 2}"': /in the patch at line 4$/,
   };
   for (const [text, message] of Object.entries(wrong)) t.throws(() => plan(text), { message });
   t.end();

@@ -7,7 +7,7 @@ import { CommandError, describeFailure } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
 import { KindCluster } from '../../../testing/kind/cluster';
-import { exportLogs } from '../../../testing/kind/export-logs';
+import { exportPodLogs, exportServerLog } from '../../../testing/kind/export-logs';
 import { UserKubeconfig } from '../../../testing/kind/kubeconfig';
 import { print } from '../../output/print';
 import { checked, exportKubeconfig, kubeconfigOf, type Call } from './call';
@@ -79,11 +79,14 @@ async function printNodes({ cluster, flags, say }: Call): Promise<void> {
 }
 
 async function writeLogs({ cluster, operands, say }: Call): Promise<void> {
-  if (!(await cluster.isRunning())) throw new CommandError(`unknown cluster "${cluster.name}"`);
+  const state = await cluster.state();
+  if (state === 'absent') throw new CommandError(`unknown cluster "${cluster.name}"`);
   const directory = operands[0] ?? mkdtempSync(join(tmpdir(), 'kind-logs-'));
   say(`Exporting logs for cluster "${cluster.name}" to:`);
   print(directory);
-  await exportLogs(cluster, directory);
+  exportServerLog(cluster, directory);
+  if (state === 'running') await exportPodLogs(cluster, directory);
+  else say("keelson: warning: The cluster's server has died, so only its own log is left.");
 }
 
 function printVersion({ flags }: Call): void {

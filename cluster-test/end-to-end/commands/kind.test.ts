@@ -98,6 +98,8 @@ t.test('a name is taken once, and is free again when its server has died', async
   });
   process.kill(serverPid('kind'), 'SIGKILL');
   await waitFor('its end', async () => strictEqual((await kind('get clusters')).stdout, ''));
+  t.match((await kind('export logs logs')).stderr, 'server has died');
+  t.strictSame(readdirSync(join(home, 'logs')), ['keelson.log']);
   writeFileSync(join(home, 'broken'), 'users: 7');
   t.match(await attempt('create cluster -q --kubeconfig broken'), {
     code: 1,
