@@ -29,4 +29,11 @@ jobs:
       - uses: helm/kind-action@v1
         with:
           version: ${{ env.KIND_VERSION }}
+          cluster_name: kind
+          # The action's own clean-up calls docker, and would fail without it.
+          ignore_failed_clean: true
       - run: make test-e2e
+      # That setting also ignores a failed deletion, so --fail-on-findings needs this step.
+      - name: Delete the cluster, and print its findings
+        if: always()
+        run: kind delete cluster
