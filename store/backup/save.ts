@@ -62,16 +62,20 @@ export async function downloadSnapshot(
 export async function saveFrom(
   address: string,
   path: string,
-  {
-    network,
-    clock,
-    serializable,
-    onProgress,
-    write = writeSnapshotFile,
-  }: Omit<SaveOptions, 'endpoints'>,
+  options: Omit<SaveOptions, 'endpoints'>,
 ): Promise<CheckedSnapshot> {
-  const options = { network, clock, address, serializable, silenceMs: SILENCE_MS };
-  const reading = await openAfterSweeps(options);
+  const { network, clock, serializable } = options;
+  const source = { network, clock, address, serializable, silenceMs: SILENCE_MS };
+  return saveReading(await openAfterSweeps(source), path, options);
+}
+
+/** Saves an open snapshot, and closes it. */
+export async function saveReading(
+  reading: SnapshotReading,
+  path: string,
+  options: Pick<SaveOptions, 'clock' | 'onProgress' | 'write'>,
+): Promise<CheckedSnapshot> {
+  const { clock, onProgress, write = writeSnapshotFile } = options;
   try {
     const head = { madeMs: clock.wallMs(), header: reading.header };
     const check = new SnapshotCheck(reading.header);

@@ -9,6 +9,7 @@ import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { loginOf } from './auth-options';
+import { backupsOf } from './backup-options';
 import { portsOf } from './port-options';
 import type { GivenSettings } from './sources';
 import { tlsWarnings, unusedTlsFlags } from './tls-options';
@@ -61,6 +62,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
     ports,
     joinUser: flags.text('join-user') ?? '',
     rootPassword: given.rootPassword,
+    backups: backupsOf(flags),
     holdFormat: flags.bool('hold-format') === true,
     tuning: { raft: raftOf(flags), limits, login: auth.login },
     ...retentionOf(flags),

@@ -103,6 +103,7 @@ t.test('every honoured setting changes the options', (t) => {
     'initial-cluster-state': 'existing',
     'auto-compaction-mode': 'revision',
     'auth-token': `jwt,sign-method=HS256,priv-key=${fileWith('secret')}`,
+    'backup-interval': '7s',
     'bcrypt-cost': '12',
     'tls-min-version': 'TLS1.3',
     'cipher-suites': 'TLS_RSA_WITH_AES_128_CBC_SHA',
@@ -115,7 +116,7 @@ t.test('every honoured setting changes the options', (t) => {
   };
   const values = { bool: 'true', int: '70', duration: '7s', string: '7', strings: '7' };
   const of = (line: string) => [translate(line).options, logOptionsOf(read(line).flags)];
-  const base = `${KUBEADM} --peer-client-cert-file=c --peer-client-key-file=k`;
+  const base = `${KUBEADM} --peer-client-cert-file=c --peer-client-key-file=k --backup-dir=b`;
   for (const [name, type] of Object.entries(MEMBER_FLAGS.honoured)) {
     // These count only without files.
     if (/auto-tls|self-signed/.test(name)) continue;

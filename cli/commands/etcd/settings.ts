@@ -30,6 +30,10 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'auto-compaction-mode': honoured('string', 'periodic'),
   'auto-compaction-retention': honoured('string', '0'),
   'auto-tls': honoured('bool'),
+  // These three are not in etcd.
+  'backup-dir': honoured('string'),
+  'backup-interval': honoured('string'),
+  'backup-keep': honoured('int'),
   'bcrypt-cost': honoured('int', '10'),
   'cert-file': honoured('string'),
   'cipher-suites': honoured('string'),

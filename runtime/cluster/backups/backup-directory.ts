@@ -54,7 +54,7 @@ export class BackupDirectory {
     const backups: SavedBackup[] = [];
     for (const { path, timeMs, isPartial } of await this.#ownFiles()) {
       if (isPartial || timeMs > nowMs) continue;
-      const bytes = await this.#sizeIfOwn(path);
+      const bytes = (await this.#readIfOwn(path))?.bytes;
       if (bytes !== undefined) backups.push({ file: path, time: isoSeconds(timeMs), bytes });
     }
     return backups;
@@ -86,7 +86,13 @@ export class BackupDirectory {
   /** Deletes the oldest backups, so that `keep` remain with `newest` among them. */
   async prune(newest: SavedBackup, keep: number): Promise<void> {
     const backups = await this.list(Date.parse(newest.time));
-    for (const { file } of backups.slice(0, -keep)) await rm(file, { force: true });
+    const { revision = 0 } = (await this.#readIfOwn(newest.file)) ?? {};
+    for (const { file } of backups.slice(0, -keep)) {
+      // Members of `keelson etcd` that all lose their data start again under the same cluster ID.
+      // Backups of that empty store must not displace those of the lost one.
+      const old = await this.#readIfOwn(file);
+      if (old !== undefined && old.revision <= revision) await rm(file, { force: true });
+    }
   }
 
   async #ownFiles(): Promise<readonly OwnFile[]> {
@@ -106,11 +112,12 @@ export class BackupDirectory {
     return files.sort((a, b) => a.timeMs - b.timeMs);
   }
 
-  async #sizeIfOwn(path: string): Promise<number | undefined> {
+  async #readIfOwn(path: string): Promise<{ bytes: number; revision: number } | undefined> {
     try {
       const { header, bytes } = await openSnapshotFile(path);
-      const { clusterId } = new SnapshotCheck(header).header;
-      return clusterId === this.#options.clusterId ? bytes : undefined;
+      const { clusterId, applied } = new SnapshotCheck(header).header;
+      if (clusterId !== this.#options.clusterId) return undefined;
+      return { bytes, revision: applied.revision };
     } catch (error) {
       // Unreadable or not a snapshot, so nothing shows that it is ours.
       if (error instanceof CommandError) return undefined;

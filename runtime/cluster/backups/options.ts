@@ -4,7 +4,7 @@ import type { OptionsOf } from '../../../base/arguments/settings';
 import { CommandError } from '../../../base/failure';
 import type { BACKUP_SETTINGS } from '../../cluster-settings';
 
-/** The backup flags of `keelson up` and `keelson serve`. */
+/** The backup flags of `keelson up`, `serve` and `etcd`. */
 export type BackupOptions = OptionsOf<typeof BACKUP_SETTINGS>;
 
 /** Where backups go, how often, and how many are kept. */
@@ -20,7 +20,9 @@ const DEFAULT_KEEP = 24;
 
 /** Returns undefined if backups are off. Throws a `CommandError` for options that conflict. */
 export function backupScheduleOf(
-  options: BackupOptions & { readonly storage?: string },
+  options: { [K in keyof BackupOptions]: BackupOptions[K] | undefined } & {
+    readonly storage?: string;
+  },
 ): BackupSchedule | undefined {
   const { backupDir, backupInterval, backupKeep } = options;
   if (backupDir === undefined) {

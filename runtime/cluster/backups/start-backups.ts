@@ -1,10 +1,11 @@
 /**
- * Runs scheduled backups in a supervisor. It downloads snapshots like any client, so checksums,
- * a slow backup disk and failures stay out of the replicas' processes.
+ * Runs scheduled backups. A supervisor downloads snapshots like any client, so checksums, a slow
+ * backup disk and failures stay out of the replicas' processes. `keelson etcd` has no supervisor.
  */
 import { installNativeCrc32 } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
-import { downloadSnapshot } from '../../../store/backup/save';
+import { downloadSnapshot, saveReading } from '../../../store/backup/save';
+import type { Replica } from '../../../store/replica';
 import { instanceId } from '../../data-dir/copies';
 import { requireClusterFile, type DataPaths } from '../../data-dir/data-directory';
 import { openStoreAccess } from '../../client/store-access';
@@ -28,7 +29,6 @@ const STOP_WAIT_MS = 500;
 /** Starts the schedule for the cluster in a data directory that the caller has locked. */
 export function startBackups(options: StartBackupsOptions): RunningBackups {
   const { paths, clock, schedule, preferredEndpoint } = options;
-  installNativeCrc32();
   const cluster = requireClusterFile(paths);
   const { bundleOf, clusterId } = cluster;
   const files = new BackupDirectory({
@@ -43,8 +43,32 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
       return downloadSnapshot(path, { network, clock, endpoints, serializable: false, onProgress });
     },
   });
+  return runScheduler({ ...options, files });
+}
+
+/** Starts the schedule in a member's own process, where it needs no certificate or password. */
+export function startMemberBackups(
+  { replica, clusterId, name }: { replica: Replica; clusterId: string; name: string },
+  options: Omit<BackupSchedulerOptions, 'files'>,
+): RunningBackups {
+  const files = new BackupDirectory({
+    directory: options.schedule.directory,
+    // etcd allows a slash in a member's name.
+    owner: `${clusterId}-${encodeURIComponent(name)}`,
+    clusterId,
+    download: async (path, onProgress) => {
+      const reading = await replica.kv.openSnapshot({ serializable: false });
+      return saveReading(reading, path, { clock: options.clock, onProgress });
+    },
+  });
+  return runScheduler({ ...options, files });
+}
+
+function runScheduler(options: BackupSchedulerOptions): RunningBackups {
+  const { clock } = options;
+  installNativeCrc32();
   const stop = new AbortController();
-  const ended = new BackupScheduler({ ...options, files }).run(stop.signal);
+  const ended = new BackupScheduler(options).run(stop.signal);
   return {
     close: async () => {
       stop.abort();

@@ -1,15 +1,17 @@
 /** Starts a replica from etcd's settings. */
 import { CommandError } from '../../../base/failure';
 import { realCredentials } from '../../../base/node';
+import type { BackupSchedule } from '../../cluster/backups/options';
+import type { RunningBackups } from '../../cluster/backups/start-backups';
 import { updateMemberFile } from '../../data-dir/member-file';
 import type { RetentionOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
-import { startReplica, type ReplicaTuning } from '../../replica/start-replica';
+import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { establishIdentity, type Bootstrap } from './first-start';
-import { etcdPaths } from './identity';
+import { DEFAULT_NAME, etcdPaths } from './identity';
 import { writePeerAccess } from './peer-access';
 import { enterService } from './promotion';
 import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
@@ -24,13 +26,15 @@ export interface EtcdMemberOptions extends RetentionOptions {
   readonly joinUser?: string;
   /** The member serves no client until authentication is enabled, which it does itself. */
   readonly rootPassword?: string | undefined;
+  readonly backups?: BackupSchedule | undefined;
 }
 
 /** Resolves once it is listening. As in etcd, systemd is notified only when it has a quorum. */
 export async function startEtcdMember(
-  { bootstrap, rootPassword, ...options }: EtcdMemberOptions,
+  given: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
+  const { bootstrap, rootPassword, ...options } = given;
   await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
   rejectDismissed(memberDir);
@@ -78,9 +82,11 @@ export async function startEtcdMember(
     rootPassword === undefined
       ? undefined
       : () => enableAuthentication(replica, rootPassword, credentials, context.logger);
+  let backups: RunningBackups | undefined;
   // A rejection is a bug, and ends the process.
   void enterService(replica, context, stop.signal, setUp).then(async () => {
     if (stop.signal.aborted) return;
+    backups = maybeStartBackups({ replica, ...service }, clusterId, given, context);
     // It may have missed a change while it was down.
     await recordAccess();
     context.logger.info('serving clients', { urls: service.clientUrls?.join(',') });
@@ -88,9 +94,31 @@ export async function startEtcdMember(
   });
   return {
     ...service,
-    close: () => {
+    close: async () => {
       stop.abort();
+      await backups?.close();
       return service.close();
     },
   };
+}
+
+/** Call this once the member serves: an earlier backup could lack the root password. */
+function maybeStartBackups(
+  service: RunningReplica,
+  clusterId: string,
+  { backups: schedule, bootstrap: { name = DEFAULT_NAME } }: EtcdMemberOptions,
+  { clock, logger }: ServiceContext,
+): RunningBackups | undefined {
+  if (schedule === undefined) return undefined;
+  const { startMemberBackups } =
+    require('../../cluster/backups/start-backups') as typeof import('../../cluster/backups/start-backups');
+  return startMemberBackups(
+    { replica: service.replica, clusterId, name },
+    {
+      schedule,
+      clock,
+      log: (level, line) => logger[level](line),
+      onStatus: (status) => service.reportBackups?.(status),
+    },
+  );
 }

@@ -37,7 +37,11 @@ export async function planCluster(directory: string, count: number): Promise<rea
 }
 
 /** Closes the member at the test's teardown. */
-export async function startFromFlags(t: Test, flags: Flags): Promise<Member> {
+export async function startFromFlags(
+  t: Test,
+  flags: Flags,
+  env: NodeJS.ProcessEnv = {},
+): Promise<Member> {
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const lines: string[] = [];
   let onLine = (): void => undefined;
@@ -45,9 +49,9 @@ export async function startFromFlags(t: Test, flags: Flags): Promise<Member> {
     lines.push([message, ...Object.values(fields)].join(' '));
     onLine();
   };
-  const logger = { ...nullLogger, info: log, warn: log, with: () => logger };
+  const logger = { ...nullLogger, info: log, warn: log, error: log, with: () => logger };
   const context = { clock: new RealClock(), random: systemRandom().random, logger };
-  const member = await startEtcdMember(memberOptionsOf(readSettings(args, {})).options, context);
+  const member = await startEtcdMember(memberOptionsOf(readSettings(args, env)).options, context);
   t.teardown(() => member.close());
   const logged = (pattern: RegExp): Promise<void> =>
     new Promise((resolve, reject) => {
