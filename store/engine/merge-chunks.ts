@@ -3,12 +3,16 @@ import { keyAfter } from '../../base/encoding/bytes';
 import { countBelow } from '../key-range';
 import type { EngineEntry } from './engine';
 
+type Keyed = Pick<EngineEntry, 'key'>;
+
 /** Entries in key order. No chunk is empty. */
-export type Chunks = AsyncGenerator<readonly EngineEntry[]>;
+export type Chunks<Entry = EngineEntry> = AsyncGenerator<readonly Entry[]>;
 
 /** Holds about one chunk for each stream, and ends the streams when it ends. */
-export async function* mergeChunks(streams: readonly Chunks[]): Chunks {
-  const heads = streams.map((stream) => ({ stream, rest: [] as readonly EngineEntry[] }));
+export async function* mergeChunks<Entry extends Keyed>(
+  streams: readonly Chunks<Entry>[],
+): Chunks<Entry> {
+  const heads = streams.map((stream) => ({ stream, rest: [] as readonly Entry[] }));
   try {
     for (let live = heads; ;) {
       for (const head of live) {
@@ -17,9 +21,9 @@ export async function* mergeChunks(streams: readonly Chunks[]): Chunks {
       }
       live = live.filter(({ rest }) => rest.length > 0);
       // Each stream may still have entries above the end of its chunk.
-      const [last] = live.map(({ rest }) => rest.at(-1) as EngineEntry).sort(byKey);
+      const [last] = live.map(({ rest }) => rest.at(-1) as Entry).sort(byKey);
       if (last === undefined) return;
-      const parts: (readonly EngineEntry[])[] = [];
+      const parts: (readonly Entry[])[] = [];
       for (const head of live) {
         const count = countBelow(head.rest, keyAfter(last.key), ({ key }) => key);
         if (count === 0) continue;
@@ -34,6 +38,6 @@ export async function* mergeChunks(streams: readonly Chunks[]): Chunks {
   }
 }
 
-function byKey(a: EngineEntry, b: EngineEntry): number {
+function byKey(a: Keyed, b: Keyed): number {
   return Buffer.compare(a.key, b.key);
 }

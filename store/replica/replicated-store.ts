@@ -56,6 +56,7 @@ import type {
   TxnAttempt,
   WatchHandle,
 } from '../wire';
+import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
 import type { FormatGate } from './format-gate';
 import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
@@ -301,6 +302,10 @@ export class ReplicatedStore implements ServedStore {
 
   historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash> {
     return this.#checked(this.#options.state.current.events.historyHash(revision, signal));
+  }
+
+  sizes(request: SizesRequest): Promise<SizesPage> {
+    return this.#checked(this.#options.state.current.events.sizes(request));
   }
 
   async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {

@@ -7,6 +7,7 @@ export { RangeReader } from './read/range-reader';
 export type { ForeignChange } from './snapshot/foreign-replay';
 export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';
 export { SnapshotCheck } from './snapshot/snapshot-check';
+export { SnapshotStreamParser } from './snapshot/snapshot-format';
 export { StateExport } from './snapshot/state-export';
 export type { HashPoint, StateHashes } from './integrity/state-hashes';
 export type { ReclaimMode } from './reclaimer';

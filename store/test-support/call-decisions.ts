@@ -117,6 +117,7 @@ const NATIVE: {
     ['cluster', { range, read }],
     ['member', { range, read: local }],
   ],
+  sizes: [false, true].map((isHistory) => ['member', { range, isHistory, startRevision: 0 }]),
   optimisticPut: [['cluster', { key, value: key, expectedModRevision: revision, leaseId }]],
   optimisticDelete: [['cluster', { key, expectedModRevision: revision }]],
   txn: [['cluster', { txn: { compare: [], success: [deletion], failure: [] } }]],

@@ -191,6 +191,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('memberMove'), memberId: id, address: text }),
   fc.record({ kind: kind('openSnapshot'), serializable: flag }),
   fc.record({ kind: kind('readSnapshot') }),
+  fc.record({ kind: kind('sizes'), range, isHistory: flag, startRevision: number }),
 ) as fc.Arbitrary<ClientBody>;
 
 const failure = fc.record({
@@ -302,6 +303,14 @@ export const serverBody = fc.oneof(
     }),
   }),
   fc.record({ kind: kind('goodbye') }),
+  fc.record({
+    kind: kind('sizes'),
+    compactRevision: number,
+    versions: fc.array(
+      fc.record({ key: bytes, valueBytes: number, version: number, endRevision: number }),
+    ),
+    next: fc.option(fc.record({ start: bytes, startRevision: number }), { nil: undefined }),
+  }),
   fc.record({ kind: kind('snapshot'), revision, bytes }),
   fc.record({
     kind: kind('members'),

@@ -19,6 +19,7 @@ export { askEndpoint, askMembers, askTicket, type EndpointStatus } from './clien
 export { KvServer, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
 export type { KnownMembers } from './server/peer-access';
+export { Questions } from './client/questions';
 export { openRemoteSnapshot } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';
 export type { SnapshotReading, SnapshotRequest } from './server/served-snapshot';

@@ -18,6 +18,7 @@ import type {
   WatchFilter,
 } from '../kv';
 import type { MemberAddress, MemberList } from '../membership';
+import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
 
 /** Incremented on an incompatible change. Both ends must have the same version. */
@@ -102,6 +103,8 @@ export type ClientBody =
   /** Only to a replica whose hello has `hasTurns`. */
   | ({ readonly kind: 'takeTurn' } & TurnKeys)
   | { readonly kind: 'endTurn' }
+  /** Only to a replica whose hello has `hasSizes`. */
+  | ({ readonly kind: 'sizes' } & SizesRequest)
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
   | {
@@ -163,6 +166,7 @@ export type ServerBody =
       readonly hasSessions?: boolean;
       readonly takesLogin?: boolean;
       readonly hasTurns?: boolean;
+      readonly hasSizes?: boolean;
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }
@@ -209,6 +213,7 @@ export type ServerBody =
     }
   | { readonly kind: 'leaseList'; readonly list: LeaseList }
   | { readonly kind: 'status'; readonly status: MemberStatus }
+  | ({ readonly kind: 'sizes' } & SizesPage)
   | { readonly kind: 'pong' }
   | { readonly kind: 'watchStarted'; readonly startRevision: Revision }
   | {

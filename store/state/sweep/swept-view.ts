@@ -7,9 +7,9 @@ import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Hash128 } from '../../../base/encoding/hash128';
 import { mergeChunks } from '../../engine';
 import type { Chunks, EngineEntry, EngineIterator, KvEngine } from '../../engine';
-import { isInRange } from '../../key-range';
-import type { Revision } from '../../kv';
-import { decodeCurrent, decodeRevisionLog } from '../../mvcc';
+import { isInRange, overlapping } from '../../key-range';
+import type { KeyRange, Revision } from '../../kv';
+import { decodeCurrent, decodeRevisionLog, historyBounds, historyKey } from '../../mvcc';
 import { NAMESPACE, putLogCrc, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
 import { checkedBody, removeFromStateHash, revisionLogKey, revisionOfKey } from '../../mvcc';
 import type { RecordSink, Sweep, SweptKey } from '../../mvcc';
@@ -73,8 +73,7 @@ export class SweptView {
     const stored = this.#chunks(iterator, Math.max(pieceBytes, CHUNK.bytes));
     if (sweeps.staleCrcs === undefined) yield* stored;
     else if (namespace === NAMESPACE.current) {
-      const all = { start: EMPTY_BYTES, end: undefined };
-      yield* this.#chunks(iterateCurrent(engine, sweeps, all, { snapshot }));
+      yield* this.current({ start: EMPTY_BYTES, end: undefined });
     } else if (namespace === NAMESPACE.revisionLog) {
       const { main } = sweeps.staleCrcs;
       for await (const chunk of mergeChunks([stored, this.#sweptChanges(revision)])) {
@@ -90,6 +89,35 @@ export class SweptView {
     } else yield* stored;
   }
 
+  /** The current records of a range. */
+  current(range: KeyRange): Chunks {
+    const { sweeps, snapshot } = this.#view;
+    return this.#chunks(iterateCurrent(this.#engine, sweeps, range, { snapshot }));
+  }
+
+  /**
+   * The history records of a range, from its first key's version at `startRevision` unless that is
+   * 0. Their `supersededSub` is not reliable, since it counts from the start of a sweep.
+   */
+  async *history(range: KeyRange, startRevision: number): Chunks {
+    const { sweeps, snapshot } = this.#view;
+    const { start: first, end } = historyBounds(range);
+    const start = startRevision === 0 ? first : historyKey(range.start, startRevision, 2 ** 32 - 1);
+    const stored = this.#chunks(this.#engine.iterate({ start, end }, { snapshot }));
+    const pending = sweeps.sweeps.map((sweep) => {
+      const ranges = overlapping(sweep.ranges, range).map((part) => ({
+        ...part,
+        firstSub: 0,
+        count: 0,
+      }));
+      return this.#sweptVersions(sweep, ranges);
+    });
+    for await (const chunk of mergeChunks([stored, ...pending])) {
+      const rest = chunk.filter(({ key }) => Buffer.compare(key, start) >= 0);
+      if (rest.length > 0) yield rest;
+    }
+  }
+
   async *#sweptChanges(through: Revision, stateHash?: Hash128): Chunks {
     for (const sweep of this.#view.sweeps.asOf(through).sweeps) {
       const ranges = sweep.ranges.toSorted((a, b) => a.firstSub - b.firstSub);
@@ -100,10 +128,10 @@ export class SweptView {
     }
   }
 
-  #sweptVersions(sweep: Sweep): Chunks {
+  #sweptVersions(sweep: Sweep, ranges = sweep.ranges): Chunks {
     // The merge holds a chunk of every sweep.
     const bytes = Math.max(CHUNK.bytes / this.#view.sweeps.sweeps.length, CHUNK.bytesMin);
-    return this.#derived(sweep, sweep.ranges, bytes, (sink, swept) =>
+    return this.#derived(sweep, ranges, bytes, (sink, swept) =>
       putSweptVersion(this.#writer, sink, swept, this.#view.compactRevision),
     );
   }

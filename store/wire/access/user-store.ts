@@ -39,6 +39,7 @@ import type {
 } from '../../kv';
 import type { MemberList, Membership } from '../../membership';
 import { isReadOnly, type OnPart } from '../../mvcc';
+import type { SizesPage, SizesRequest } from '../../version-size';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { SnapshotReading, SnapshotRequest } from '../server/served-snapshot';
 import type {
@@ -110,6 +111,10 @@ export class UserStore {
 
   count(range: KeyRange, options?: ReadOptions): Promise<CountResult> {
     return this.#read(reading(range), () => this.#store.count(range, options));
+  }
+
+  sizes(request: SizesRequest): Promise<SizesPage> {
+    return this.#read(reading(request.range), () => this.#store.sizes(request));
   }
 
   currentRevision(): Promise<Revision> {

@@ -101,6 +101,10 @@ export class ClientConnection implements LinkHandler {
     return this.#hello?.hasSessions === true;
   }
 
+  get hasSizes(): boolean {
+    return this.#hello?.hasSizes === true;
+  }
+
   /** Undefined for an older release, like `leaderView`. */
   get electionTimeoutMs(): number | undefined {
     return this.#hello?.electionTimeoutMs;

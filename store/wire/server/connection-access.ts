@@ -21,7 +21,7 @@ import type { ServedStore } from './watch-source';
 /** What requests may call. */
 export type RequestStore = Pick<
   UserStore,
-  | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'openSnapshot')
+  | ('get' | 'list' | 'count' | 'sizes' | 'currentRevision' | 'status' | 'openSnapshot')
   | ('optimisticPut' | 'optimisticDelete' | 'txn' | 'compact' | 'openSession')
   | ('grantLease' | 'revokeLease' | 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList')
   | ('transferLeadership' | 'membership' | 'atLeader')

@@ -54,6 +54,8 @@ function bytesOf(body: ServerBody): number {
   if ('keyValue' in body) return pairBytes(body.keyValue);
   if ('keyValues' in body) return body.keyValues.reduce((sum, pair) => sum + pairBytes(pair), 0);
   if (body.kind === 'txn') return txnAnswerBytes(body.result, WIRE_LIMITS.heldBytesMax);
+  if (body.kind === 'sizes')
+    return body.versions.reduce((sum, { key }) => sum + key.length + 64, 0);
   if (body.kind !== 'leaseTimeToLive') return 0;
   return body.lease.keys.reduce((sum, key) => sum + key.length, 0);
 }

@@ -149,7 +149,7 @@ export class KvServer {
       clusterId,
       memberId,
       hasSessions: true,
-      ...(origin.mayBeClient && { hasTurns: true }),
+      ...(origin.mayBeClient && { hasTurns: true, hasSizes: true }),
       ...(this.#authentication && { takesLogin: true }),
       ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),
       ...this.#health(),

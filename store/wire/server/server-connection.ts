@@ -285,6 +285,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         return store
           .count(body.range, this.#readOptions(body.read))
           .then((result) => ({ kind: 'count', ...result }));
+      case 'sizes':
+        return store.sizes(body).then((page) => ({ kind: 'sizes', ...page }));
       case 'currentRevision':
         return store.currentRevision().then((revision) => ({ kind: 'revision', revision }));
       case 'status':
@@ -386,7 +388,7 @@ type ReadBody = Extract<
   {
     readonly kind:
       | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'transferLeadership')
-      | ('openSnapshot' | 'readSnapshot');
+      | ('openSnapshot' | 'readSnapshot' | 'sizes');
   }
 >;
 type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;

@@ -29,6 +29,7 @@ import type {
 import type { KeySelection } from '../../lease';
 import type { Membership } from '../../membership';
 import type { PickedPairs, WantedPairs } from '../../mvcc';
+import type { SizesPage, SizesRequest } from '../../version-size';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { MemberTurns } from './member-turns';
 import type { SnapshotSource } from './served-snapshot';
@@ -142,6 +143,8 @@ export interface ServedStore
   compactRevision(): Revision;
   /** The local history hash; 0 is the latest revision. Throws as a read at `revision` would. */
   historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash>;
+  /** Reads this member's own state, so it needs no quorum. */
+  sizes(request: SizesRequest): Promise<SizesPage>;
   /** Raises or clears an alarm by hand. A member raises its own again if the cause persists. */
   setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
   /** The members, and changes of them. */
