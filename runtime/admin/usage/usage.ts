@@ -1,0 +1,123 @@
+/** What fills a running store or a backup: the data of `keelson du`. */
+import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { RealClock } from '../../../base/node';
+import type { Clock } from '../../../base/ports/clock';
+import { hasAlarm } from '../../../store/alarm';
+import type { OnProgress } from '../../../store/backup/progress';
+import { mergeChunks, type Chunks } from '../../../store/engine';
+import { isStoreError, storeError } from '../../../store/errors';
+import type { KeyRange, MemberStatus } from '../../../store/kv';
+import { sizeOf, type SizesPage, type VersionSize } from '../../../store/version-size';
+import { askEndpoint, Questions } from '../../../store/wire';
+import type { StoreAccess } from '../../client/store-access';
+import type { BackupVersions } from '../backup-versions';
+import { rejectDenied } from '../status';
+import { tally, type UsageQuery, type UsageSummary } from './tally';
+
+/** The output of `keelson du --json`. */
+export interface UsageReport extends UsageSummary {
+  /** When the scan began. In a running store, each key counts as it is when the scan passes it. */
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** The member that was read; absent for a backup. `diskBytes` covers its whole state. */
+  readonly member?: {
+    readonly name: string;
+    readonly diskBytes: number;
+    readonly hasLeader: boolean;
+    readonly isFull: boolean;
+  };
+}
+
+interface ScanOptions extends UsageQuery {
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: OnProgress;
+}
+
+const STATUS_TIMEOUT_MS = 3_000;
+const PAGE_TIMEOUT_MS = 30_000;
+
+/** Scans the most current member that responds, and the next one if that fails. */
+export async function storeUsage(
+  { network, endpoints }: Pick<StoreAccess, 'network' | 'endpoints'>,
+  options: ScanOptions = {},
+  clock: Clock = new RealClock(),
+): Promise<UsageReport> {
+  const responses = await Promise.all(
+    endpoints.map((address) => askEndpoint({ network, clock }, address, STATUS_TIMEOUT_MS)),
+  );
+  const members = responses.filter((each) => each.reachable);
+  if (members.length === 0) rejectDenied(responses);
+  const problems = responses.flatMap((it) => (it.reachable ? [] : `${it.address}: ${it.reason}`));
+  members.sort((a, b) => b.status.appliedIndex - a.status.appliedIndex);
+  for (const { address, status } of members) {
+    const questions = new Questions({
+      network,
+      clock,
+      address,
+      silenceMs: PAGE_TIMEOUT_MS,
+      subject: 'reading',
+      objection: ({ hasSizes }) =>
+        hasSizes ? undefined : 'it runs keelson 0.6.0 or older, is rebuilding, or is a peer port',
+    });
+    try {
+      return await scanMember(questions, status, options);
+    } catch (error) {
+      if (!isStoreError(error) || error.code === 'STORE_AUTH_REFUSED') throw error;
+      problems.push(error.message);
+    } finally {
+      questions.close('done');
+    }
+  }
+  throw storeError('STORE_UNREACHABLE', `No member reported its usage (${problems.join('; ')})`);
+}
+
+/** Scans a backup. */
+export async function backupUsage(backup: BackupVersions, query: UsageQuery): Promise<UsageReport> {
+  const { revision, compactRevision } = backup;
+  async function* sizes(part: 'current' | 'history'): Chunks<VersionSize> {
+    for await (const chunk of backup.versions(part, rangeOf(query))) yield chunk.map(sizeOf);
+  }
+  const summary = await tally(mergeChunks([sizes('current'), sizes('history')]), query, revision);
+  return { revision, compactRevision, ...summary };
+}
+
+/**
+ * The current versions and the history have a cursor each. With one for both, every page would skip
+ * LevelDB's tombstones in the sparser of them again.
+ */
+async function scanMember(
+  questions: Questions,
+  { name, revision, databaseBytes, leaderId, alarms }: MemberStatus,
+  options: ScanOptions,
+): Promise<UsageReport> {
+  const { start, end } = rangeOf(options);
+  let [compactRevision, bytes] = [0, 0];
+  async function* sizes(isHistory: boolean): Chunks<VersionSize> {
+    for (let next: SizesPage['next'] = { start, startRevision: 0 }; next !== undefined;) {
+      options.signal?.throwIfAborted();
+      const page: SizesPage = await questions.ask(
+        {
+          kind: 'sizes',
+          isHistory,
+          range: { start: next.start, end },
+          startRevision: next.startRevision,
+        },
+        'sizes',
+      );
+      ({ next, compactRevision } = page);
+      for (const { key, valueBytes } of page.versions) bytes += key.length + valueBytes;
+      options.onProgress?.('scanning', bytes);
+      if (page.versions.length > 0) yield page.versions;
+    }
+  }
+  const isFull = hasAlarm(alarms, 'noSpace');
+  // Only under the alarm does a compaction also drop what the current revision has superseded.
+  const target = revision + Number(isFull);
+  const summary = await tally(mergeChunks([sizes(false), sizes(true)]), options, target);
+  const member = { name, diskBytes: databaseBytes, hasLeader: leaderId !== undefined, isFull };
+  return { revision, compactRevision, member, ...summary };
+}
+
+function rangeOf({ prefix = '' }: UsageQuery): KeyRange {
+  return { start: utf8(prefix), end: prefixRangeEnd(utf8(prefix)) };
+}
