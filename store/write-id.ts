@@ -1,4 +1,5 @@
 /** How a client identifies a write, so that it can send it again (Raft §6.3; S54). */
+import type { Traced } from './load/request-trace';
 
 /** A client's entry in the replicated session table. */
 export interface Session {
@@ -17,7 +18,7 @@ export interface WriteId extends Session {
 }
 
 /** One attempt to send a write. */
-export interface WriteAttempt {
+export interface WriteAttempt extends Traced {
   /** Absent for a client without a session, which must not repeat the write. */
   readonly writeId?: WriteId | undefined;
   /** An earlier attempt may have been applied, so only the log can reject this one. */

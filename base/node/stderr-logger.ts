@@ -34,6 +34,10 @@ export class StderrLogger implements Logger {
     this.#threshold = LOG_LEVELS.indexOf(options.level);
   }
 
+  get hasDebug(): boolean {
+    return this.#threshold <= 0;
+  }
+
   debug(message: string, fields?: LogFields): void {
     if (this.#threshold <= 0) this.#write('debug', message, fields);
   }

@@ -29,7 +29,6 @@ import type {
   Protocol,
 } from '../ports/network';
 import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
-import { plainIp } from './address';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
 import { onDialFailure } from './handshake-failure';
@@ -38,6 +37,7 @@ import { replaceServerTls, type ServerTls } from './https-server';
 import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
+import { clientAddress } from '../client-address';
 
 export interface WsNetworkOptions {
   readonly security:
@@ -281,7 +281,7 @@ export class WsNetwork implements Network {
   #accept(webSocket: WebSocket, request: IncomingMessage, accept: Acceptor): WsLink | undefined {
     const { socket } = request;
     const protocol = PROTOCOLS.get(webSocket.protocol);
-    const address = `${plainIp(socket.remoteAddress)}:${socket.remotePort ?? 0}`;
+    const address = clientAddress(socket);
     const link = this.#link(webSocket, address, protocol ?? 'kv');
     link.open(socket, undefined);
     const isPeer = this.#isPeer(link, protocol !== 'kv' || PEER_HEADER in request.headers);

@@ -5,6 +5,8 @@ export type LogFields = Readonly<Record<string, string | number | boolean | unde
 
 /** Writes lines with fields; implementations drop and count rather than wait. */
 export interface Logger {
+  /** Set if debug lines are written. A hot path checks it before it builds their fields. */
+  readonly hasDebug?: boolean | undefined;
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;

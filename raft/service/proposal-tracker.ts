@@ -60,6 +60,7 @@ interface Pending<Result> {
   /** Why its last attempt was rejected. */
   refusal: KeelsonError | undefined;
   ticket: Ticket<Pending<Result>> | undefined;
+  readonly trace: Demand['trace'];
 }
 
 interface Attempt<Result> {
@@ -142,12 +143,19 @@ export class ProposalTracker<Result> {
         term: NOT_OFFERED,
         refusal: undefined,
         ticket: undefined,
+        trace: demand?.trace,
       };
+      pending.trace?.enter('admission', nowMs);
       this.#pending.set(counter, pending);
       if (demand === undefined) this.#offer(pending);
       else pending.ticket = this.#admission.offer(pending, pending.data.length, demand, nowMs);
       this.#sweepLater();
     });
+  }
+
+  /** Tells the trace of request `counter` when the apply of its batch began. */
+  applying(counter: number, sinceMs: number): void {
+    this.#pending.get(counter)?.trace?.enter('apply', sinceMs);
   }
 
   /** An entry with request `counter` of this member was applied. */
@@ -236,6 +244,7 @@ export class ProposalTracker<Result> {
     this.#waiting.delete(pending);
     pending.lostAtMs = Infinity;
     const leadership = proposer.leadership();
+    pending.trace?.enter(leadership.leaderId === undefined ? 'election' : 'consensus');
     if (leadership.leaderId === undefined) {
       this.#wait(pending, this.#options.createError('noLeader', NO_LEADER));
       return;

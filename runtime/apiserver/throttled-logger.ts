@@ -74,6 +74,7 @@ export function throttleWarnings(
     return isNew;
   };
   const wrap = (logger: Logger): Logger => ({
+    hasDebug: logger.hasDebug,
     debug: (message, fields) => logger.debug(message, fields),
     info: (message, fields) => logger.info(message, fields),
     error: (message, fields) => {

@@ -99,6 +99,7 @@ export class EtcdFace implements WebHandler {
       snapshotFile: (download) => downloads.file(download),
       pages,
       meterCall: this.#meterCall,
+      load: replica.load,
       clock,
       random: random.fork('etcd'),
       credentials: realCredentials(options.login?.bcryptCost),

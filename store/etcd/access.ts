@@ -16,7 +16,7 @@ import { Tokens, type TokenProvider } from './tokens';
 const BEARER = 'Bearer ';
 
 /** The credentials of a call. */
-type Calling = Pick<Call<never>, 'metadata' | 'certificate'>;
+type Calling = Pick<Call<never>, 'metadata' | 'certificate' | 'trace'>;
 
 /** Identifies the caller of each call. */
 export class Access {
@@ -34,7 +34,7 @@ export class Access {
   }
 
   /** The store, restricted to the permissions of this call's user. */
-  storeOf({ metadata, certificate }: Calling): UserStore {
+  storeOf({ metadata, certificate, trace }: Calling): UserStore {
     const unnamed = this.#unnamed;
     const header = textOf(metadata['token']) ?? textOf(metadata['authorization']);
     if (header === undefined) {
@@ -45,7 +45,11 @@ export class Access {
     const token = header.startsWith(BEARER) ? header.slice(BEARER.length) : header;
     return new UserStore(this.#store, {
       unnamed,
-      identify: (auth) => this.tokens.identify(auth, token),
+      identify: (auth) => {
+        const caller = this.tokens.identify(auth, token);
+        if (trace !== undefined && typeof caller !== 'string') trace.client.user = caller.user;
+        return caller;
+      },
       verify: () => this.tokens.verify?.(token),
     });
   }

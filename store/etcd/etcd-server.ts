@@ -19,6 +19,7 @@ import { refusal, toGrpcError } from './refusals';
 import { withLeaderCheck } from './require-leader';
 import { ETCD_VERSION, messageBytesMaxOf, type ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
+import { withTraces } from './traced-calls';
 
 const STOP_GRACE_MS = 1_000;
 
@@ -40,7 +41,8 @@ export class EtcdServer {
       ...electionCalls(member, access),
       ...healthCalls(),
     ].map((each) => withLeaderCheck(member, each));
-    const { clock, meterCall } = member;
+    const { clock, load } = member;
+    const meterCall = load ? withTraces(load, member.meterCall) : member.meterCall;
     const messageBytesMax = messageBytesMaxOf(member);
     this.#gateway = new Gateway({
       clock,

@@ -26,6 +26,7 @@ import { ClientConnection } from '../wire/client/client-connection';
 import type { ClientBody, Login } from '../wire/messages';
 import * as proto from './proto';
 import type { ServedMember } from './served-member';
+import { LoadMonitor } from '../load/load-monitor';
 
 const { key, leaseId } = STORED;
 const credentials = realCredentials(4);
@@ -99,6 +100,7 @@ async function serve(
     credentials,
     members,
     logger: nullLogger,
+    load: new LoadMonitor(new RealClock(), nullLogger),
   });
   const listener = await network.listen('127.0.0.1:0', (link) => server.accept(link, origin));
   const etcd = await withEtcd(t, { store, ...tokens });

@@ -75,6 +75,7 @@ function afterElection(
   return {
     receive: (request) => receiver.receive(request),
     finished: () => {
+      call.trace?.enter('election');
       // A linearizable read returns as soon as a leader confirms it.
       store
         .currentRevision()

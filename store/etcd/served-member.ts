@@ -15,6 +15,7 @@ import type {
 import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
 import type { Of, ResponseHeader } from './proto';
+import type { TraceSink } from '../load/request-trace';
 
 /** The etcd version to report. Clients check it to decide which features they can use. */
 export const ETCD_VERSION = '3.6.0';
@@ -67,6 +68,7 @@ export interface ServedMember {
   /** The member's own pages on this port, besides etcd's. */
   readonly pages: WebPages;
   readonly meterCall?: MeterCall | undefined;
+  readonly load?: TraceSink | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly credentials: Credentials;

@@ -24,6 +24,8 @@ import { ReplicaState, type ServedState } from './replica-state';
 
 /** Is notified of each applied batch, in the turn in which reads begin to see it. */
 export interface ApplyListener {
+  /** Committed entries are about to be applied. */
+  onApplying?(): void;
   /** Events, in order; before anything else of a batch. */
   onOutcome(outcome: BatchResult): void;
   /** Each command with its result, in log order, regardless of which member proposed it. */
@@ -75,6 +77,7 @@ export class Applier implements AnyStateMachine {
   }
 
   apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
+    this.#listener?.onApplying?.();
     const outcome = (this.#replica ?? this.#state.current).apply(
       entries.map(decodeEntry),
       confState,

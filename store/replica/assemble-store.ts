@@ -202,13 +202,18 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   });
   const scheduler = new MaintenanceScheduler({ clock, random: random.fork('maintenance'), fail });
 
+  let applyingSinceMs = 0;
   applier.attach({
+    onApplying: () => {
+      applyingSinceMs = clock.monotonicMs();
+    },
     onOutcome: (outcome) => feed.publish(outcome),
     onCommand: (command, result) => {
       leases.applied(command, result);
       turns.applied(command, result);
       const { requestId } = command;
       if (requestId.memberId !== memberId || requestId.incarnation !== incarnation) return;
+      proposals.applying(requestId.counter, applyingSinceMs);
       proposals.applied(requestId.counter, result);
     },
     onFencedOut: ({ requestId }, term) => {

@@ -26,6 +26,7 @@ import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
+import { LoadMonitor } from '../load/load-monitor';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
 /** The default quota, which is etcd's. */
@@ -41,6 +42,7 @@ export interface Parts {
   readonly applier: Applier;
   readonly assembled: AssembledStore;
   readonly server: KvServer;
+  readonly load: LoadMonitor;
   readonly health: ProposerHealth;
   readonly link: LeaderLink;
   readonly memberPeers: MemberPeers;
@@ -231,7 +233,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   });
 
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
+  const load = new LoadMonitor(clock, logger, config.slowThresholds);
   const server = new KvServer({
+    load,
     store: assembled.store,
     clusterId: config.clusterId,
     memberId,
@@ -273,6 +277,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     assembled,
     figures,
     server,
+    load,
     health,
     link,
     memberPeers,

@@ -14,6 +14,7 @@ import type {
 } from '../../raft';
 import type { EngineSet } from '../engine';
 import type { RequestLimits } from '../limits';
+import type { SlowThresholds } from '../load/request-log';
 import type { MemoryBudget } from '../memory-budget';
 import type { BatchLimits } from '../state';
 import type { OriginOf } from '../wire';
@@ -68,6 +69,8 @@ export interface ReplicaConfig {
   readonly quotaBytes?: number;
   /** What this member accepts from its clients. Default: etcd's limits. */
   readonly limits?: Partial<RequestLimits> | undefined;
+  /** Default: it logs neither slow requests nor large deletes. */
+  readonly slowThresholds?: SlowThresholds;
   /** The sizes of its buffers. Default: those for a process without a memory limit. */
   readonly memory?: MemoryBudget;
   /** Interval between progress notifications to idle watches (S34). Default 10 min. */

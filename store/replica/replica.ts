@@ -49,6 +49,8 @@ export class Replica {
   readonly membership: Membership;
   /** Whether this member has a leader, as clients see it. */
   readonly health: LeaderHealth;
+  /** Where the etcd API reports its requests. */
+  readonly load: Parts['load'];
   /** The address really bound. */
   readonly address: string;
   readonly #parts: Parts;
@@ -123,6 +125,7 @@ export class Replica {
     this.kv = parts.assembled.store;
     this.membership = forwardedMembership(this.kv, parts.link);
     this.health = parts.health;
+    this.load = parts.load;
     this.address = listener.address;
     this.#ended = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);
     // `run` reports the failure.
@@ -244,13 +247,14 @@ export class Replica {
   }
 }
 
-function stopServing({ memberPeers, health, applier, assembled, link, server }: Parts): void {
+function stopServing({ memberPeers, health, applier, assembled, link, server, load }: Parts): void {
   memberPeers.stop();
   health.stop();
   applier.stop();
   assembled.stop();
   link.stop();
   server.close();
+  load.close();
 }
 
 function warnOfFirstFormat({ config, logger }: ReplicaOptions, state: ReplicaState): void {

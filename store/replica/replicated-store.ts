@@ -3,7 +3,6 @@
  * the outcome. The same code serves a replica's clients and in-process tests; the difference is
  * the `Proposer`.
  */
-import { assert } from '../../base/assert';
 import { abortable } from '../../base/async/abortable';
 import { NO_ID, randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
@@ -15,8 +14,6 @@ import {
   disagreement,
   optimisticDeleteTxn,
   optimisticPutTxn,
-  optimisticResult,
-  type CommandResult,
 } from '../command';
 import { isStoreError, type StoreError } from '../errors';
 import { openLocalWatch, type WatchFeed } from '../feed';
@@ -43,6 +40,7 @@ import type {
 } from '../kv';
 import { checkLeaseId, checkLeaseTtl, type KeySelection } from '../lease';
 import { STORE_LIMITS, type RequestLimits } from '../limits';
+import type { Traced } from '../load/request-trace';
 import type { Membership } from '../membership';
 import { checkKey, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
 import type {
@@ -68,6 +66,7 @@ import type { RestartCatchUp } from './recovery/restart-catch-up';
 import { following, type ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
 import { originalResult } from './proposals/original-result';
+import { counted, pick, toOptimisticResult } from './proposals/results';
 import { isAlwaysBounded, requireBoundedTxn } from './proposals/txn-size';
 
 /** Runs a lease call on the leader. */
@@ -129,8 +128,9 @@ export class ReplicatedStore implements ServedStore {
     });
   }
 
-  async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
+  async get(key: Uint8Array, options: ReadOptions & Traced = {}): Promise<GetResult> {
     refuse(checkKey(key));
+    if (options.trace !== undefined) options.trace.keysScanned += 1;
     return this.#read(options, ({ ranges }) => ranges.get(key, options.revision));
   }
 
@@ -178,15 +178,14 @@ export class ReplicatedStore implements ServedStore {
   async txn(txn: Txn, attempt: TxnAttempt = {}): Promise<TxnResult> {
     const { state, formatGate, limits } = this.#options;
     refuse(checkTxnLimits(txn, limits, formatGate, attempt));
-    const { serializable = false } = attempt;
-    if (isReadOnly(txn)) return this.#read({ serializable }, (served) => served.read(txn));
+    if (isReadOnly(txn)) return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
     if (!isAlwaysBounded(txn, state.current))
       await requireBoundedTxn(txn, following(state), formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
-    const result = await this.#writes.submit(body, attempt);
-    if (result.kind !== 'repeat') return pick(result, 'txn').result;
+    let result = await this.#writes.submit(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.
-    return pick(await originalResult(body, result.outcome, following(state)), 'txn').result;
+    if (result.kind === 'repeat') result = await originalResult(body, result.outcome, following(state));
+    return counted(txn, attempt, pick(result, 'txn').result);
   }
 
   async grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
@@ -223,10 +222,11 @@ export class ReplicatedStore implements ServedStore {
     const { leases } = this.#options;
     const notRevoked = leases.revoking(leaseId);
     try {
-      const { revision } = pick(
+      const { revision, deleted } = pick(
         await this.#writes.submit({ kind: 'leaseRevoke', leaseId }, attempt),
         'leaseRevoke',
       );
+      attempt.trace?.deleted(deleted, revision, `lease ${leaseId}`);
       // After a repeat, a lease under this id is one that was granted since.
       notRevoked();
       return { revision };
@@ -350,7 +350,7 @@ export class ReplicatedStore implements ServedStore {
    * that moment: a snapshot may have replaced the one of before the confirmation (R85).
    */
   async #read<T>(
-    { serializable, signal }: ReadOptions,
+    { serializable, signal, trace }: ReadOptions & Traced,
     read: (state: ServedState['current']) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
@@ -360,8 +360,10 @@ export class ReplicatedStore implements ServedStore {
       throw disagreement('read');
     for (;;) {
       if (signal?.aborted === true) throw signal.reason;
+      if (serializable !== true) trace?.enter('readIndex');
       const confirmation =
         serializable === true ? undefined : await abortable(reads.confirm(), signal);
+      trace?.enter('read');
       const answer = await abortable(this.#checked(read(state.current)), signal);
       if (confirmation?.stands() !== false) return answer;
     }
@@ -376,19 +378,7 @@ export class ReplicatedStore implements ServedStore {
   }
 }
 
-function toOptimisticResult(result: CommandResult): OptimisticResult {
-  return optimisticResult(pick(result, 'txn').result);
-}
-
 function refuse(error: StoreError | undefined): void {
   if (error !== undefined) throw error;
 }
 
-/** The result of the kind that its command gives. */
-function pick<Kind extends CommandResult['kind']>(
-  result: CommandResult,
-  kind: Kind,
-): Extract<CommandResult, { readonly kind: Kind }> {
-  assert(result.kind === kind, 'a command gives a result of its kind', { kind: result.kind });
-  return result as Extract<CommandResult, { readonly kind: Kind }>;
-}

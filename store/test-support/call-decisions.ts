@@ -131,6 +131,7 @@ const NATIVE: {
   leaseList: bothWays({}),
   watch: [['member', { range, startRevision: revision, filter, fragments: false }]],
   status: [['member', {}]],
+  load: [['member', {}]],
   memberList: [
     ['member', {}],
     ['cluster', { ticketFor: memberId }],

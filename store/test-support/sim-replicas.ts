@@ -34,6 +34,7 @@ export interface SimMember {
   faults?: FaultPoint;
   /** Sees its log lines of that level. */
   onInfo?: Logger['info'];
+  onWarn?: Logger['warn'];
 }
 
 /** A cluster whose members come and go. */
@@ -90,6 +91,9 @@ export class SimReplicas {
     member.lives += 1;
     const process = new FaultyProcess(simulator, member.name);
     member.process = process;
+    const rebuilds = observeRebuilds((damage) => {
+          if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
+        });
     const opening = Replica.open({
       config: {
         clusterId: '00000000000000c1',
@@ -112,9 +116,11 @@ export class SimReplicas {
       faults: (step) => member.faults?.(step),
       hasDirectClients: () => this.hasDirectClients,
       logger: {
-        ...observeRebuilds((damage) => {
-          if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
-        }),
+        ...rebuilds,
+        warn: (message, fields) => {
+ rebuilds.warn(message, fields);
+ member.onWarn?.(message, fields);
+},
         info: (message, fields) => member.onInfo?.(message, fields),
       },
     });

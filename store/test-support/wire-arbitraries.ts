@@ -191,6 +191,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('memberMove'), memberId: id, address: text }),
   fc.record({ kind: kind('openSnapshot'), serializable: flag }),
   fc.record({ kind: kind('readSnapshot') }),
+  fc.record({ kind: kind('load') }),
   fc.record({ kind: kind('sizes'), range, isHistory: flag, startRevision: number }),
 ) as fc.Arbitrary<ClientBody>;
 

@@ -17,6 +17,7 @@ import type {
   WatchEvent,
   WatchFilter,
 } from '../kv';
+import type { LoadReport } from '../load/load-monitor';
 import type { MemberAddress, MemberList } from '../membership';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
@@ -105,6 +106,8 @@ export type ClientBody =
   | { readonly kind: 'endTurn' }
   /** Only to a replica whose hello has `hasSizes`. */
   | ({ readonly kind: 'sizes' } & SizesRequest)
+  /** Only to a replica whose hello has `hasLoad`. */
+  | { readonly kind: 'load' }
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
   | {
@@ -167,6 +170,7 @@ export type ServerBody =
       readonly takesLogin?: boolean;
       readonly hasTurns?: boolean;
       readonly hasSizes?: boolean;
+      readonly hasLoad?: boolean;
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }
@@ -214,6 +218,7 @@ export type ServerBody =
   | { readonly kind: 'leaseList'; readonly list: LeaseList }
   | { readonly kind: 'status'; readonly status: MemberStatus }
   | ({ readonly kind: 'sizes' } & SizesPage)
+  | ({ readonly kind: 'load'; readonly members: readonly MemberAddress[] } & LoadReport)
   | { readonly kind: 'pong' }
   | { readonly kind: 'watchStarted'; readonly startRevision: Revision }
   | {

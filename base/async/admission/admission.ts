@@ -36,6 +36,9 @@ export interface Demand {
   readonly flow: unknown;
   /** Counts only if it is shorter than the member's own timeout. */
   readonly timeoutMs?: number | undefined;
+  /** Is told when the write reaches each stage. */
+  readonly trace?:
+    { enter(stage: 'admission' | 'election' | 'consensus' | 'apply', atMs?: number): void } | undefined;
 }
 
 /** One write's way through admission. */

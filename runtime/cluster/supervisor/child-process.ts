@@ -141,7 +141,7 @@ function rotateLog(path: string): void {
   }
 }
 
-/** The last log line after the offset `start`, to explain an exit, unless it is info or debug. */
+/** The last log line after the offset `start`, to explain an exit, unless it is routine. */
 function lastLine(path: string, start: number): string | undefined {
   let text: string;
   try {
@@ -152,7 +152,7 @@ function lastLine(path: string, start: number): string | undefined {
   }
   const lines = text.split('\n').map((line) => line.trim());
   const said = lines.findLast((line) => line !== '' && !/^Node\.js v|^\^$/.test(line));
-  if (said === undefined || /^\S+ (INFO|DEBUG) |"level":"(info|debug)"/.test(said))
+  if (said === undefined || /^\S+ (INFO|DEBUG) |"level":"(info|debug)"|slow request/.test(said))
     return undefined;
   return said.slice(0, LAST_WORDS_CHARS);
 }

@@ -57,6 +57,7 @@ export interface GatewayCallOptions {
 export class GatewayCall implements Call<object> {
   readonly metadata: Call<object>['metadata'];
   readonly meter: CallMeter | undefined;
+  readonly trace: CallMeter['trace'];
   readonly #exchange: WebExchange;
   readonly #method: Method<MethodKind, object, object>;
   readonly #options: GatewayCallOptions;
@@ -78,7 +79,8 @@ export class GatewayCall implements Call<object> {
     this.#method = method;
     this.#options = options;
     this.metadata = metadataOf(exchange);
-    this.meter = options.meterCall?.(method, this.metadata);
+    this.meter = options.meterCall?.(method, this.metadata, { address: exchange.address, user: '' });
+    this.trace = this.meter?.trace;
     exchange.onClose(() => this.#close());
   }
 
@@ -130,7 +132,7 @@ export class GatewayCall implements Call<object> {
       this.#begin().end(text);
     }
     this.#hasEnded = true;
-    this.meter?.ended(failure?.code ?? 'ok');
+    this.meter?.ended(failure?.code ?? 'ok', failure?.message);
   }
 
   #close(): void {

@@ -5,9 +5,10 @@
 import type { CertifiedNames } from '../../../base/tls';
 import type { Given, Method, MethodKind } from '../proto';
 import { GrpcError, type GrpcErrorCode } from './status';
+import type { Client, Traced } from '../../load/request-trace';
 
 /** A call as an implementation sees it. */
-export interface Call<Response> {
+export interface Call<Response> extends Traced {
   /** Headers that the caller sent. */
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** The names in the client's certificate. As in etcd, the gateway ignores certificates. */
@@ -50,15 +51,15 @@ export interface Implementation {
 export type MeteredMethod = Pick<Implementation['method'], 'path' | 'kind'>;
 
 /** Counts the messages of one call, and how it ends. */
-export interface CallMeter {
+export interface CallMeter extends Traced {
   received(bytes: number): void;
   sent(bytes: number): void;
   /** Called once. A call that its caller abandons ends as `cancelled`. */
-  ended(outcome: GrpcErrorCode | 'ok'): void;
+  ended(outcome: GrpcErrorCode | 'ok', message?: string): void;
 }
 
 /** Called when a call starts. */
-export type MeterCall = (method: MeteredMethod, metadata: Call<never>['metadata']) => CallMeter;
+export type MeterCall = (method: MeteredMethod, metadata: Call<never>['metadata'], client: Client) => CallMeter;
 
 /** Implements a method with one request and one response. `answer` may throw or reject. */
 export function onUnary<Request extends object, Response extends object>(
@@ -67,6 +68,7 @@ export function onUnary<Request extends object, Response extends object>(
 ): Implementation {
   const work: Work<Request, Response> = (request, call) =>
     answer(request, call).then((response) => {
+      call.trace?.enter('respond');
       call.send(response);
       call.end();
     });
@@ -80,6 +82,7 @@ export function onServerStream<Request extends object, Response extends object>(
 ): Implementation {
   const work: Work<Request, Response> = async (request, call, receiver) => {
     for await (const message of answers(request, call)) {
+      call.trace?.enter('respond');
       call.send(message);
       if (!(await receiver.room())) break;
     }

@@ -17,6 +17,7 @@ export interface ServerCallOptions {
   readonly toGrpcError: (error: unknown) => GrpcError;
   readonly certificate: CertifiedNames;
   readonly connection: symbol;
+  readonly address: string;
   readonly gate: ReadGate;
   readonly isOverload: (error: unknown) => boolean;
 }
@@ -31,6 +32,7 @@ const BURST_BYTES = 8 * 1024 * 1024;
 export class ServerCall implements Call<object> {
   readonly metadata: Http2Headers;
   readonly meter: CallMeter | undefined;
+  readonly trace: CallMeter['trace'];
   readonly #stream: Http2Stream;
   /** Undefined if there is no such method. */
   readonly #method: Implementation['method'] | undefined;
@@ -48,7 +50,9 @@ export class ServerCall implements Call<object> {
     options: ServerCallOptions,
   ) {
     this.metadata = headers;
-    this.meter = method && options.meterCall?.(method, headers);
+    const client = { address: options.address, user: options.certificate.commonName ?? '' };
+    this.meter = method && options.meterCall?.(method, headers, client);
+    this.trace = this.meter?.trace;
     this.#stream = stream;
     this.#method = method;
     this.#options = options;
@@ -116,7 +120,7 @@ export class ServerCall implements Call<object> {
 
   #end(last: readonly Uint8Array[], failure: GrpcError | undefined): void {
     this.#hasEnded = true;
-    this.meter?.ended(failure?.code ?? 'ok');
+    this.meter?.ended(failure?.code ?? 'ok', failure?.message);
     const trailers = trailersOf(failure);
     this.#stream.end(last, this.#stream.hasResponded ? trailers : { ...HEADERS, ...trailers });
   }

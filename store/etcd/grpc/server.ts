@@ -3,6 +3,7 @@
  * applies in both directions, and the memory that a connection can hold is bounded.
  */
 import type { Socket } from 'node:net';
+import { clientAddress } from '../../../base/client-address';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { certifiedNamesOf } from '../../../base/tls';
 import {
@@ -47,7 +48,7 @@ const DISCARDING_READER: StreamReader = {
 /** Serves calls on the sockets that it is given. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #callOptions: Omit<ServerCallOptions, 'certificate' | 'connection' | 'gate'>;
+  readonly #callOptions: Omit<ServerCallOptions, 'certificate' | 'connection' | 'address' | 'gate'>;
   readonly #pacer: ReadPacer;
   readonly #implementations: ReadonlyMap<string, Implementation>;
   /** Each connection, with the callback for its close. */
@@ -75,6 +76,7 @@ export class GrpcServer {
       ...this.#callOptions,
       certificate: certifiedNamesOf(socket),
       connection: Symbol(),
+      address: clientAddress(socket),
       gate,
     };
     const connection = new Http2Connection(withMaskedAuthority(socket, gate), {
@@ -108,7 +110,7 @@ export class GrpcServer {
 
   #serve(stream: Http2Stream, headers: Http2Headers, callOptions: ServerCallOptions): StreamReader {
     if (headers['content-type']?.startsWith('application/grpc') !== true) {
-      const exchange = exchangeOfHttp2(stream, headers);
+      const exchange = exchangeOfHttp2(stream, headers, callOptions.address);
       this.#options.onRequest(exchange);
       return exchange.body;
     }

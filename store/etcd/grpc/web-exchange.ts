@@ -2,10 +2,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
 import { StreamDuplex, type Http2Headers, type Http2Stream } from '../../../base/http';
+import { clientAddress } from '../../../base/client-address';
 import type { Call } from './implementation';
 
 /** One HTTP request, independent of the protocol version. */
 export interface WebExchange {
+  /** The client's. */
+  readonly address: string;
   readonly method: string;
   /** Path and query. */
   readonly url: string;
@@ -20,6 +23,7 @@ export interface WebExchange {
 /** Wraps an HTTP/1.1 request and response. */
 export function exchangeOfHttp1(request: IncomingMessage, response: ServerResponse): WebExchange {
   return {
+    address: clientAddress(request.socket),
     method: request.method ?? '',
     url: request.url ?? '',
     headers: request.headers,
@@ -33,9 +37,11 @@ export function exchangeOfHttp1(request: IncomingMessage, response: ServerRespon
 export function exchangeOfHttp2(
   stream: Http2Stream,
   headers: Http2Headers,
+  address: string,
 ): WebExchange & { readonly body: StreamDuplex } {
   const body = new StreamDuplex(stream);
   return {
+    address,
     method: headers[':method'] ?? '',
     url: headers[':path'] ?? '',
     headers,

@@ -21,7 +21,7 @@ type LeaderAnswer = Given<Of<typeof Election.leader.response>>;
 export function lockCalls(member: ServedMember, access: Access): readonly Implementation[] {
   return [
     onUnary(Lock.lock, async ({ name, leaseId }, call) => {
-      const parts = partsOf(member, access, call);
+      const parts = partsOf(member, access, call, name);
       const { key } = await takeTurn(parts, { name, leaseId, signal: call.signal });
       return { header: headerOf(member), key };
     }),
@@ -29,7 +29,8 @@ export function lockCalls(member: ServedMember, access: Access): readonly Implem
       requireKey(key);
       const deletion = { kind: 'deleteRange', range: { key }, withPrevious: false } as const;
       const txn = { compare: [], success: [deletion], failure: [] };
-      const { revision } = await access.storeOf(call).txn(txn);
+      if (call.trace !== undefined) call.trace.range = { key };
+      const { revision } = await access.storeOf(call).txn(txn, { trace: call.trace });
       return { header: headerOf(member, revision) };
     }),
   ];
@@ -40,7 +41,7 @@ export function electionCalls(member: ServedMember, access: Access): readonly Im
   return [
     onUnary(Election.campaign, async ({ name, leaseId, value }, call) => {
       const wanted = { name, leaseId, value, signal: call.signal };
-      const place = await takeTurn(partsOf(member, access, call), wanted);
+      const place = await takeTurn(partsOf(member, access, call, name), wanted);
       const { key, createRevision: revision } = place;
       return { header: headerOf(member), leader: { name, key, revision, leaseId: place.leaseId } };
     }),
@@ -64,7 +65,8 @@ export function electionCalls(member: ServedMember, access: Access): readonly Im
   ];
 }
 
-function partsOf({ clock }: ServedMember, access: Access, call: Call<never>): TurnParts {
+function partsOf({ clock }: ServedMember, access: Access, call: Call<never>, key: Uint8Array): TurnParts {
+  if (call.trace !== undefined) [call.trace.range, call.trace.isOpenEnded] = [{ key }, true];
   return { store: access.storeOf(call), clock };
 }
 

@@ -6,7 +6,7 @@ import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
 import { HotRanges } from './hot-ranges';
-import { isSerializable, toDeletion, toPut, toRangeOperation, toTxn } from './kv-requests';
+import { isSerializable, toDeletion, toKeyRange, toPut, toRangeOperation, toTxn } from './kv-requests';
 import {
   inParts,
   KV,
@@ -24,6 +24,7 @@ import {
   type RangeSource,
 } from './range-reading';
 import { headerOf, type ServedMember } from '../served-member';
+import { firstRange } from '../../load/request-trace';
 
 type Answer<Kind extends OperationResult['kind']> = Extract<
   OperationResult,
@@ -41,10 +42,15 @@ export function kvCalls(
   access: Access,
   memory: HeldMemory,
 ): readonly Implementation[] {
-  // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
-  const catchUp = (): Promise<unknown> => member.store.get(ANY_KEY);
   const hotRanges = new HotRanges(member.store, member.clock);
-  const sourceOf = (call: Call<never>): RangeSource => {
+  const sourceOf = (call: Call<never>, { key, rangeEnd }: Of<typeof RangeRequest>): RangeSource => {
+    const { trace } = call;
+    if (trace !== undefined) trace.range = toKeyRange(key, rangeEnd);
+    const catchUp = (): Promise<unknown> => {
+      trace?.enter('readIndex');
+      // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
+      return member.store.get(ANY_KEY);
+    };
     return { store: access.storeOf(call), catchUp, memory, call };
   };
   const run = <T>(
@@ -53,8 +59,9 @@ export function kvCalls(
     respond: (result: TxnResult) => T,
     { serializable = false } = {},
   ): Promise<T> => {
-    const { connection, timeoutMs } = call;
-    const applied = access.storeOf(call).txn(txn, { serializable, connection, timeoutMs });
+    const { connection, timeoutMs, trace } = call;
+    if (trace !== undefined) trace.range = firstRange(txn);
+    const applied = access.storeOf(call).txn(txn, { serializable, connection, timeoutMs, trace });
     return applied.then((result) => {
       checkTxnAnswer(result, memory);
       return respond(result);
@@ -63,13 +70,13 @@ export function kvCalls(
   return [
     onUnary(KV.range, (request, call) =>
       hotRanges
-        .read(sourceOf(call), toRangeOperation(request), request.serializable)
+        .read(sourceOf(call, request), toRangeOperation(request), request.serializable)
         .then(({ revision, keyValues: kvs, more, count, encoded }) => {
           const response = { header: headerOf(member, revision), kvs, more, count };
           return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
         }),
     ),
-    onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call), request)),
+    onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call, request), request)),
     onUnary(KV.put, (request, call) =>
       run(call, txnOf(toPut(request)), ({ revision, results }) => {
         const { previous } = results[0] as Answer<'put'>;
@@ -91,7 +98,7 @@ export function kvCalls(
     }),
     onUnary(KV.compact, async (request, call) => {
       const wanted = Math.max(0, request.revision) as Revision;
-      const { revision } = await access.storeOf(call).compact(wanted);
+      const { revision } = await access.storeOf(call).compact(wanted, { trace: call.trace });
       return { header: headerOf(member, revision) };
     }),
   ];

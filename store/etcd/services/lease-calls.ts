@@ -24,13 +24,14 @@ export function leaseCalls(member: ServedMember, access: Access): readonly Imple
       if (ttl > STORE_LIMITS.leaseTtlSecondsMax) throw refusal('leaseTtlTooLarge');
       // The store raises a short TTL to its minimum. etcd does so for zero and negative ones too.
       const granted = await access.storeOf(call).grantLease(Math.max(1, ttl), {
+        trace: call.trace,
         ...(chosen !== NO_ID && { leaseId: chosen }),
       });
       const { revision, leaseId, ttlSeconds } = granted;
       return { header: headerOf(member, revision), leaseId, ttl: ttlSeconds };
     }),
     onUnary(Lease.revoke, async ({ leaseId }, call) => {
-      const { revision } = await access.storeOf(call).revokeLease(leaseId);
+      const { revision } = await access.storeOf(call).revokeLease(leaseId, { trace: call.trace });
       return { header: headerOf(member, revision) };
     }),
     onDuplex(Lease.keepAlive, (call) => new KeepAlives(member, call, access.storeOf(call))),
@@ -93,9 +94,15 @@ class KeepAlives implements Receiver<KeepAliveRequest> {
   }
 
   async #answer(leaseId: string, before: Promise<void>): Promise<void> {
+    const trace = this.#call.trace?.next();
     const renewal = this.#store.keepAliveLease(leaseId);
     // A failure surfaces below, after the earlier responses are sent.
-    await renewal.catch(() => before);
+    await renewal.catch(() => {
+      // The stream's own trace gets the error, and counts the rejection.
+      trace?.end('failed');
+      return before;
+    });
+    trace?.end('ok');
     const { revision, ttlSeconds } = await renewal;
     let cancel: Cancel | undefined;
     const isLate = new Promise<void>((end) => (cancel = this.#member.clock.after(ORDER_MS, end)));

@@ -48,7 +48,7 @@ export interface RangeSource {
   readonly catchUp: () => Promise<unknown>;
   readonly memory: HeldMemory;
   /** The gRPC call, whose signal cancels queued and long reads. */
-  readonly call: Pick<Call<never>, 'signal'>;
+  readonly call: Pick<Call<never>, 'signal' | 'trace'>;
 }
 
 /** Reads the whole result of a range operation. */
@@ -60,7 +60,8 @@ export function readRange(
   const { range, revision, countOnly, keysOnly, selection } = operation;
   const isGet = 'key' in range && !countOnly && !keysOnly && selection === undefined;
   if (!isGet) return readList(source, operation, serializable);
-  return source.store.get(range.key, { revision, serializable }).then((found) => {
+  const { trace } = source.call;
+  return source.store.get(range.key, { revision, serializable, trace }).then((found) => {
     if (source.memory.isFull) throw refusal('tooManyRequests');
     const keyValues = found.keyValue === undefined ? [] : [found.keyValue];
     return { revision: found.revision, keyValues, more: false, count: keyValues.length };
@@ -74,7 +75,8 @@ async function readList(
 ): Promise<RangeAnswer> {
   const { range, revision, countOnly, selection: { sortBy = 'key', order } = {} } = operation;
   if (countOnly) {
-    const counted = await source.store.count(asRange(range), { revision, serializable });
+    const { trace } = source.call;
+    const counted = await source.store.count(asRange(range), { revision, serializable, trace });
     return { ...counted, keyValues: [], more: false };
   }
   await prepare(source, operation, serializable);
@@ -206,6 +208,7 @@ function list(
   { range, revision, limit, keysOnly, selection }: RangeOperation,
   options?: (freeSlot: () => void) => ListOptions,
 ): Promise<ListResult & PickedPairs> {
+  call.trace?.enter('admission');
   return memory.inTurn(call, (freeSlot) =>
     store.list(asRange(range), {
       revision,
@@ -213,6 +216,7 @@ function list(
       keysOnly,
       serializable: true,
       withCount: true,
+      trace: call.trace,
       ...(selection && { selection }),
       ...options?.(freeSlot),
     }),

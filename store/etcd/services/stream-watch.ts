@@ -50,6 +50,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   /** The compact revision when the watch was created. */
   readonly #compactRevision: Revision;
   #handle: WatchHandle | undefined;
+  #trace: Call<never>['trace'];
   #isBlocked = false;
   #isRefused = false;
 
@@ -60,7 +61,9 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 
   /** Opens the watch. The store may offer batches before this returns. */
   open(range: KeyRange): void {
-    const { member, request, startRevision } = this.#options;
+    const { member, call, request, startRevision } = this.#options;
+    this.#trace = call.trace?.next(range);
+    this.#trace?.openWatch();
     this.#handle = member.store.openWatch(range, startRevision, this, {
       noPuts: request.filters.includes(WATCH_FILTERS.NOPUT),
       noDeletes: request.filters.includes(WATCH_FILTERS.NODELETE),
@@ -108,6 +111,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   }
 
   close(): void {
+    this.#trace?.closeWatch();
     this.#handle?.close();
   }
 
@@ -122,6 +126,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   #cancel(why: Pick<Given<WatchResponse>, 'compactRevision' | 'cancelReason'>): void {
     const { member, call, watchId, onEnd } = this.#options;
     call.send({ header: headerOf(member), watchId, canceled: true, ...why });
+    this.#trace?.closeWatch();
     onEnd(this);
   }
 
@@ -140,6 +145,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 
   #send(revision: Revision, events: readonly WatchEvent[]): void {
     const { member, call, watchId, request } = this.#options;
+    this.#trace?.streamed(events.reduce((sum, event) => sum + eventBytes(event), 0));
     const parts = request.fragment
       ? inParts(events, eventBytes, messageBytesMaxOf(member))
       : [events];

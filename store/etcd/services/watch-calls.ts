@@ -83,11 +83,12 @@ class WatchStream implements Receiver<WatchRequest> {
       () => {
         if (!this.#isOver) this.#create(request, range);
       },
-      (error: unknown) => this.#refuse(shownByGo(toGrpcError(error))),
+      (error: unknown) => this.#refuse(range, shownByGo(toGrpcError(error))),
     );
   }
 
-  #refuse(cancelReason: string): void {
+  #refuse(range: KeyRange, cancelReason: string): void {
+    this.#call.trace?.next(range).end(cancelReason);
     this.#call.send({
       header: headerOf(this.#member),
       watchId: NO_WATCH,
@@ -100,7 +101,7 @@ class WatchStream implements Receiver<WatchRequest> {
   #create(request: Of<typeof WatchCreateRequest>, range: KeyRange): void {
     const cancelReason = this.#problemOf(request, range);
     if (cancelReason !== undefined) {
-      this.#refuse(cancelReason);
+      this.#refuse(range, cancelReason);
       return;
     }
     const watchId = request.watchId === NO_ID ? this.#freeId() : request.watchId;

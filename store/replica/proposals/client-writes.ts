@@ -42,7 +42,7 @@ export class ClientWrites {
   /** Resolves with the command's result. One that has a write id is applied at most once (S54). */
   submit(body: CommandBody, attempt: WriteAttempt = {}): Promise<CommandResult> {
     const { state, proposals, caller, checked } = this.#options;
-    const { writeId, isRepeat, timeoutMs } = attempt;
+    const { writeId, isRepeat, timeoutMs, trace } = attempt;
     if (body.kind === 'txn' && body.isLarge !== true && isLargeTxn(body.txn))
       return this.#submitLarge(body, attempt);
     // An old member would exit on a write id, so none gets into the log before the first session.
@@ -54,7 +54,7 @@ export class ClientWrites {
       (body.kind === 'auth' ? checkAuthBytes(body.change) : undefined);
     if (refusal !== undefined) return Promise.reject(refusal);
     // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.
-    const demand = { flow: attempt.connection ?? writeId?.sessionId ?? body.kind, timeoutMs };
+    const demand = { flow: attempt.connection ?? writeId?.sessionId ?? body.kind, timeoutMs, trace };
     if (writeId === undefined) return proposals.submit(body, caller && { caller }, demand);
     return proposals
       .submit(body, { writeId, ...(caller && { caller }) }, demand)

@@ -27,8 +27,9 @@ import { fetchCurrent, readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
 import { canReverse, walkRange, type Walk } from './range-walk';
 import type { ReadView, ReadViews } from './read-view';
+import type { Traced } from '../../load/request-trace';
 
-export interface RangeRead extends WantedPairs {
+export interface RangeRead extends WantedPairs, Traced {
   /**
    * 0 for the latest. Fails with `STORE_COMPACTED` below the compact revision, and with
    * `STORE_FUTURE_REVISION` above the current one.
@@ -115,6 +116,7 @@ export class RangeReader {
           return picker.take(keyValue);
         },
       );
+      if (read.trace !== undefined) read.trace.keysScanned += count;
       if (plan !== undefined && !isWhole) count = await this.#counter.count(walk, plan);
       const counted = plan === undefined ? undefined : count;
       return { revision: view.revision, ...picker.finish(), count: counted };

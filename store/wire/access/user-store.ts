@@ -52,6 +52,7 @@ import type {
 import type { Identity } from './identity';
 import { lastingReader } from './lasting-reader';
 import { UserLeases } from './user-leases';
+import type { Traced } from '../../load/request-trace';
 
 /** Whether a user's permissions suffice for an operation. */
 type Need = (rights: Rights) => boolean;
@@ -85,7 +86,7 @@ export class UserStore {
     };
   }
 
-  get(key: Uint8Array, options?: ReadOptions): Promise<GetResult> {
+  get(key: Uint8Array, options?: ReadOptions & Traced): Promise<GetResult> {
     return this.#read(reading({ key }), () => this.#store.get(key, options));
   }
 
@@ -109,7 +110,7 @@ export class UserStore {
     return parts.isWithheld ? this.list(range, options) : all;
   }
 
-  count(range: KeyRange, options?: ReadOptions): Promise<CountResult> {
+  count(range: KeyRange, options?: ReadOptions & Traced): Promise<CountResult> {
     return this.#read(reading(range), () => this.#store.count(range, options));
   }
 

@@ -101,6 +101,10 @@ export class ClientConnection implements LinkHandler {
     return this.#hello?.hasSessions === true;
   }
 
+  get hasLoad(): boolean {
+    return this.#hello?.hasLoad === true;
+  }
+
   get hasSizes(): boolean {
     return this.#hello?.hasSizes === true;
   }

@@ -40,6 +40,8 @@ export interface Authentication {
 
 /** The identity of one connection. */
 export class ConnectionAccess {
+  /** Called with the user of a login, whenever its password is found right. */
+  onUser: ((user: string) => void) | undefined;
   readonly #store: ServedStore;
   readonly #peer: PeerAccess;
   readonly #authentication: Authentication | undefined;
@@ -62,7 +64,11 @@ export class ConnectionAccess {
         unnamed: authentication.unnamed,
         identify: (auth): Identified =>
           this.#login?.identify(auth) ?? byCertificate(this.#holder, auth),
-        verify: async () => this.#login?.verify(() => store.auth()),
+        verify: async () => {
+          await this.#login?.verify(() => store.auth());
+          const caller = this.#login?.identify(store.auth());
+          if (typeof caller === 'object') this.onUser?.(caller.user);
+        },
       });
   }
 
@@ -96,6 +102,11 @@ export class ConnectionAccess {
         return store.openSnapshot(lacksUsers ? { ...request, serializable: false } : request);
       },
     };
+  }
+
+  /** Needs no quorum, unless this member has yet to learn of the users. */
+  async requireRootLocally(): Promise<void> {
+    await (this.#lacksUsers() ? this.user?.confirmRoot() : this.user?.requireRootLocally());
   }
 
   /** What admits the new member `memberId` to Raft. Only root gets it. */

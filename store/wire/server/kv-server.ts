@@ -3,9 +3,11 @@ import type { Credentials } from '../../../base/ports/credentials';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
 import { ANONYMOUS } from '../../auth';
+import type { LoadMonitor } from '../../load/load-monitor';
 import { Passwords } from '../access/passwords';
 import { PROTOCOL_VERSION, type LeaderView, type ServerBody } from '../messages';
 import { ConnectionAccess, type Authentication } from './connection-access';
+import { ConnectionLoad } from './connection-load';
 import { ANY_ORIGIN, type LinkOrigin } from './link-origin';
 import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
@@ -38,6 +40,8 @@ export interface KvServerOptions {
   readonly credentials?: Credentials | undefined;
   readonly members?: Authentication['members'];
   readonly logger: Logger;
+  /** Absent for a store that no other process can reach. */
+  readonly load?: LoadMonitor;
 }
 
 /** The server side of the native protocol. */
@@ -81,11 +85,13 @@ export class KvServer {
   /** Takes over an accepted link; undefined while the server stops. */
   accept(link: Link, origin: LinkOrigin = ANY_ORIGIN): LinkHandler | undefined {
     if (this.#isStopping) return undefined;
-    const { store, logger } = this.#options;
+    const { store, logger, load } = this.#options;
+    const access = new ConnectionAccess(store, origin, this.#authentication);
     const connection = new ServerConnection(link, {
       store,
       origin,
-      access: new ConnectionAccess(store, origin, this.#authentication),
+      access,
+      load: load && new ConnectionLoad(load, link, access),
       hello: () => this.#hello(origin),
       isStopping: () => this.#isStopping,
       onGone: (gone) => {
@@ -150,6 +156,7 @@ export class KvServer {
       memberId,
       hasSessions: true,
       ...(origin.mayBeClient && { hasTurns: true, hasSizes: true }),
+      ...(this.#options.load && { hasLoad: true }),
       ...(this.#authentication && { takesLogin: true }),
       ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),
       ...this.#health(),

@@ -5,20 +5,22 @@
  */
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import { storeError, type StoreError } from '../../errors';
-import type { ReadOptions, Revision } from '../../kv';
+import type { Revision } from '../../kv';
+import type { RequestTrace } from '../../load/request-trace';
 import type { MemberList } from '../../membership';
-import type { OnPart } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
 import { readClientFrame } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
-import type { ClientBody, ClientMessage, ServerBody, WireRead } from '../messages';
+import type { ClientBody, ClientMessage, ServerBody } from '../messages';
 import { isCertainlyTooLarge, writeServerMessage } from '../codec/server-codec';
 import type { ConnectionAccess, RequestStore } from './connection-access';
+import type { ConnectionLoad } from './connection-load';
 import { HeldResponses } from './held-responses';
 import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
 import { callMembership, type MemberBody } from './member-calls';
+import { callRead } from './read-calls';
 import { ServedSnapshot } from './served-snapshot';
 import { ServedTurns } from './served-turns';
 import { ServerWatch, type WatchOutlet } from './server-watch';
@@ -28,12 +30,15 @@ import type { ServedStore, WatchHandle, WatchSink } from './watch-source';
 import { callWrite, type WriteBody } from './write-calls';
 import { expectStoreError, toWireFailure } from '../wire-failure';
 
+const NO_LOAD = 'This store does not report its load';
+
 /** What a connection needs of its server. */
 export interface ServerContext {
   /** For watches, which a guard authorizes. Requests get their store from `access`. */
   readonly store: Pick<ServedStore, 'localRevision' | 'currentRevision' | 'openWatch' | 'turns'>;
   readonly access: ConnectionAccess;
   readonly origin: LinkOrigin;
+  readonly load?: ConnectionLoad | undefined;
   /** The first message of each connection. */
   hello(): ServerBody;
   isStopping(): boolean;
@@ -92,7 +97,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       this.#link.close(1002, 'malformed frame');
       return;
     }
+    this.#context.load?.inFrame(true);
     for (const message of messages) this.#receive(message);
+    this.#context.load?.inFrame(false);
     this.#steer();
   }
 
@@ -134,7 +141,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     return this.#link.bufferedBytes + this.#cork.writer.length > WIRE_LIMITS.linkBufferedBytesMax;
   }
 
-  write(id: number, body: ServerBody): void {
+  write(id: number, body: ServerBody, trace?: RequestTrace): void {
     if (this.#isClosed) return;
     this.#outbox.flush();
     const { writer } = this.#cork;
@@ -147,7 +154,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       const message = `Response too large: it exceeds ${answerBytesMax} bytes`;
       const failure = toWireFailure(storeError('STORE_ANSWER_TOO_LARGE', message));
       writeServerMessage(writer, id, { kind: 'failure', failure });
-    }
+      trace?.end(failure.code);
+    } else if (trace !== undefined) trace.bytesOut += writer.length - before;
     this.#cork.touch();
   }
 
@@ -214,26 +222,29 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   #request(id: number, body: RequestBody, attempt: WriteAttempt): void {
-    const { access } = this.#context;
+    const { access, load } = this.#context;
+    const trace = load?.begin(body);
     const refusal = this.#context.isStopping()
       ? storeError('STORE_STOPPED', 'Request rejected: the member is shutting down')
       : access.postponement(body);
     if (refusal !== undefined) {
-      this.#answer(id, body.kind, refusal);
+      this.#answer(id, body.kind, refusal, trace);
       return;
     }
     this.#requests += 1;
     // A bug is rethrown as an unhandled rejection, which must end the process (R95).
-    void this.#call(id, body, access.unmasked(attempt)).then(
-      (answer) => this.#settle(id, body.kind, access.response(answer)),
-      (error: unknown) => this.#settle(id, body.kind, access.failure(expectStoreError(error))),
+    void this.#call(id, body, access.unmasked(attempt), trace).then(
+      (answer) => this.#settle(id, body.kind, access.response(answer), trace),
+      (error: unknown) => this.#settle(id, body.kind, access.failure(expectStoreError(error)), trace),
     );
   }
 
-  #settle(id: number, kind: string, answer: ServerBody | StoreError): void {
+  #settle(id: number, kind: string, answer: ServerBody | StoreError, trace?: RequestTrace): void {
+    // Reading the clock is a noticeable part of a get.
+    if (kind !== 'get' || this.#isPaused) trace?.enter('respond');
     this.#inTurn(answer, () => {
       this.#requests -= 1;
-      this.#answer(id, kind, answer);
+      this.#answer(id, kind, answer, trace);
       this.#steer();
       if (this.#requests === 0) this.#context.onIdle();
     });
@@ -247,44 +258,30 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.onClose();
   }
 
-  #answer(id: number, kind: string, answer: ServerBody | StoreError): void {
+  #answer(id: number, kind: string, answer: ServerBody | StoreError, trace?: RequestTrace): void {
     const isFailure = answer instanceof Error;
     this.#context.onAnswer(kind, isFailure ? answer.code : 'ok');
-    this.write(id, isFailure ? { kind: 'failure', failure: toWireFailure(answer) } : answer);
+    this.write(id, isFailure ? { kind: 'failure', failure: toWireFailure(answer) } : answer, trace);
+    trace?.end(isFailure ? answer.code : 'ok');
   }
 
-  #call(id: number, body: RequestBody, attempt: WriteAttempt): Promise<ServerBody> {
-    const store = this.#context.access.storeFor(body);
+  #call(id: number, body: RequestBody, attempt: WriteAttempt, trace?: RequestTrace): Promise<ServerBody> {
+    const { store: member, access, load, origin } = this.#context;
+    const store = access.storeFor(body);
     switch (body.kind) {
       case 'get':
-        return store.get(body.key, this.#readOptions(body.read)).then(({ revision, keyValue }) => {
-          const isContended = this.#context.store.turns.isContended(body.key);
-          return { kind: 'get', revision, keyValue, isContended };
-        });
-      case 'list': {
-        const { limit, keysOnly, withCount, selection } = body;
-        const onPart: OnPart = (part) => {
+      case 'count':
+        return callRead(store, member, body, trace);
+      case 'list':
+        return callRead(store, member, body, trace, (part) => {
           const response = { kind: 'listPart', ...part } as const;
           this.#inTurn(response, () => {
-            this.write(id, response);
+            this.write(id, response, trace);
             this.#cork.flush();
           });
-        };
-        const streaming = body.acceptsParts === true && { onPart };
-        const options = {
-          ...this.#readOptions(body.read),
-          limit,
-          keysOnly,
-          withCount,
-          ...(selection && { selection }),
-          ...streaming,
-        };
-        return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
-      }
-      case 'count':
-        return store
-          .count(body.range, this.#readOptions(body.read))
-          .then((result) => ({ kind: 'count', ...result }));
+        });
+      case 'load':
+        return load?.report(origin) ?? Promise.reject(storeError('STORE_INVALID', NO_LOAD));
       case 'sizes':
         return store.sizes(body).then((page) => ({ kind: 'sizes', ...page }));
       case 'currentRevision':
@@ -296,7 +293,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
           .transferLeadership(body.targetId)
           .then((result) => ({ kind: 'transfer', result }));
       case 'openSnapshot':
-        return this.#snapshot.open(this.#context.access.snapshotsFor(body), body);
+        return this.#snapshot.open(access.snapshotsFor(body), body);
       case 'readSnapshot':
         return this.#snapshot.read();
       case 'memberList':
@@ -311,7 +308,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'leaseList':
         return callLease(store, body);
       default:
-        return callWrite(store, body, attempt);
+        return callWrite(store, body, attempt, trace);
     }
   }
 
@@ -327,26 +324,24 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     return { kind: 'members', list, ...(ticket !== undefined && { ticket }) };
   }
 
-  #readOptions(read: WireRead): ReadOptions {
-    const { revision, seenRevision } = read;
-    // A replica that lags behind what the client has seen would let time run backwards (S50); a
-    // confirmed read waits until it has caught up.
-    const isBehind = seenRevision > this.#context.store.localRevision();
-    return { revision, serializable: read.serializable && !isBehind };
-  }
-
-  #openWatch(id: number, { range, startRevision, filter, fragments }: WatchBody): void {
+  #openWatch(id: number, body: WatchBody): void {
+    const { range, startRevision, filter, fragments } = body;
+    const trace = this.#context.load?.begin(body);
     if (this.#watches.size >= WIRE_LIMITS.watchesPerConnectionMax) {
       const message = `Too many watches: the connection already has ${this.#watches.size}`;
       const failure = toWireFailure(storeError('STORE_OVERLOADED', message));
+      trace?.end(failure.code);
       this.write(id, { kind: 'watchEnded', failure });
       return;
     }
     const { store, access } = this.#context;
     const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
-    const watch = new ServerWatch(id, this, { fragments });
+    const watch = new ServerWatch(id, this, { fragments, trace });
+    // A watch whose id is used again could never be closed.
+    this.#watches.get(id)?.close();
     this.#watches.set(id, watch);
     const open = (sink: WatchSink): WatchHandle => {
+      trace?.openWatch();
       // Written first: the store may offer while the watch is being opened.
       this.write(id, { kind: 'watchStarted', startRevision: start });
       return store.openWatch(range, start, sink, filter);
@@ -388,7 +383,7 @@ type ReadBody = Extract<
   {
     readonly kind:
       | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'transferLeadership')
-      | ('openSnapshot' | 'readSnapshot' | 'sizes');
+      | ('openSnapshot' | 'readSnapshot' | 'sizes' | 'load');
   }
 >;
 type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;

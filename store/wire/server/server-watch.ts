@@ -10,6 +10,7 @@ import type { ServerBody } from '../messages';
 import type { WatchEvents } from './watch-outbox';
 import type { WatchHandle, WatchSink } from './watch-source';
 import { toWireFailure } from '../wire-failure';
+import type { Traced } from '../../load/request-trace';
 
 /** What a watch needs of its connection. */
 export interface WatchOutlet {
@@ -29,6 +30,7 @@ export class ServerWatch implements WatchSink {
   readonly #id: number;
   readonly #outlet: WatchOutlet;
   readonly #fragments: boolean;
+  readonly #trace: Traced['trace'];
   #handle: WatchHandle | undefined;
   /** May be below 0 by one batch. */
   #windowBytes: number = WIRE_LIMITS.watchWindowBytes;
@@ -40,7 +42,8 @@ export class ServerWatch implements WatchSink {
   #isInRevision = false;
   readonly #asked: { readonly requestId: number; readonly revision: Revision }[] = [];
 
-  constructor(id: number, outlet: WatchOutlet, options: { readonly fragments: boolean }) {
+  constructor(id: number, outlet: WatchOutlet, options: Traced & { readonly fragments: boolean }) {
+    this.#trace = options.trace;
     this.#id = id;
     this.#outlet = outlet;
     this.#fragments = options.fragments;
@@ -63,6 +66,7 @@ export class ServerWatch implements WatchSink {
   }
 
   end(error: StoreError): void {
+    this.#trace?.closeWatch(error.code);
     this.#outlet.forget(this.#id);
     this.#outlet.write(this.#id, { kind: 'watchEnded', failure: toWireFailure(error) });
   }
@@ -88,6 +92,7 @@ export class ServerWatch implements WatchSink {
   }
 
   close(): void {
+    this.#trace?.closeWatch();
     this.#handle?.close();
   }
 
@@ -99,6 +104,7 @@ export class ServerWatch implements WatchSink {
   #writeEvents(revision: Revision, events: readonly WatchEvent[], more: boolean): void {
     this.#isInRevision = more;
     const bytes = eventsBytes(events);
+    this.#trace?.streamed(bytes);
     if (bytes <= WIRE_LIMITS.eventsPartBytes) {
       this.#windowBytes -= bytes;
       this.#outlet.writeEvents(this.#id, { revision, events, more });

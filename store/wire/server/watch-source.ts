@@ -8,6 +8,8 @@ import type { Alarm } from '../../alarm';
 import type { AuthChange, AuthTable, Caller, KeySet } from '../../auth';
 import type { StoreError } from '../../errors';
 import type {
+  CountResult,
+  GetResult,
   HistoryHash,
   KeyRange,
   LeaseClocks,
@@ -18,6 +20,7 @@ import type {
   ListResult,
   OptimisticPutOptions,
   OptimisticResult,
+  ReadOptions,
   Revision,
   TransferResult,
   Txn,
@@ -33,6 +36,7 @@ import type { SizesPage, SizesRequest } from '../../version-size';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { MemberTurns } from './member-turns';
 import type { SnapshotSource } from './served-snapshot';
+import type { Traced } from '../../load/request-trace';
 
 /** Where the batches of a watch go. Called synchronously; must not throw and not call back. */
 export interface WatchSink {
@@ -110,6 +114,8 @@ export interface ServedStore
   extends Omit<TxnKv, keyof LeaseClocks>, ServedLeases, WatchSource, SnapshotSource {
   /** Resolves with undefined while some member is not known to support sessions (S57). */
   openSession(): Promise<Session | undefined>;
+  get(key: Uint8Array, options?: ReadOptions & Traced): Promise<GetResult>;
+  count(range: KeyRange, options?: ReadOptions & Traced): Promise<CountResult>;
   optimisticPut(
     key: Uint8Array,
     value: Uint8Array,
@@ -131,7 +137,7 @@ export interface ServedStore
    */
   list(
     range: KeyRange,
-    options?: ListOptions & Pick<WantedPairs, 'onPart' | 'bytesMax'>,
+    options?: ListOptions & Traced & Pick<WantedPairs, 'onPart' | 'bytesMax'>,
   ): Promise<ListResult & PickedPairs>;
   /** This member's own lease calls. They fail with `RAFT_NOT_LEADER` unless it leads. */
   readonly atLeader: ServedLeases;

@@ -18,13 +18,14 @@ export type WriteBody = Extract<
 export function callWrite(
   store: RequestStore,
   body: WriteBody,
-  attempt: WriteAttempt,
+  { writeId, isRepeat, timeoutMs }: WriteAttempt,
+  trace: WriteAttempt['trace'],
 ): Promise<ServerBody> {
-  const { writeId, isRepeat, timeoutMs } = attempt;
+  const attempt = { writeId, isRepeat, timeoutMs, trace };
   switch (body.kind) {
     case 'optimisticPut': {
       const { key, value, expectedModRevision, leaseId, quotaExemption } = body;
-      const options = { leaseId, quotaExemption, writeId, isRepeat, timeoutMs };
+      const options = { leaseId, quotaExemption, writeId, isRepeat, timeoutMs, trace };
       return store.optimisticPut(key, value, expectedModRevision, options).then(optimisticResponse);
     }
     case 'optimisticDelete':
@@ -39,7 +40,7 @@ export function callWrite(
         .then(({ revision }) => ({ kind: 'revision', revision }));
     case 'grantLease':
       return store
-        .grantLease(body.ttlSeconds, { leaseId: body.leaseId, writeId, isRepeat, timeoutMs })
+        .grantLease(body.ttlSeconds, { leaseId: body.leaseId, writeId, isRepeat, timeoutMs, trace })
         .then((grant) => ({ kind: 'lease', ...grant }));
     case 'revokeLease':
       return store

@@ -1,0 +1,81 @@
+/** Asks every member for its load. Each responds by itself, so no quorum is needed. */
+import { CommandError } from '../../base/failure';
+import { RealClock } from '../../base/node';
+import type { Clock } from '../../base/ports/clock';
+import { isStoreError } from '../../store/errors';
+import { mergeLoad, type ClusterLoad, type MemberLoad } from '../../store/load/cluster-load';
+import type { LoadReport } from '../../store/load/load-monitor';
+import { clientAddressOf, type MemberAddress } from '../../store/membership';
+import { askMembers, Questions } from '../../store/wire';
+import type { StoreAccess } from '../client/store-access';
+
+const TIMEOUT_MS = 3_000;
+const TOO_OLD = 'its release of keelson does not report load';
+
+interface Response {
+  /** Empty if nothing has responded. */
+  readonly memberId: string;
+  readonly members: readonly MemberAddress[];
+  readonly load: MemberLoad<LoadReport>;
+}
+
+/** The members at the last sample, which keep a live table going when its only endpoint fails. */
+const lastMembers = new WeakMap<StoreAccess, readonly MemberAddress[]>();
+
+/** One sample, at once. Throws a `CommandError` if the caller lacks the root role. */
+export async function clusterLoad(
+  access: StoreAccess,
+  clock: Clock = new RealClock(),
+): Promise<ClusterLoad> {
+  const first = await Promise.all(access.endpoints.map((address) => ask(access, clock, address)));
+  const listed = new Map(first.flatMap((each) => each.members).map((it) => [it.memberId, it]));
+  if (listed.size > 0) lastMembers.set(access, [...listed.values()]);
+  const members = lastMembers.get(access) ?? access.members;
+  const loads = await Promise.all(
+    members.map(async ({ memberId, name, address }): Promise<Response['load']> => {
+      const missing = (reason: string) => ({ name, address, state: 'unreachable', reason }) as const;
+      const known =
+        first.find((each) => each.memberId === memberId) ??
+        first.find((each) => each.load.address === address);
+      if (known === undefined && address === '') return missing('it has announced no client URL');
+      const found = known ?? (await ask(access, clock, address));
+      const isOther = found.memberId !== '' && found.memberId !== memberId;
+      return isOther ? missing('its address leads to another member') : { ...found.load, name };
+    }),
+  );
+  for (const { memberId, load } of first) {
+    if (!members.some((it) => it.memberId === memberId || it.address === load.address))
+      loads.push(load);
+  }
+  for (const load of loads) {
+    if (load.state === 'denied' && !loads.some(({ state }) => state === 'ok'))
+      throw new CommandError(`${load.reason}. Showing the load requires --user with the root role.`);
+  }
+  return mergeLoad(loads.sort((a, b) => a.name.localeCompare(b.name)));
+}
+
+async function ask({ network }: StoreAccess, clock: Clock, address: string): Promise<Response> {
+  const hello = { memberId: '', hasLoad: true };
+  const questions = new Questions({
+    network,
+    clock,
+    address,
+    silenceMs: TIMEOUT_MS,
+    subject: 'Reading the load',
+    objection: ({ memberId, hasLoad }) =>
+      Object.assign(hello, { memberId, hasLoad }).hasLoad ? undefined : TOO_OLD,
+  });
+  try {
+    const { members, ...report } = await questions.ask({ kind: 'load' }, 'load');
+    return { ...hello, members, load: { ...report, name: '', address, state: 'ok' } };
+  } catch (error) {
+    if (!isStoreError(error)) throw error;
+    const list = hello.hasLoad ? undefined : await askMembers({ network, clock }, address, TIMEOUT_MS);
+    const members = list?.members.map((each) => ({ ...each, address: clientAddressOf(each) })) ?? [];
+    const failed = error.code === 'STORE_AUTH_REFUSED' ? 'denied' : 'unreachable';
+    const reason = error.message.replace(/^Reading the load .*? failed: /, '');
+    return { ...hello, members, load: { name: '', address, state: hello.hasLoad ? failed : 'old', reason } };
+  } finally {
+    questions.close('done');
+  }
+}

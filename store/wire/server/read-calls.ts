@@ -1,0 +1,36 @@
+/** The requests that read keys, as calls of the store. */
+import type { Traced } from '../../load/request-trace';
+import type { OnPart } from '../../mvcc';
+import type { ClientBody, ServerBody } from '../messages';
+import type { RequestStore } from './connection-access';
+import type { ServedStore } from './watch-source';
+
+/** Serves a read. A long list goes to `onPart` first, if the client accepts that. */
+export function callRead(
+  store: RequestStore,
+  member: Pick<ServedStore, 'localRevision' | 'turns'>,
+  body: Extract<ClientBody, { readonly kind: 'get' | 'list' | 'count' }>,
+  trace: Traced['trace'],
+  onPart?: OnPart,
+): Promise<ServerBody> {
+  const { revision, serializable, seenRevision } = body.read;
+  // A replica that lags behind what the client has seen would let time run backwards (S50); a
+  // confirmed read waits until it has caught up.
+  const isBehind = seenRevision > member.localRevision();
+  const read = { revision, serializable: serializable && !isBehind, trace };
+  switch (body.kind) {
+    case 'get':
+      return store.get(body.key, read).then(({ revision, keyValue }) => {
+        const isContended = member.turns.isContended(body.key);
+        return { kind: 'get', revision, keyValue, isContended };
+      });
+    case 'list': {
+      const { limit, keysOnly, withCount, selection } = body;
+      const streaming = body.acceptsParts === true && onPart && { onPart };
+      const options = { ...read, limit, keysOnly, withCount, ...(selection && { selection }), ...streaming };
+      return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
+    }
+    case 'count':
+      return store.count(body.range, read).then((result) => ({ kind: 'count', ...result }));
+  }
+}
