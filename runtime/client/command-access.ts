@@ -1,8 +1,10 @@
-/** The way to the store for the commands that also take the directory of `openStore`. */
+/** The way to the store for the commands that also take the directory of one member. */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { dataPaths, holdsOneMember } from '../data-dir/data-directory';
 import type { StoreOptions } from '../options';
 import type * as Library from './library-access';
+import type * as Member from './member-access';
 import { openStoreAccess, type StoreAccess } from './store-access';
 
 /** Runs `use` with a way to the store that the flags name. */
@@ -13,6 +15,11 @@ export async function withStoreAccess<T>(
 ): Promise<T> {
   const paths = dataPaths(options.dataDir);
   const isCluster = options.endpoints !== undefined || existsSync(paths.cluster);
+  const member = dataPaths(join(paths.root, 'keelson'));
+  if (options.endpoints === undefined && !holdsOneMember(paths) && holdsOneMember(member)) {
+    const { openMemberAccess } = require('./member-access') as typeof Member;
+    return use(await openMemberAccess(member.root, options));
+  }
   if (isCluster || !holdsOneMember(paths)) return use(openStoreAccess(options));
   const { withLibraryStore } = require('./library-access') as typeof Library;
   const { root } = paths;

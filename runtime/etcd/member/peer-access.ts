@@ -12,7 +12,7 @@ import { createKvClient, withLogin, type EndpointStatus } from '../../../store/w
 import { mostRecent } from '../../admin/current-members';
 import { writePrivateFile } from '../../data-dir/data-directory';
 import { loadOnce } from '../../pki/certificate-reloader';
-import type { PeerPorts } from '../../replica/ports';
+import type { ClientPorts, PeerPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
 
@@ -21,6 +21,8 @@ const PATH_KEYS = ['cert', 'key', 'ca', 'crl'];
 
 interface PeerAccess {
   readonly peer: PeerPorts;
+  /** For the commands that use the store. Releases up to 0.6.0 do not write it. */
+  readonly client?: ClientPorts;
   readonly memberId: string;
   /** As of the member's last start. */
   readonly members: readonly MemberAddress[];
@@ -77,7 +79,8 @@ export async function askPeers(
   return { responses: found.map((it) => it.response), members: found.map((it) => it.member) };
 }
 
-function readPeerAccess(directory: string): PeerAccess {
+/** Throws a `CommandError` if the file is missing or unreadable. */
+export function readPeerAccess(directory: string): PeerAccess {
   const path = join(directory, FILE);
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as PeerAccess;

@@ -70,6 +70,7 @@ export async function startEtcdMember(
     const list = await replica.membership.memberList();
     const access = {
       peer,
+      client: { ...options.ports.client, advertiseUrls: service.clientUrls },
       memberId: list.memberId,
       members: list.members.length > 0 ? list.members : members,
     };
