@@ -12,6 +12,7 @@ import { registerClock } from './commands/clock/command';
 import { registerClusterTest } from './commands/cluster-test/command';
 import { registerDemo } from './commands/demo/command';
 import { registerDown } from './commands/down/command';
+import { registerDu } from './commands/du/command';
 import { registerEnvtest } from './commands/envtest/command';
 import { registerEtcd } from './commands/etcd/command';
 import { registerExplore } from './commands/explore/command';
@@ -71,6 +72,7 @@ const COMMAND_GROUPS = {
     registerApiServer,
   ],
   'Maintain a cluster': [
+    registerDu,
     registerSnapshot,
     registerMember,
     registerTransfer,
@@ -117,6 +119,7 @@ function registerVersion(program: Command): void {
 async function checkStoreIsRunning(command: Command): Promise<void> {
   const isClient = command.options.some(({ long, hidden }) => long === '--endpoints' && !hidden);
   if (!isClient || ['apiserver', 'status'].includes(command.name())) return;
+  if (command.name() === 'du' && command.getOptionValue('backup') !== undefined) return;
   const { rejectStoppedCluster } =
     require('../runtime/data-dir/stopped') as typeof import('../runtime/data-dir/stopped');
   await rejectStoppedCluster(command.opts<StoreOptions>(), new RealClock());

@@ -1,5 +1,6 @@
 /** Streams the key versions of a backup, in keelson's format or etcd's, in bounded memory. */
 import { rmSync } from 'node:fs';
+import { installNativeCrc32 } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { checkSnapshotFile, openSnapshotFile, readState } from '../../store/backup/snapshot-file';
 import { isInRange } from '../../store/key-range';
@@ -31,6 +32,7 @@ export async function withBackupVersions<T>(
   }: { readonly skipHashCheck?: boolean | undefined; readonly onProgress?: OnProgress | undefined },
   use: (backup: BackupVersions) => Promise<T>,
 ): Promise<T> {
+  installNativeCrc32();
   const scratch = makeScratch();
   const remove = (): void => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
   process.once('exit', remove);

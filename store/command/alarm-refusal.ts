@@ -24,7 +24,8 @@ export function quotaExceeded(alarms: Alarms, obstacle?: string): StoreError {
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
   const message =
     `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete data, and writes ` +
-    'resume within seconds, or raise --quota-bytes. Disarm an alarm that was raised by hand';
+    'resume within seconds, or raise --quota-bytes. keelson du shows what fills the store. ' +
+    'Disarm an alarm that was raised by hand';
   if (obstacle === undefined) return storeError('STORE_NO_SPACE', message);
   const why = `This step of a deletion needs storage format 3, but ${obstacle}`;
   return storeError('STORE_NO_SPACE', `${message}. ${why}`, { details: { obstacle } });

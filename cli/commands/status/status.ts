@@ -157,7 +157,7 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
       );
     }
     const name = statuses.find((status) => status.memberId === memberId)?.name ?? memberId;
-    return `ALARM: NOSPACE: ${name} exceeded its quota; delete data, or raise --quota-bytes`;
+    return `ALARM: NOSPACE: ${name} exceeded its quota; delete data (see keelson du), or raise --quota-bytes`;
   };
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
 }

@@ -34,9 +34,16 @@ export class AlarmKeeper {
     if (this.#isProposing || hasAlarm(alarms(), alarm.kind, alarm.memberId) === isRaised) return;
     this.#isProposing = true;
     const { kind, memberId } = alarm;
+    const hint = isRaised &&
+      kind === 'noSpace' && { hint: 'keelson du shows what fills the store' };
     submit({ kind: 'alarm', alarm, isRaised })
       .then(
-        () => logger.warn(isRaised ? 'raised an alarm' : 'cleared an alarm', { kind, memberId }),
+        () =>
+          logger.warn(isRaised ? 'raised an alarm' : 'cleared an alarm', {
+            kind,
+            memberId,
+            ...hint,
+          }),
         (error: unknown) => {
           if (!isStoreError(error)) fail(error);
         },

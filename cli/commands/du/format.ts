@@ -1,0 +1,50 @@
+/** The text of `keelson du`. */
+import { escapeControls } from '../../../base/encoding/escape-controls';
+import { renderTable } from '../../../base/table';
+import type { UsageRow } from '../../../runtime/admin/usage/tally';
+import type { UsageReport } from '../../../runtime/admin/usage/usage';
+
+/** Keys come last in their rows, so that a long one does not widen a table. */
+export function formatUsage(report: UsageReport): string {
+  const { others, total } = report;
+  const rest = others.prefixes > 0 ? [{ ...others, key: `(${others.prefixes} more)` }] : [];
+  const sums: UsageRow[] = [...report.prefixes, ...rest, { ...total, key: '(total)' }];
+  const named = ({ key, resource }: UsageRow): string => (resource ? `${key}  (${resource})` : key);
+  const tables = [
+    [
+      ['KEYS', 'LIVE', 'HISTORY', 'PREFIX'],
+      ...sums.map((it) => [it.keys, size(it.liveBytes), size(it.historyBytes), named(it)]),
+    ],
+    [['LIVE', 'LARGEST KEYS'], ...report.largestKeys.map((it) => [size(it.liveBytes), it.key])],
+    [
+      ['WRITES', 'OLD VERSIONS', 'HISTORY', 'MOST REWRITTEN KEYS'],
+      ...report.mostRewrittenKeys.map((it) => [
+        it.writes,
+        it.historyVersions,
+        size(it.historyBytes),
+        it.key,
+      ]),
+    ],
+  ];
+  const texts = tables
+    .filter((rows) => rows.length > 1)
+    .map((rows) => renderTable(rows.map((row) => row.map((cell) => escapeControls(`${cell}`)))));
+  return [...texts, ...[...notes(report)].map(escapeControls)].join('\n');
+}
+
+function* notes({ member, revision, compactableBytes, total }: UsageReport): Generator<string> {
+  if (member)
+    yield `The whole store takes ${size(member.diskBytes)} on the disk of ${member.name}.`;
+  if (member?.hasLeader === false) yield 'That member has no leader, so its data may be stale.';
+  const later = total.historyBytes - compactableBytes;
+  const more = later > 0 ? `, and a later one ${size(later)} more` : '';
+  yield `A compaction at revision ${revision} would free ${size(compactableBytes)} of history${more}.`;
+  if (member?.isFull === true) {
+    yield 'ALARM: NOSPACE. A full store compacts by itself: delete live keys, or raise the quota.';
+  }
+}
+
+function size(bytes: number): string {
+  const power = Math.min(3, Math.floor(Math.log2(bytes) / 10));
+  return power < 1 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${' KMG'[power]}iB`;
+}
