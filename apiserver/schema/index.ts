@@ -3,6 +3,7 @@ export * from './builtin-types';
 export * from './decode';
 export { escapeLikeGo } from './go-json';
 export { KindCodec } from './kind-codec';
+export { FieldReader } from './protobuf/codec';
 export * from './protobuf/envelope';
 export * from './openapi-document';
 export * from './openapi-files';

@@ -13,6 +13,7 @@ export type {
   PutResult,
   RequestOptions,
 } from './options';
+export { iterateRange } from './pages';
 export { StoreClient } from './store-client';
 export type { CompareInput, OperationInput, TxnInput } from './txn';
 export type * from './values/contract';
