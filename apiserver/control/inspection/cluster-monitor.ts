@@ -22,7 +22,8 @@ export class ClusterMonitor {
   readonly #source: MemberSource | undefined;
   #polling: Promise<readonly Member[]> | undefined;
   #polledMs = -Infinity;
-  #leaderTerm = 0;
+  /** Only a leader of a later term was elected during the present series of polls. */
+  #knownTerm: number | undefined;
   #elections: Election[] = [];
 
   constructor(clock: Clock, writes: WriteStats, source: MemberSource | undefined) {
@@ -49,14 +50,23 @@ export class ClusterMonitor {
   async #poll(): Promise<readonly Member[]> {
     const timeMs = this.#clock.wallMs();
     const members = (await this.#source?.poll(MEMBER_TIMEOUT_MS)) ?? [];
+    if (timeMs - this.#polledMs > POLL_GAP_MS_MAX) this.#knownTerm = undefined;
+    this.#knownTerm ??= currentTerm(members);
     for (const member of members) {
       if (!member.reachable || member.role !== 'leader') continue;
-      if (member.term <= this.#leaderTerm) continue;
-      this.#leaderTerm = member.term;
-      if (timeMs - this.#polledMs > POLL_GAP_MS_MAX) continue;
+      if (member.term <= (this.#knownTerm ?? Infinity)) continue;
+      this.#knownTerm = member.term;
       this.#elections.push({ timeMs, term: member.term, leader: member.name });
     }
     this.#polledMs = timeMs;
     return members;
   }
+}
+
+/** Undefined unless a leader or a majority has responded: the others may have missed a term. */
+function currentTerm(members: readonly Member[]): number | undefined {
+  const reachable = members.filter((member) => member.reachable);
+  const isKnown =
+    reachable.length > members.length / 2 || reachable.some(({ role }) => role === 'leader');
+  return isKnown ? Math.max(...reachable.map(({ term }) => term)) : undefined;
 }

@@ -93,6 +93,31 @@ t.test('the cluster report has writes per second and the elections it saw', asyn
   t.equal(later.writes.filter(({ succeeded }) => succeeded === 0).length, 300);
 });
 
+t.test('a leader that misses the first polls was not elected meanwhile', async (t) => {
+  /** Each poll has a role and term for each member, or `-` for a silent one. */
+  const electedTerms = async (...polls: string[]) => {
+    const clock = new ManualClock();
+    const memberOf = (text: string) => {
+      const [role, term] = text.split(':');
+      return { reachable: text !== '-', role, term: Number(term) } as Member;
+    };
+    const poll = () => Promise.resolve(polls.shift()!.split(' ').map(memberOf));
+    const monitor = new ClusterMonitor(clock, new WriteStats(clock), { storage: 'keelson', poll });
+    while (polls.length > 1) {
+      await monitor.report();
+      clock.advance(polls[0] === 'pause' && polls.shift() ? 60_000 : 1000);
+    }
+    return (await monitor.report()).elections.map(({ term }) => term);
+  };
+  t.same(await electedTerms('-', 'leader:1'), []);
+  t.same(await electedTerms('- follower:3 follower:3', 'leader:3 - -'), []);
+  t.same(await electedTerms('- - preCandidate:1', 'leader:3 - -'), [], 'a minority may be stale');
+  t.same(await electedTerms('leader:1', 'pause', '-', 'leader:2'), []);
+  t.same(await electedTerms('- follower:3 follower:3', '- leader:4 -'), [4]);
+  t.same(await electedTerms('leader:1 - -', '- follower:2 candidate:2', '- - leader:2'), [2]);
+  t.same(await electedTerms('leader:1', ...Array<string>(20).fill('-'), 'leader:2'), [2]);
+});
+
 t.test('a history read succeeds although its first progress requests time out', async (t) => {
   const batches = new BoundedQueue<WatchBatch>({ capacity: 1 });
   const revision = 7 as Revision;
