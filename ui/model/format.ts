@@ -55,3 +55,18 @@ export function formatWriter({ manager, author }: Pick<Change, 'manager' | 'auth
   const program = formatManager(manager) || (author?.userAgent.split('/')[0] ?? '');
   return [program, author?.user].filter(Boolean).join(' as ');
 }
+
+/** What an Event says; undefined for other resources. Both Event APIs store the core form. */
+export function eventSummary(
+  change: Pick<Change, 'resource' | 'object' | 'previous'>,
+): { reason: string; message: string; isWarning: boolean } | undefined {
+  const event = change.object ?? change.previous;
+  if (change.resource !== 'events' || event === undefined) return undefined;
+  const text = (value: unknown): string => (typeof value === 'string' ? value : '');
+  const count = Number((event['series'] as typeof event | undefined)?.['count'] ?? event['count']);
+  return {
+    reason: text(event['reason']),
+    message: text(event['message']) + (count > 1 ? ` (${plural(count, 'time')})` : ''),
+    isWarning: event['type'] === 'Warning',
+  };
+}

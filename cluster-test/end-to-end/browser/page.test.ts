@@ -104,6 +104,23 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     }
   });
 
+  await t.test("an Event's row has its reason and message, also when it repeats", async (t) => {
+    const events = '/api/v1/namespaces/default/events';
+    await send(cluster, 'POST', events, {
+      metadata: { name: 'web.1' },
+      involvedObject: { kind: 'Pod', namespace: 'default', name: 'web' },
+      type: 'Warning',
+      reason: 'BackOff',
+      message: '<img src=x> keeps failing',
+    });
+    await send(cluster, 'PATCH', `${events}/web.1`, { count: 2 });
+    for (const resource of ['', 'events.events.k8s.io']) {
+      await visit(page, `#/changes?resource=${resource}`);
+      await sees(t, having('summary', /added.*BackOff <img src=x> keeps failingrev/));
+      await sees(t, having('.change:not([open])', /modified.*BackOff .* failing \(2 times\)/));
+    }
+  });
+
   await t.test('a 64-bit integer is not rounded', async (t) => {
     const body = '{"metadata":{"name":"big"},"data":{},"revision":9007199254740993}';
     await cluster.fetch('/apis/apps/v1/namespaces/default/controllerrevisions', {

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Change, SkippedLine } from '../../../apiserver/control/inspection/contract';
 import {
+  eventSummary,
   formatDateTime,
   formatTime,
   formatWriter,
@@ -18,9 +19,10 @@ interface ChangeRowProps {
   readonly showsBookkeeping: boolean;
 }
 
-/** Creations and deletions start collapsed, because their diff is the whole object. */
+/** A row starts collapsed if its diff is the whole object, or only an Event's counters. */
 export function ChangeRow({ change, showsBookkeeping }: ChangeRowProps): VNode {
-  const [isOpen, setOpen] = useState(change.type === 'MODIFIED');
+  const event = eventSummary(change);
+  const [isOpen, setOpen] = useState(change.type === 'MODIFIED' && event === undefined);
   const writer = formatWriter(change);
   const href = objectHref(change, { tab: 'history', to: String(change.revision) });
   return (
@@ -31,6 +33,12 @@ export function ChangeRow({ change, showsBookkeeping }: ChangeRowProps): VNode {
         <span class="subject">
           <bdi>{change.kind}</bdi> <a href={href}>{qualifiedName(change)}</a>
           {writer !== '' && <bdi class="muted"> by {writer}</bdi>}
+          {event && (
+            <span class="event">
+              <bdi class={event.isWarning ? 'warn' : 'muted'}>{event.reason}</bdi>{' '}
+              <bdi>{event.message}</bdi>
+            </span>
+          )}
         </span>
         <span class="muted revision">rev {change.revision}</span>
       </summary>
