@@ -11,12 +11,18 @@ import { requiredQuery } from '../query';
 import { resolveResource } from '../resource-names';
 import type { ControlRequest } from '../route';
 import type { ObjectRef } from './contract';
+import type { StoredKey } from './revisions';
 
 /** Where an object is, or would be, stored. */
 export interface Location {
   readonly resource: KvResource;
   /** `namespace/name`, or `name` for cluster scope. */
   readonly path: string;
+}
+
+/** A location as the store knows it. */
+export function storedKey({ resource, path }: Location): StoredKey {
+  return { kv: resource.kv, key: resource.keys.keyOf(path) };
 }
 
 /** A location as the routes report it. */

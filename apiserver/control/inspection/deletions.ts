@@ -1,10 +1,9 @@
 /** Finds the deletions of a key. That scans the revision log of all keys, so results are kept. */
 import { LRUCache } from '../../../base/bundled/lru-cache';
-import { keyAfter } from '../../../base/encoding/bytes';
+import { bytesId, keyAfter } from '../../../base/encoding/bytes';
 import type { Revision } from '../../../store/index';
 import { serviceUnavailable } from '../../machinery/status';
-import type { Location } from './catalog';
-import { consume } from './revisions';
+import { consume, type StoredKey } from './revisions';
 
 /** The revisions above `after`, up to and including `through`. */
 export interface Span {
@@ -23,15 +22,15 @@ export class Deletions {
   readonly #scanned = new LRUCache<string, Scanned>({ max: KEYS_MAX });
 
   /** The revision of the last deletion within a span, which must not be compacted. */
-  async last(location: Location, span: Span, signal: AbortSignal): Promise<number | undefined> {
+  async last(stored: StoredKey, span: Span, signal: AbortSignal): Promise<number | undefined> {
     if (span.after >= span.through) return undefined;
-    const key = location.resource.keys.nameOf(location.path);
+    const key = bytesId(stored.key);
     let known = this.#scanned.get(key);
     if (known === undefined || span.after < known.after || span.after > known.through) {
       known = { after: span.after, through: span.after, revisions: [] };
     }
     if (known.through < span.through) {
-      const newer = await scanLog(location, { ...span, after: known.through }, signal);
+      const newer = await scanLog(stored, { ...span, after: known.through }, signal);
       known = { ...newer, after: known.after, revisions: known.revisions.concat(newer.revisions) };
       this.#scanned.set(key, known);
     }
@@ -40,17 +39,12 @@ export class Deletions {
 }
 
 /** Finds a key's deletions in a span, and usually beyond: a watch reports progress at its end. */
-async function scanLog(
-  { resource, path }: Location,
-  span: Span,
-  signal: AbortSignal,
-): Promise<Scanned> {
-  const key = resource.keys.keyOf(path);
+async function scanLog({ kv, key }: StoredKey, span: Span, signal: AbortSignal): Promise<Scanned> {
   const startRevision = (span.after + 1) as Revision;
   const options = { startRevision, noPuts: true, noPrevious: true, signal };
   const revisions: number[] = [];
   let through = span.after;
-  await consume(resource.kv.watch({ start: key, end: keyAfter(key) }, options), (batch) => {
+  await consume(kv.watch({ start: key, end: keyAfter(key) }, options), (batch) => {
     if (batch.kind === 'progress') through = batch.revision;
     else for (const { keyValue } of batch.events) revisions.push(keyValue.modRevision);
     return through < span.through;

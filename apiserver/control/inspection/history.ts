@@ -4,10 +4,9 @@
  */
 import { hasCode } from '../../../base/error';
 import type { KeyValue } from '../../../store/index';
-import type { Location } from './catalog';
 import { sizeOf, type StoredChange } from './change';
 import type { Deletions } from './deletions';
-import { retainedRange, stateAt, type RetainedRange } from './revisions';
+import { retainedRange, stateAt, type RetainedRange, type StoredKey } from './revisions';
 
 /** Selects a page. */
 export interface HistoryOptions {
@@ -17,9 +16,11 @@ export interface HistoryOptions {
   readonly signal: AbortSignal;
 }
 
+type KeyChange = Omit<StoredChange, 'resource' | 'path'>;
+
 /** A page, newest first. */
 export interface StoredHistory {
-  readonly changes: readonly StoredChange[];
+  readonly changes: readonly KeyChange[];
   readonly next: number | undefined;
   readonly compactRevision: number;
 }
@@ -32,12 +33,12 @@ const QUICK_SCAN_REVISIONS = 5000;
 
 /** Reads a page, and starts over if a compaction overtakes it. */
 export async function readHistory(
-  location: Location,
+  stored: StoredKey,
   options: HistoryOptions,
 ): Promise<StoredHistory> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await readPage(location, await retainedRange(location.resource.kv), options);
+      return await readPage(stored, await retainedRange(stored.kv, stored.key), options);
     } catch (error) {
       if (!hasCode(error, 'STORE_COMPACTED') || attempt === ATTEMPTS_MAX) throw error;
     }
@@ -45,19 +46,19 @@ export async function readHistory(
 }
 
 async function readPage(
-  location: Location,
+  stored: StoredKey,
   range: RetainedRange,
   { before, limit, deletions, signal }: HistoryOptions,
 ): Promise<StoredHistory> {
   const { compacted } = range;
-  const changes: StoredChange[] = [];
+  const changes: KeyChange[] = [];
   const page = (next?: number): StoredHistory => ({ changes, next, compactRevision: compacted });
   const recent = Math.max(compacted, range.current - QUICK_SCAN_REVISIONS);
   let position = Math.min(before - 1, range.current);
   if (position < Math.max(compacted, 1)) return page();
   const deletedAfter = (after: number): Promise<number | undefined> =>
-    deletions.last(location, { after, through: position }, signal);
-  let current = await stateAt(location, position, signal);
+    deletions.last(stored, { after, through: position }, signal);
+  let current = await stateAt(stored, position, signal);
   for (let bytes = 0; ;) {
     let revision = current?.modRevision ?? (await deletedAfter(recent));
     if (revision === undefined && recent > compacted) {
@@ -69,8 +70,8 @@ async function readPage(
     if (changes.length >= limit || bytes >= PAGE_BYTES_MAX) return page(position + 1);
     const isOldest = revision <= compacted;
     position = revision - 1;
-    const previous = isOldest ? undefined : await stateAt(location, position, signal);
-    changes.push({ ...location, type: typeOf(previous, current), revision, previous, current });
+    const previous = isOldest ? undefined : await stateAt(stored, position, signal);
+    changes.push({ type: typeOf(previous, current), revision, previous, current });
     if (isOldest) return page();
     bytes += sizeOf({ previous, current });
     current = previous;

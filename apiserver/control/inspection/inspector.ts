@@ -4,7 +4,7 @@ import { decodePair } from '../../storage';
 import { booleanQuery, rangeQuery, integerQuery } from '../query';
 import type { ControlRequest } from '../route';
 import { blockersOf } from './blockers';
-import { Catalog, refOf } from './catalog';
+import { Catalog, refOf, storedKey } from './catalog';
 import { decodeStates, presentChange, presentPair } from './change';
 import { parseChangeFilter } from './change-filter';
 import { ChangeStream } from './change-stream';
@@ -47,7 +47,7 @@ export class Inspector {
     const reveal = booleanQuery(query, 'reveal');
     const withDiff = booleanQuery(query, 'diff');
     const location = await this.#catalog.locate(request);
-    const { changes, next, compactRevision } = await readHistory(location, {
+    const { changes, next, compactRevision } = await readHistory(storedKey(location), {
       before: integerQuery(query, 'before') ?? Infinity,
       limit: rangeQuery(query, 'limit', PAGE_SIZES) ?? 100,
       deletions: this.#deletions,
@@ -57,7 +57,7 @@ export class Inspector {
     await this.#dependencies.scheduler
       .background('inspection')
       .each(changes.toReversed(), (stored) => {
-        const change = presentChange(stored, this.#dependencies.authors, reveal);
+        const change = presentChange({ ...location, ...stored }, this.#dependencies.authors, reveal);
         items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
       });
     return { ...refOf(location), items, next, compactRevision };
@@ -70,7 +70,7 @@ export class Inspector {
     const read = async (parameter: string): ReturnType<typeof stateAt> => {
       const revision = rangeQuery(query, parameter, { min: 1, max });
       if (revision === undefined) throw badRequest(`the option "${parameter}" requires a value`);
-      const state = await stateAt(location, Math.max(revision, compacted), signal);
+      const state = await stateAt(storedKey(location), Math.max(revision, compacted), signal);
       // The oldest retained state was usually written before the compact revision.
       if (revision >= (state?.modRevision ?? compacted)) return state;
       if (state?.version === 1 && revision === state.modRevision - 1) return undefined;
@@ -96,7 +96,7 @@ export class Inspector {
     const context = this.#contextOf(request);
     const location = await this.#catalog.locate(request);
     const { resource, path } = location;
-    const stored = await stateAt(location, 0, request.signal);
+    const stored = await stateAt(storedKey(location), 0, request.signal);
     if (stored === undefined) throw notFound(resource.resource, refOf(location).name);
     const { encoded, parsed: object } = decodePair(resource, stored);
     const shown = presentPair(resource, { object }, booleanQuery(request.query, 'reveal'));

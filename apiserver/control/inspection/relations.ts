@@ -3,7 +3,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { isTrueAt, objectsAt, textAt } from '../../machinery/fields';
 import { groupResourceName, type JsonObject, type KubernetesObject } from '../../machinery/object';
 import type { KvResource } from '../../storage';
-import { refOf, type Location } from './catalog';
+import { refOf, storedKey, type Location } from './catalog';
 import { decodeStates } from './change';
 import type { ObjectRef, Owner } from './contract';
 import { stateAt } from './revisions';
@@ -41,7 +41,7 @@ async function findOwner(
   const resource = catalog.ofSegment(definition?.keySegment);
   if (resource === undefined) return { resource: '', kind, namespace, name, state: 'unknown' };
   const location = { resource, path: resource.isNamespaced ? `${namespace}/${name}` : name };
-  const current = await stateAt(location, 0, signal);
+  const current = await stateAt(storedKey(location), 0, signal);
   const { object, problem } = decodeStates(resource, { current });
   const ref = refOf(location);
   if (problem !== undefined) return { ...ref, state: 'unknown' };

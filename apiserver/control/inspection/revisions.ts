@@ -3,7 +3,12 @@ import type { Eventual } from '../../../base/async/eventual';
 import { utf8 } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import type { KeyValue, Kv, KvWatch, Revision, WatchBatch } from '../../../store/index';
-import type { Location } from './catalog';
+
+/** A key, and the store that holds it. */
+export interface StoredKey {
+  readonly kv: Kv;
+  readonly key: Uint8Array;
+}
 
 /** The revisions that can be read. */
 export interface RetainedRange {
@@ -12,15 +17,16 @@ export interface RetainedRange {
   readonly current: number;
 }
 
-const PROBE_KEY = utf8('/');
-
-/** keelson's errors name the compact revision. etcd's do not, so there it takes a bisection. */
-export async function retainedRange(kv: Kv): Promise<RetainedRange> {
+/**
+ * Probes with reads of `key`, which the caller must be permitted to read. keelson's errors name the
+ * compact revision. etcd's do not, so there it takes a bisection.
+ */
+export async function retainedRange(kv: Kv, key = utf8('/')): Promise<RetainedRange> {
   const current = await kv.currentRevision();
   let [low, high]: [number, number] = [1, current];
   for (let probe = 1; low < high; probe = Math.floor((low + high) / 2)) {
     try {
-      await kv.get(PROBE_KEY, { revision: probe as Revision });
+      await kv.get(key, { revision: probe as Revision });
       high = probe;
     } catch (error) {
       if (!hasCode(error, 'STORE_COMPACTED')) throw error;
@@ -35,12 +41,12 @@ export async function retainedRange(kv: Kv): Promise<RetainedRange> {
 
 /** The stored state at a revision, or the latest for 0; undefined if there was none. */
 export async function stateAt(
-  { resource, path }: Location,
+  { kv, key }: StoredKey,
   revision: number,
   signal: AbortSignal,
 ): Promise<KeyValue | undefined> {
   const options = { revision: revision as Revision, signal };
-  return (await resource.kv.get(resource.keys.keyOf(path), options)).keyValue;
+  return (await kv.get(key, options)).keyValue;
 }
 
 /**
