@@ -23,7 +23,7 @@ export async function withStoreAccess<T>(
   if (isCluster || !holdsOneMember(paths)) return use(openStoreAccess(options));
   const { withLibraryStore } = require('./library-access') as typeof Library;
   const { root } = paths;
-  return withLibraryStore(root, need, (network) =>
-    use({ network, endpoints: [root], members: [] }),
+  return withLibraryStore(root, need, (network, isCopy = false) =>
+    use({ network, endpoints: [root], members: [], isCopy }),
   );
 }

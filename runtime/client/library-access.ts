@@ -30,15 +30,18 @@ const COPIED = ['member.json', 'state', 'wal', 'never-started', 'rejected', 'sha
 const HOST_TIMEOUT_MS = 10_000;
 const MEMBER_HINT = 'For a member of a cluster, pass --endpoints.';
 
-/** `live`: the command writes or watches, so a copy of the store would not do. */
-export type Need = 'read' | 'live';
-type Use<T> = (network: Network) => Promise<T>;
+/**
+ * `live`: the command writes or watches, so a copy of the store would not do. `observe`: it reads
+ * for hours, so it must not be the host, which would suspend the program's quota and compaction.
+ */
+export type Need = 'read' | 'live' | 'observe';
+type Use<T> = (network: Network, isCopy?: boolean) => Promise<T>;
 
 /** Runs `use` with a network in which every address leads to the store in `directory`. */
 export async function withLibraryStore<T>(directory: string, need: Need, use: Use<T>): Promise<T> {
   if (process.geteuid?.() === 0) rejectForeignLinks(directory, ['lock', 'shared', ...COPIED]);
   const owner = otherOwnerOf(directory);
-  const mayHost = need === 'live' || existsSync(join(directory, 'shared'));
+  const mayHost = need === 'live' || (need === 'read' && existsSync(join(directory, 'shared')));
   if (owner === undefined && mayHost) return share(directory, use);
   const lock = await lockForReading(directory);
   if ('heldBy' in lock) return connect(directory, lock.heldBy ?? UNKNOWN_HOLDER, use);
@@ -49,7 +52,7 @@ export async function withLibraryStore<T>(directory: string, need: Need, use: Us
     );
   }
   const copy = await copyOf(directory).finally(() => lock.release());
-  return share(copy, use).catch((error: unknown) => {
+  return share(copy, (network) => use(network, true)).catch((error: unknown) => {
     if (!(error instanceof Error) || !error.message.includes(copy)) throw error;
     throw new CommandError(error.message.replaceAll(copy, directory));
   });

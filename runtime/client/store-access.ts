@@ -20,6 +20,8 @@ export interface StoreAccess {
   readonly endpoints: readonly string[];
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
+  /** The network leads to a temporary copy of a closed store. */
+  readonly isCopy?: boolean;
   /** The credentials at the time of opening, for HTTPS requests to a replica. */
   readonly tls?: { readonly identity: ClientFiles; readonly peerName: string | undefined };
 }

@@ -3,7 +3,7 @@
  * open at a time, and the rankings are exact in bounded memory. Strings hold one byte per character.
  */
 import { isUtf8 } from 'node:buffer';
-import { bytesId, utf8 } from '../../../base/encoding/bytes';
+import { bytesId } from '../../../base/encoding/bytes';
 import { registryResourceOf } from '../../../store/registry-resource';
 import type { VersionSize } from '../../../store/version-size';
 
@@ -27,11 +27,11 @@ export interface UsageRow extends Usage {
 
 /** Which keys to count, and how to group them. */
 export interface UsageQuery {
-  readonly prefix?: string | undefined;
+  readonly prefix?: string | Uint8Array | undefined;
   /** The levels below `prefix` that tell rows apart. Default 1. A resource is one level. */
   readonly depth?: number | undefined;
   /** Ends a level. Default `/`. */
-  readonly separator?: string | undefined;
+  readonly separator?: string | Uint8Array | undefined;
   /** The length of each ranking. Default 10. */
   readonly limit?: number | undefined;
 }
@@ -127,7 +127,7 @@ function grouping({
   depth = 1,
   separator = '/',
 }: UsageQuery): (key: string) => string {
-  const [start, mark] = [utf8(prefix).length, bytesId(utf8(separator))];
+  const [start, mark] = [Buffer.from(prefix).length, bytesId(Buffer.from(separator))];
   return (key) => {
     const resourceEnd = registryResourceOf(key)?.prefix.length ?? 0;
     // A stray key lies between resources, so its prefix would get several rows.

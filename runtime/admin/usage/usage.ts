@@ -1,5 +1,5 @@
 /** What fills a running store or a backup: the data of `keelson du`. */
-import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { prefixRangeEnd } from '../../../base/encoding/bytes';
 import { RealClock } from '../../../base/node';
 import type { Clock } from '../../../base/ports/clock';
 import { hasAlarm } from '../../../store/alarm';
@@ -119,5 +119,5 @@ async function scanMember(
 }
 
 function rangeOf({ prefix = '' }: UsageQuery): KeyRange {
-  return { start: utf8(prefix), end: prefixRangeEnd(utf8(prefix)) };
+  return { start: Buffer.from(prefix), end: prefixRangeEnd(Buffer.from(prefix)) };
 }
