@@ -46,9 +46,12 @@ export function etcdMembers(servers: EtcdServers): MemberSource {
   return { storage: 'etcd', poll };
 }
 
-function memberOf(name: string, response: EndpointStatus): Member {
+/** A member's response as the page shows it. */
+export function memberOf(name: string, response: EndpointStatus): Member {
   if (!response.reachable) return { name, ...response };
   const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = response.status;
   const status = { role, term, commitIndex, appliedIndex, revision, databaseBytes };
-  return { name, address: response.address, reachable: true, ...status };
+  const hasLeader = response.status.leaderId !== undefined;
+  const alarms = response.status.alarms.map(({ kind }) => kind);
+  return { name, address: response.address, reachable: true, ...status, hasLeader, alarms };
 }

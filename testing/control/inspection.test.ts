@@ -363,7 +363,7 @@ t.test('the page server follows a restarted API server, with the permissions it 
   const other = await k.fork();
   const own = pageClient(await other.ui());
   let shared: ApiAccess = other;
-  const server = await startUiServer(() => ({ shared }));
+  const server = await startUiServer({ api: () => ({ shared }) });
   t.teardown(() => server.close());
   const client = pageClient(server.link);
   const endings = [];

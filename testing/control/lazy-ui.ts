@@ -10,7 +10,7 @@ export class LazyUi {
 
   async link(targets: UiTargets): Promise<string> {
     const { startUiServer } = require('../../runtime/client/ui/ui-server') as UiModule;
-    this.#server ??= startUiServer(() => targets);
+    this.#server ??= startUiServer({ api: () => targets });
     return (await this.#server).link;
   }
 

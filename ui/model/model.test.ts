@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { LoggedRequest, Member, TreeNode } from '../../apiserver/control/inspection/contract';
 import { ChangeReader, changesQuery } from './change-log';
-import { clusterProblem, currentLeader } from './cluster-health';
+import { clusterProblem, currentLeader, lagOf } from './cluster-health';
 import { appendToFeed, EMPTY_FEED, FEED_LIMITS } from './feed';
 import { yamlLines } from './object-yaml';
 import { appendRequests } from './request-log';
@@ -156,5 +156,15 @@ t.test('a leader of an old term does not count', (t) => {
   t.equal(clusterProblem([member('leader', 1), member('candidate', 2)]), 'No leader');
   t.equal(clusterProblem([member('leader', 1), { reachable: false } as Member]), '1 member down');
   t.equal(clusterProblem([]), undefined);
+  t.end();
+});
+
+t.test('a lost quorum differs from a leader that is out of reach', (t) => {
+  const down = { reachable: false } as Member;
+  const follower = (more: object) => ({ reachable: true, role: 'follower', ...more }) as Member;
+  t.equal(clusterProblem([follower({ hasLeader: false }), down, down]), 'No quorum');
+  t.equal(clusterProblem([follower({ hasLeader: true }), down, down]), '2 members down');
+  t.equal(clusterProblem([follower({ hasLeader: true, alarms: ['noSpace'] })]), 'Alarm: NOSPACE');
+  t.equal(lagOf(7, [follower({ commitIndex: 8 }), follower({ commitIndex: 20 }), down]), 13);
   t.end();
 });

@@ -1,10 +1,16 @@
 /** The page's state in the URL fragment, such as `#/objects?resource=pods`. */
-import type { ObjectRef } from '../../apiserver/control/inspection/contract';
+import type { ObjectRef, UiTarget } from '../../apiserver/control/inspection/contract';
 
-/** In the order of the navigation bar. */
-export const VIEWS = ['changes', 'objects', 'requests', 'cluster', 'findings'] as const;
+const API_VIEWS = ['changes', 'objects', 'requests', 'cluster', 'findings'] as const;
+const STORE_VIEWS = ['load', 'space', 'keys'] as const;
+const VIEWS = [...API_VIEWS, ...STORE_VIEWS];
 
 export type View = (typeof VIEWS)[number];
+
+/** The views that a target has, in the order of the navigation bar. */
+export function viewsOf({ hasApi, hasStore }: UiTarget): readonly View[] {
+  return [...(hasApi ? API_VIEWS : (['cluster'] as const)), ...(hasStore ? STORE_VIEWS : [])];
+}
 
 /** The URL parameters. None reveals a Secret, so that no link or bookmark shows its values. */
 const PARAMETERS = [

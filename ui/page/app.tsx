@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { clusterProblem } from '../model/cluster-health';
 import type { RouteError } from '../model/response';
-import { formatRoute, VIEWS, type Route, type View } from '../model/route';
+import { formatRoute, viewsOf, type Route, type View } from '../model/route';
 import { ChangesView } from './changes/changes-view';
 import { ClusterView } from './cluster/cluster-view';
 import { Choice } from './components/controls';
@@ -14,6 +14,7 @@ import { useFindings } from './findings/use-findings';
 import { ObjectsView } from './objects/objects-view';
 import { RequestsView } from './requests/requests-view';
 import { ShortcutHelp } from './shortcuts';
+import { KeysView, LoadView, SpaceView } from './store/store-views';
 
 const TITLES: Readonly<Record<View, string>> = {
   changes: 'Changes',
@@ -21,12 +22,18 @@ const TITLES: Readonly<Record<View, string>> = {
   requests: 'Requests',
   cluster: 'Cluster',
   findings: 'Findings',
+  load: 'Load',
+  space: 'Space',
+  keys: 'Keys',
 };
 
 /** The whole page. */
 export function App(): VNode {
-  const route = useRoute();
-  const { url, servers = [] } = usePoll('session', {}, 10_000).value ?? {};
+  const target = usePoll('session', {}, 10_000).value;
+  const { url, servers = [] } = target ?? {};
+  const views = target ? viewsOf(target) : [];
+  const asked = useRoute();
+  const route = views.includes(asked.view) ? asked : { ...asked, view: views[0] ?? 'cluster' };
   // Always polled: it is the heartbeat, and the server notices elections only when asked.
   const cluster = usePoll('cluster', { server: route.server }, 1000, { runsHidden: true });
   const findings = useFindings(route.server);
@@ -35,13 +42,15 @@ export function App(): VNode {
   const connection = cluster.error ? 'Disconnected' : cluster.value ? 'Connected' : 'Connecting';
   useEffect(() => {
     document.title = `${route.name || TITLES[route.view]} · keelson`;
-  }, [route]);
+  }, [route.name, route.view]);
 
   return (
     <>
       <header>
         <h1>keelson</h1>
-        <Navigation route={route} counts={<FindingCounts findings={findings} />} />
+        {target && (
+          <Navigation route={route} views={views} counts={<FindingCounts findings={findings} />} />
+        )}
         {problem && <span class="badge bad">{problem}</span>}
         <span class="spacer" />
         {isPerServer && servers.length > 0 && (
@@ -69,18 +78,25 @@ export function App(): VNode {
         {route.view === 'requests' && <RequestsView route={route} />}
         {route.view === 'cluster' && <ClusterView cluster={cluster} />}
         {route.view === 'findings' && <FindingsView findings={findings} />}
+        {route.view === 'load' && <LoadView />}
+        <SpaceView route={route} />
+        {route.view === 'keys' && <KeysView route={route} />}
       </main>
     </>
   );
 }
 
 /** Each link returns to its view as it was left. */
-function Navigation({ route, counts }: RouteProps & { counts: VNode }): VNode {
+function Navigation({
+  route,
+  views,
+  counts,
+}: RouteProps & { views: readonly View[]; counts: VNode }): VNode {
   const visited = useRef(new Map<View, Route>()).current;
   visited.set(route.view, route);
   return (
     <nav aria-label="Views">
-      {VIEWS.map((view, index) => (
+      {views.map((view, index) => (
         <a
           key={view}
           href={formatRoute(visited.get(view) ?? { view })}

@@ -2,7 +2,7 @@
 import { Fragment, type VNode } from 'preact';
 
 const SHORTCUTS = [
-  ['1 – 5', 'Switch view'],
+  ['1 – 8', 'Switch view'],
   ['/', 'Filter'],
   ['j, k', 'Next or previous row'],
   ['Enter', 'Open the row'],

@@ -8,11 +8,13 @@
  */
 import type { FindingPage } from '../findings/finding';
 import type { ContainerLog, LogQuery } from './log-contract';
+import type { StoreRoutes, UiTarget } from './store-contract';
 
+export type { Cell, StoreReport, UiTarget } from './store-contract';
 export type { Finding, FindingPage } from '../findings/finding';
 
 /** Each route's query parameters and response. An unknown parameter is a 400. */
-export interface InspectionRoutes {
+export interface InspectionRoutes extends StoreRoutes {
   /** Served by `keelson ui` itself, also while the API server is down. */
   session: { query: object; response: UiTarget };
   /** JSON lines, until the client or the server leaves. */
@@ -37,14 +39,6 @@ export interface FailureStatus {
   readonly kind: 'Status';
   readonly code: number;
   readonly message: string;
-}
-
-/** What the page is connected to. */
-export interface UiTarget {
-  /** The API server's URL. */
-  readonly url: string;
-  /** The values for {@link ServerQuery.server}; empty if there is only one API server. */
-  readonly servers: readonly string[];
 }
 
 /** Requests, watches and write statistics are kept per API server. */
@@ -377,6 +371,8 @@ export type Member = { readonly name: string; readonly address: string } & (
       readonly appliedIndex: number;
       readonly revision: number;
       readonly databaseBytes: number;
+      readonly hasLeader?: boolean;
+      readonly alarms?: readonly ('noSpace' | 'corrupt')[];
     }
   | { readonly reachable: false; readonly reason: string }
 );

@@ -57,7 +57,11 @@ export class Inspector {
     await this.#dependencies.scheduler
       .background('inspection')
       .each(changes.toReversed(), (stored) => {
-        const change = presentChange({ ...location, ...stored }, this.#dependencies.authors, reveal);
+        const change = presentChange(
+          { ...location, ...stored },
+          this.#dependencies.authors,
+          reveal,
+        );
         items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
       });
     return { ...refOf(location), items, next, compactRevision };

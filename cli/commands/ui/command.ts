@@ -1,6 +1,7 @@
 /** `keelson ui`: its flags and help. */
 import type { Command } from 'commander';
 import { controlOptions } from '../../flags/control-flags';
+import { storeUserOptions } from '../../flags/flags';
 import { port } from '../../flags/parsers';
 import type { UiFlags } from './ui';
 
@@ -12,12 +13,18 @@ export function registerUi(program: Command): void {
   const command = program
     .command('ui')
     .description(
-      'Inspect changes, objects and requests in a browser.\n\n' +
-        'Prints a link with a secret token, and runs until interrupted. Needs cluster-admin.',
+      'Inspect a cluster or a store in a browser.\n\n' +
+        'Prints a link with a secret token, and runs until interrupted. ' +
+        'The views of Kubernetes need cluster-admin.',
     )
     .option('--port <port>', `on 127.0.0.1 (default: ${PREFERRED_PORT}, or a free one)`, port)
     .action(async (flags: UiFlags) =>
       (require('./ui') as typeof import('./ui')).runUi(flags, PREFERRED_PORT),
     );
   for (const option of controlOptions()) command.addOption(option);
+  for (const option of storeUserOptions()) {
+    // KEELSON_PASSWORD may be set for other commands, so it must not conflict.
+    if (option.envVar === undefined) option.conflicts(['kubeconfig', 'context']);
+    if (option.long !== '--data-dir') command.addOption(option);
+  }
 }

@@ -1,33 +1,72 @@
 /** `keelson ui`: prints the link, and serves the page until it is stopped. */
 import { hasCode } from '../../../base/error';
+import { describeFailure } from '../../../base/failure';
+import { RealClock, systemRandom } from '../../../base/node';
 import { ControlClient } from '../../../runtime/client/control/client';
 import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
-import { startUiServer } from '../../../runtime/client/ui/ui-server';
+import { openStoreAccess } from '../../../runtime/client/store-access';
+import { storeRoutes } from '../../../runtime/client/ui/store/routes';
+import { withStoreAlone } from '../../../runtime/client/ui/store/store-alone';
+import { startUiServer, type UiSources } from '../../../runtime/client/ui/ui-server';
 import type { UiTargets } from '../../../runtime/client/ui/upstream';
+import {
+  dataPaths,
+  holdsOneMember,
+  readClusterFile,
+} from '../../../runtime/data-dir/data-directory';
+import { etcdPaths } from '../../../runtime/etcd/member/identity';
+import type { StoreOptions } from '../../../runtime/options';
 import { print } from '../../output/print';
 
-export interface UiFlags extends TargetOptions {
+export interface UiFlags extends TargetOptions, StoreOptions {
   readonly port?: number;
 }
 
-/** Resolves after SIGINT or SIGTERM. */
+/** Resolves after SIGINT, SIGTERM or SIGHUP. */
 export async function runUi(flags: UiFlags, preferredPort: number): Promise<void> {
+  const edges = { clock: new RealClock(), random: systemRandom().random };
+  const show = (sources: UiSources): Promise<void> => serve(sources, flags, preferredPort);
+  const store = storeKindOf(flags);
+  if (store === 'alone') return withStoreAlone(flags, edges, show);
   const target = findControlTarget(flags);
-  // A stopped server or a missing permission is easier to understand here than in the page.
-  await new ControlClient(target).call('GET', '', { idleTimeoutMs: 10_000 });
-  // A later `kubectl config use-context` must not move the page to another cluster.
-  const locate = (): UiTargets => findTargets({ ...flags, context: target.context });
-  const server = await startUiServer(locate, flags.port ?? preferredPort).catch(
+  try {
+    // A stopped server or a missing permission is easier to understand here than in the page.
+    await new ControlClient(target).call('GET', '', { idleTimeoutMs: 10_000 });
+  } catch (error) {
+    if (store === 'none') throw error;
+    process.stderr.write(`${describeFailure(error)}\nTrying the store alone.\n`);
+    return withStoreAlone(flags, edges, show);
+  }
+  return show({
+    url: target.url,
+    // A later `kubectl config use-context` must not move the page to another cluster.
+    api: () => findTargets({ ...flags, context: target.context }),
+    store: store === 'none' ? undefined : storeRoutes(() => openStoreAccess(flags), edges),
+  });
+}
+
+function storeKindOf(flags: UiFlags): 'none' | 'alone' | 'withApi' {
+  if (flags.kubeconfig !== undefined || flags.context !== undefined) return 'none';
+  // The kubeconfig's administrator would see more than --user may.
+  if (flags.endpoints !== undefined || flags.user !== undefined) return 'alone';
+  const cluster = readClusterFile(dataPaths(flags.dataDir));
+  if (cluster !== undefined) return cluster.storage === 'etcd' ? 'none' : 'withApi';
+  const directories = [flags.dataDir, etcdPaths(flags).directory];
+  return directories.some((each) => holdsOneMember(dataPaths(each))) ? 'alone' : 'none';
+}
+
+async function serve(sources: UiSources, flags: UiFlags, preferredPort: number): Promise<void> {
+  const server = await startUiServer(sources, flags.port ?? preferredPort).catch(
     (error: unknown) => {
       if (flags.port !== undefined || !hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
-      return startUiServer(locate);
+      return startUiServer(sources);
     },
   );
   const stopped = new Promise((resolve) =>
-    process.once('SIGINT', resolve).once('SIGTERM', resolve),
+    process.once('SIGINT', resolve).once('SIGTERM', resolve).once('SIGHUP', resolve),
   );
   print(server.link);
-  process.stderr.write(`Open this link to inspect ${target.url}. Press Ctrl-C to stop.\n`);
+  process.stderr.write(`Open this link to inspect ${sources.url}. Press Ctrl-C to stop.\n`);
   await stopped;
   await server.close();
 }

@@ -20,6 +20,21 @@ export interface UiServer {
   close(): Promise<void>;
 }
 
+/** Resolves with the JSON response of a route that no API server serves. */
+export type LocalRoute = (
+  route: string,
+  query: URLSearchParams,
+  signal: AbortSignal,
+) => Promise<object>;
+
+/** What the page reads: API servers, a store, or both. */
+export interface UiSources {
+  readonly api?: () => UiTargets;
+  readonly store?: LocalRoute | undefined;
+  /** Names the source for the user. */
+  readonly url?: string;
+}
+
 const HOST = '127.0.0.1';
 const ROUTE_PREFIX = '/keelson/v1/';
 
@@ -31,11 +46,13 @@ const ASSETS = new Map([
 ]);
 
 /** Listens on `port`, or on a free one. It contacts an API server only when the page asks. */
-export async function startUiServer(locate: () => UiTargets, port = 0): Promise<UiServer> {
-  const upstream = new Upstream(locate);
+export async function startUiServer(sources: UiSources, port = 0): Promise<UiServer> {
+  const upstream = sources.api && new Upstream(sources.api);
   const token = randomBytes(24).toString('hex');
   const server = createServer((request, response) => {
-    serve({ upstream, token }, request, response).catch((error: unknown) => fail(response, error));
+    serve({ ...sources, upstream, token }, request, response).catch((error: unknown) =>
+      fail(response, error),
+    );
   });
   try {
     await once(server.listen(port, HOST), 'listening');
@@ -47,14 +64,19 @@ export async function startUiServer(locate: () => UiTargets, port = 0): Promise<
     close: async () => {
       const closed = once(server.close(), 'close');
       server.closeAllConnections();
-      upstream.close();
+      upstream?.close();
       await closed;
     },
   };
 }
 
 async function serve(
-  { upstream, token }: { readonly upstream: Upstream; readonly token: string },
+  {
+    upstream,
+    token,
+    store,
+    url: where,
+  }: UiSources & { upstream?: Upstream | undefined; token: string },
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -71,14 +93,23 @@ async function serve(
   checkToken(request, token);
   const route = path.slice(ROUTE_PREFIX.length);
   if (route === 'session') {
-    begin(response, 200).end(JSON.stringify(upstream.session()));
+    const target = upstream?.session() ?? { url: where, servers: [] };
+    const has = { hasApi: upstream !== undefined, hasStore: store !== undefined };
+    begin(response, 200).end(JSON.stringify({ ...target, ...has }));
     return;
   }
   const gone = new AbortController();
   response.once('close', () => {
     if (!response.writableFinished) gone.abort();
   });
-  const body = await upstream.open(route, new URLSearchParams(url.slice(path.length)), gone.signal);
+  const query = new URLSearchParams(url.slice(path.length));
+  if (upstream === undefined || route.startsWith('store/')) {
+    if (store === undefined) throw new ControlError(404, 'The page has no such route.');
+    const result = await store(route, query, gone.signal);
+    begin(response, 200).end(JSON.stringify(result));
+    return;
+  }
+  const body = await upstream.open(route, query, gone.signal);
   const isStream = route === 'changes' && body.statusCode === 200;
   begin(response, body.statusCode ?? 502, isStream ? 'application/x-ndjson' : undefined);
   await pipeline(body, response);

@@ -48,7 +48,7 @@ export class Upstream {
     this.#targets = locate();
   }
 
-  session(): UiTarget {
+  session(): Pick<UiTarget, 'url' | 'servers'> {
     const { shared, servers } = this.#targets;
     return { url: shared.url, servers: [...(servers?.keys() ?? [])] };
   }

@@ -1,7 +1,7 @@
 /** The store's members, elections and write statistics. */
 import type { VNode } from 'preact';
 import type { ClusterReport, Member } from '../../../apiserver/control/inspection/contract';
-import { currentLeader } from '../../model/cluster-health';
+import { currentLeader, lagOf } from '../../model/cluster-health';
 import { formatBytes, formatCount, formatLatency, formatTime } from '../../model/format';
 import { LoadState } from '../components/states';
 import type { Live } from '../data/use-live';
@@ -36,10 +36,12 @@ export function ClusterView({ cluster }: { cluster: Live<ClusterReport> }): VNod
       ) : (
         <MemberTable members={report.members} />
       )}
-      <div class="plots">
-        <Plot spec={RATE} report={report} />
-        <Plot spec={LATENCY} report={report} />
-      </div>
+      {report.writes.length > 0 && (
+        <div class="plots">
+          <Plot spec={RATE} report={report} />
+          <Plot spec={LATENCY} report={report} />
+        </div>
+      )}
       {report.elections.length > 0 && <h2>Elections</h2>}
       {report.elections.toReversed().map(({ timeMs, leader, term }) => (
         <p key={term}>
@@ -51,7 +53,6 @@ export function ClusterView({ cluster }: { cluster: Live<ClusterReport> }): VNod
 }
 
 function MemberTable({ members }: Pick<ClusterReport, 'members'>): VNode {
-  const leader = currentLeader(members);
   return (
     <table class="members stacks" aria-label="Members">
       <thead>
@@ -62,20 +63,22 @@ function MemberTable({ members }: Pick<ClusterReport, 'members'>): VNode {
           <th class="number">Term</th>
           <th class="number">Commit index</th>
           <th class="number">Applied index</th>
+          <th class="number">Lag</th>
           <th class="number">Revision</th>
           <th class="number">Size</th>
         </tr>
       </thead>
       <tbody>
         {members.map((member) => (
-          <MemberRow key={member.address} member={member} isLeader={member === leader} />
+          <MemberRow member={member} members={members} />
         ))}
       </tbody>
     </table>
   );
 }
 
-function MemberRow({ member, isLeader }: { member: Member; isLeader: boolean }): VNode {
+function MemberRow({ member, members }: { member: Member; members: readonly Member[] }): VNode {
+  const isLeader = member === currentLeader(members);
   const role = member.reachable ? member.role : 'unreachable';
   const tone = isLeader ? 'good' : member.reachable ? '' : 'bad';
   return (
@@ -98,13 +101,16 @@ function MemberRow({ member, isLeader }: { member: Member; isLeader: boolean }):
           <td class="number" data-label="applied">
             {member.appliedIndex}
           </td>
+          <td class="number" data-label="lag">
+            {formatCount(lagOf(member.appliedIndex, members))}
+          </td>
           <td class="number" data-label="rev">
             {member.revision}
           </td>
           <td class="number">{formatBytes(member.databaseBytes)}</td>
         </>
       ) : (
-        <td class="muted number" colSpan={5}>
+        <td class="muted number" colSpan={6}>
           {member.reason}
         </td>
       )}

@@ -68,7 +68,8 @@ export function Diff({ pair, showsBookkeeping, isPreview = false }: DiffProps): 
   );
 }
 
-function Lines({ lines, initialLimit }: { lines: DiffLine[]; initialLimit: number }): VNode {
+/** Lines of text, with a button for those beyond the limit. */
+export function Lines({ lines, initialLimit }: { lines: DiffLine[]; initialLimit: number }): VNode {
   const [extra, setExtra] = useState(0);
   const limit = initialLimit + extra;
   const rendered = useMemo(

@@ -40,7 +40,8 @@ export async function* stream<R extends RouteName>(
   const close = (): void => connection.abort();
   const timeOut = (): void =>
     connection.abort(new RouteError(504, 'The server is not responding.'));
-  let watchdog = setTimeout(timeOut, SILENCE_MS_MAX);
+  // A scan of the store is silent until it ends, and `keelson ui` times each of its steps.
+  let watchdog = route.startsWith('store/') ? undefined : setTimeout(timeOut, SILENCE_MS_MAX);
   signal.addEventListener('abort', close);
   try {
     const response = await fetch(`/keelson/v1/${route}${queryString(query)}`, {

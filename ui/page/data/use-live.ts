@@ -15,6 +15,7 @@ export type Source<T> = (previous: Live<T>, signal: AbortSignal) => AsyncIterabl
 interface LiveOptions {
   /** Continues in a hidden tab. */
   readonly runsHidden?: boolean;
+  readonly retryMs?: number;
 }
 
 const RETRY_MS = 1000;
@@ -24,7 +25,7 @@ export function useLive<T>(
   key: string,
   intervalMs: number,
   source: Source<T>,
-  { runsHidden = false }: LiveOptions = {},
+  { runsHidden = false, retryMs = RETRY_MS }: LiveOptions = {},
 ): Live<T> {
   const [state, setState] = useState<{ key: string; live: Live<T> }>({ key, live: {} });
   const current = state.key === key ? state.live : {};
@@ -47,7 +48,7 @@ export function useLive<T>(
         const error = cause instanceof RouteError ? cause : new RouteError(0, String(cause));
         publish({ value: live.value, error });
       }
-      const delayMs = live.error === undefined ? intervalMs : RETRY_MS;
+      const delayMs = live.error === undefined ? intervalMs : retryMs;
       if (!stop.signal.aborted && delayMs < Infinity) timer = setTimeout(() => void run(), delayMs);
     };
     void run();
@@ -71,6 +72,19 @@ export function usePoll<R extends RouteName>(
     yield await get(route, query, signal);
   };
   return useLive(JSON.stringify([route, query]), intervalMs, source, options);
+}
+
+/** Calls a route once for each query and `run`, even if that fails, and never without a query. */
+export function useRequest<R extends RouteName>(
+  route: R,
+  query?: Query<R>,
+  run = 0,
+): Live<Result<R>> {
+  const source: Source<Result<R>> = async function* (_previous, signal) {
+    if (query !== undefined) yield await get(route, query, signal);
+  };
+  const options = { runsHidden: true, retryMs: Infinity };
+  return useLive(JSON.stringify([query, run]), Infinity, source, options);
 }
 
 function useIsVisible(): boolean {

@@ -1,0 +1,21 @@
+/** Bytes as text that can be typed back: `\xNN` stands for a byte that would not be legible. */
+import { isUtf8 } from 'node:buffer';
+
+const ESCAPE = /\\x([\da-fA-F]{2})/;
+const ILLEGIBLE = /(?! )[\p{C}\p{Z}]|\\(?=x[\da-fA-F]{2})/gu;
+const NOT_ASCII = /[^ -~]|\\(?=x[\da-fA-F]{2})/g;
+
+/** Different bytes give different text. */
+export function showBytes(bytes: Uint8Array): string {
+  const encoding = isUtf8(bytes) ? 'utf8' : 'latin1';
+  const escape = (text: string): string =>
+    Buffer.from(text, encoding).toString('hex').replace(/../g, '\\x$&');
+  const text = Buffer.from(bytes).toString(encoding);
+  return text.replace(encoding === 'utf8' ? ILLEGIBLE : NOT_ASCII, escape);
+}
+
+/** The inverse of {@link showBytes}. */
+export function parseBytes(text: string): Buffer {
+  const parts = text.split(ESCAPE);
+  return Buffer.concat(parts.map((part, i) => Buffer.from(part, i % 2 === 0 ? 'utf8' : 'hex')));
+}

@@ -1,0 +1,110 @@
+/** The tables of the store's views. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Cell, StoreReport } from '../../../apiserver/control/inspection/contract';
+import { formatBytes, formatCount, plural } from '../../model/format';
+import { formatRoute } from '../../model/route';
+import { Lines } from '../components/code';
+import { LoadState } from '../components/states';
+import { useRequest, type Live } from '../data/use-live';
+
+interface ReportProps {
+  readonly live: Live<StoreReport>;
+  /** The rows of each table that are shown at first. */
+  readonly limit?: number;
+  readonly onPrefix?: ((prefix: string) => void) | undefined;
+}
+
+type TableProps = ReportProps & { title: string; rows: StoreReport['tables'][string] };
+
+/** Leaves out empty tables and columns. */
+export function Report(props: ReportProps): VNode {
+  const { value, error } = props.live;
+  const tables = Object.entries(value?.tables ?? {}).filter(([, rows]) => rows.length > 0);
+  return (
+    <>
+      <LoadState live={props.live} />
+      {value?.warnings.map((text) => (
+        <p class="notice warn">{text}</p>
+      ))}
+      <div class={`sections report ${error ? 'stale' : ''}`}>
+        <p class="muted">{value?.summary}</p>
+        {tables.map(([title, rows]) => (
+          <Table key={title} {...props} title={title} rows={rows} />
+        ))}
+      </div>
+    </>
+  );
+}
+
+function Table({ title, rows, limit = 10, onPrefix }: TableProps): VNode {
+  const [isWhole, setWhole] = useState(false);
+  const columns = Object.keys(rows[0] ?? {}).flatMap((name) => {
+    const cell = rows.find((row) => (row[name] ?? '') !== '')?.[name];
+    const isNumber = typeof cell === 'object' ? 'bytes' in cell : typeof cell === 'number';
+    return cell === undefined ? [] : { name, style: isNumber ? 'number' : 'wraps' };
+  });
+  return (
+    <section>
+      <h2>{title}</h2>
+      <table class="stacks" aria-label={title}>
+        <thead>
+          <tr>
+            {columns.map(({ name, style }) => (
+              <th class={style}>{name}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.slice(0, isWhole ? Infinity : limit).map((row) => (
+            <tr data-row tabIndex={-1}>
+              {columns.map(({ name, style }) => (
+                <td class={style} data-label={name}>
+                  {content(row[name] ?? '', onPrefix)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {!isWhole && rows.length > limit && (
+        <button class="link" onClick={() => setWhole(true)}>
+          {plural(rows.length - limit, 'more row')}
+        </button>
+      )}
+    </section>
+  );
+}
+
+function content(cell: Cell, onPrefix: ReportProps['onPrefix']): VNode | string {
+  if (typeof cell === 'string') return cell && <bdi>{cell}</bdi>;
+  if (typeof cell === 'number') return formatCount(cell);
+  if ('bytes' in cell) return formatBytes(Math.round(cell.bytes));
+  if ('key' in cell) return <a href={formatRoute({ view: 'keys', name: cell.key })}>{cell.key}</a>;
+  if ('value' in cell) return <Value key={JSON.stringify(cell)} {...cell} />;
+  return (
+    <button class="link" onClick={() => onPrefix?.(cell.prefix)}>
+      {cell.prefix}
+    </button>
+  );
+}
+
+/** Any value may be a secret, so only a click fetches it. Must be keyed by key and revision. */
+function Value({ value }: Extract<Cell, { value: object }>): VNode {
+  const [isShown, setShown] = useState(false);
+  const live = useRequest('store/value', isShown ? value : undefined);
+  const lines = live.value?.lines.map((text) => ({ kind: 'same', text }) as const);
+  return (
+    <>
+      <button class="link" onClick={() => setShown(!isShown)}>
+        {isShown ? 'Hide value' : 'Reveal value'}
+      </button>
+      {live.error && <LoadState live={live} />}
+      {lines && (
+        <div class="code yaml">
+          <Lines lines={lines} initialLimit={24} />
+        </div>
+      )}
+    </>
+  );
+}
