@@ -35,6 +35,7 @@ import { registerRun } from './commands/run/command';
 import { registerServe } from './commands/serve/command';
 import { registerSnapshot } from './commands/snapshot/command';
 import { registerStatus } from './commands/status/command';
+import { registerTop } from './commands/top/command';
 import { registerTransfer } from './commands/transfer-leadership/command';
 import { registerUi } from './commands/ui/command';
 import { registerUp } from './commands/up/command';
@@ -73,6 +74,7 @@ const COMMAND_GROUPS = {
   ],
   'Maintain a cluster': [
     registerDu,
+    registerTop,
     registerSnapshot,
     registerMember,
     registerTransfer,

@@ -39,6 +39,18 @@ export const RETENTION_SETTINGS = {
   },
 } as const satisfies Settings;
 
+/** When a replica logs a request as slow. */
+export const SLOW_SETTINGS = {
+  warningApplyDuration: {
+    kind: 'interval',
+    help: 'log a store request that takes longer than this to read or apply (default: 100ms)',
+  },
+  warningUnaryRequestDuration: {
+    kind: 'interval',
+    help: 'log a store request that takes longer than this in total (default: 300ms)',
+  },
+} as const satisfies Settings;
+
 /** A replica's listeners and timing. */
 export const REPLICA_NETWORK_SETTINGS = {
   listen: {

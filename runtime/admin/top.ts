@@ -33,7 +33,8 @@ export async function clusterLoad(
   const members = lastMembers.get(access) ?? access.members;
   const loads = await Promise.all(
     members.map(async ({ memberId, name, address }): Promise<Response['load']> => {
-      const missing = (reason: string) => ({ name, address, state: 'unreachable', reason }) as const;
+      const missing = (reason: string) =>
+        ({ name, address, state: 'unreachable', reason }) as const;
       const known =
         first.find((each) => each.memberId === memberId) ??
         first.find((each) => each.load.address === address);
@@ -49,7 +50,9 @@ export async function clusterLoad(
   }
   for (const load of loads) {
     if (load.state === 'denied' && !loads.some(({ state }) => state === 'ok'))
-      throw new CommandError(`${load.reason}. Showing the load requires --user with the root role.`);
+      throw new CommandError(
+        `${load.reason}. Showing the load requires --user with the root role.`,
+      );
   }
   return mergeLoad(loads.sort((a, b) => a.name.localeCompare(b.name)));
 }
@@ -70,11 +73,18 @@ async function ask({ network }: StoreAccess, clock: Clock, address: string): Pro
     return { ...hello, members, load: { ...report, name: '', address, state: 'ok' } };
   } catch (error) {
     if (!isStoreError(error)) throw error;
-    const list = hello.hasLoad ? undefined : await askMembers({ network, clock }, address, TIMEOUT_MS);
-    const members = list?.members.map((each) => ({ ...each, address: clientAddressOf(each) })) ?? [];
+    const list = hello.hasLoad
+      ? undefined
+      : await askMembers({ network, clock }, address, TIMEOUT_MS);
+    const members =
+      list?.members.map((each) => ({ ...each, address: clientAddressOf(each) })) ?? [];
     const failed = error.code === 'STORE_AUTH_REFUSED' ? 'denied' : 'unreachable';
     const reason = error.message.replace(/^Reading the load .*? failed: /, '');
-    return { ...hello, members, load: { name: '', address, state: hello.hasLoad ? failed : 'old', reason } };
+    return {
+      ...hello,
+      members,
+      load: { name: '', address, state: hello.hasLoad ? failed : 'old', reason },
+    };
   } finally {
     questions.close('done');
   }

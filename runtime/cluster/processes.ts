@@ -7,7 +7,7 @@ import type { DataPaths } from '../data-dir/data-directory';
 import { API_SERVER_MALLOC_ENV, REPLICA_MALLOC_ENV } from '../malloc-tuning';
 import { API_SERVER_FLAGS } from '../process-tuning';
 import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
-import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../store-settings';
+import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, SLOW_SETTINGS } from '../store-settings';
 import type { ChildSpec } from './supervisor/child-process';
 import type { ClusterHost } from './cluster';
 import type { ClusterOptions } from './options';
@@ -38,6 +38,7 @@ export function replicaSpec(
     ...(hasStarted() ? ['--existing'] : []),
     ...argumentsOf(REPLICA_NETWORK_SETTINGS, network),
     ...argumentsOf(RETENTION_SETTINGS, context.options),
+    ...argumentsOf(SLOW_SETTINGS, context.options),
   ]);
 }
 

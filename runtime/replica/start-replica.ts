@@ -26,7 +26,7 @@ import {
 } from '../data-dir/data-directory';
 import { checkMemberFile } from '../data-dir/member-file';
 import { followMembership } from '../cluster/machines/membership';
-import type { NamedMember, RetentionOptions } from '../options';
+import type { NamedMember, RetentionOptions, SlowOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
 import { pkiPaths, type CertificatePaths } from '../pki/pki';
@@ -49,7 +49,10 @@ import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
 
 export interface StartReplicaOptions
-  extends RetentionOptions, OptionsOf<typeof MEMBER_SETTINGS & typeof REPLICA_NETWORK_SETTINGS> {
+  extends
+    RetentionOptions,
+    SlowOptions,
+    OptionsOf<typeof MEMBER_SETTINGS & typeof REPLICA_NETWORK_SETTINGS> {
   readonly name: string;
   readonly dataDir: string;
   readonly existing?: boolean;
@@ -62,7 +65,7 @@ export interface StartReplicaOptions
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
 export interface ReplicaTuning extends Pick<
   ReplicaConfig,
-  'raft' | 'limits' | 'announcedName' | 'formerClusters' | 'awaitsAuthentication'
+  'raft' | 'limits' | 'slowThresholds' | 'announcedName' | 'formerClusters' | 'awaitsAuthentication'
 > {
   readonly login?: LoginOptions;
 }
@@ -137,6 +140,10 @@ async function assemble(
       ...config,
       ...proofsOf(options, membership),
       ...keptBy(options),
+      slowThresholds: {
+        applyMs: options.warningApplyDuration,
+        requestMs: options.warningUnaryRequestDuration,
+      },
       ...sizes,
       ...tuning,
       rememberedPeers: known.remembered,

@@ -32,7 +32,10 @@ export interface ClusterLoad {
   /** `prefix` is where the client has most of its load. */
   readonly clients: readonly (LoadRates & Readonly<Record<'client' | 'user' | 'prefix', string>>)[];
   /** `resource` is Kubernetes' name for a prefix under `/registry`. */
-  readonly prefixes: readonly (LoadRates & { readonly prefix: string; readonly resource?: string })[];
+  readonly prefixes: readonly (LoadRates & {
+    readonly prefix: string;
+    readonly resource?: string;
+  })[];
   readonly deletes: readonly (Omit<LargeDelete, 'timeMs'> & Record<'time' | 'member', string>)[];
 }
 

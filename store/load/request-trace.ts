@@ -127,7 +127,8 @@ export class RequestTrace {
     if (deletes.length === 0) return;
     const { range } = deletes.reduce((most, each) => (each.keys > most.keys ? each : most));
     const total = deletes.reduce((sum, { keys }) => sum + keys, 0);
-    const what = deletes.length === 1 ? range : `${showRange(range)} and ${deletes.length - 1} more`;
+    const what =
+      deletes.length === 1 ? range : `${showRange(range)} and ${deletes.length - 1} more`;
     this.deleted(total, result.revision, what);
   }
 }

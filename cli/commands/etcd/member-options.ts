@@ -47,6 +47,10 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const ports = portsOf(flags);
   const { limits, warnings } = limitsOf(flags);
   const auth = loginOf(flags);
+  const slowThresholds = {
+    applyMs: thresholdMs(flags, 'warning-apply-duration'),
+    requestMs: thresholdMs(flags, 'warning-unary-request-duration'),
+  };
   const options: EtcdMemberOptions = {
     bootstrap: {
       name: flags.text('name'),
@@ -64,7 +68,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
     rootPassword: given.rootPassword,
     backups: backupsOf(flags),
     holdFormat: flags.bool('hold-format') === true,
-    tuning: { raft: raftOf(flags), limits, login: auth.login },
+    tuning: { raft: raftOf(flags), limits, login: auth.login, slowThresholds },
     ...retentionOf(flags),
   };
   const unused = [...flags.unmet('ignored'), ...unusedTlsFlags(flags, ports), ...unread];
@@ -171,6 +175,12 @@ function retentionTextOf(flags: GoFlags): string {
   const nanos = parseDurationNanos(text);
   if (nanos === undefined || flags.text('auto-compaction-mode') !== 'revision') return text;
   return String(Math.min(Number(nanos), REVISIONS_KEPT_MAX));
+}
+
+/** Zero selects the default. */
+function thresholdMs(flags: GoFlags, name: string): number | undefined {
+  const nanos = Number(parseDurationNanos(flags.text(spellingOf(flags, name)) ?? '0'));
+  return nanos > 0 ? nanos / 1e6 : undefined;
 }
 
 /** A flag's name as it was given: with or without the `experimental-` that etcd 3.6 dropped. */

@@ -46,6 +46,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'election-timeout': honoured('int', '1000'),
   'experimental-max-learners': honoured('int'),
   'experimental-peer-skip-client-san-verification': honoured('bool'),
+  'experimental-warning-apply-duration': honoured('duration'),
+  'experimental-warning-unary-request-duration': honoured('duration'),
   'experimental-watch-progress-notify-interval': honoured('duration'),
   'force-new-cluster': honoured('bool'),
   'heartbeat-interval': honoured('int', '100'),
@@ -88,6 +90,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'tls-min-version': honoured('string', 'TLS1.2'),
   'trusted-ca-file': honoured('string'),
   version: honoured('bool'),
+  'warning-apply-duration': honoured('duration'),
+  'warning-unary-request-duration': honoured('duration'),
   'watch-progress-notify-interval': honoured('duration'),
 
   discovery: rejected('string'),
@@ -156,8 +160,6 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'experimental-stop-grpc-service-on-defrag': ignored('bool'),
   'experimental-txn-mode-write-with-shared-buffer': ignored('bool'),
   'experimental-wait-cluster-ready-timeout': ignored('string'),
-  'experimental-warning-apply-duration': ignored('string'),
-  'experimental-warning-unary-request-duration': ignored('string'),
   'feature-gates': ignored('string'),
   'grpc-keepalive-interval': ignored('string'),
   'grpc-keepalive-min-time': ignored('string'),
@@ -189,8 +191,6 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'unsafe-no-fsync': ignored('bool'),
   'v2-deprecation': ignored('string'),
   'wal-dir': ignored('string'),
-  'warning-apply-duration': ignored('string'),
-  'warning-unary-request-duration': ignored('string'),
 };
 
 /** The table for the parser. */

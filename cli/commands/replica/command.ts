@@ -7,6 +7,7 @@ import {
   MEMBER_SETTINGS,
   REPLICA_NETWORK_SETTINGS,
   RETENTION_SETTINGS,
+  SLOW_SETTINGS,
 } from '../../../runtime/store-settings';
 import { dataDirOption } from '../../flags/flags';
 import { memberList, memberName } from '../../flags/parsers';
@@ -33,7 +34,13 @@ export function registerReplica(program: Command): void {
       const { runReplica } = require('./replica') as typeof import('./replica');
       await runReplica(flags);
     });
-  const tables = [MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, LOG_SETTINGS];
+  const tables = [
+    MEMBER_SETTINGS,
+    REPLICA_NETWORK_SETTINGS,
+    RETENTION_SETTINGS,
+    LOG_SETTINGS,
+    SLOW_SETTINGS,
+  ];
   for (const option of tables.flatMap(flagsOf)) {
     command.addOption(option.long === '--join-user' ? option.env('KEELSON_JOIN_USER') : option);
   }

@@ -2,7 +2,11 @@
 import type { Command } from 'commander';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
 import { BACKUP_SETTINGS, LOG_SETTINGS } from '../../../runtime/cluster-settings';
-import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS } from '../../../runtime/store-settings';
+import {
+  REPLICA_NETWORK_SETTINGS,
+  RETENTION_SETTINGS,
+  SLOW_SETTINGS,
+} from '../../../runtime/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
 import { address, wholeNumber } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
@@ -41,6 +45,6 @@ export function registerServe(program: Command): void {
     Backups: flagsOf(BACKUP_SETTINGS),
     'Quota, history and format': flagsOf(RETENTION_SETTINGS),
     ...apiOptionGroups(),
-    Logging: flagsOf(LOG_SETTINGS),
+    Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });
 }

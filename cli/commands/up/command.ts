@@ -7,7 +7,7 @@ import {
   UP_SETTINGS,
 } from '../../../runtime/cluster-settings';
 import { STORAGE_SETTINGS } from '../../../runtime/settings';
-import { RETENTION_SETTINGS } from '../../../runtime/store-settings';
+import { RETENTION_SETTINGS, SLOW_SETTINGS } from '../../../runtime/store-settings';
 import { apiOptionGroups, imageOptions } from '../../flags/api-flags';
 import { manifestsOption } from '../../flags/flags';
 import { withPullVariable } from '../../flags/pull-variable';
@@ -47,12 +47,17 @@ export function registerUp(program: Command): void {
     'Quota, history and format': flagsOf(RETENTION_SETTINGS),
     ...apiOptionGroups(),
     'External etcd': flagsOf(STORAGE_SETTINGS),
-    Logging: flagsOf(LOG_SETTINGS),
+    Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });
 }
 
 function memoryOptions(): readonly Option[] {
-  const durable = Object.keys({ ...STORAGE_SETTINGS, ...RETENTION_SETTINGS, ...BACKUP_SETTINGS });
+  const durable = Object.keys({
+    ...STORAGE_SETTINGS,
+    ...RETENTION_SETTINGS,
+    ...SLOW_SETTINGS,
+    ...BACKUP_SETTINGS,
+  });
   return [
     new Option(
       '--memory',

@@ -57,6 +57,8 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly retainedLogBytes?: number | undefined;
   /** Keeps the cluster in its current storage format, so that an upgrade can be undone. */
   readonly holdFormat?: boolean | undefined;
+  /** A slower request goes to `logger.info`. Default 300 ms, or 100 ms to read or apply. */
+  readonly slowRequestMs?: number | undefined;
   /** By default, warnings and errors go to stderr. */
   readonly logger?: RaftLogger | undefined;
 }

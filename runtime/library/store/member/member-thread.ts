@@ -32,7 +32,8 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
     (_id, line) => {
       const [level, message, fields] = JSON.parse(line) as [keyof RaftLogger, string, LogFields?];
       const isHarmless = plan.network === undefined && message === STALL_WARNING;
-      logger[isHarmless ? 'info' : level](message, fields ?? {});
+      // A program that has passed no logger would get each warning on its stderr.
+      logger[isHarmless || message === 'slow request' ? 'info' : level](message, fields ?? {});
     },
     replicaThreadLimits(),
   );

@@ -76,6 +76,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   quotaBytes: POSITIVE,
   retainedLogBytes: MEMBER_RULES.retainedLogBytes,
   holdFormat: BOOLEAN,
+  slowRequestMs: POSITIVE,
   logger: MEMBER_RULES.logger,
 };
 
@@ -135,6 +136,7 @@ export async function planMember(
       // Progress keeps an idle watch within the history.
       watchProgressMs: 5_000,
       holdFormat: options.holdFormat,
+      slowThresholds: { applyMs: options.slowRequestMs, requestMs: options.slowRequestMs },
       retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
       ...(members === undefined && SOLE_CONFIG),
       ...(quotaBytes !== undefined && { quotaBytes }),

@@ -1,0 +1,43 @@
+/** `keelson top`: redraws its tables on a terminal, and otherwise prints one sample. */
+import { CommandError } from '../../../base/failure';
+import { RealClock } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
+import { clusterLoad } from '../../../runtime/admin/top';
+import { withStoreAccess } from '../../../runtime/client/command-access';
+import type { StoreOptions } from '../../../runtime/options';
+import { print, printJson } from '../../output/print';
+import { stopSignal } from '../store-client';
+import { formatLoad, sortLoad, type SortColumn } from './format';
+
+export interface TopFlags extends StoreOptions {
+  readonly sort?: SortColumn;
+  readonly once?: boolean;
+  readonly json?: boolean;
+}
+
+const REFRESH_MS = 2_000;
+/** Clears the screen, and cuts long lines off until {@link WRAP}. */
+const CLEAR = '\x1b[H\x1b[J\x1b[?7l';
+const WRAP = '\x1b[?7h';
+
+/** Fails if no member reports its load at first. */
+export function runTop(flags: TopFlags): Promise<void> {
+  const { stdout, env } = process;
+  return withStoreAccess(flags, 'live', async (access) => {
+    const clock = new RealClock();
+    let load = sortLoad(await clusterLoad(access, clock), flags.sort);
+    const isServed = load.members.some(({ state }) => state === 'ok');
+    if (flags.json === true) printJson(load);
+    else if (!stdout.isTTY || env['TERM'] === 'dumb' || flags.once === true || !isServed)
+      print(formatLoad(load));
+    else {
+      for (const stop = stopSignal(); ;) {
+        stdout.write(`${CLEAR}${formatLoad(load, stdout.rows || undefined)}\n${WRAP}`);
+        await delay(clock, REFRESH_MS, stop);
+        if (stop.aborted) return;
+        load = sortLoad(await clusterLoad(access, clock), flags.sort);
+      }
+    }
+    if (!isServed) throw new CommandError('No member has reported its load.');
+  });
+}

@@ -1,0 +1,141 @@
+import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import { nullLogger, type LogFields } from '../../base/ports/logger';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import { mergeLoad } from './cluster-load';
+import { prefixOf, showRange } from './key-names';
+import { LoadMonitor } from './load-monitor';
+import { RequestTrace } from './request-trace';
+
+function monitored() {
+  const clock = new ManualClock();
+  const lines: LogFields[] = [];
+  const warn = (_message: string, fields: LogFields = {}): void => void lines.push(fields);
+  const monitor = new LoadMonitor(clock, { ...nullLogger, warn }, {});
+  const begin = (address: string, key: string, more: object = {}): RequestTrace =>
+    Object.assign(
+      new RequestTrace(monitor, { address, user: '' }, 'get'),
+      { range: { key: utf8(key) } },
+      more,
+    );
+  const load = () => mergeLoad([{ name: 'm', address: 'm:1', state: 'ok', ...monitor.report() }]);
+  return { clock, lines, monitor, begin, load };
+}
+
+t.test('a prefix has two segments, or is a resource of Kubernetes', async (t) => {
+  for (const marked of [
+    '/app/jobs/|7/state',
+    '/app/|x',
+    'user:7:|cart',
+    '/flat|',
+    'flat|',
+    '/registry/pods/|default/web',
+    '/registry/services/specs/|default/web',
+    '/registry/example.com/widgets/|default/w',
+  ]) {
+    t.equal(prefixOf({ key: utf8(marked.replace('|', '')) }), marked.split('|')[0]);
+  }
+  const { begin, load } = monitored();
+  begin('a:1', '/registry/minions/n1').end('ok');
+  t.match(load().prefixes, [{ prefix: '/registry/minions/', resource: 'nodes' }]);
+});
+
+t.test('keys and users are shown short, and without control characters', async (t) => {
+  t.equal(showRange({ start: utf8('ä/'), end: utf8('ä0') }), 'ä/*');
+  t.equal(showRange({ start: utf8('a'), end: utf8('z') }), 'a..z');
+  t.equal(showRange({ start: utf8('\0'), end: undefined }), '(all keys)');
+  t.equal(showRange({ key: Uint8Array.of(0xff, 0x9b, 10) }), '\\xff\\x9b\\u000a');
+  t.equal(showRange({ key: utf8('k'.repeat(1e6)) }).length, 203);
+  const { begin, load } = monitored();
+  const trace = begin('', '\x1b[2J/x', { client: { address: 'a:1', user: 'e\tv\ne' } });
+  trace.deleted(10, 2, trace.range!);
+  trace.end('ok');
+  const user = 'e\\u0009v\\u000ae';
+  t.match(load(), {
+    clients: [{ client: 'a:1', user, prefix: '\\u001b[2J/' }],
+    deletes: [{ user, range: '\\u001b[2J/x' }],
+  });
+});
+
+t.test('heavy hitters show after a flood of distinct clients and keys', async (t) => {
+  const { begin, load } = monitored();
+  begin('scanner:1', '/big/', { keysScanned: 5_000 }).end('ok');
+  begin('denied:1', '/secret/x').end('STORE_AUTH_REFUSED');
+  for (let i = 0; i < 200_000; i++) {
+    begin(`host${i}:1`, `flat${i}`).end('ok');
+    begin(`script:${i}`, `/jobs/${i}/state`).end('ok');
+    if (i >= 100_000) begin('late:1', '/hot/key').end('ok');
+  }
+  const { members, clients, prefixes } = load();
+  t.ok(clients.length <= 128 && prefixes.length <= 128);
+  const near = (row: object | undefined, expected: number): void => {
+    const { requestsPerSecond } = row as { requestsPerSecond: number };
+    t.ok(Math.abs(requestsPerSecond / expected - 1) < 0.15, `${requestsPerSecond} of ${expected}`);
+  };
+  const client = (name: string) => clients.find((row) => row.client === name);
+  const prefix = (name: string) => prefixes.find((row) => row.prefix === name);
+  near(members[0], 500_000);
+  for (const row of [client('late:1'), prefix('/hot/')]) near(row, 100_000);
+  for (const row of [client('script:*'), prefix('/jobs/'), prefix('(others)')]) near(row, 200_000);
+  t.match(client('scanner:1'), { keysScannedPerSecond: 5_000, prefix: '/big/' });
+  t.match(client('denied:1'), { rejectionsPerSecond: 1, lastRejection: 'permission' });
+});
+
+t.test('rates cover the last seconds, and watches count while they are open', async (t) => {
+  const { clock, begin, load } = monitored();
+  const watch = begin('w:1', 'a');
+  watch.openWatch();
+  for (let i = 0; i < 600; i++) {
+    begin('a:1', 'a').end('ok');
+    watch.streamed(100);
+    clock.advance(100);
+  }
+  t.match(load().members, [{ requestsPerSecond: 10, bytesOutPerSecond: 1_000, watches: 1 }]);
+  clock.advance(15_000);
+  t.match(load().clients, [{ client: 'w:1', bytesOutPerSecond: 0, watches: 1 }]);
+  watch.closeWatch();
+  t.same(load().clients, []);
+});
+
+t.test('the log keeps to both thresholds', async (t) => {
+  const { clock, lines, begin } = monitored();
+  for (const [stage, ms] of [
+    ['apply', 100],
+    ['consensus', 300],
+    ['apply', 101],
+    ['consensus', 301],
+  ] as const) {
+    for (const isOpenEnded of [false, true]) {
+      const trace = begin('a:1', 'k', { isOpenEnded });
+      trace.enter(stage);
+      clock.advance(ms);
+      trace.end('ok');
+    }
+  }
+  t.equal(lines.length, 2);
+  t.match(lines, [{ applyMs: 101 }, { consensusMs: 301, durationMs: 301, range: 'k' }]);
+});
+
+t.test('a flood of slow requests logs few lines, among them the heaviest', async (t) => {
+  const { clock, lines, begin, load } = monitored();
+  const traces = Array.from({ length: 1_000 }, (_, i) =>
+    begin(`a:${i}`, 'k', { keysScanned: i === 500 ? 9_000 : 1 }),
+  );
+  clock.advance(1_000);
+  for (const trace of traces) trace.end('ok');
+  t.match(load().members, [{ slowPerSecond: 1_000 }]);
+  clock.advance(5_000);
+  t.equal(lines.length, 21);
+  t.match(lines[20], { client: 'a:500', suppressed: 979 });
+});
+
+t.test('routine deletes do not displace a huge one, whose client had left', async (t) => {
+  const { begin, load } = monitored();
+  const left = begin('a:1', 'k');
+  left.end('cancelled');
+  left.deleted(50_000, 2, 'all');
+  for (let revision = 3; revision <= 100; revision++) begin('b:1', 'k').deleted(10, revision, 'k');
+  begin('b:1', 'k').deleted(9, 101, 'k');
+  const { deletes } = load();
+  t.same([deletes.length, deletes[0]?.revision, deletes.at(-1)?.keys], [16, 100, 50_000]);
+});
