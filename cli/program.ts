@@ -38,6 +38,7 @@ import { registerStatus } from './commands/status/command';
 import { registerTop } from './commands/top/command';
 import { registerTransfer } from './commands/transfer-leadership/command';
 import { registerUi } from './commands/ui/command';
+import { registerUndelete } from './commands/undelete/command';
 import { registerUp } from './commands/up/command';
 import { registerVerify } from './commands/verify/command';
 import { registerWal } from './commands/wal/command';
@@ -76,6 +77,7 @@ const COMMAND_GROUPS = {
     registerDu,
     registerTop,
     registerSnapshot,
+    registerUndelete,
     registerMember,
     registerTransfer,
     registerCerts,

@@ -1,0 +1,38 @@
+/** Flags and help of `keelson undelete`. */
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import type { Span } from '../../../runtime/undelete/deletions';
+import { storeUserOptions } from '../../flags/flags';
+import { intervalMs, wholeNumber } from '../../flags/parsers';
+import type * as Undelete from './undelete';
+
+const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
+
+function span(text: string): Span {
+  const [from = 0, to = from, ...rest] = text.split('-').map(revision);
+  if (from <= to && rest.length === 0) return { from, to };
+  throw new InvalidArgumentError('Must be a revision, or a range such as 120-135.');
+}
+
+/** Adds `keelson undelete`. */
+export function registerUndelete(program: Command): void {
+  const deleted = new Option('--deleted <n[-m]>', 'restore the keys that these revisions deleted');
+  const command = program
+    .command('undelete [key]')
+    .description('Put back deleted keys, from history or a backup, after showing the plan.')
+    .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
+    .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
+    .option('--etcd-prefix <prefix>', "the prefix of Kubernetes' keys", '/registry')
+    .addOption(deleted.argParser(span).conflicts(['revision', 'backup']))
+    .option('--revision <n>', 'restore the keys that existed at this revision', revision)
+    .option('--backup <file>', 'restore the keys in this backup of keelson or etcd')
+    .option('--overwrite', 'also replace existing keys, unless they change after the plan')
+    .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
+    .option('-y, --yes', 'apply the plan without asking')
+    .option('--show <n>', 'keys to list in each group', wholeNumber(0, 10_000_000), 10)
+    .option('--timeout <time>', 'wait for a full or unavailable store (default: 10m)', intervalMs)
+    .option('--json', 'print JSON, and never ask')
+    .action((key: string | undefined, flags: Undelete.UndeleteFlags) =>
+      (require('./undelete') as typeof Undelete).runUndelete(key, flags),
+    );
+  for (const option of storeUserOptions()) command.addOption(option);
+}

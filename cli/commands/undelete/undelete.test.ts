@@ -1,0 +1,231 @@
+/** `keelson undelete` on a store in this process: its choice, plan, order and races. */
+import t, { type Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { RealClock } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { STORE_LIMITS, storeError, type Operation, type Txn, type TxnKv } from '../../../store';
+import { MemoryEngine } from '../../../store/engine';
+import { openLocalStore } from '../../../store/replica';
+import { textOf } from '../kv/kv-list';
+import { scopeOf, undelete, type UndeleteFlags } from './undelete';
+
+const DEFAULTS = { dataDir: '', etcdPrefix: '/registry', show: 1000 };
+const APP = { prefix: '/app/' };
+const SHOP = { namespace: 'shop' };
+const NAMESPACE = '/registry/namespaces/shop';
+const rangeOf = (prefix: string) => scopeOf(undefined, { ...DEFAULTS, prefix }).range;
+const object = (uid: string, owner?: string, deletionTimestamp?: string): string =>
+  JSON.stringify({
+    metadata: { uid, deletionTimestamp, ownerReferences: owner && [{ uid: owner }] },
+  });
+const terminating = (uid: string): string => object(uid, undefined, '2027-01-01T00:00:00Z');
+
+/** Lets every wait pass at once. */
+class HastyClock extends RealClock {
+  #nowMs = 0;
+  override monotonicMs = (): number => this.#nowMs;
+  override after(ms: number, run: () => void): () => void {
+    this.#nowMs += ms;
+    return super.after(0, run);
+  }
+}
+
+async function open(t: Test) {
+  const random = new SeededRandom('undelete');
+  const local = await openLocalStore({
+    engine: new MemoryEngine(),
+    clock: new RealClock(),
+    random,
+  });
+  t.teardown(() => local.close());
+  const kv: TxnKv = local.kv;
+  const txn = kv.txn.bind(kv);
+  const change = async (operation: Operation) =>
+    (await txn({ compare: [], success: [operation], failure: [] })).revision;
+  const put = (key: string, value = 'secret', leaseId = NO_ID) =>
+    change({ kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: false });
+  const lines: string[] = [];
+  const say = (line: string): number => lines.push(line);
+  return {
+    kv,
+    put,
+    lines,
+    remove: (prefix: string) =>
+      change({ kind: 'deleteRange', range: rangeOf(prefix), withPrevious: false }),
+    get: async (key: string) => (await kv.get(utf8(key))).keyValue,
+    read: async (key: string) => textOf((await kv.get(utf8(key))).keyValue?.value ?? utf8('-')),
+    count: async () => (await kv.count(rangeOf('/'))).count,
+    async fill(count: number, value?: string) {
+      for (let i = 0; i < count; i++) await put(`/app/${i}`, value);
+    },
+    /** `hook` replaces the command's transactions. */
+    onTxn(hook: (send: () => ReturnType<typeof txn>, call: number, sent: Txn) => unknown) {
+      let calls = 0;
+      kv.txn = (sent) => hook(() => txn(sent), ++calls, sent) as ReturnType<typeof txn>;
+    },
+    /** `answer` runs at the question, and confirms unless it returns false. */
+    run(given: Partial<UndeleteFlags>, answer: () => unknown = () => true, key?: string) {
+      const flags = { ...DEFAULTS, ...given };
+      const confirm = async () => (await answer()) !== false;
+      const parts = { kv, clock: new HastyClock(), say, warn: say, confirm };
+      return undelete(scopeOf(key, flags), flags, parts);
+    },
+  };
+}
+
+t.test('the default undoes the accident, and not the routine deletes around it', async (t) => {
+  const s = await open(t);
+  await s.fill(30);
+  await s.put('/app/\u001b[2J');
+  await s.remove('/app/7');
+  const accident = await s.remove('/app/');
+  await s.put('/app/job');
+  const last = await s.remove('/app/job');
+  await s.run(APP, () => false);
+  t.equal(await s.kv.currentRevision(), last, 'a declined plan changes nothing');
+  t.match(s.lines.at(-1), `add: --deleted ${accident} --yes`);
+  t.match(s.lines.join('\n'), /1 key\n.* 30 keys {2}<- chosen\n.* 1 key\n[^]*app\/\\u001b/);
+  const report = await s.run({ ...APP, yes: true });
+  t.same([await s.count(), await s.read('/app/7'), await s.read('/app/8')], [30, '-', 'secret']);
+  t.match(await s.get('/app/8'), { createRevision: last + 1, version: 1 });
+  t.notMatch(JSON.stringify([report, s.lines]), 'secret');
+  await s.run({}, undefined, '/app/7');
+  t.equal(await s.count(), 31);
+});
+
+t.test('a loop of deletes is one deletion, and --yes does not guess between two', async (t) => {
+  const s = await open(t);
+  await s.fill(5);
+  const first = await s.remove('/app/0');
+  await s.put('/app/1', 'new');
+  for (const key of ['/app/1', '/app/2']) await s.remove(key).then(() => s.put('/other'));
+  await t.rejects(s.run({ ...APP, yes: true }), { message: /pass --deleted 9-11 --yes/ });
+  t.same((await s.run(APP)).result?.restored?.keys, ['/app/1', '/app/2']);
+  const deleted = { from: first, to: await s.remove('/app/') };
+  const { plan } = await s.run({ ...APP, deleted, yes: true });
+  t.match(plan, { create: { count: 5 }, newer: { count: 2 } }, 'no key is written twice');
+  t.equal(await s.read('/app/1'), 'new');
+});
+
+t.test('the confirmed plan outlasts a compaction, and loses every race', async (t) => {
+  const s = await open(t);
+  await s.fill(300);
+  const revision = (await s.remove('/app/')) - 1;
+  await s.put('/app/5', 'before the plan');
+  const { plan, result } = await s.run(APP, async () => {
+    await s.remove('/app/5');
+    await s.kv.compact(await s.put('/app/200', 'racer'));
+  });
+  t.same([plan.exists?.keys, result?.changed?.keys], [['/app/5'], ['/app/200']]);
+  t.same([await s.count(), await s.read('/app/5'), await s.read('/app/200')], [299, '-', 'racer']);
+  for (const source of [{}, { revision }, { deleted: { from: revision, to: revision + 4 } }]) {
+    await t.rejects(s.run({ ...APP, ...source }), { message: /compacted.*--backup/ });
+  }
+  await t.rejects(s.run({ ...APP, deleted: { from: 1, to: 9999 } }), { message: /future/ });
+});
+
+t.test('--overwrite replaces only the versions that the plan saw', async (t) => {
+  const s = await open(t);
+  await s.fill(2, 'good');
+  const revision = await s.kv.currentRevision();
+  await s.fill(3, 'bad');
+  await s.run({ ...APP, revision, overwrite: true }, () => s.put('/app/1', 'racer'));
+  t.same(await Promise.all(['/app/0', '/app/1', '/app/2'].map(s.read)), ['good', 'racer', 'bad']);
+});
+
+t.test('it waits for a full store, and a repeat finishes the same job', async (t) => {
+  const s = await open(t);
+  await s.fill(400);
+  await s.remove('/app/');
+  const full = storeError('STORE_NO_SPACE', 'full');
+  s.onTxn((send, call) => (call === 3 ? send() : Promise.reject(full)));
+  await t.rejects(s.run({ ...APP, timeout: 5000 }), full);
+  t.same(s.lines.slice(-2), ['Keeping the plan, and retrying: full', 'Restored: 128 keys']);
+  await s.put('/app/job').then(() => s.remove('/app/job'));
+  const lost = () => Promise.reject(storeError('STORE_CONNECTION_LOST', 'lost'));
+  s.onTxn((send, call) => (call === 1 ? send().then(lost) : send()));
+  const report = await s.run({ ...APP, yes: true });
+  t.match(report, { plan: { same: { count: 128 } }, result: { restored: { count: 272 } } });
+  t.equal(await s.count(), 400);
+});
+
+t.test("the largest values, and a member's lower limits", async (t) => {
+  const s = await open(t);
+  await s.fill(40);
+  const large = 'x'.repeat(STORE_LIMITS.requestBytesMax - '/app/10'.length);
+  await s.fill(14, large);
+  await s.remove('/app/');
+  const tooMany = storeError('STORE_TOO_MANY_OPERATIONS', 'too many');
+  s.onTxn((send, _call, { success }) => (success.length > 4 ? Promise.reject(tooMany) : send()));
+  t.equal((await s.run(APP)).result?.restored?.count, 40);
+  t.ok((await s.read('/app/10')) === large);
+});
+
+t.test('leases are kept or reported, and expiries and locks are not undone', async (t) => {
+  const s = await open(t);
+  const grant = async () => (await s.kv.grantLease(3600)).leaseId;
+  const leases = { kept: await grant(), gone: await grant(), late: await grant() };
+  for (const [name, id] of Object.entries(leases)) await s.put(`/app/${name}`, 'v', id);
+  await s.put(`/app/lock/${leases.kept}`, '', leases.kept);
+  await s.remove('/app/');
+  for (let i = 0; i < 50; i++) await s.put(`/app/session/${i}`, 'v', leases.gone);
+  await s.kv.revokeLease(leases.gone);
+  const { plan, result } = await s.run(APP, () => s.kv.revokeLease(leases.late));
+  t.same([plan.leaseGone?.keys, result?.leaseGone?.keys], [['/app/gone'], ['/app/late']]);
+  t.equal((await s.get('/app/kept'))?.leaseId, leases.kept);
+  await s.run({ ...APP, withoutLease: true });
+  t.same([await s.count(), (await s.get('/app/gone'))?.leaseId], [3, NO_ID]);
+});
+
+t.test('a namespace returns as it was before it terminated, owners first', async (t) => {
+  const s = await open(t);
+  const claim = { metadata: { uid: 'c' }, spec: { parentRef: SHOP } };
+  const inOrder = [
+    ['ranges/servicenodeports/30080', JSON.stringify(claim)],
+    ['example.com/widgets/shop/w', object('w')],
+    ['services/specs/shop/s', object('s', 'w')],
+    ['pods/shop/p', object('p', 's')],
+    ['secrets/shop/e', 'k8s:enc:aescbc:v1:one:old'],
+    ['configmaps/shop/cycle', object('x', 'x')],
+    ['configmaps/shop/of-secret', object('o', 'e')],
+    ['namespaces/shop', object('n')],
+  ].map(([path, value]) => [`/registry/${path}`, value] as [string, string]);
+  const foreign = ['pods/shop2/p', 'pods/a/shop', 'example.com/shop/x', 'pods/shop/before'];
+  for (const path of foreign) await s.put(`/registry/${path}`, object(path));
+  for (const [key, value] of inOrder.toReversed()) await s.put(key, value);
+  await s.remove('/registry/pods/shop/before');
+  const marked = await s.put(NAMESPACE, terminating('n'));
+  await s.put('/registry/pods/shop/p', terminating('p'));
+  await s.put('/registry/secrets/shop/e', 'k8s:enc:aescbc:v1:one:terminating');
+  await t.rejects(s.run(SHOP), { message: /still terminating/ });
+  for (const path of foreign) await s.remove(`/registry/${path}`);
+  for (const [key] of inOrder) await s.remove(key);
+  const { plan, result } = await s.run(SHOP, () => s.kv.compact(marked));
+  const written = result?.restored?.keys.map((key) => key.split('/').at(-1));
+  t.same(written, ['w', '30080', 's', 'p', 'cycle', 'e', 'of-secret', 'shop']);
+  for (const [key, value] of inOrder) t.equal(await s.read(key), value);
+  t.match(plan, { encrypted: { count: 1 }, ownerElsewhere: { count: 1 } });
+  await s.remove('/registry/');
+  await t.rejects(s.run({ ...SHOP, revision: marked }), { message: /no version from before/ });
+});
+
+t.test('one object returns without its deletionTimestamp, if that can be seen', async (t) => {
+  const s = await open(t);
+  const key = '/registry/pods/shop/p';
+  for (const value of [object('p'), terminating('p'), terminating('p')]) await s.put(key, value);
+  await s.remove(key);
+  await s.run({}, undefined, key);
+  t.equal(await s.read(key), object('p'));
+  await s.put(NAMESPACE, 'k8s:enc:kms:v2:one:').then(() => s.remove(NAMESPACE));
+  await t.rejects(s.run(SHOP), { message: /encrypted.*--revision/ });
+});
+
+t.test('bad input', async (t) => {
+  const s = await open(t);
+  for (const flags of [{}, { ...APP, ...SHOP }, { namespace: '' }, { prefix: true as const }]) {
+    t.throws(() => s.run(flags), { message: /Specify one of/ });
+  }
+  await t.rejects(s.run(APP), { message: /No deletion/ });
+  await t.rejects(s.run({ ...APP, revision: 1 }), { message: /No matching key/ });
+});

@@ -1,0 +1,86 @@
+/** Writes a plan. Each put compares its key's revision, so it loses every race and may be repeated. */
+import { equalBytes } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { delay, type Clock } from '../../base/ports/clock';
+import { isStoreError, type StoreError, type Txn, type TxnKv } from '../../store';
+import { STAGES } from './kubernetes';
+import { batchesOf, type Plan, type Write } from './plan';
+
+/** What became of a planned write. */
+export type Result = 'restored' | 'changed' | 'leaseGone' | 'tooLarge';
+
+export interface ApplyOptions {
+  readonly kv: TxnKv;
+  readonly clock: Clock;
+  readonly withoutLease?: boolean | undefined;
+  /** How long a write is retried while the store is full or unavailable. */
+  readonly timeoutMs: number;
+  readonly onWait: (error: StoreError) => void;
+  readonly report: (result: Result, key: Uint8Array) => void;
+}
+
+const RETRY_MS = 500;
+/**
+ * Kubernetes' garbage collector has a watch per resource, and remembers deleted owners. If it saw a
+ * Pod before its ReplicaSet, it would look that up, take its Deployment for gone, and delete it.
+ */
+const STAGE_PAUSE_MS = 1_000;
+
+/** Applies the plan stage by stage. */
+export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<void> {
+  for (const [index, stage] of plan.stages.entries()) {
+    // An owner without owners is safe, and a pause would let its controller replace the dependents.
+    if (index > 0 && stage !== STAGES.plain + 1) await delay(options.clock, STAGE_PAUSE_MS);
+    for await (const batch of batchesOf(plan.writes(stage))) await write(batch, options);
+  }
+}
+
+/** Halves a rejected batch, which finds both the key at fault and a member's lower limits. */
+async function write(batch: readonly Write[], options: ApplyOptions): Promise<void> {
+  const result = await attempt(batch, options);
+  if (result !== 'restored' && batch.length > 1) {
+    await write(batch.slice(0, batch.length >> 1), options);
+    await write(batch.slice(batch.length >> 1), options);
+  } else if (result === 'leaseGone' && options.withoutLease === true) {
+    const unleased = batch.map((each) => ({ ...each, leaseId: NO_ID }));
+    await write(unleased, options);
+  } else for (const { key } of batch) options.report(result, key);
+}
+
+async function attempt(batch: readonly Write[], options: ApplyOptions): Promise<Result> {
+  const { kv, clock, timeoutMs } = options;
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      if (batch.length > 1) return (await kv.txn(txnOf(batch))).succeeded ? 'restored' : 'changed';
+      const [{ key, value, modRevision, leaseId }] = batch as [Write];
+      const put = await kv.optimisticPut(key, value, modRevision, { leaseId });
+      // An attempt whose outcome is unknown may have written it.
+      const isThere = put.succeeded || (put.keyValue && equalBytes(put.keyValue.value, value));
+      return isThere ? 'restored' : 'changed';
+    } catch (error) {
+      if (!isStoreError(error)) throw error;
+      if (error.code === 'STORE_LEASE_NOT_FOUND') return 'leaseGone';
+      if (['STORE_TOO_LARGE', 'STORE_TOO_MANY_OPERATIONS'].includes(error.code)) return 'tooLarge';
+      // A full store drops its history, so the plan may hold the last copy of the keys.
+      const mayPass = error.retriable || error.code === 'STORE_NO_SPACE';
+      if (!mayPass || clock.monotonicMs() >= deadlineMs) throw error;
+      if (isFirst) options.onWait(error);
+      await delay(clock, RETRY_MS);
+    }
+  }
+}
+
+function txnOf(batch: readonly Write[]): Txn {
+  const isAt = { operator: 'equal', target: 'modRevision' } as const;
+  const put = { kind: 'put', withPrevious: false } as const;
+  return {
+    compare: batch.map(({ key, modRevision }) => ({
+      ...isAt,
+      range: { key },
+      number: modRevision,
+    })),
+    success: batch.map(({ key, value, leaseId }) => ({ ...put, key, value, leaseId })),
+    failure: [],
+  };
+}
