@@ -100,7 +100,10 @@ export class EtcdCallMetrics {
   }
 
   /** Counts a call that starts now. */
-  readonly meterCall = (method: MeteredMethod, metadata: Parameters<MeterCall>[1]): ReturnType<MeterCall> => {
+  readonly meterCall = (
+    method: MeteredMethod,
+    metadata: Parameters<MeterCall>[1],
+  ): ReturnType<MeterCall> => {
     const counts = this.#methods.get(method.path) ?? this.#add(method);
     const startMs = this.#clock.monotonicMs();
     counts.started += 1;

@@ -16,7 +16,7 @@ export interface LoadRates {
   readonly slowPerSecond: number;
   /** Open now. */
   readonly watches: number;
-  /** Such as `overload`, `permission` or `quota`; empty without rejections. */
+  /** A reason such as `overload`, `permission` or `quota`; empty without rejections. */
   readonly lastRejection: string;
 }
 

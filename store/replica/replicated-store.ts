@@ -10,11 +10,7 @@ import type { Random } from '../../base/ports/random';
 import type { LinearizableRead } from '../../raft/service';
 import { complementOf, hasAlarm, shownAlarms, type Alarm } from '../alarm';
 import type { AuthChange, AuthTable, Caller } from '../auth';
-import {
-  disagreement,
-  optimisticDeleteTxn,
-  optimisticPutTxn,
-} from '../command';
+import { disagreement, optimisticDeleteTxn, optimisticPutTxn } from '../command';
 import { isStoreError, type StoreError } from '../errors';
 import { openLocalWatch, type WatchFeed } from '../feed';
 import type {
@@ -178,13 +174,15 @@ export class ReplicatedStore implements ServedStore {
   async txn(txn: Txn, attempt: TxnAttempt = {}): Promise<TxnResult> {
     const { state, formatGate, limits } = this.#options;
     refuse(checkTxnLimits(txn, limits, formatGate, attempt));
-    if (isReadOnly(txn)) return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
+    if (isReadOnly(txn))
+      return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
     if (!isAlwaysBounded(txn, state.current))
       await requireBoundedTxn(txn, following(state), formatGate, attempt);
     const body = { kind: 'txn', txn } as const;
     let result = await this.#writes.submit(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.
-    if (result.kind === 'repeat') result = await originalResult(body, result.outcome, following(state));
+    if (result.kind === 'repeat')
+      result = await originalResult(body, result.outcome, following(state));
     return counted(txn, attempt, pick(result, 'txn').result);
   }
 
@@ -381,4 +379,3 @@ export class ReplicatedStore implements ServedStore {
 function refuse(error: StoreError | undefined): void {
   if (error !== undefined) throw error;
 }
-

@@ -92,8 +92,8 @@ export class SimReplicas {
     const process = new FaultyProcess(simulator, member.name);
     member.process = process;
     const rebuilds = observeRebuilds((damage) => {
-          if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
-        });
+      if (!this.mayRebuild) throw new Error(`Unexpected rebuild: ${damage}`);
+    });
     const opening = Replica.open({
       config: {
         clusterId: '00000000000000c1',
@@ -118,9 +118,9 @@ export class SimReplicas {
       logger: {
         ...rebuilds,
         warn: (message, fields) => {
- rebuilds.warn(message, fields);
- member.onWarn?.(message, fields);
-},
+          rebuilds.warn(message, fields);
+          member.onWarn?.(message, fields);
+        },
         info: (message, fields) => member.onInfo?.(message, fields),
       },
     });

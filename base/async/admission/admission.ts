@@ -38,7 +38,8 @@ export interface Demand {
   readonly timeoutMs?: number | undefined;
   /** Is told when the write reaches each stage. */
   readonly trace?:
-    { enter(stage: 'admission' | 'election' | 'consensus' | 'apply', atMs?: number): void } | undefined;
+    | { enter(stage: 'admission' | 'election' | 'consensus' | 'apply', atMs?: number): void }
+    | undefined;
 }
 
 /** One write's way through admission. */

@@ -79,7 +79,10 @@ export class GatewayCall implements Call<object> {
     this.#method = method;
     this.#options = options;
     this.metadata = metadataOf(exchange);
-    this.meter = options.meterCall?.(method, this.metadata, { address: exchange.address, user: '' });
+    this.meter = options.meterCall?.(method, this.metadata, {
+      address: exchange.address,
+      user: '',
+    });
     this.trace = this.meter?.trace;
     exchange.onClose(() => this.#close());
   }

@@ -59,7 +59,11 @@ export interface CallMeter extends Traced {
 }
 
 /** Called when a call starts. */
-export type MeterCall = (method: MeteredMethod, metadata: Call<never>['metadata'], client: Client) => CallMeter;
+export type MeterCall = (
+  method: MeteredMethod,
+  metadata: Call<never>['metadata'],
+  client: Client,
+) => CallMeter;
 
 /** Implements a method with one request and one response. `answer` may throw or reject. */
 export function onUnary<Request extends object, Response extends object>(

@@ -65,7 +65,12 @@ export function electionCalls(member: ServedMember, access: Access): readonly Im
   ];
 }
 
-function partsOf({ clock }: ServedMember, access: Access, call: Call<never>, key: Uint8Array): TurnParts {
+function partsOf(
+  { clock }: ServedMember,
+  access: Access,
+  call: Call<never>,
+  key: Uint8Array,
+): TurnParts {
   if (call.trace !== undefined) [call.trace.range, call.trace.isOpenEnded] = [{ key }, true];
   return { store: access.storeOf(call), clock };
 }

@@ -6,7 +6,14 @@ import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
 import { HotRanges } from './hot-ranges';
-import { isSerializable, toDeletion, toKeyRange, toPut, toRangeOperation, toTxn } from './kv-requests';
+import {
+  isSerializable,
+  toDeletion,
+  toKeyRange,
+  toPut,
+  toRangeOperation,
+  toTxn,
+} from './kv-requests';
 import {
   inParts,
   KV,
@@ -76,7 +83,9 @@ export function kvCalls(
           return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
         }),
     ),
-    onServerStream(KV.rangeStream, (request, call) => streamRange(member, sourceOf(call, request), request)),
+    onServerStream(KV.rangeStream, (request, call) =>
+      streamRange(member, sourceOf(call, request), request),
+    ),
     onUnary(KV.put, (request, call) =>
       run(call, txnOf(toPut(request)), ({ revision, results }) => {
         const { previous } = results[0] as Answer<'put'>;

@@ -54,7 +54,11 @@ export class ClientWrites {
       (body.kind === 'auth' ? checkAuthBytes(body.change) : undefined);
     if (refusal !== undefined) return Promise.reject(refusal);
     // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.
-    const demand = { flow: attempt.connection ?? writeId?.sessionId ?? body.kind, timeoutMs, trace };
+    const demand = {
+      flow: attempt.connection ?? writeId?.sessionId ?? body.kind,
+      timeoutMs,
+      trace,
+    };
     if (writeId === undefined) return proposals.submit(body, caller && { caller }, demand);
     return proposals
       .submit(body, { writeId, ...(caller && { caller }) }, demand)

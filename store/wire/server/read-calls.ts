@@ -27,7 +27,14 @@ export function callRead(
     case 'list': {
       const { limit, keysOnly, withCount, selection } = body;
       const streaming = body.acceptsParts === true && onPart && { onPart };
-      const options = { ...read, limit, keysOnly, withCount, ...(selection && { selection }), ...streaming };
+      const options = {
+        ...read,
+        limit,
+        keysOnly,
+        withCount,
+        ...(selection && { selection }),
+        ...streaming,
+      };
       return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
     }
     case 'count':

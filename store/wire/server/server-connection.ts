@@ -235,7 +235,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     // A bug is rethrown as an unhandled rejection, which must end the process (R95).
     void this.#call(id, body, access.unmasked(attempt), trace).then(
       (answer) => this.#settle(id, body.kind, access.response(answer), trace),
-      (error: unknown) => this.#settle(id, body.kind, access.failure(expectStoreError(error)), trace),
+      (error: unknown) =>
+        this.#settle(id, body.kind, access.failure(expectStoreError(error)), trace),
     );
   }
 
@@ -265,7 +266,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     trace?.end(isFailure ? answer.code : 'ok');
   }
 
-  #call(id: number, body: RequestBody, attempt: WriteAttempt, trace?: RequestTrace): Promise<ServerBody> {
+  #call(
+    id: number,
+    body: RequestBody,
+    attempt: WriteAttempt,
+    trace?: RequestTrace,
+  ): Promise<ServerBody> {
     const { store: member, access, load, origin } = this.#context;
     const store = access.storeFor(body);
     switch (body.kind) {
