@@ -1,7 +1,7 @@
 /** The options of a replica and of the store's clients. Names are etcd's where it has one. */
 import type { Settings } from '../base/arguments/settings';
 
-/** A replica's storage quota, history retention and storage format. */
+/** A replica's storage quota, history retention, storage format and self-healing. */
 export const RETENTION_SETTINGS = {
   quotaBytes: {
     kind: 'bytes',
@@ -36,6 +36,10 @@ export const RETENTION_SETTINGS = {
   holdFormat: {
     kind: 'switch',
     help: 'keep the cluster in its current storage format, so that an upgrade can be undone',
+  },
+  selfHeal: {
+    kind: 'switch',
+    help: 'let a replica that has lost its data replace itself, if the others have a quorum',
   },
 } as const satisfies Settings;
 

@@ -306,8 +306,12 @@ export interface MemberStatus {
   readonly name: string;
   readonly memberId: string;
   readonly clusterId: string;
-  /** `rebuilding`: its state was corrupt, and it is fetching a new one from a peer (S7). */
-  readonly role: 'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner' | 'rebuilding';
+  /**
+   * `rebuilding`: its state was corrupt, and it is fetching a new one from a peer (S7). `empty`: it
+   * has no data, and self-healing has not given it an ID yet (S68).
+   */
+  readonly role:
+    'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner' | 'rebuilding' | 'empty';
   readonly leaderId: string | undefined;
   readonly term: number;
   readonly commitIndex: number;

@@ -16,6 +16,7 @@ import type { KeyState } from '../fault-injection/check/revision-order';
 import { withoutAmbient } from './ambient-guard';
 import { isLockKey } from '../fault-injection/load/lock-workers';
 import { drawCatchUpSwarm, lastFaults, STEADY_PAUSE_MS } from './faults/catch-up-swarm';
+import { DiskLosses, drawHealSwarm, isHealSeed } from './faults/disk-losses';
 import type { Fault } from './faults/fault';
 import { FaultPlan, type Healing } from './faults/fault-plan';
 import { LEASE_PROCESSES, LeaseRun } from './lease-run';
@@ -121,7 +122,7 @@ class SeedRun {
   readonly #watchers: WatchObserver[] = [];
   readonly #leaseRun: LeaseRun | undefined;
   readonly #plan: FaultPlan;
-  readonly #churn: MemberChurn;
+  readonly #churn: MemberChurn | DiskLosses;
   readonly #schedule: Schedule | undefined;
   readonly #healing: Healing;
   readonly #untilEvent: number;
@@ -153,7 +154,7 @@ class SeedRun {
       this.#writer = new WorkloadClient(this.cluster, this.#calls, 'writer');
     }
     this.#plan = new FaultPlan(this.cluster, names);
-    this.#churn = new MemberChurn(this.cluster);
+    this.#churn = isHealSeed(seed) ? new DiskLosses(this.cluster) : new MemberChurn(this.cluster);
     this.#schedule = schedule;
     this.#healing = schedule?.healing ?? this.#plan.drawHealing();
   }
@@ -297,6 +298,7 @@ class SeedRun {
     await this.#until('', CHURN_END_MS, () => this.#churn.isIdle);
     // A change that was proposed but not acknowledged may still take effect.
     await this.#until('', CHURN_END_MS, () => false);
+    if (this.#churn instanceof DiskLosses) return this.#churn.judge();
     const voters = this.cluster.voters();
     return core.filter((member) => voters.includes(member));
   }
@@ -386,7 +388,7 @@ class SeedRun {
 }
 
 function swarmOf(seed: string): Swarm {
-  return drawLeaseSwarm(seed) ?? drawCatchUpSwarm(seed) ?? drawSwarm(seed);
+  return drawLeaseSwarm(seed) ?? drawCatchUpSwarm(seed) ?? drawHealSwarm(seed) ?? drawSwarm(seed);
 }
 
 function hasOneLeader(core: readonly ObservedMember[]): boolean {

@@ -67,6 +67,11 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
   }
 }
 
+/** Whether a member's directory has neither a log nor a state, with or without `member.json`. */
+export function lacksData(directory: string): boolean {
+  return !['wal', 'state'].some((name) => existsSync(join(directory, name)));
+}
+
 /** Whether parsed JSON names a member. */
 export function isMember(
   value: Partial<Record<keyof MemberAddress, unknown>>,

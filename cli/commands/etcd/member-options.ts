@@ -67,6 +67,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
     joinUser: flags.text('join-user') ?? '',
     rootPassword: given.rootPassword,
     backups: backupsOf(flags),
+    selfHeal: flags.bool('self-heal') === true,
     holdFormat: flags.bool('hold-format') === true,
     tuning: { raft: raftOf(flags), limits, login: auth.login, slowThresholds },
     ...retentionOf(flags),

@@ -86,6 +86,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   // Not in etcd.
   'retained-log-bytes': honoured('int'),
   'self-signed-cert-validity': honoured('int', '1'),
+  // Not in etcd.
+  'self-heal': honoured('bool'),
   'strict-reconfig-check': honoured('bool', 'true'),
   'tls-min-version': honoured('string', 'TLS1.2'),
   'trusted-ca-file': honoured('string'),

@@ -15,6 +15,7 @@ export const INVARIANTS = {
   'a healed majority agrees': 0,
   'every member catches up while writes go on': 0,
   'no needless snapshot': 0,
+  'an emptied member votes again': 0,
   'every watch catches up': 0,
   'final states': 0,
   // 1: elections
@@ -44,6 +45,7 @@ export const INVARIANTS = {
   'a failed sync ends the process': 5,
   'only a damaged state is rebuilt': 5,
   'a member that lost its log is rejected': 5,
+  'an empty member gets no identity without its address and a quorum': 5,
   // 6: configurations
   'consecutive configurations have common quorums': 6,
   'one unapplied configuration change at most': 6,

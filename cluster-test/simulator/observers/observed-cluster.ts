@@ -5,7 +5,7 @@
  */
 import type { Message, RaftNode, RaftStatus } from '../../../raft';
 import { MemoryEngineSet, type KvEngine } from '../../../store/engine';
-import { Replica } from '../../../store/replica';
+import { Replica, type ReplicaConfig } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import { createKvClient, type KvClient } from '../../../store/wire';
 import { Complaints, digestOf, type Moment } from '../../fault-injection/check/complaints';
@@ -67,6 +67,8 @@ export class ObservedCluster implements TapSink {
   onChangeApplied: (member: ObservedMember) => void = () => undefined;
   /** Called when a member exits as expected after a fault or its removal. */
   onEnded: (member: ObservedMember) => void = () => undefined;
+  /** What a new process runs. */
+  boot = (member: ObservedMember, process: FaultyProcess): void => void this.open(member, process);
 
   constructor(seed: string, swarm: Swarm) {
     this.swarm = swarm;
@@ -140,18 +142,26 @@ export class ObservedCluster implements TapSink {
 
   /** Starts a new process for a member, through `Replica.open`. */
   start(member: ObservedMember): void {
-    const { simulator, network, swarm } = this;
     member.lives += 1;
-    const process = new FaultyProcess(simulator, member.name);
+    const process = new FaultyProcess(this.simulator, member.name);
     member.process = process;
     this.note(`${member.name} starts, incarnation ${member.lives}`);
     // After a kill, the OS still has all unsynced writes; opening makes them durable.
     if (member.hasDied) member.engines = member.engines.killed();
     member.hasDied = false;
+    this.boot(member, process);
+  }
+
+  open(
+    member: ObservedMember,
+    process: FaultyProcess,
+    own?: Partial<ReplicaConfig>,
+  ): Promise<void> {
+    const { simulator, network, swarm } = this;
     const fail = (error: unknown): void => {
       if (process.isAlive) this.#failed(member, error);
     };
-    Replica.open({
+    return Replica.open({
       hasDirectClients: () => false,
       config: {
         clusterId: CLUSTER_ID,
@@ -170,6 +180,7 @@ export class ObservedCluster implements TapSink {
         ...swarm.periods,
         ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
         ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
+        ...own,
       },
       clock: process.clock,
       random: simulator.random.fork(`${member.name} life ${member.lives}`),

@@ -21,8 +21,9 @@ export const MEMBERS_MAX = 24;
 /** One member; its disk and engines outlive its processes. */
 export interface ObservedMember {
   readonly name: string;
-  readonly memberId: string;
-  readonly address: string;
+  /** A member that heals gets its id when it starts, and the address of its predecessor. */
+  memberId: string;
+  address: string;
   readonly disk: SimDisk;
   engines: MemoryEngineSet;
   process: FaultyProcess | undefined;

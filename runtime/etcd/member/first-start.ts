@@ -5,16 +5,20 @@ import type { Network } from '../../../base/ports/network';
 import { hasRun, withStoppedMember } from '../../admin/offline-member';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import {
+  checkMemberDirectory,
   checkMemberFile,
+  lacksData,
   readMemberFile,
   requireMemberFile,
   updateMemberFile,
+  writeMemberFile,
   type MemberFile,
 } from '../../data-dir/member-file';
 import { CertificateReloader } from '../../pki/certificate-reloader';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
+import { healedIdentity } from './heal';
 import { etcdIdentityOf, etcdPaths, type BootstrapFlags } from './identity';
 import { foundingIdentity, joinedIdentity } from './join';
 import { adoptRestoredCluster, finishReplacement, forceNewCluster } from './new-cluster';
@@ -26,6 +30,8 @@ export interface Bootstrap extends BootstrapFlags {
   readonly isExisting: boolean;
   /** `--force-new-cluster`, which counts at any start. */
   readonly isForced?: boolean | undefined;
+  /** `--self-heal`, with the login that replaces a member if peers have no certificates. */
+  readonly selfHeal?: { readonly joinUser: string | undefined } | undefined;
   /** The discovery flags that are set. */
   readonly discovery: readonly string[];
   /** Only searched for etcd's WAL. */
@@ -47,13 +53,14 @@ export async function establishIdentity(
       `${join(directory, 'member.json')} is corrupt: restore it from a backup.`,
     );
   }
-  if (stored !== 'missing') {
+  const { selfHeal } = bootstrap;
+  if (stored !== 'missing' && !(selfHeal && lacksData(directory))) {
     await rejectNewerData(bootstrap, stored);
     context.logger.info('found data, so the initial-* settings are ignored', { directory });
     return stored.members === undefined ? stored : obeyForce(bootstrap, stored, ports, context);
   }
   // First, so that a trial start beside a running etcd also checks the certificates.
-  const network = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
+  const { network, originOf } = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
   rejectOtherData(bootstrap, bootstrap.walDir);
   checkRelativeDirectory(bootstrap, context.logger);
   if (bootstrap.discovery.length > 0) {
@@ -63,7 +70,16 @@ export async function establishIdentity(
   }
   const listed = etcdIdentityOf(bootstrap);
   // A start that cannot listen must leave no data, which would override corrected settings.
-  await tryListening(network);
+  await tryListening({ network });
+  if (selfHeal) {
+    // Before the cluster is changed for a member that could not start.
+    makePrivateDirectory(directory);
+    checkMemberDirectory(directory, 'rejected');
+    const options = { ...selfHeal, mayFound: !bootstrap.isExisting };
+    const healed = await healedIdentity(listed, options, { ...context, network, originOf });
+    writeMemberFile(directory, { ...healed, wasForced: bootstrap.isForced });
+    return healed;
+  }
   const identityOf = bootstrap.isExisting ? joinedIdentity : foundingIdentity;
   const identity = await identityOf(listed, network, context);
   makePrivateDirectory(directory);
@@ -110,14 +126,18 @@ async function obeyForce(
   return requireMemberFile(directory);
 }
 
-async function tryListening(network: Network): Promise<void> {
+async function tryListening({ network }: { readonly network: Network }): Promise<void> {
   await (await network.listen('', () => undefined)).close();
 }
 
-function networkOf(ports: ReplicaPorts, context: ServiceContext, ownAddress?: string): Network {
+function networkOf(
+  ports: ReplicaPorts,
+  context: ServiceContext,
+  ownAddress?: string,
+): SeparatePorts {
   const certificates = new CertificateReloader(context);
   try {
-    return new SeparatePorts(ports, { ...context, certificates, ownAddress }).network;
+    return new SeparatePorts(ports, { ...context, certificates, ownAddress });
   } finally {
     certificates.close();
   }

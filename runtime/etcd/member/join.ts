@@ -39,11 +39,14 @@ export async function joinedIdentity(
   context: ServiceContext,
 ): Promise<MemberFile> {
   const { clusterId, members } = await askCluster(addressesOf(listed, 'others'), network, context);
-  const own = unstartedEntry(listed, members);
+  const { memberId, name } = unstartedEntry(listed, members);
+  return joinerFile(listed, { clusterId, memberId, name, members });
+}
+
+/** The `member.json` of a member that the cluster has added. */
+export function joinerFile(listed: EtcdIdentity, { members = [], ...own }: MemberFile): MemberFile {
   return {
-    clusterId,
-    memberId: own.memberId,
-    name: own.name,
+    ...own,
     members: members.map(({ memberId, name, address }) => {
       const urls = listed.members.find((each) => each.address === address)?.urls;
       return { memberId, name, address, ...(urls && { urls }) };

@@ -12,7 +12,7 @@ const LOG_INTERVAL_MS = 10_000;
 /** Resolves when the member is current, set up and has its role, or when `signal` aborts. */
 export async function enterService(
   replica: Replica,
-  { clock, logger }: ServiceContext,
+  { clock, logger }: Pick<ServiceContext, 'clock' | 'logger'>,
   signal: AbortSignal,
   setUp?: () => Promise<void>,
 ): Promise<void> {

@@ -34,11 +34,17 @@ export async function startEtcdMember(
   given: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
-  const { bootstrap, rootPassword, ...options } = given;
+  const { bootstrap, rootPassword, selfHeal, ...options } = given;
   await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
   rejectDismissed(memberDir);
-  const identity = await establishIdentity(bootstrap, options.ports, context);
+  const { joinUser } = withRootPassword({ ...options, join: true }, rootPassword);
+  const healing = selfHeal === true ? { joinUser } : undefined;
+  const identity = await establishIdentity(
+    { ...bootstrap, selfHeal: healing },
+    options.ports,
+    context,
+  );
   const { clusterId, name, members, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);

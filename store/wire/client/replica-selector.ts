@@ -6,6 +6,7 @@
  *   none --want--> dialling --hello--> current --gone--> none (and dials on while needed)
  *                                      current --leave--> draining (responses still come) --> gone
  */
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { backoff } from '../../../base/backoff';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -164,6 +165,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
 
   onReady(connection: ClientConnection): void {
     if (connection !== this.#dialling) return;
+    // An empty member only guesses its cluster's ID, so this client must not keep to that.
+    if (connection.memberId === NO_ID) return connection.close('it has no data yet');
     this.#clusterId ??= connection.clusterId;
     if (connection.clusterId !== this.#clusterId) {
       connection.close(`it belongs to cluster ${connection.clusterId}, not ${this.#clusterId}`);

@@ -18,6 +18,7 @@ const STATUS_ROLES: readonly MemberStatus['role'][] = [
   'leader',
   'learner',
   'rebuilding',
+  'empty',
 ];
 
 /** The reasons for a failed leadership transfer, which are sent by name. */

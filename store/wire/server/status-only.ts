@@ -2,6 +2,7 @@
  * Serves a member that has no state yet. It responds to status requests and pings, and sends
  * clients with any other request to another member.
  */
+import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import { storeError } from '../../errors';
@@ -37,7 +38,8 @@ export function serveStatusOnly(
     write(0, { kind: 'goodbye' });
     write(id, { kind: body.kind === 'watch' ? 'watchEnded' : 'failure', failure });
   };
-  const { clusterId, memberId } = status;
+  const { clusterId } = status;
+  const memberId = status.role === 'empty' ? NO_ID : status.memberId;
   const protocolVersion = PROTOCOL_VERSION;
   // It applies nothing, so a repeated write is safe here, and is sent on like any other.
   write(0, {
