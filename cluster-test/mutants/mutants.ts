@@ -6,6 +6,7 @@ import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CATCH_UP_MUTANTS } from './catch-up-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
+import { HEAL_MUTANTS } from './heal-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { JUDGE_MUTANTS } from './judge-mutants';
 import { LEASE_MUTANTS } from './lease-mutants';
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...READ_MUTANTS,
   ...LOG_MUTANTS,
   ...CATCH_UP_MUTANTS,
+  ...HEAL_MUTANTS,
   ...THREAD_MUTANTS,
   ...STORE_MUTANTS,
   ...LEASE_MUTANTS,

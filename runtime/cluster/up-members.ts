@@ -130,8 +130,12 @@ export class UpMembers {
   }
 }
 
-function has({ members }: ClusterFile, { memberId }: ClusterMember): boolean {
-  return members.some((each) => each.memberId === memberId);
+/** A replica that heals changes its own ID, and keeps its process and its directory. */
+function has({ members }: ClusterFile, { memberId, name, hasStarted }: ClusterMember): boolean {
+  // One that is removed and added again has not started.
+  return members.some(
+    (each) => each.memberId === memberId || (each.name === name && each.hasStarted && hasStarted),
+  );
 }
 
 /** Changes whenever the file is replaced. */

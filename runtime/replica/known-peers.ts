@@ -9,6 +9,8 @@ import type { MemberAddress } from '../../store/membership';
 import { writePrivateFile } from '../data-dir/data-directory';
 import { isMember } from '../data-dir/member-file';
 
+const FILE = 'peers.json';
+
 /** The file of one member, whose directory the caller has locked. */
 export class KnownPeers {
   /** Empty without a readable file, which the next change replaces. */
@@ -19,9 +21,9 @@ export class KnownPeers {
   #failed = '';
 
   constructor(directory: string, configured: readonly MemberAddress[], logger: Logger) {
-    this.#path = join(directory, 'peers.json');
+    this.#path = join(directory, FILE);
     this.#logger = logger;
-    this.remembered = read(this.#path);
+    this.remembered = readKnownPeers(directory);
     this.#saved = textOf(this.remembered.length > 0 ? this.remembered : configured);
   }
 
@@ -45,9 +47,15 @@ function textOf(members: readonly MemberAddress[]): string {
   return `${JSON.stringify(sorted, ['memberId', 'name', 'address'], 2)}\n`;
 }
 
-function read(path: string): readonly MemberAddress[] {
+/** Writes the file before a member's first start. */
+export function writeKnownPeers(directory: string, members: readonly MemberAddress[]): void {
+  writePrivateFile(join(directory, FILE), textOf(members));
+}
+
+/** Empty without a readable file. */
+export function readKnownPeers(directory: string): readonly MemberAddress[] {
   try {
-    return (JSON.parse(readFileSync(path, 'utf8')) as object[]).filter(isMember);
+    return (JSON.parse(readFileSync(join(directory, FILE), 'utf8')) as object[]).filter(isMember);
   } catch {
     return [];
   }

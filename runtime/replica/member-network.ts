@@ -43,9 +43,10 @@ export interface SharedPort {
   readonly tls: { readonly pair: CertificatePaths; readonly authority: string } | undefined;
   readonly redirects?: ReadonlyMap<string, string> | undefined;
   readonly listenAddress: string | undefined;
-  readonly isCertificateOptional: boolean | undefined;
-  readonly web: WebHandler;
-  readonly connections: ConnectionLimit;
+  readonly isCertificateOptional?: boolean | undefined;
+  /** `web` and `connections` are absent while a member has no identity. */
+  readonly web?: WebHandler;
+  readonly connections?: ConnectionLimit;
 }
 
 /** With TLS, only a certificate with the cluster's peer name may act as a peer. */

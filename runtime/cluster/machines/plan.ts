@@ -74,8 +74,11 @@ export function checkMember(cluster: ClusterFile, { name, address }: NamedMember
 /** `cluster` with the given membership. Members on one host get consecutive API ports. */
 export function withMembers(cluster: ClusterFile, current: readonly MemberAddress[]): ClusterFile {
   const members = cluster.members.flatMap((known) => {
-    const address = current.find(({ memberId }) => memberId === known.memberId)?.address;
-    return address === undefined ? [] : [{ ...known, address }];
+    // A member that has healed has a new ID, and keeps its API server's port.
+    const found =
+      current.find(({ memberId }) => memberId === known.memberId) ??
+      current.find(({ name, address }) => name === known.name && address === known.address);
+    return found ? [{ ...known, memberId: found.memberId, address: found.address }] : [];
   });
   const taken = new Set(
     [...current.map(({ address }) => address), ...members.map(apiAddressOf)].map(canonical),

@@ -44,6 +44,11 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
    * and without `join`, leaving it out logs a warning, as does true at a later start.
    */
   readonly bootstrap?: boolean | undefined;
+  /**
+   * Lets a member with an empty directory replace its former self, if the others have a quorum. A
+   * cluster is then founded only while all `members` are being opened.
+   */
+  readonly selfHeal?: boolean | undefined;
   /** Cancels the opening. It has no effect afterwards. */
   readonly signal?: AbortSignal | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */

@@ -7,11 +7,14 @@ import { systemRandom } from '../../../../base/node/real-random';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import { dialPort } from '../../../../base/node/port-link';
 import type { Network } from '../../../../base/ports/network';
+import { isMeantToVote } from '../../../../store/member-id';
 import { createKvClient, withLogin } from '../../../../store/wire';
+import { lacksData } from '../../../data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { warnOfEmptyStart } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
+import type * as Heal from './heal';
 import { addMember, askClusterId, join } from './join';
 import { isGrowing, watchJoin } from './join-watch';
 import { startMemberThread, type MemberThread } from './member-thread';
@@ -27,6 +30,10 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const common = { clock, random: systemRandom().random, requestTimeoutMs };
   const joining = { ...common, network: withLogin(peers, { isMember: true }) };
+  if (options.selfHeal === true && lacksData(options.directory)) {
+    const ports = { ...common, network: peers, logger: adaptLogger(sink, new Map(), {}) };
+    await (require('./heal') as typeof Heal).healDirectory(options, ports);
+  }
   const plan = await planMember(options, () =>
     watchJoin(options, joining, sink, (signal) =>
       askClusterId({ ...options, signal }, joining, sink),
@@ -35,7 +42,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const { config } = plan;
   const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
   const logger = adaptLogger(sink, names, { member: config.name });
-  if (options.members !== undefined) warnOfEmptyStart(options, logger);
+  if (options.members !== undefined && options.selfHeal !== true) warnOfEmptyStart(options, logger);
   const thread = await startMemberThread(plan, logger);
   const network = await programNetwork(thread, config.address, peers);
   const endpoints = config.peers.map(({ address }) => address);
@@ -56,7 +63,8 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   try {
     // Not earlier: to the next start, a thread that was ended midway would look like a crash.
     signal?.throwIfAborted();
-    if (config.isJoining !== true) return store;
+    if (options.join !== true && !(config.isJoining === true && isMeantToVote(config.memberId)))
+      return store;
     await watchJoin(options, joining, logger, (signal) => {
       const add = (): Promise<void> => addMember(config, { ...common, network: peers }, signal);
       return join(store, { ...config, add, waitsItsTurn: isGrowing(options) }, clock, signal);

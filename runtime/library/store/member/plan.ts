@@ -23,6 +23,7 @@ import {
 import type { ReplicaConfig } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
+import { readKnownPeers } from '../../../replica/known-peers';
 import { NAME, NETWORK_RULES, openNetwork, type NetworkOptions } from '../../raft/create-network';
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
 import { COMMON_RULES, historyKeptMsOf, type DurableOptions } from '../open-options';
@@ -69,6 +70,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   joinUser: STRING,
   joinPassword: STRING,
   bootstrap: BOOLEAN,
+  selfHeal: BOOLEAN,
   ...NETWORK_RULES,
   ...COMMON_RULES,
   signal: SIGNAL,
@@ -86,7 +88,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
  */
 export async function planMember(
   options: DurableOptions,
-  askClusterId: () => Promise<string>,
+  askClusterId?: () => Promise<string>,
 ): Promise<MemberPlan> {
   const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
   const { joinUser: user, joinPassword: password = '' } = options;
@@ -114,9 +116,13 @@ export async function planMember(
   // Founders need the same order everywhere.
   const names = members === undefined ? [id] : Object.keys(members).sort();
   const clusterId =
-    stored?.clusterId ?? (join ? await askClusterId() : memberIdOf(cluster, names.join()));
+    stored?.clusterId ??
+    (join && askClusterId ? await askClusterId() : memberIdOf(cluster, names.join()));
+  // The IDs of members that have healed do not follow from their names.
+  const isHealed = stored?.name === id && stored.memberId !== memberIdOf(clusterId, id);
+  const known = isHealed ? [stored, ...readKnownPeers(directory)] : [];
   const peerOf = (name: string): ReplicaConfig['peers'][number] => ({
-    memberId: memberIdOf(clusterId, name),
+    memberId: known.find((each) => each.name === name)?.memberId ?? memberIdOf(clusterId, name),
     name,
     address: members?.[name] ?? SOLE_ADDRESS,
   });
@@ -127,8 +133,8 @@ export async function planMember(
       clusterId,
       ...peerOf(id),
       peers: names.map(peerOf),
-      isJoining: join,
-      isLogCreationAllowed: !mustExist,
+      isJoining: join || isHealed,
+      isLogCreationAllowed: !mustExist || (isHealed && options.selfHeal === true),
       isMutuallyAuthenticated: options.tls !== undefined,
       joinLogin: user === undefined ? undefined : { user, password },
       raft: RAFT_PROFILES[options.profile ?? 'default'],
@@ -206,6 +212,7 @@ export function checkOptions(options: DurableOptions): void {
   const names = [
     'join',
     'joinUser',
+    'selfHeal',
     'tls',
     'insecurePlaintext',
     'listen',

@@ -1,0 +1,136 @@
+/** When an empty member must not act. The simulator's seeds `heal.N` add faults. */
+import t from 'tap';
+import { realCredentials } from '../../../base/node';
+import type { Network } from '../../../base/ports/network';
+import { isMeantToVote } from '../../member-id';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
+import { selfHeal, type HealOptions } from './self-heal';
+
+const WAIT_MS = 20_000;
+
+async function running(count = 3) {
+  const cluster = new SimReplicas('heal', count, {}, { initial: 3 });
+  cluster.credentials = realCredentials(4);
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  await cluster.simulator.runFor(1_000);
+  const [a, b] = cluster.members.filter((each) => each !== leader) as [SimMember, SimMember];
+  const ids = async () =>
+    (await leader.replica!.membership.memberList()).members.map((it) => it.memberId);
+  return { cluster, leader, a, b, ids };
+}
+
+/** What becomes of empty processes with the settings of `members`: their IDs, or why none. */
+async function outcomes(
+  { simulator, network, endpoints }: SimReplicas,
+  members: readonly SimMember[],
+  { listenAt, ...changes }: Partial<HealOptions> & { listenAt?: string } = {},
+) {
+  const results = members.map(() => 'waits');
+  const processes = members.map(({ name, address }, i) => {
+    const process = simulator.process(`empty ${name}`);
+    const others = endpoints.filter((each) => each !== address);
+    const own = network.of(process);
+    const moved: Network = { ...own, listen: (at, accept) => own.listen(listenAt ?? at, accept) };
+    selfHeal(
+      {
+        name,
+        address,
+        others,
+        clusterId: '00000000000000c1',
+        mayFound: true,
+        recovery: 'Recover',
+        ...changes,
+      },
+      { network: moved, clock: process.clock, random: simulator.random.fork(name) },
+    ).then(
+      (outcome) => (results[i] = outcome === 'founder' ? outcome : outcome.memberId),
+      (error: unknown) => (results[i] = String(error)),
+    );
+    return process;
+  });
+  await simulator.runFor(WAIT_MS);
+  for (const process of processes) process.kill();
+  return results;
+}
+
+t.test('a cluster is founded only if every member responds', async (t) => {
+  const cluster = new SimReplicas('found', 3);
+  const { members } = cluster;
+  t.strictSame(await outcomes(cluster, members.slice(1)), ['waits', 'waits']);
+  t.strictSame(await outcomes(cluster, members), ['founder', 'founder', 'founder']);
+  t.match(await outcomes(cluster, members, { mayFound: false }), [/no member has data/]);
+  await cluster.start(members[0]!);
+  const clusterId = '00000000000000c2';
+  t.strictSame(await outcomes(cluster, members.slice(1), { clusterId }), ['waits', 'waits']);
+  t.strictSame(await outcomes(cluster, members.slice(1)), ['founder', 'founder']);
+});
+
+t.test('two emptied members wait for the third, and then stop', async (t) => {
+  const { cluster, leader, a, b } = await running();
+  for (const each of cluster.members) cluster.kill(each);
+  t.strictSame(await outcomes(cluster, [a, b]), ['waits', 'waits']);
+  await cluster.start(leader);
+  const stop = new RegExp(`2 of 3 voters have lost .* is on ${leader.name}, .* Recover`);
+  t.match(await outcomes(cluster, [a, b]), [stop, stop]);
+  t.strictSame(await outcomes(cluster, [a]), ['waits'], 'a silent member may have its data');
+});
+
+t.test('a duplicate evicts no member', async (t) => {
+  const { cluster, a, b, ids } = await running();
+  const before = await ids();
+  t.match(await outcomes(cluster, [a], { address: 'other:1' }), [/but the cluster lists/]);
+  cluster.network.bound.delete(a.address);
+  t.strictSame(await outcomes(cluster, [a]), ['waits'], 'it has the address, but the other runs');
+  cluster.kill(a);
+  t.strictSame(await outcomes(cluster, [a], { listenAt: 'other:1' }), ['waits'], 'the reverse');
+  for (const name of [b.name, 'typo']) {
+    t.match(await outcomes(cluster, [a], { name }), [/but the cluster lists/]);
+  }
+  t.strictSame(await ids(), before);
+});
+
+t.test('with authentication and no certificates, only root replaces a member', async (t) => {
+  const { cluster, leader, a, ids } = await running();
+  const credentials = cluster.credentials!;
+  // The simulator does not wait for bcrypt.
+  credentials.isPassword = (password, hash) => Promise.resolve(password === hash);
+  for (const change of [
+    { kind: 'userAdd', user: 'root', passwordHash: 'secret' },
+    { kind: 'userAdd', user: 'app', passwordHash: 'secret' },
+    { kind: 'roleAdd', role: 'root' },
+    { kind: 'userGrantRole', user: 'root', role: 'root' },
+    { kind: 'enable', tokenSecret: credentials.makeSecret() },
+  ] as const) {
+    await cluster.simulator.runUntilSettled(leader.replica!.kv.changeAuth(change));
+  }
+  cluster.kill(a);
+  const root = { user: 'root', password: 'secret' };
+  for (const joinLogin of [undefined, { ...root, user: 'app' }, { ...root, password: 'wrong' }]) {
+    t.match(await outcomes(cluster, [a], { joinLogin }), [/Cannot join the cluster/]);
+  }
+  const kept = (await ids()).filter((id) => id !== a.memberId);
+  t.equal((await ids()).length, 3);
+  const added = await outcomes(cluster, [a], { joinLogin: root });
+  t.strictSame(await ids(), [...kept, ...added].sort());
+});
+
+t.test('a permanent learner stays one', async (t) => {
+  const { cluster, leader, ids } = await running(4);
+  const learner = cluster.members[3]!;
+  await cluster.simulator.runUntilSettled(leader.replica!.membership.memberAdd(learner));
+  cluster.kill(learner);
+  const [memberId = ''] = await outcomes(cluster, [learner]);
+  t.ok((await ids()).includes(memberId) && !isMeantToVote(memberId));
+});
+
+t.test("a client does not adopt an empty member's guess of the cluster", async (t) => {
+  const { cluster, a } = await running();
+  cluster.kill(a);
+  const { kv, process } = cluster.client([a.address]);
+  let revision: Promise<number> | undefined;
+  process.clock.after(WAIT_MS - 1_000, () => (revision = kv.currentRevision()));
+  await outcomes(cluster, [a], { clusterId: '00000000000000c2', others: ['down:1'] });
+  await cluster.start(a);
+  t.equal(await cluster.simulator.runUntilSettled(revision!), 1);
+});
