@@ -79,7 +79,10 @@ export function requireOne(count: number, oneof: string): void {
   if (count > 1) throw new RangeError(`${oneof} has more than one kind`);
 }
 
-/** A codec that encodes each object once, and keeps the bytes for as long as the object lives. */
+/** A larger message is mostly one value, which is as cheap to encode again as to copy. */
+const CACHED_BYTES_MAX = 32 * 1024;
+
+/** A codec that encodes a small object once, and keeps the bytes as long as the object lives. */
 export function cached(codec: GeneratedCodec): Omit<GeneratedCodec, 'describe'> {
   const cache = new WeakMap<object, Uint8Array>();
   return {
@@ -89,6 +92,7 @@ export function cached(codec: GeneratedCodec): Omit<GeneratedCodec, 'describe'> 
       if (bytes !== undefined) return writer.raw(bytes);
       const start = writer.pos;
       codec.encode(message, writer);
+      if (writer.pos - start > CACHED_BYTES_MAX) return writer;
       cache.set(message, Buffer.from(writer.buf.subarray(start, writer.pos)));
       return writer;
     },

@@ -6,9 +6,11 @@ import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import type protobuf from 'protobufjs';
 import t from 'tap';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { loadProto } from '../../../base/test-support/load-proto';
 import type { Txn } from '../../kv';
 import { clientBody, number, serverBody } from '../../test-support/wire-arbitraries';
+import type { ServerBody } from '../messages';
 import { readClientFrame, writeClientMessage } from './client-codec';
 import { readServerFrame, writeServerMessage } from './server-codec';
 import { MessageBuffer } from '../../../base/protobuf';
@@ -117,3 +119,20 @@ t.test(
     t.end();
   },
 );
+
+t.test('a frame does not grow again after a large value', (t) => {
+  const [key, value] = [Buffer.from('a'), Buffer.alloc(1_000_000)];
+  const keyValue = { key, value, createRevision: 2, modRevision: 2, version: 1, leaseId: NO_ID };
+  for (const body of [
+    { kind: 'get', keyValue },
+    { kind: 'optimistic', keyValue },
+    { kind: 'listPart', keyValues: [keyValue] },
+    { kind: 'events', events: [{ kind: 'put', keyValue, previous: keyValue }], watchIds: [1] },
+  ]) {
+    const writer = new MessageBuffer();
+    writeServerMessage(writer, 1, body as unknown as ServerBody);
+    const frame = writer.take();
+    t.ok(frame.length > value.length && frame.buffer.byteLength < 1.01 * frame.length, body.kind);
+  }
+  t.end();
+});

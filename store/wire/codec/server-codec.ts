@@ -3,7 +3,7 @@ import { hexIdFromBytes, hexIdToBytes } from '../../../base/encoding/hex-id';
 import type { Given, MessageBuffer } from '../../../base/protobuf';
 import { txnAnswerBytes } from '../../answer-size';
 import type { TxnResult } from '../../kv';
-import { WIRE_LIMITS } from '../flow-control';
+import { eventsBytes, WIRE_LIMITS } from '../flow-control';
 import type { ServerBody, ServerMessage, WireFailure } from '../messages';
 import * as proto from './generated/kv-wire';
 import {
@@ -18,11 +18,13 @@ type ProtoBody = proto.ServerMessage['body'];
 
 /** More than the tags, lengths, counters and lease id of a pair. */
 const PAIR_OVERHEAD_BYTES = 64;
+/** More than the other fields of most messages. */
+const MESSAGE_OVERHEAD_BYTES = 1024;
 const DECODING = { copiesBytes: true, sharesBytesIn: [proto.ListResult, proto.ListPart] };
 
 /** Appends one message to a frame. */
 export function writeServerMessage(frame: MessageBuffer, id: number, body: ServerBody): void {
-  if (body.kind === 'list') frame.reserve(listBytes(body.keyValues));
+  frame.reserve(pairsBytes(body) + MESSAGE_OVERHEAD_BYTES);
   proto.ServerFrame.write(frame, { messages: [{ id, body: bodyToProto(body) }] });
 }
 
@@ -44,11 +46,25 @@ export function isCertainlyTooLarge(result: TxnResult): boolean {
   return txnAnswerBytes(result, bytes) > bytes;
 }
 
-function listBytes(pairs: readonly proto.KeyValue[]): number {
-  return pairs.reduce(
-    (sum, { key, value }) => sum + key.length + value.length + PAIR_OVERHEAD_BYTES,
-    0,
-  );
+/** A frame grows just enough for a large value, so the next field would make it copy that value. */
+function pairsBytes(body: ServerBody): number {
+  switch (body.kind) {
+    case 'list':
+    case 'listPart':
+      return body.keyValues.reduce((sum, pair) => sum + encodedBytes(pair), 0);
+    case 'events':
+      return eventsBytes(body.events);
+    case 'get':
+      return encodedBytes(body.keyValue);
+    case 'optimistic':
+      return encodedBytes(body.keyValue);
+    default:
+      return 0;
+  }
+}
+
+function encodedBytes(pair: proto.KeyValue | undefined): number {
+  return pair === undefined ? 0 : pair.key.length + pair.value.length + PAIR_OVERHEAD_BYTES;
 }
 
 function bodyToProto(body: ServerBody): Given<ProtoBody> {
