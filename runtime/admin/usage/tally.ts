@@ -133,7 +133,7 @@ function grouping({
     // A stray key lies between resources, so its prefix would get several rows.
     if (resourceEnd === 0 && key.startsWith('/registry/')) return key;
     let end = Math.max(start, resourceEnd);
-    for (let level = end > start ? 1 : 0; level < depth; level++) {
+    for (let level = end > start + 1 ? 1 : 0; level < depth; level++) {
       // A leading separator ends no level.
       const at = key.indexOf(mark, end + 1);
       if (at < 0) return key;

@@ -65,6 +65,9 @@ async function compareReads(commands: Commands, random: SeededRandom, stores: St
     await both('whole list', (s) => s.ranges.list(ALL, { revision }));
     await both('count', (s) => s.ranges.count(range, revision));
     await both('history hash', (s) => s.events.historyHash(revision));
+    for (const isHistory of [false, true]) {
+      await both('sizes', (s) => s.events.sizes({ range, isHistory, startRevision: revision }));
+    }
     await both('get', (s) => s.ranges.get(key, revision));
   }
   const leaseId = random.pick(LEASES);
