@@ -149,6 +149,7 @@ t.test('keelson etcd with TLS and users', { skip: missingChromium }, async (t) =
   t.comment('a user sees only what its role permits, also through the data directory');
   const user = await openUi(
     t,
+    ...flags.slice(2),
     '--data-dir',
     String(plans[1]!['data-dir']),
     '--user',
