@@ -48,10 +48,12 @@ export const SLOW_SETTINGS = {
   warningApplyDuration: {
     kind: 'interval',
     help: 'log a store request that takes longer than this to read or apply (default: 100ms)',
+    min: 1,
   },
   warningUnaryRequestDuration: {
     kind: 'interval',
     help: 'log a store request that takes longer than this in total (default: 300ms)',
+    min: 1,
   },
 } as const satisfies Settings;
 

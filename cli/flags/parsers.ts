@@ -45,9 +45,14 @@ const DAY_MS = 86_400_000;
 
 /** An interval such as `5s`, in milliseconds. */
 export function intervalMs(text: string): number {
+  return intervalFromMs(text, 100);
+}
+
+/** Like {@link intervalMs}, with another minimum. */
+export function intervalFromMs(text: string, minMs: number): number {
   const ms = Math.round(parseDurationMs(text) ?? NaN);
-  if (ms >= 100 && ms <= DAY_MS) return ms;
-  throw new InvalidArgumentError('Must be a duration such as 5s or 1h30m, from 100ms to 24h.');
+  if (ms >= minMs && ms <= DAY_MS) return ms;
+  throw new InvalidArgumentError(`Must be a duration such as 5s or 1h30m, from ${minMs}ms to 24h.`);
 }
 
 /** How long a result is cached, in milliseconds. Zero turns the cache off. */

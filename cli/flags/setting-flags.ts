@@ -35,7 +35,7 @@ function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) 
     toggles: ['<name=bool,...>', parsers.toggles],
     integer: ['<n>', parsers.wholeNumber(min, max)],
     bytes: ['<size>', parsers.byteSize(min)],
-    interval: ['<time>', parsers.intervalMs],
+    interval: ['<time>', (text: string) => parsers.intervalFromMs(text, setting.min ?? 100)],
   };
   return syntax[kind];
 }

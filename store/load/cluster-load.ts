@@ -3,7 +3,7 @@ import { escapeControls } from '../../base/encoding/escape-controls';
 import { registryResourceOf } from '../registry-resource';
 import { parentPrefix, showId } from './key-names';
 import { parentClient, type LargeDelete, type LoadReport } from './load-monitor';
-import { LoadTable, NO_LOAD, type LoadRow } from './load-table';
+import { emptyRow, LoadTable, type LoadRow } from './load-table';
 
 /** Rates are per second, over the last 10 to 15 seconds. */
 export interface LoadRates {
@@ -60,7 +60,7 @@ export function mergeLoad(reports: readonly MemberLoad<LoadReport>[]): ClusterLo
       const time = new Date(timeMs).toISOString();
       deletes.set(each.revision, { time, member: name, ...each, user: escapeControls(each.user) });
     }
-    return { name, address, state: 'ok', ...ratesOf(total.rows()[0] ?? NO_LOAD) };
+    return { name, address, state: 'ok', ...ratesOf(total.rows()[0] ?? emptyRow()) };
   });
   return {
     members,

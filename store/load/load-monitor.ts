@@ -1,7 +1,7 @@
 /**
  * Takes the traces of a member's requests to its log, and to the tables that `keelson top` reads.
  *
- * A row costs about a tenth of the cheapest request. So above 800 a second, small requests and
+ * A row costs about a tenth of the cheapest request. So above 200 a second, small requests and
  * events are sampled: each sample counts for those that were skipped before it. Whatever is large,
  * slow or rejected is always counted exactly.
  */
@@ -9,8 +9,8 @@ import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { RangeOrKey } from '../key-range';
 import { parentPrefix, prefixOf, showRange } from './key-names';
-import { costOf, LoadTable, NO_LOAD, type LoadRow } from './load-table';
-import { BoundedLines, durationMs, fieldsOf, isSlow, type SlowThresholds } from './request-log';
+import { costOf, emptyRow, LoadTable, type LoadRow } from './load-table';
+import { BoundedLines, fieldsOf, isSlow, type SlowThresholds } from './request-log';
 import type { RequestTrace, TraceSink } from './request-trace';
 
 /** A request that deleted many keys. */
@@ -29,7 +29,8 @@ export interface LoadReport {
 
 const PERIOD_MS = 5_000;
 const PERIODS = 3;
-const EXACT_PER_PERIOD = 4_000;
+const EXACT_PER_PERIOD = 1_000;
+const EXACT_WATCHES = 4_000;
 const SMALL = { bytes: 16 * 1024, keys: 16 };
 const REPORTED_ROWS_MAX = 128;
 const LARGE_DELETE_KEYS = 10;
@@ -81,23 +82,27 @@ export class LoadMonitor implements TraceSink {
     if (this.#logger.hasDebug === true) this.#logger.debug('request', fieldsOf(trace, outcome));
     this.#advance(nowMs);
     const { bytesIn, bytesOut, keysScanned } = trace;
-    const slow = Number(isSlow(trace, this.#thresholds));
+    const slow = isSlow(trace, this.#thresholds) ? 1 : 0;
     const isSmall = bytesIn + bytesOut < SMALL.bytes && keysScanned < SMALL.keys;
     const weight = isSmall && slow === 0 && outcome === 'ok' ? this.#sample() : 1;
-    if (weight === 0) return;
-    const load = { ...NO_LOAD, requests: 1, bytesIn, bytesOut, keysScanned, slow };
+    if (weight > 0) this.#count(trace, outcome, slow, weight);
+  }
+
+  #count(trace: RequestTrace, outcome: string, slow: number, weight: number): void {
+    const { bytesIn, bytesOut, keysScanned } = trace;
+    const load = Object.assign(emptyRow(), { requests: 1, bytesIn, bytesOut, keysScanned, slow });
     const rejection = outcome !== 'ok' && REJECTIONS.find(([, text]) => text.test(outcome));
     if (rejection) [load.lastRejection, load.rejections] = [rejection[0], 1];
     addTo(this.#period, trace, load, weight);
     if (slow === 0) return;
-    this.#lines?.slow.offer(costOf(load) * durationMs(trace), () => fieldsOf(trace, outcome));
+    this.#lines?.slow.offer(costOf(load) * trace.durationMs, () => fieldsOf(trace, outcome));
   }
 
   streamed(trace: RequestTrace, bytesOut: number): void {
     const weight = bytesOut < SMALL.bytes ? this.#sample() : 1;
     if (weight === 0) return;
     this.#advance(this.nowMs());
-    addTo(this.#period, trace, { ...NO_LOAD, bytesOut }, weight);
+    addTo(this.#period, trace, Object.assign(emptyRow(), { bytesOut }), weight);
   }
 
   deleted(trace: RequestTrace, keys: number, revision: number, what: RangeOrKey | string): void {
@@ -122,11 +127,11 @@ export class LoadMonitor implements TraceSink {
         for (const row of period[table].rows()) sum[table].add(row.name, row);
     }
     // Naming each of 100,000 watches would stall the member.
-    const weight = Math.ceil(this.watches.size / EXACT_PER_PERIOD);
+    const weight = Math.ceil(this.watches.size / EXACT_WATCHES);
     let index = 0;
     for (const watch of this.watches) {
       const isSample = ((index++ * GOLDEN_RATIO) % 1) * weight < 1;
-      if (isSample) addTo(sum, watch, { ...NO_LOAD, watches: 1 }, weight);
+      if (isSample) addTo(sum, watch, Object.assign(emptyRow(), { watches: 1 }), weight);
     }
     const sinceMs = Math.max(this.#startMs, this.#period.endMs - PERIODS * PERIOD_MS);
     return {
@@ -150,12 +155,15 @@ export class LoadMonitor implements TraceSink {
     const weight = this.#skipped;
     const excess = ++this.#period.samples - EXACT_PER_PERIOD;
     this.#skipped = 0;
-    this.#gap = excess > 0 ? Math.floor((((excess * GOLDEN_RATIO) % 1) * excess) / 8) : 0;
+    this.#gap = excess > 0 ? Math.floor((((excess * GOLDEN_RATIO) % 1) * excess) / 4) : 0;
     return weight;
   }
 
   #advance(nowMs: number): void {
-    if (nowMs < this.#period.endMs) return;
+    if (nowMs >= this.#period.endMs) this.#beginPeriod(nowMs);
+  }
+
+  #beginPeriod(nowMs: number): void {
     const endMs = nowMs - (nowMs % PERIOD_MS) + PERIOD_MS;
     const all = [...this.#earlier, this.#period];
     this.#earlier = all.filter((each) => each.endMs > endMs - PERIODS * PERIOD_MS);

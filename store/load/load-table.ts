@@ -22,9 +22,9 @@ export interface LoadRow extends Record<(typeof COUNTERS)[number], number> {
   prefix: string;
 }
 
-/** The row without load. Its empty name is the parent of all others. */
-export const NO_LOAD: Readonly<LoadRow> = {
-  name: '',
+/** A row without load. The empty name is the parent of all others. */
+export const emptyRow = (name = ''): LoadRow & { lead: number } => ({
+  name,
   requests: 0,
   bytesIn: 0,
   bytesOut: 0,
@@ -34,7 +34,8 @@ export const NO_LOAD: Readonly<LoadRow> = {
   watches: 0,
   lastRejection: '',
   prefix: '',
-};
+  lead: 0,
+});
 
 const ROWS_MAX = 512;
 
@@ -68,8 +69,15 @@ export class LoadTable {
 
   #add(name: string, load: LoadRow, weight: number): void {
     let row = this.#rows.get(name);
-    if (row === undefined) this.#rows.set(name, (row = { ...NO_LOAD, name, lead: 0 }));
-    for (const counter of COUNTERS) row[counter] += weight * load[counter];
+    if (row === undefined) this.#rows.set(name, (row = emptyRow(name)));
+    // A loop over the names would be several times slower.
+    row.requests += weight * load.requests;
+    row.bytesIn += weight * load.bytesIn;
+    row.bytesOut += weight * load.bytesOut;
+    row.keysScanned += weight * load.keysScanned;
+    row.rejections += weight * load.rejections;
+    row.slow += weight * load.slow;
+    row.watches += weight * load.watches;
     if (load.lastRejection !== '') row.lastRejection = load.lastRejection;
     // Boyer and Moore's majority vote, with weights.
     row.lead += (row.prefix === load.prefix ? weight : -weight) * costOf(load);
@@ -83,6 +91,7 @@ export class LoadTable {
       const ranked = [...this.#rows.values()].map((row) => ({ row, share: 0 }));
       for (const counter of COUNTERS) {
         const total = ranked.reduce((sum, { row }) => sum + row[counter], Number.EPSILON);
+        if (total === Number.EPSILON) continue;
         for (const each of ranked) each.share = Math.max(each.share, each.row[counter] / total);
       }
       const light = ranked.sort((a, b) => b.share - a.share).slice(rowsMax / 2);

@@ -15,22 +15,17 @@ export interface SlowThresholds {
 const RATE = { burst: 20, perSecond: 1 / 30 };
 const HOLD_MS = 5_000;
 
-/** The time from a request's arrival to its end. */
-export function durationMs({ spent = {} }: RequestTrace): number {
-  return Object.values(spent).reduce((sum, ms) => sum + ms, 0);
-}
-
 /** Whether a request has exceeded either threshold. */
 export function isSlow(trace: RequestTrace, thresholds: SlowThresholds = {}): boolean {
-  if (trace.spent === undefined || trace.isOpenEnded) return false;
   const { applyMs = 100, requestMs = 300 } = thresholds;
-  const { apply = 0, readIndex = 0, read = 0 } = trace.spent;
-  return apply + readIndex + read > applyMs || durationMs(trace) > requestMs;
+  if (trace.isOpenEnded || trace.durationMs <= Math.min(applyMs, requestMs)) return false;
+  const { applyMs: apply = 0, readIndexMs = 0, readMs = 0 } = trace.stages();
+  return apply + readIndexMs + readMs > applyMs || trace.durationMs > requestMs;
 }
 
 /** The fields of a request's line. */
 export function fieldsOf(trace: RequestTrace, outcome: string): LogFields {
-  const { client, method, range, bytesIn, bytesOut, keysScanned, spent = {} } = trace;
+  const { client, method, range, bytesIn, bytesOut, keysScanned, durationMs } = trace;
   return {
     client: client.address,
     user: client.user.slice(0, 200) || undefined,
@@ -40,8 +35,8 @@ export function fieldsOf(trace: RequestTrace, outcome: string): LogFields {
     bytesIn,
     bytesOut,
     keysScanned,
-    durationMs: durationMs(trace),
-    ...Object.fromEntries(Object.entries(spent).map(([stage, ms]) => [`${stage}Ms`, ms])),
+    durationMs,
+    ...trace.stages(),
   };
 }
 

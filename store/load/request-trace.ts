@@ -37,6 +37,13 @@ export interface TraceSink {
   readonly watches: Set<RequestTrace>;
 }
 
+/** A stage that has ended. A list of these is much cheaper than a table by stage. */
+interface Lap {
+  readonly stage: Stage;
+  readonly ms: number;
+  readonly before: Lap | undefined;
+}
+
 /** One request. */
 export class RequestTrace {
   range: RangeOrKey | undefined;
@@ -45,13 +52,13 @@ export class RequestTrace {
   keysScanned = 0;
   /** The call may wait as long as it likes, as for a lock, so it is never slow. */
   isOpenEnded = false;
-  /** Milliseconds by stage. Most requests have none. */
-  spent: Partial<Record<Stage, number>> | undefined;
+  durationMs = 0;
   readonly client: Client;
   readonly method: string;
   readonly #sink: TraceSink;
   #stage: Stage | undefined;
   #sinceMs: number;
+  #lap: Lap | undefined;
 
   constructor(sink: TraceSink, client: Client, method: string, stage: Stage = 'serve') {
     this.#stage = stage;
@@ -70,14 +77,22 @@ export class RequestTrace {
 
   /** Ends the current stage. */
   enter(stage: Stage | undefined, atMs = this.#sink.nowMs()): void {
-    if (this.#stage === undefined) return;
+    if (this.#stage === undefined || this.#stage === stage) return;
     const ms = Math.floor(atMs) - this.#sinceMs;
     if (ms > 0) {
-      this.spent ??= {};
-      this.spent[this.#stage] = (this.spent[this.#stage] ?? 0) + ms;
+      this.#lap = { stage: this.#stage, ms, before: this.#lap };
+      this.durationMs += ms;
       this.#sinceMs += ms;
     }
     this.#stage = stage;
+  }
+
+  /** The time of each stage that took a millisecond or more, in their order. */
+  stages(): Partial<Record<`${Stage}Ms`, number>> {
+    const [laps, sums]: [Lap[], Record<string, number>] = [[], {}];
+    for (let lap = this.#lap; lap !== undefined; lap = lap.before) laps.push(lap);
+    for (const { stage, ms } of laps.reverse()) sums[`${stage}Ms`] = (sums[`${stage}Ms`] ?? 0) + ms;
+    return sums;
   }
 
   /** Counts and logs the request, once. `outcome` is `ok` or an error, without the client's data. */
@@ -113,6 +128,7 @@ export class RequestTrace {
 
   /** Counts the keys that a transaction has read and deleted. */
   evaluated(txn: Txn, result: TxnResult): void {
+    if (result.results.length === 1 && result.results[0]?.kind === 'put') return;
     const deletes: { readonly range: RangeOrKey; readonly keys: number }[] = [];
     const visit = ({ success, failure }: Txn, { succeeded, results }: TxnResult): void =>
       results.forEach((each, index) => {

@@ -1,6 +1,6 @@
 /** Traces the requests of one native connection, and serves it the member's load. */
 import type { Link } from '../../../base/ports/network';
-import type { Txn } from '../../kv';
+import type { Operation, Txn } from '../../kv';
 import type { LoadMonitor } from '../../load/load-monitor';
 import { firstRange, RequestTrace, type Client } from '../../load/request-trace';
 import { clientAddressOf } from '../../membership';
@@ -53,8 +53,10 @@ export class ConnectionLoad {
 }
 
 function putBytes({ success, failure }: Txn): number {
-  return success.concat(failure).reduce((sum, each) => {
-    if (each.kind === 'put') return sum + each.key.length + each.value.length;
-    return sum + (each.kind === 'txn' ? putBytes(each.txn) : 0);
-  }, 0);
+  return success.reduce(addPutBytes, 0) + failure.reduce(addPutBytes, 0);
+}
+
+function addPutBytes(sum: number, operation: Operation): number {
+  if (operation.kind === 'put') return sum + operation.key.length + operation.value.length;
+  return sum + (operation.kind === 'txn' ? putBytes(operation.txn) : 0);
 }

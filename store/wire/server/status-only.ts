@@ -50,6 +50,8 @@ export function serveStatusOnly(
     hasLeader: false,
     hasSessions: true,
     takesLogin: true,
+    // It rejects that call too, but must not pass for an older release.
+    hasLoad: true,
   });
   let isForeign = false;
   return {
