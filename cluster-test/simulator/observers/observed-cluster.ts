@@ -22,6 +22,7 @@ import {
   addressOf,
   asksForNothing,
   hasty,
+  limitsOf,
   MEMBERS_MAX,
   newMember,
   observeTransfers,
@@ -41,8 +42,6 @@ import { sayMessage, sayStatus, Trace } from './trace';
 const CLUSTER_ID = '00000000000000c1';
 /** A member must exit within this time after a failed sync. */
 const FAILED_SYNC_NOTICE_MS = 10_000;
-/** The observers need the events of every revision, which a sweep does not list. */
-const WITHOUT_SWEEPS = { keysMax: 100_000, bytesMax: 100_000_000 };
 
 /** All members, clients and observers of a run. */
 export class ObservedCluster implements TapSink {
@@ -171,15 +170,7 @@ export class ObservedCluster implements TapSink {
         peers: peersOf(this.members.slice(0, this.#isJoiner(member) ? undefined : swarm.size)),
         isJoining: this.#isJoiner(member),
         raft: member.name === swarm.hasty ? hasty(swarm.raft) : swarm.raft,
-        walSegmentBytes: swarm.walSegmentBytes,
-        walBatchEntriesMax: swarm.walBatchEntriesMax,
-        retention: swarm.retention,
-        ...(swarm.snapshotStream !== undefined && { snapshotStream: swarm.snapshotStream }),
-        historyKeptMs: swarm.historyKeptMs,
-        sessionsMax: swarm.sessionsMax,
-        ...swarm.periods,
-        ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
-        ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
+        ...limitsOf(swarm),
         ...own,
       },
       clock: process.clock,

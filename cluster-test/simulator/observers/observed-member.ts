@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { RaftNode, RaftSettings } from '../../../raft';
 import { decodeBatch } from '../../../raft/transport/codec';
 import type { MemoryEngineSet } from '../../../store/engine';
-import type { Replica } from '../../../store/replica';
+import type { Replica, ReplicaConfig } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
 import {
@@ -11,12 +11,15 @@ import {
   snapshotKey,
   type MemberPosition,
 } from '../../fault-injection/check/catch-up-check';
+import type { Swarm } from '../faults/swarm';
 import type { Injuries } from './endings';
 import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import type { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 
 /** Limit on members per run; each costs a disk, an engine and a log. */
 export const MEMBERS_MAX = 24;
+/** The observers need the events of every revision, which a sweep does not list. */
+const WITHOUT_SWEEPS = { keysMax: 100_000, bytesMax: 100_000_000 };
 
 /** One member; its disk and engines outlive its processes. */
 export interface ObservedMember {
@@ -147,4 +150,19 @@ export function hasty(raft: RaftSettings): RaftSettings {
 /** Whether a frame has no proposal. A duplicate would apply twice, and real links make none. */
 export function asksForNothing(frame: Uint8Array): boolean {
   return decodeBatch(frame).messages.every(({ kind }) => kind !== 'propose');
+}
+
+/** The limits and periods that a swarm gives every replica. */
+export function limitsOf(swarm: Swarm): Partial<ReplicaConfig> {
+  return {
+    walSegmentBytes: swarm.walSegmentBytes,
+    walBatchEntriesMax: swarm.walBatchEntriesMax,
+    retention: swarm.retention,
+    ...(swarm.snapshotStream !== undefined && { snapshotStream: swarm.snapshotStream }),
+    historyKeptMs: swarm.historyKeptMs,
+    sessionsMax: swarm.sessionsMax,
+    ...swarm.periods,
+    ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
+    ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
+  };
 }
