@@ -48,10 +48,10 @@ export const ROWS: readonly Row[] = [
   ['runtime/store-entry', 'library', 'docs'],
   ['cluster-test/fault-injection/run/shared-directory', 'library'],
 
-  ['store/client/', 'store', 'library'],
+  ['store/client/', 'store', 'library', 'commands'],
   ['store/watch/', 'store'],
   ['store/lease/', 'store', 'etcd'],
-  ['store/mvcc/', 'store', 'etcd'],
+  ['store/mvcc/', 'store', 'etcd', 'commands'],
   ['store/backup/', 'store', 'etcd', 'commands'],
   ['store/state/', 'store', 'etcd', 'commands'],
   ['store/replica/', 'store', 'etcd', 'library', 'testing', 'commands'],

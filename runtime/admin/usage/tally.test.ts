@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { tally, type UsageQuery } from './tally';
 
-function tallyOf(keys: readonly string[], query: UsageQuery) {
+function tallyOf(keys: readonly string[], query: UsageQuery & { prefix?: string }) {
   const chunks = keys
     .filter((key) => key.startsWith(query.prefix ?? ''))
     .sort()
@@ -33,7 +33,7 @@ t.test("names Kubernetes' resources", async (t) => {
 });
 
 t.test('groups by depth and separator, and keeps binary keys', async (t) => {
-  const rows = async (query: UsageQuery) =>
+  const rows = async (query: Parameters<typeof tallyOf>[1]) =>
     (await tallyOf(['/a/b/c', '/a/d', 'u:1', 'u:2'], query)).prefixes.map((it) => it.key).sort();
   t.strictSame(await rows({}), ['/a/', 'u:1', 'u:2']);
   t.strictSame(await rows({ depth: 2, prefix: '/' }), ['/a/b/', '/a/d']);

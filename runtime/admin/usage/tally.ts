@@ -1,6 +1,6 @@
 /**
  * Sums versions by key and by prefix. They arrive in key order, so only one key and one prefix are
- * open at a time, and the rankings are exact in bounded memory. Strings hold one byte per character.
+ * open at a time, and the rankings are exact in bounded memory. A key has a character per byte.
  */
 import { isUtf8 } from 'node:buffer';
 import { bytesId } from '../../../base/encoding/bytes';

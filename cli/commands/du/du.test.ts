@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { CA, OpenSslPki } from '../../../cli/commands/etcd/test-support/openssl-pki';
+import { CA, OpenSslPki } from '../etcd/test-support/openssl-pki';
 import type { UsageReport } from '../../../runtime/admin/usage/usage';
 import { openStore } from '../../../runtime/store-entry';
-import { startEtcd, startEtcdCluster } from '../../launch/etcd-process';
-import { KEELSON, keelson } from '../../launch/process-cluster';
-import { missingPrograms } from '../../launch/programs';
+import { startEtcd, startEtcdCluster } from '../../../cluster-test/launch/etcd-process';
+import { KEELSON, keelson } from '../../../cluster-test/launch/process-cluster';
+import { missingPrograms } from '../../../cluster-test/launch/programs';
 
 const options = { skip: missingPrograms('etcd', 'etcdctl', 'openssl'), timeout: 200_000 };
 const WRITES = ['put app/a 1', 'put app/a 22', 'put app/b 3', 'del app/b', 'put other/c 4'];
