@@ -99,7 +99,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
       return { ...source, plan: planned };
     }
     await isNamespaceAbsent(history);
-    say(`Writing. If this is interrupted, repeat it with: ${pin}--yes`);
+    say(`Writing. If this is interrupted, repeat the command${pin && ` with ${pin}--yes`}.`);
     await applyPlan(plan, {
       ...parts,
       withoutLease: flags.withoutLease,
