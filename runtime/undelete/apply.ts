@@ -1,4 +1,4 @@
-/** Writes a plan. Each put compares its key's revision, so it loses every race and may be repeated. */
+/** Writes a plan. Each put is conditional, so it loses every race and may be repeated. */
 import { equalBytes } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { delay, type Clock } from '../../base/ports/clock';
@@ -28,10 +28,16 @@ const STAGE_PAUSE_MS = 1_000;
 
 /** Applies the plan stage by stage. */
 export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<void> {
-  for (const [index, stage] of plan.stages.entries()) {
+  const left = [...plan.stages];
+  async function* untilPause(): AsyncGenerator<Write> {
     // An owner without owners is safe, and a pause would let its controller replace the dependents.
-    if (index > 0 && stage !== STAGES.plain + 1) await delay(options.clock, STAGE_PAUSE_MS);
-    for await (const batch of batchesOf(plan.writes(stage))) await write(batch, options);
+    for (const stage of left.splice(0, left[1] === STAGES.plain + 1 ? 2 : 1)) {
+      yield* plan.writes(stage);
+    }
+  }
+  while (left.length > 0) {
+    for await (const batch of batchesOf(untilPause())) await write(batch, options);
+    if (left.length > 0) await delay(options.clock, STAGE_PAUSE_MS);
   }
 }
 

@@ -1,8 +1,8 @@
 /**
- * Groups a history's deletes into deletions, and picks the likely accident. History has no times, so
- * a deletion is one revision that deletes several keys, a run of single deletes with no write between
- * them, or all that happens while the scope's Namespace terminates. The choice ignores which keys
- * exist now, so that a repeat after an interruption makes the same one.
+ * Groups a history's deletes into deletions, and picks the likely accident. History has no times,
+ * so a deletion is one revision that deletes several keys, a run of single deletes with no write
+ * between them, or all that happens while the scope's Namespace terminates. The choice ignores
+ * which keys exist now, so that a repeat after an interruption makes the same one.
  */
 
 /** Revisions, both inclusive. */

@@ -23,7 +23,7 @@ export class History {
     this.scope = scope;
   }
 
-  /** Why its lease keeps a key out. Nobody would release a restored lock or leadership. */
+  /** Why its lease keeps a key out. No client would release a restored lock or leadership. */
   async leaseObstacle({ key, leaseId }: KeyValue): Promise<'lock' | 'leaseGone' | undefined> {
     if (leaseId === NO_ID) return undefined;
     if (leaseIdOf(key) === leaseId) return 'lock';

@@ -93,22 +93,27 @@ function fields(messages: readonly Uint8Array[], number: number): Buffer[] {
  */
 export const STAGES = { definition: 0, plain: 1, encrypted: 100, namespace: 200 } as const;
 
-/** `owners` has the owners of each planned object that is itself an owner. */
-export function stageOf(
-  scope: Scope,
-  pair: Pair,
-  owners: ReadonlyMap<string, readonly string[] | undefined>,
-): number {
-  const metadata = metadataOf(scope, pair);
-  if (metadata === undefined) return STAGES.plain;
-  if (pathOf(scope, pair).startsWith('namespaces/')) return STAGES.namespace;
-  if (pathOf(scope, pair).startsWith('apiextensions.k8s.io/')) return STAGES.definition;
-  let stage: number = metadata.isEncrypted === true ? STAGES.encrypted : STAGES.plain;
-  // The bound on the depth ends a cycle of owners.
-  for (let depth = 1, uids = metadata.ownerUids; uids.length > 0 && depth <= 32; depth++) {
-    const isSeen = uids.every((uid) => owners.get(uid) !== undefined);
-    stage = Math.max(stage, depth + (isSeen ? STAGES.plain : STAGES.encrypted));
-    uids = [...new Set(uids.flatMap((uid) => owners.get(uid) ?? []))];
+/** An object's owners, and the stage that it would have without them. */
+export interface Place {
+  readonly stage: number;
+  readonly ownerUids: readonly string[];
+}
+
+export function placeOf(scope: Scope, pair: Pair): Place & { readonly uid?: string } {
+  const [object, path] = [metadataOf(scope, pair), pathOf(scope, pair)];
+  if (object === undefined) return { stage: STAGES.plain, ownerUids: [] };
+  if (path.startsWith('namespaces/')) return { ...object, stage: STAGES.namespace };
+  if (path.startsWith('apiextensions.k8s.io/')) return { ...object, stage: STAGES.definition };
+  return { ...object, stage: object.isEncrypted === true ? STAGES.encrypted : STAGES.plain };
+}
+
+/** `owners` has each planned owner by its uid. The bound on the depth ends a cycle. */
+export function stageOf(place: Place, owners: ReadonlyMap<string, Place | undefined>): number {
+  let { stage, ownerUids } = place;
+  for (let depth = 1; ownerUids.length > 0 && depth <= 32; depth++) {
+    const found = ownerUids.map((uid) => owners.get(uid));
+    for (const owner of found) stage = Math.max(stage, depth + (owner?.stage ?? STAGES.encrypted));
+    ownerUids = [...new Set(found.flatMap((owner) => owner?.ownerUids ?? []))];
   }
   return stage;
 }

@@ -11,7 +11,7 @@ import { CommandError } from '../../base/failure';
 import type { KeyValue, Revision } from '../../store';
 import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
 import type { History, Version } from './history';
-import { isOwnNamespace, metadataOf, stageOf } from './kubernetes';
+import { isOwnNamespace, metadataOf, placeOf, stageOf, type Place } from './kubernetes';
 
 /** A put that requires the key to be at `modRevision`, which is 0 for an absent key. */
 export type Write = Pick<KeyValue, 'key' | 'value' | 'leaseId' | 'modRevision'>;
@@ -30,6 +30,7 @@ export interface PlanOptions {
 /** The writes by stage, each in the order in which its keys were created. */
 export interface Plan {
   readonly count: number;
+  readonly hasOwners: boolean;
   readonly stages: readonly number[];
   writes(stage: number): AsyncIterable<Write>;
 }
@@ -61,7 +62,7 @@ export async function makePlan(
   options: PlanOptions,
 ): Promise<Plan> {
   const { scope } = history;
-  const owners = new Map<string, readonly string[] | undefined>();
+  const owners = new Map<string, Place | undefined>();
   let lacksNamespace = options.needsNamespace;
   let count = 0;
   for await (const batch of batchesOf(versions)) {
@@ -87,20 +88,20 @@ export async function makePlan(
   async function* writes(stage?: number): AsyncGenerator<Write> {
     for await (const { value } of sorter.entries('write')) {
       const write = decode(Buffer.from(value));
-      if (stage === undefined || stageOf(scope, write, owners) === stage) yield write;
+      if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
     }
   }
   for await (const write of owners.size > 0 ? writes() : []) {
-    const object = metadataOf(scope, write);
-    if (object !== undefined && owners.has(object.uid)) owners.set(object.uid, object.ownerUids);
+    const { uid = '', stage, ownerUids } = placeOf(scope, write);
+    if (owners.has(uid)) owners.set(uid, { stage, ownerUids });
   }
   for await (const write of writes()) {
-    stages.add(stageOf(scope, write, owners));
+    stages.add(stageOf(placeOf(scope, write), owners));
     const { isEncrypted = false, ownerUids = [] } = metadataOf(scope, write) ?? {};
     if (isEncrypted) options.report('encrypted', write.key);
     if (ownerUids.some((uid) => !owners.get(uid))) options.report('ownerElsewhere', write.key);
   }
-  return { count, stages: [...stages].sort((a, b) => a - b), writes };
+  return { count, hasOwners: owners.size > 0, stages: [...stages].sort((a, b) => a - b), writes };
 }
 
 /** Whether the scope has a namespace that does not exist. Throws if that is terminating. */

@@ -189,6 +189,7 @@ t.test('a namespace returns as it was before it terminated, owners first', async
     ['secrets/shop/e', 'k8s:enc:aescbc:v1:one:old'],
     ['configmaps/shop/cycle', object('x', 'x')],
     ['configmaps/shop/of-secret', object('o', 'e')],
+    ['configmaps/shop/of-shop', object('f', 'n')],
     ['namespaces/shop', object('n')],
   ].map(([path, value]) => [`/registry/${path}`, value] as [string, string]);
   const foreign = ['pods/shop2/p', 'pods/a/shop', 'example.com/shop/x', 'pods/shop/before'];
@@ -203,7 +204,10 @@ t.test('a namespace returns as it was before it terminated, owners first', async
   for (const [key] of inOrder) await s.remove(key);
   const { plan, result } = await s.run(SHOP, () => s.kv.compact(marked));
   const written = result?.restored?.keys.map((key) => key.split('/').at(-1));
-  t.same(written, ['w', '30080', 's', 'p', 'cycle', 'e', 'of-secret', 'shop']);
+  t.same(written, ['w', '30080', 's', 'p', 'cycle', 'e', 'of-secret', 'shop', 'of-shop']);
+  const [owner, dependent] = await Promise.all(inOrder.slice(1, 3).map(([key]) => s.get(key)));
+  t.equal(owner?.modRevision, dependent?.modRevision, 'no controller can come between them');
+  t.match(s.lines.at(-1), 'kube-controller-manager');
   for (const [key, value] of inOrder) t.equal(await s.read(key), value);
   t.match(plan, { encrypted: { count: 1 }, ownerElsewhere: { count: 1 } });
   await s.remove('/registry/');

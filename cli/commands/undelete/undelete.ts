@@ -49,6 +49,9 @@ interface Parts {
 /** What `--json` prints. `result` is absent unless the plan was applied. */
 type Report = Readonly<Record<string, unknown> & { plan: Groups; result?: Groups }>;
 
+const COLLECTOR_ADVICE =
+  'If kube-controller-manager runs, restart it: it still remembers these owners as deleted.';
+
 export async function runUndelete(key: string | undefined, flags: UndeleteFlags): Promise<void> {
   const scope = scopeOf(key, flags);
   collectBuffersYoung();
@@ -107,6 +110,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
       onWait: (error) => warn(`Keeping the plan, and retrying: ${describeFailure(error)}`),
       report: tally(result, flags.show),
     }).finally(() => groupLines(result).forEach(say));
+    if (plan.hasOwners) warn(COLLECTOR_ADVICE);
     return { ...source, plan: planned, result };
   } catch (error) {
     if (error instanceof NoScratchSpace) {

@@ -29,7 +29,10 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
   const members = await Promise.all(cluster.map((_, i) => startMember(cluster, i, options)));
   t.teardown(() => Promise.all(members.map((each) => each.close())));
   const urls = members.map(({ url }) => url);
-  const store = await connectStore({ endpoints: urls.map((url) => new URL(url).host), insecurePlaintext: true });
+  const store = connectStore({
+    endpoints: urls.map((url) => new URL(url).host),
+    insecurePlaintext: true,
+  });
   t.teardown(() => store.close());
   const undelete = ['undelete', `--endpoints=${urls.join()}`, '--yes'];
   for (let at = 0; at < KEYS; at += 1000) {
@@ -67,7 +70,7 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
   }
   const { url } = members.find(({ name }) => name !== leader)!;
   for (const line of [
-    ...['user add root:r', 'user add ann:a', 'role add team', 'user grant-role ann team'],
+    'user add root:r', 'user add ann:a', 'role add team', 'user grant-role ann team',
     'role grant-permission team --prefix readwrite /own/',
     'role grant-permission team --prefix read /read/',
     'auth enable',

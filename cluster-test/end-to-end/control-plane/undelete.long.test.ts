@@ -1,4 +1,4 @@
-/** `keelson undelete` brings back a namespace under running controllers, real ones and keelson's. */
+/** `keelson undelete` brings back a namespace under real controllers, and under keelson's. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { planEtcdCluster, startMember } from '../../launch/etcd-process';
