@@ -29,9 +29,7 @@ interface Owner {
   readonly dependents: Set<GraphNode>;
   /** The state of the check that one dependent makes for all, by the `formOf` of its reference. */
   readonly checks: Map<string, 'pending' | 'done'>;
-  /**
-   * The owner's namespace once it is seen deleted; empty for cluster scope. Uids are not reused.
-   */
+  /** The owner's namespace once it is seen deleted; empty for cluster scope. */
   goneFrom: string | undefined;
 }
 
@@ -67,6 +65,9 @@ export class OwnerGraph {
   /** Records an object's current state, and returns its previous node. */
   update(node: GraphNode): GraphNode | undefined {
     const previous = this.#nodes.get(node.uid);
+    // `keelson undelete` brings an owner back under its uid.
+    const asOwner = this.#owners.get(node.uid);
+    if (asOwner !== undefined) asOwner.goneFrom = undefined;
     // Add the new links first: an owner's state is kept only while a dependent references it.
     for (const { uid } of node.owners) this.#ownerOf(uid).dependents.add(node);
     this.remove(node.uid);

@@ -70,7 +70,10 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
   }
   const { url } = members.find(({ name }) => name !== leader)!;
   for (const line of [
-    'user add root:r', 'user add ann:a', 'role add team', 'user grant-role ann team',
+    'user add root:r',
+    'user add ann:a',
+    'role add team',
+    'user grant-role ann team',
     'role grant-permission team --prefix readwrite /own/',
     'role grant-permission team --prefix read /read/',
     'auth enable',

@@ -1,0 +1,16 @@
+/** The graph's memory of deleted owners. */
+import t from 'tap';
+import { OwnerGraph, type GraphNode } from './owner-graph';
+
+const node = (uid: string, ...owners: string[]): GraphNode =>
+  ({ uid, metadata: {}, owners: owners.map((uid) => ({ uid })) }) as unknown as GraphNode;
+
+t.test('an owner that is restored while a dependent lingers is no longer gone', (t) => {
+  const graph = new OwnerGraph();
+  graph.update(node('pod', 'owner'));
+  graph.setGone('owner', 'shop');
+  t.ok(graph.isGone('owner', 'shop'));
+  graph.update(node('owner'));
+  t.notOk(graph.isGone('owner', 'shop'));
+  t.end();
+});
