@@ -4,7 +4,7 @@ import { hasAlarm, isStoreError } from '../../store';
 import type { Replica } from '../../store/replica';
 
 /** What the checks ask of a replica. */
-export type CheckedReplica = Pick<Replica, 'figures' | 'status'> & {
+export type CheckedReplica = Pick<Replica, 'figures' | 'status' | 'mayServe'> & {
   readonly kv: Pick<Replica['kv'], 'currentRevision'>;
 };
 
@@ -20,7 +20,8 @@ const linearizableRead: Check = async (replica) => {
   if (!replica.figures().hasLeader) return 'RAFT NO LEADER';
   try {
     await replica.kv.currentRevision();
-    return undefined;
+    // A metrics port responds even while the client ports reject every call.
+    return replica.mayServe ? undefined : 'NOT SERVING CLIENTS YET';
   } catch (error) {
     if (!isStoreError(error)) throw error;
     return `RANGE ERROR:${error.message}`;

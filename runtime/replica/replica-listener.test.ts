@@ -63,6 +63,7 @@ async function withListener(t: Test, now: Condition): Promise<(path: string) => 
       figures: () => now.figures,
       status: () => Promise.resolve({ alarms: now.alarms } as MemberStatus),
       kv: { currentRevision },
+      mayServe: true,
     },
     scrape: () => Promise.resolve(''),
     isEtcdMember: now.isEtcdMember === true,

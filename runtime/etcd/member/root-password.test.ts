@@ -1,6 +1,7 @@
 /** Members with `ETCD_ROOT_PASSWORD` and plaintext peers, which must never be open. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { deferred } from '../../../base/async/deferred';
 import { RealClock, systemRandom, WsNetwork } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
@@ -123,4 +124,26 @@ t.test('it closes an open store, lets a member join, and keeps a changed passwor
   await joiner.serving;
   t.match(await joiner.asRoot('new', 'auth/disable', {}), /^200/);
   t.match(await again.post('kv/range', KEY), /"count":"1"/, 'root may still disable it');
+});
+
+t.test('a metrics port is live, but not ready, while authentication is awaited', async (t) => {
+  const url = `http://${(await planMembers(1))[0]!.address}`;
+  const dataDir = join(root, 'awaiting');
+  const anyPort = ['http://127.0.0.1:0'];
+  const hasQuorum = deferred<void>();
+  const info = (message: string) => void (message === 'serving clients' && hasQuorum.resolve());
+  const member = await startEtcdMember(
+    {
+      bootstrap: { dataDir, initialAdvertisePeerUrls: url, isExisting: false, discovery: [] },
+      ports: { peer: { listenUrls: [url] }, client: { listenUrls: anyPort }, metricsUrls: anyPort },
+      // Without a password, the wait never ends.
+      tuning: { raft: RAFT_PROFILES.default, awaitsAuthentication: true },
+    },
+    { clock: new RealClock(), random: systemRandom().random, logger: { ...nullLogger, info } },
+  );
+  t.teardown(() => member.close());
+  await hasQuorum.promise;
+  for (const [path, status] of Object.entries({ livez: 200, readyz: 503, health: 503 })) {
+    t.equal((await fetch(`http://${member.metrics}/${path}`)).status, status, path);
+  }
 });
