@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { restoreMember } from '../../../runtime/admin/restore';
+import { clusterStatus } from '../../../runtime/admin/status';
 import { connectStore } from '../../../runtime/library/store/connect-store';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';
@@ -90,9 +91,17 @@ t.test('a member whose backups fail serves, and shows the failure', async (t) =>
   const file = join(directory, 'file');
   writeFileSync(file, '');
   const more = { 'backup-dir': file, 'listen-metrics-urls': 'http://127.0.0.1:0' };
-  const member = await startFromFlags(t, { ...flags, ...more });
+  const secure = String(flags['listen-client-urls']);
+  const urls = [secure, secure.replace('https', 'http')];
+  const member = await startFromFlags(t, { ...flags, ...more, 'listen-client-urls': urls.join() });
   await member.logged(/backup to .*file failed/);
   const page = (path: string) => fetch(`http://${member.metrics}/${path}`);
   t.match(await (await page('metrics')).text(), 'keelson_backup_is_failing 1');
   t.equal((await page('readyz')).status, 200);
+  const dataDir = String(flags['data-dir']);
+  for (const url of urls) {
+    const ca = join(dataDir, 'fixtures/client/cert.pem');
+    const { backups } = await clusterStatus({ dataDir, endpoints: [url], ca });
+    t.match([...backups.values()], [{ directory: file, failure: { message: String } }], url);
+  }
 });
