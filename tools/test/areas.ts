@@ -36,6 +36,7 @@ export const ROWS: readonly Row[] = [
 
   ['store/etcd/', 'etcd', 'store'],
   ['runtime/etcd/', 'etcd', 'store', 'apiserver', 'testing', 'commands'],
+  ['chart/', 'etcd'],
   ['cli/commands/etcd/', 'etcd', 'commands'],
   ['cluster-test/differential/etcd/', 'etcd'],
   ['cluster-test/end-to-end/etcd-users/', 'etcd'],

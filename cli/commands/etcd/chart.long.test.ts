@@ -1,0 +1,120 @@
+/** The Helm chart in `chart/`, with the real Helm and simulated Pods. */
+import { X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
+import t from 'tap';
+import { parseAllDocuments } from 'yaml';
+import { packageRoot } from '../../../base/node/package-info';
+import { memberOptionsOf } from './member-options';
+import { readSettings } from './sources';
+import { etcdIdentityOf } from '../../../runtime/etcd/member/identity';
+import { startKeelson } from '../../../testing';
+import { findHelm, Kubectl, run } from '../../../cluster-test/launch/kubectl';
+
+interface Container {
+  readonly args: readonly string[];
+  readonly env: readonly { readonly name: string; readonly value?: string }[];
+}
+
+interface Manifest {
+  readonly kind: string;
+  readonly data: Readonly<Record<string, string>>;
+  readonly spec: { readonly template: { readonly spec: { readonly containers: [Container] } } };
+}
+
+const CHART = join(packageRoot(), 'chart');
+const home = t.testdir({ password: 'secret' });
+const env = { HELM_CACHE_HOME: home, HELM_CONFIG_HOME: home, HELM_DATA_HOME: home };
+const OWN_SECRETS = 'auth: { existingSecret: a }\ntls: { peerSecret: p, serverSecret: s';
+
+function render(input: string) {
+  return run(findHelm('v36'), ['template', 'store', CHART, '-n=apps', '-f=-'], { env, input });
+}
+
+/** The rendered objects, and what `keelson etcd` makes of the second Pod's settings. */
+async function memberOf(values: string) {
+  const { stdout, stderr, exitCode } = await render(`image: k:1\n${values}`);
+  if (exitCode !== 0) throw new Error(stderr);
+  const objects = parseAllDocuments(stdout).map((each) => each.toJS() as Manifest);
+  const set = objects.find(({ kind }) => kind === 'StatefulSet')!;
+  const [{ args, env }] = set.spec.template.spec.containers;
+  const expand = (text = '$(ETCD_NAME)'): string =>
+    text.replace('$(ETCD_NAME)', 'store-keelson-1').replace('/etc/keelson/root', home);
+  const variables = Object.fromEntries(env.map(({ name, value }) => [name, expand(value)]));
+  return { objects, set, ...memberOptionsOf(readSettings(args.map(expand), variables)) };
+}
+
+t.test("a member accepts the chart's settings, with the user's own Secrets", async (t) => {
+  const { objects, options, unused, warnings } = await memberOf(
+    `${OWN_SECRETS}, clientCertAuth: true }\nsettings: { quota-backend-bytes: 8589934592 }`,
+  );
+  t.strictSame([...unused, ...warnings, ...objects.filter(({ kind }) => kind === 'Secret')], []);
+  t.equal(etcdIdentityOf(options.bootstrap).members.length, 3);
+  t.has(options, {
+    selfHeal: true,
+    rootPassword: 'secret',
+    quotaBytes: 2 ** 33,
+    backups: { directory: '/backups', keep: 4 },
+    ports: {
+      client: { tls: { clientCertAuth: true } },
+      peer: { tls: { clientCertAuth: true, allowedCommonNames: ['store-keelson-peer'] } },
+    },
+  });
+});
+
+t.test('peers keep their TLS if clients have neither TLS nor a login', async (t) => {
+  const { options, set } = await memberOf(
+    'auth: { enabled: false }\ntls: { enabled: false, peerSecret: p }\nbackup: { existingClaim: b }',
+  );
+  t.strictSame([options.rootPassword, options.ports.client.tls], [undefined, undefined]);
+  t.ok(options.ports.peer.tls?.clientCertAuth);
+  t.match(set.spec, { volumeClaimTemplates: { length: 1 } });
+});
+
+t.test('a bad value fails with its name', async (t) => {
+  t.match((await render(`${OWN_SECRETS} }`)).stderr, 'image is required');
+  for (const [values, message] of Object.entries({
+    'replicaCount: 5': 'replicaCount',
+    'auth: { enabled: "false" }': '/auth/enabled',
+    'persistence: { size: 8GB }': '/persistence/size',
+    'backup: { keep: 0 }': '/backup/keep',
+    'backup: { interval: "0 * * * *" }': 'backup.interval must be a duration',
+    'fullnameOverride: a.b': 'must be a DNS label',
+    'tls: { clientCertAuth: true }': 'requires tls.serverSecret',
+    'tls: { serverSecret: a, peerSecret: a }': 'must differ',
+    'settings: { force-new-cluster: true }': 'settings.force-new-cluster is not allowed',
+  })) {
+    t.match(await render(`image: k:1\n${values}`), { exitCode: 1, stderr: message }, values);
+  }
+});
+
+t.test('it installs in a restricted namespace, and its Secrets outlive the release', async (t) => {
+  await using k = await startKeelson({ workloads: true, nodes: 3 });
+  const kubectl = new Kubectl(k.kubeconfigPath);
+  const helm = async (...args: string[]): Promise<void> => {
+    const all = [...args, '--kubeconfig', k.kubeconfigPath, '--wait'];
+    const { exitCode, stderr } = await run(findHelm('v36'), all, { env });
+    t.equal(exitCode, 0, `helm ${args[0]}: ${stderr}`);
+  };
+  const secrets = async () => {
+    const list = await kubectl.ok(['get', 'secrets', '-l=app.kubernetes.io/name', '-o=json']);
+    return (JSON.parse(list) as { items: Manifest[] }).items.map(({ data }) => data);
+  };
+  await kubectl.ok(['label', 'ns/default', 'pod-security.kubernetes.io/enforce=restricted']);
+  await helm('install', 'store', CHART, '--set=image=k:1');
+  await kubectl.ok(['wait', 'pdb/store-keelson', '--for=jsonpath={.status.disruptionsAllowed}=1']);
+  t.equal((await k.list({ resource: 'persistentvolumeclaims' })).length, 6);
+
+  const first = await secrets();
+  const [peer = {}, , server = {}] = first;
+  const read = (text = '') => new X509Certificate(Buffer.from(text, 'base64'));
+  const { publicKey } = read(peer['ca.crt']);
+  t.ok(read(peer['tls.crt']).verify(publicKey));
+  t.notOk(read(server['tls.crt']).verify(publicKey), "the clients' side has another CA");
+  t.ok(read(server['tls.crt']).checkHost('store-keelson.default.svc'));
+
+  await helm('upgrade', 'store', CHART, '--set=image=k:2,maintenance=true');
+  t.strictSame(await secrets(), first);
+  await helm('uninstall', 'store');
+  await helm('install', 'store', CHART, '--set=image=k:2');
+  t.strictSame(await secrets(), first);
+});
