@@ -48,7 +48,8 @@ export function useLive<T>(
         const error = cause instanceof RouteError ? cause : new RouteError(0, String(cause));
         publish({ value: live.value, error });
       }
-      const delayMs = live.error === undefined ? intervalMs : retryMs;
+      const failedMs = live.error?.isDisconnect === true ? RETRY_MS : retryMs;
+      const delayMs = live.error === undefined ? intervalMs : failedMs;
       if (!stop.signal.aborted && delayMs < Infinity) timer = setTimeout(() => void run(), delayMs);
     };
     void run();
@@ -74,7 +75,7 @@ export function usePoll<R extends RouteName>(
   return useLive(JSON.stringify([route, query]), intervalMs, source, options);
 }
 
-/** Calls a route once for each query and `run`, even if that fails, and never without a query. */
+/** Calls a route once for each query and `run`, even if it is rejected, and never without a query. */
 export function useRequest<R extends RouteName>(
   route: R,
   query?: Query<R>,

@@ -78,7 +78,7 @@ function Table({ title, rows, limit = 10, onPrefix }: TableProps): VNode {
 
 function content(cell: Cell, onPrefix: ReportProps['onPrefix']): VNode | string {
   if (typeof cell === 'string') return cell && <bdi>{cell}</bdi>;
-  if (typeof cell === 'number') return formatCount(cell);
+  if (typeof cell === 'number') return formatCount(cell < 10 ? cell : Math.round(cell));
   if ('bytes' in cell) return formatBytes(Math.round(cell.bytes));
   if ('key' in cell) return <a href={formatRoute({ view: 'keys', name: cell.key })}>{cell.key}</a>;
   if ('value' in cell) return <Value key={JSON.stringify(cell)} {...cell} />;

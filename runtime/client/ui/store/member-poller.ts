@@ -27,9 +27,9 @@ export class MemberPoller implements MemberSource {
   }
 
   async poll(): Promise<readonly Member[]> {
-    const given = await Promise.all(
-      [...new Set(this.#access.endpoints)].map((it) => this.#ask(it)),
-    );
+    // Asked at the same moment, or the wait for a silent endpoint would look like another's lag.
+    const addresses = new Set([...this.#access.endpoints, ...this.#connections.keys()]);
+    const given = await Promise.all([...addresses].map((address) => this.#ask(address)));
     if (!given.some(({ reachable }) => reachable)) rejectDenied(given);
     this.#known = mostRecent(this.#lists.splice(0))?.members ?? this.#known;
     if (this.#known.length === 0) return given.map((each) => memberOf(each.address, each));

@@ -26,13 +26,6 @@ export function loadReport({ members, clients, prefixes, deletes }: ClusterLoad)
     ),
     tables: {
       Members: members.flatMap((it) => (it.state === 'ok' ? { Name: it.name, ...rates(it) } : [])),
-      Clients: clients.map((it) => ({
-        Client: it.client,
-        User: it.user,
-        Mostly: it.prefix,
-        ...rates(it),
-      })),
-      Prefixes: prefixes.map((it) => ({ Prefix: it.prefix, ...rates(it) })),
       'Large deletes': deletes.map((it) => ({
         Range: it.range,
         Client: it.client,
@@ -41,6 +34,13 @@ export function loadReport({ members, clients, prefixes, deletes }: ClusterLoad)
         Revision: String(it.revision),
         Keys: it.keys,
       })),
+      Clients: clients.map((it) => ({
+        Client: it.client,
+        User: it.user,
+        Mostly: it.prefix,
+        ...rates(it),
+      })),
+      Prefixes: prefixes.map((it) => ({ Prefix: it.prefix, ...rates(it) })),
     },
   };
 }
