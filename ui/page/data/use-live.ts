@@ -75,7 +75,7 @@ export function usePoll<R extends RouteName>(
   return useLive(JSON.stringify([route, query]), intervalMs, source, options);
 }
 
-/** Calls a route once for each query and `run`, even if it is rejected, and never without a query. */
+/** Calls a route once for each query and `run`, even if it is rejected. No query, no call. */
 export function useRequest<R extends RouteName>(
   route: R,
   query?: Query<R>,

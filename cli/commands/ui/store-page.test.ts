@@ -6,14 +6,20 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import type { Browser } from 'playwright-core';
 import t, { type Test } from 'tap';
-import { planCluster, startFromFlags } from '../../../cli/commands/etcd/test-support/members';
-import { CA, OpenSslPki } from '../../../cli/commands/etcd/test-support/openssl-pki';
+import { planCluster, startFromFlags } from '../etcd/test-support/members';
+import { CA, OpenSslPki } from '../etcd/test-support/openssl-pki';
 import { connectStore, openStore } from '../../../runtime/store-entry';
 import { startCluster } from '../../../testing';
 import { pageClient } from '../../../testing/control/test-support';
 import { send } from '../../../testing/test-support';
-import { KEELSON } from '../../launch/process-cluster';
-import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
+import { KEELSON } from '../../../cluster-test/launch/process-cluster';
+import {
+  launchChromium,
+  missingChromium,
+  openPage,
+  sees,
+  visit,
+} from '../../../cluster-test/end-to-end/browser/chromium';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const KEY = Buffer.from(`/app/\xff/${MARKUP}\n`, 'latin1');
