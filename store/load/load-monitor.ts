@@ -1,7 +1,7 @@
 /**
  * Takes the traces of a member's requests to its log, and to the tables that `keelson top` reads.
  *
- * A row costs about a tenth of the cheapest request. So above 200 a second, small requests and
+ * A row costs a good part of the cheapest request. So above 50 a second, small requests and
  * events are sampled: each sample counts for those that were skipped before it. Whatever is large,
  * slow or rejected is always counted exactly.
  */
@@ -29,7 +29,7 @@ export interface LoadReport {
 
 const PERIOD_MS = 5_000;
 const PERIODS = 3;
-const EXACT_PER_PERIOD = 1_000;
+const EXACT_PER_PERIOD = 250;
 const EXACT_WATCHES = 4_000;
 const SMALL = { bytes: 16 * 1024, keys: 16 };
 const REPORTED_ROWS_MAX = 128;
@@ -59,6 +59,7 @@ export class LoadMonitor implements TraceSink {
   #lines: Readonly<Record<'slow' | 'deletes', BoundedLines>> | undefined;
   #period = newPeriod(0);
   #earlier: Period[] = [];
+  #batchMs: number | undefined;
   #skipped = 0;
   #gap = 0;
 
@@ -76,6 +77,10 @@ export class LoadMonitor implements TraceSink {
 
   nowMs(): number {
     return this.frameMs ?? Math.floor(this.#clock.monotonicMs());
+  }
+
+  batchMs(): number {
+    return this.frameMs ?? this.#batchMs ?? this.#beginBatch();
   }
 
   ended(trace: RequestTrace, outcome: string, nowMs: number): void {
@@ -157,6 +162,11 @@ export class LoadMonitor implements TraceSink {
     this.#skipped = 0;
     this.#gap = excess > 0 ? Math.floor((((excess * GOLDEN_RATIO) % 1) * excess) / 4) : 0;
     return weight;
+  }
+
+  #beginBatch(): number {
+    void Promise.resolve().then(() => (this.#batchMs = undefined));
+    return (this.#batchMs = this.nowMs());
   }
 
   #advance(nowMs: number): void {

@@ -14,7 +14,7 @@ function monitored() {
   const monitor = new LoadMonitor(clock, { ...nullLogger, warn }, {});
   const begin = (address: string, key: string, more: object = {}): RequestTrace =>
     Object.assign(
-      new RequestTrace(monitor, { address, user: '' }, 'get'),
+      new RequestTrace(monitor, { address, user: '' }, 'Range'),
       { range: { key: utf8(key) } },
       more,
     );

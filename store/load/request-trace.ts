@@ -31,6 +31,8 @@ export interface Traced {
 export interface TraceSink {
   /** In whole milliseconds, which V8 stores without an allocation. */
   nowMs(): number;
+  /** Like `nowMs`, but the microtasks that are already queued share one reading of the clock. */
+  batchMs(): number;
   ended(trace: RequestTrace, outcome: string, nowMs: number): void;
   streamed(trace: RequestTrace, bytes: number): void;
   deleted(trace: RequestTrace, keys: number, revision: number, what: RangeOrKey | string): void;
@@ -76,7 +78,7 @@ export class RequestTrace {
   }
 
   /** Ends the current stage. */
-  enter(stage: Stage | undefined, atMs = this.#sink.nowMs()): void {
+  enter(stage: Stage | undefined, atMs = this.#nowMs()): void {
     if (this.#stage === undefined || this.#stage === stage) return;
     const ms = Math.floor(atMs) - this.#sinceMs;
     if (ms > 0) {
@@ -98,7 +100,7 @@ export class RequestTrace {
   /** Counts and logs the request, once. `outcome` is `ok` or an error, without the client's data. */
   end(outcome: string): void {
     if (this.#stage === undefined) return;
-    const nowMs = this.#sink.nowMs();
+    const nowMs = this.#nowMs();
     this.enter(undefined, nowMs);
     this.#sink.ended(this, outcome, nowMs);
   }
@@ -146,6 +148,11 @@ export class RequestTrace {
     const what =
       deletes.length === 1 ? range : `${showRange(range)} and ${deletes.length - 1} more`;
     this.deleted(total, result.revision, what);
+  }
+
+  /** Two readings of the clock would be 1.5 % of a native get. */
+  #nowMs(): number {
+    return this.method === 'get' ? this.#sink.batchMs() : this.#sink.nowMs();
   }
 }
 
