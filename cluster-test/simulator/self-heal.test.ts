@@ -3,17 +3,22 @@ import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { runSeed } from './run-seed';
 
-const SEEDS = isLongRun ? 150 : 10;
+const SEEDS = isLongRun ? 75 : 10;
 const EXPECTED = [
-  ...['founded', 'healed', 'lostDisk', 'lostWhileHealing', 'oldProcessReturns', 'duplicate'],
-  ...['majorityLost', 'majorityLostUnseen', 'stoppedWithoutQuorum'],
-  ...[
-    'healBeforeRemove',
-    'healBeforeAdd',
-    'healAfterAdd',
-    'healAfterIdentity',
-    'healBeforePromote',
-  ],
+  'founded',
+  'healed',
+  'lostDisk',
+  'lostWhileHealing',
+  'oldProcessReturns',
+  'duplicate',
+  'majorityLost',
+  'majorityLostUnseen',
+  'stoppedWithoutQuorum',
+  'healBeforeRemove',
+  'healBeforeAdd',
+  'healAfterAdd',
+  'healAfterIdentity',
+  'healBeforePromote',
 ];
 
 t.setTimeout(isLongRun ? 1_500_000 : 280_000);

@@ -11,6 +11,7 @@ import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
 import { announcedFormat, formatGate } from './format-gate';
+import { currentSeeds } from './healing/current-seeds';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
@@ -82,6 +83,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { promise: removed, resolve: leave } = deferred();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
   const admission = keys && new MemberAdmission({ options, state, keys, evidence, fail });
+  const seeds = (): typeof config.peers => currentSeeds(state.current.members(), config.peers);
 
   const transport = new PeerTransport({
     network,
@@ -96,7 +98,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     keys,
     admission,
     identity: wal.identity,
-    peers: peersOf(state.current.members(), config.peers),
+    peers: peersOf(state.current.members(), seeds()),
     isRemovedMember,
     onDismissed: () => leave(),
     onApplication: (from, data) => {
@@ -206,7 +208,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const memberPeers = new MemberPeers({
     memberId,
     table: () => state.current.members(),
-    seeds: config.peers,
+    get seeds() {
+      return seeds();
+    },
     transport,
     proposer,
     submit: (body) => assembled.submit(body),

@@ -127,7 +127,10 @@ export class DiskLosses {
       const outcome = await this.#heal(seat, process, { faults });
       if (!process.isAlive) return;
       // A peer that lags can make it stop, and its supervisor then starts it again.
-      if (outcome === 'stopped') return this.#cluster.onEnded(member);
+      if (outcome === 'stopped') {
+        this.#cluster.onEnded(member);
+        return;
+      }
       const isJoining = outcome !== 'founder';
       const { memberId, members } = isJoining ? outcome : { ...seat, members: this.#founders };
       member.memberId = memberId;

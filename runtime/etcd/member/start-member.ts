@@ -3,7 +3,7 @@ import { CommandError } from '../../../base/failure';
 import { realCredentials } from '../../../base/node';
 import type { BackupSchedule } from '../../cluster/backups/options';
 import type { RunningBackups } from '../../cluster/backups/start-backups';
-import { updateMemberFile } from '../../data-dir/member-file';
+import { updateMemberFile, type MemberFile } from '../../data-dir/member-file';
 import type { RetentionOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
@@ -34,17 +34,9 @@ export async function startEtcdMember(
   given: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
-  const { bootstrap, rootPassword, selfHeal, ...options } = given;
-  await prepareCertificates(bootstrap, options.ports, context.clock.wallMs());
+  const { bootstrap, rootPassword, ...options } = given;
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
-  rejectDismissed(memberDir);
-  const { joinUser } = withRootPassword({ ...options, join: true }, rootPassword);
-  const healing = selfHeal === true ? { joinUser } : undefined;
-  const identity = await establishIdentity(
-    { ...bootstrap, selfHeal: healing },
-    options.ports,
-    context,
-  );
+  const identity = await prepareMember(given, context);
   const { clusterId, name, members, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
@@ -107,6 +99,18 @@ export async function startEtcdMember(
       return service.close();
     },
   };
+}
+
+/** Gives the member its certificates and its identity. */
+async function prepareMember(
+  { bootstrap, ports, joinUser = '', rootPassword, selfHeal }: EtcdMemberOptions,
+  context: ServiceContext,
+): Promise<MemberFile> {
+  await prepareCertificates(bootstrap, ports, context.clock.wallMs());
+  rejectDismissed(etcdPaths(bootstrap).directory);
+  const login = withRootPassword({ joinUser, join: true }, rootPassword);
+  const healing = selfHeal === true ? login : undefined;
+  return establishIdentity({ ...bootstrap, selfHeal: healing }, ports, context);
 }
 
 /** Call this once the member serves: an earlier backup could lack the root password. */

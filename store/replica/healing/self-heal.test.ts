@@ -2,7 +2,7 @@
 import t from 'tap';
 import { realCredentials } from '../../../base/node';
 import type { Network } from '../../../base/ports/network';
-import { isMeantToVote } from '../../member-id';
+import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { selfHeal, type HealOptions } from './self-heal';
 
@@ -54,7 +54,7 @@ async function outcomes(
   return results;
 }
 
-t.test('a cluster is founded only if every member responds', async (t) => {
+t.test('a cluster is founded only if every member responds (S68)', async (t) => {
   const cluster = new SimReplicas('found', 3);
   const { members } = cluster;
   t.strictSame(await outcomes(cluster, members.slice(1)), ['waits', 'waits']);
@@ -129,8 +129,24 @@ t.test("a client does not adopt an empty member's guess of the cluster", async (
   cluster.kill(a);
   const { kv, process } = cluster.client([a.address]);
   let revision: Promise<number> | undefined;
-  process.clock.after(WAIT_MS - 1_000, () => (revision = kv.currentRevision()));
+  process.clock.after(WAIT_MS - 1_000, () => void (revision = kv.currentRevision()));
   await outcomes(cluster, [a], { clusterId: '00000000000000c2', others: ['down:1'] });
   await cluster.start(a);
   t.equal(await cluster.simulator.runUntilSettled(revision!), 1);
+});
+
+t.test('a configured peer that has joined under another ID is not dialled twice', async (t) => {
+  const { cluster, leader, a } = await running();
+  const seed = { memberId: '0000000000000099', name: 'r4', address: 'r4:1' };
+  const memberId = newMemberId(cluster.simulator.random, 'voter');
+  await cluster.stop(a);
+  await cluster.start(a, { peers: [...cluster.members, seed] });
+  const dialled = () => a.replica!.peers().flatMap((it) => (it.address === 'r4:1' ? it.id : []));
+  await cluster.simulator.runFor(1_000);
+  t.strictSame(dialled(), [seed.memberId]);
+  await cluster.simulator.runUntilSettled(
+    leader.replica!.membership.memberAdd({ ...seed, memberId }),
+  );
+  await cluster.simulator.runFor(1_000);
+  t.strictSame(dialled(), [memberId]);
 });

@@ -31,7 +31,7 @@ import { judgePeers, type EmptyMember, type PeerReport, type Verdict } from './v
 const POLL_MS = 250;
 const ASK_TIMEOUT_MS = 2_000;
 const CHANGE_TIMEOUT_MS = 5_000;
-/** How long a silence or a loss must last. A new leader, for one, has heard from nobody yet. */
+/** How long a silence or a loss must last. A new leader, for one, has heard from no peer yet. */
 const CONFIRM_MS = 3_000;
 const LOG_INTERVAL_MS = 10_000;
 
@@ -84,7 +84,7 @@ export async function selfHeal(options: HealOptions, ports: HealPorts): Promise<
 }
 
 class Healing {
-  /** Its random member ID only tells this process from another one. */
+  /** The random member ID only tells this process from another one. */
   readonly status: MemberStatus;
   readonly #options: HealOptions;
   readonly #ports: HealPorts;

@@ -166,7 +166,10 @@ export class ReplicaSelector implements ClientConnectionOwner {
   onReady(connection: ClientConnection): void {
     if (connection !== this.#dialling) return;
     // An empty member only guesses its cluster's ID, so this client must not keep to that.
-    if (connection.memberId === NO_ID) return connection.close('it has no data yet');
+    if (connection.memberId === NO_ID) {
+      connection.close('it has no data yet');
+      return;
+    }
     this.#clusterId ??= connection.clusterId;
     if (connection.clusterId !== this.#clusterId) {
       connection.close(`it belongs to cluster ${connection.clusterId}, not ${this.#clusterId}`);

@@ -1,6 +1,6 @@
 /** The option `selfHeal`: gives an empty directory its identity before the member starts. */
-import { mkdirSync } from 'node:fs';
 import { CommandError } from '../../../../base/failure';
+import { makeDirectory } from '../../../../base/files/durable';
 import { raftError } from '../../../../raft';
 import { selfHeal, type HealPorts } from '../../../../store/replica';
 import { checkMemberDirectory, writeMemberFile } from '../../../data-dir/member-file';
@@ -16,7 +16,7 @@ const RECOVERY =
 export async function healDirectory(options: DurableOptions, ports: HealPorts): Promise<void> {
   const { directory, config } = await planMember({ ...options, bootstrap: true, join: false });
   const { name, peers } = config;
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  await makeDirectory(directory);
   try {
     checkMemberDirectory(directory, 'allowed');
   } catch (error) {

@@ -3,11 +3,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { freePorts } from '../../../base/test-support/free-ports';
-import { CA, OpenSslPki } from '../../../cli/commands/etcd/test-support/openssl-pki';
 import { listMembers } from '../../../runtime/admin/members';
 import { connectStore } from '../../../runtime/store-entry';
-import { eventually, KEELSON, ProcessCluster } from '../../launch/process-cluster';
-import { Workspace } from '../../launch/workspace';
+import { eventually, KEELSON, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
+import { Workspace } from '../../../cluster-test/launch/workspace';
+import { CA, OpenSslPki } from './test-support/openssl-pki';
 
 t.setTimeout(280_000);
 
@@ -102,9 +102,9 @@ t.test('keelson up heals a replica, and starts again without the flag', async (t
   await cluster.kv('put', 'a', 'kept');
   const before = await voters();
   const { name, pid } = cluster.replicas()[0]!;
-  process.kill(pid!, 'SIGSTOP');
+  process.kill(pid, 'SIGSTOP');
   rmSync(join(dataDir, name), { recursive: true });
-  process.kill(pid!, 'SIGKILL');
+  process.kill(pid, 'SIGKILL');
   await eventually(
     () => cluster.output,
     async () => (await voters()).some((id) => !before.includes(id)),
