@@ -54,7 +54,8 @@ export async function clusterLoad(
         `${load.reason}. Showing the load requires --user with the root role.`,
       );
   }
-  return mergeLoad(loads.sort((a, b) => a.name.localeCompare(b.name)));
+  loads.sort((a, b) => a.name.localeCompare(b.name));
+  return mergeLoad(loads, (ms) => new Date(ms).toISOString());
 }
 
 async function ask({ network }: StoreAccess, clock: Clock, address: string): Promise<Response> {

@@ -42,7 +42,10 @@ export interface ClusterLoad {
 const OTHERS = '(others)';
 
 /** Sums the members' reports. */
-export function mergeLoad(reports: readonly MemberLoad<LoadReport>[]): ClusterLoad {
+export function mergeLoad(
+  reports: readonly MemberLoad<LoadReport>[],
+  showTime: (ms: number) => string,
+): ClusterLoad {
   const [clients, prefixes] = [new LoadTable(parentClient), new LoadTable(parentPrefix)];
   // A client may repeat a write on another member, which then reports the same revision.
   const deletes = new Map<number, ClusterLoad['deletes'][number]>();
@@ -57,7 +60,7 @@ export function mergeLoad(reports: readonly MemberLoad<LoadReport>[]): ClusterLo
     for (const row of report.clients) add(clients, row.name, row);
     for (const row of report.prefixes) add(prefixes, row.name, row);
     for (const { timeMs, ...each } of report.deletes) {
-      const time = new Date(timeMs).toISOString();
+      const time = showTime(timeMs);
       deletes.set(each.revision, { time, member: name, ...each, user: escapeControls(each.user) });
     }
     return { name, address, state: 'ok', ...ratesOf(total.rows()[0] ?? emptyRow()) };

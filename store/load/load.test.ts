@@ -18,11 +18,12 @@ function monitored() {
       { range: { key: utf8(key) } },
       more,
     );
-  const load = () => mergeLoad([{ name: 'm', address: 'm:1', state: 'ok', ...monitor.report() }]);
+  const load = () =>
+    mergeLoad([{ name: 'm', address: 'm:1', state: 'ok', ...monitor.report() }], String);
   return { clock, lines, monitor, begin, load };
 }
 
-t.test('a prefix has two segments, or is a resource of Kubernetes', async (t) => {
+t.test('a prefix has two segments, or is a resource of Kubernetes', (t) => {
   for (const marked of [
     '/app/jobs/|7/state',
     '/app/|x',
@@ -38,9 +39,10 @@ t.test('a prefix has two segments, or is a resource of Kubernetes', async (t) =>
   const { begin, load } = monitored();
   begin('a:1', '/registry/minions/n1').end('ok');
   t.match(load().prefixes, [{ prefix: '/registry/minions/', resource: 'nodes' }]);
+  t.end();
 });
 
-t.test('keys and users are shown short, and without control characters', async (t) => {
+t.test('keys and users are shown short, and without control characters', (t) => {
   t.equal(showRange({ start: utf8('ä/'), end: utf8('ä0') }), 'ä/*');
   t.equal(showRange({ start: utf8('a'), end: utf8('z') }), 'a..z');
   t.equal(showRange({ start: utf8('\0'), end: undefined }), '(all keys)');
@@ -55,9 +57,10 @@ t.test('keys and users are shown short, and without control characters', async (
     clients: [{ client: 'a:1', user, prefix: '\\u001b[2J/' }],
     deletes: [{ user, range: '\\u001b[2J/x' }],
   });
+  t.end();
 });
 
-t.test('heavy hitters show after a flood of distinct clients and keys', async (t) => {
+t.test('heavy hitters show after a flood of distinct clients and keys', (t) => {
   const { begin, load } = monitored();
   begin('scanner:1', '/big/', { keysScanned: 5_000 }).end('ok');
   begin('denied:1', '/secret/x').end('STORE_AUTH_REFUSED');
@@ -79,9 +82,10 @@ t.test('heavy hitters show after a flood of distinct clients and keys', async (t
   for (const row of [client('script:*'), prefix('/jobs/'), prefix('(others)')]) near(row, 200_000);
   t.match(client('scanner:1'), { keysScannedPerSecond: 5_000, prefix: '/big/' });
   t.match(client('denied:1'), { rejectionsPerSecond: 1, lastRejection: 'permission' });
+  t.end();
 });
 
-t.test('rates cover the last seconds, and watches count while they are open', async (t) => {
+t.test('rates cover the last seconds, and watches count while they are open', (t) => {
   const { clock, begin, load } = monitored();
   const watch = begin('w:1', 'a');
   watch.openWatch();
@@ -95,9 +99,10 @@ t.test('rates cover the last seconds, and watches count while they are open', as
   t.match(load().clients, [{ client: 'w:1', bytesOutPerSecond: 0, watches: 1 }]);
   watch.closeWatch();
   t.same(load().clients, []);
+  t.end();
 });
 
-t.test('the log keeps to both thresholds', async (t) => {
+t.test('the log keeps to both thresholds', (t) => {
   const { clock, lines, begin } = monitored();
   for (const [stage, ms] of [
     ['apply', 100],
@@ -114,9 +119,10 @@ t.test('the log keeps to both thresholds', async (t) => {
   }
   t.equal(lines.length, 2);
   t.match(lines, [{ applyMs: 101 }, { consensusMs: 301, durationMs: 301, range: 'k' }]);
+  t.end();
 });
 
-t.test('a flood of slow requests logs few lines, among them the heaviest', async (t) => {
+t.test('a flood of slow requests logs few lines, among them the heaviest', (t) => {
   const { clock, lines, begin, load } = monitored();
   const traces = Array.from({ length: 1_000 }, (_, i) =>
     begin(`a:${i}`, 'k', { keysScanned: i === 500 ? 9_000 : 1 }),
@@ -127,9 +133,10 @@ t.test('a flood of slow requests logs few lines, among them the heaviest', async
   clock.advance(5_000);
   t.equal(lines.length, 21);
   t.match(lines[20], { client: 'a:500', suppressed: 979 });
+  t.end();
 });
 
-t.test('routine deletes do not displace a huge one, whose client had left', async (t) => {
+t.test('routine deletes do not displace a huge one, whose client had left', (t) => {
   const { begin, load } = monitored();
   const left = begin('a:1', 'k');
   left.end('cancelled');
@@ -138,4 +145,5 @@ t.test('routine deletes do not displace a huge one, whose client had left', asyn
   begin('b:1', 'k').deleted(9, 101, 'k');
   const { deletes } = load();
   t.same([deletes.length, deletes[0]?.revision, deletes.at(-1)?.keys], [16, 100, 50_000]);
+  t.end();
 });

@@ -33,9 +33,14 @@ async function startMember(t: Test, ...flags: readonly string[]) {
   const [peer, address = ''] = (await planMembers(2)).map((each) => each.address);
   const url = `http://${address}`;
   const args = [
-    ...[`--data-dir=${t.testdir()}`, '--log-format=json', '--log-level=debug', '--bcrypt-cost=4'],
-    ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-    ...[`--listen-peer-urls=http://${peer}`, `--initial-advertise-peer-urls=http://${peer}`],
+    `--data-dir=${t.testdir()}`,
+    '--log-format=json',
+    '--log-level=debug',
+    '--bcrypt-cost=4',
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=http://${peer}`,
+    `--initial-advertise-peer-urls=http://${peer}`,
     `--initial-cluster=default=http://${peer}`,
   ];
   const child = spawn(process.execPath, [KEELSON, 'etcd', ...args, ...flags]);
@@ -90,10 +95,10 @@ t.test('each protocol is logged and counted with its user, and only root sees it
   for (const body of [`{"key":"${btoa('/json/x')}"}`, `{"value":${SECRET}}`])
     await (await fetch(`${url}/v3/kv/put`, { method: 'POST', headers: eve, body })).text();
   t.match(await row('/json/'), { lastRejection: 'permission' });
-  const store = await connectStore({ ...native, user: 'eve', password: SECRET });
+  const store = connectStore({ ...native, user: 'eve', password: SECRET });
   await t.rejects(store.get('/native/x'));
   t.match(await row('/native/'), { lastRejection: 'permission' });
-  await store.close();
+  store.close();
 
   const load = await top('--endpoints', url, '--user', `root:${SECRET}`, '--sort', 'watches');
   t.match(load.clients[0], { client: /^127\.0\.0\.1:\d+$/, user: 'root', watches: 1 });
@@ -114,10 +119,10 @@ t.test('each protocol is logged and counted with its user, and only root sees it
 
 t.test('a member whose stderr is not read keeps serving', async (t) => {
   const { logged, native } = await startMember(t);
-  const store = await connectStore(native);
+  const store = connectStore(native);
   for (let round = 0; round < 100; round++)
     await Promise.all(Array.from({ length: 100 }, () => store.get('k'.repeat(200))));
-  await store.close();
+  store.close();
   t.ok(await logged(/log lines dropped/));
 });
 
