@@ -97,7 +97,7 @@ export class RequestTrace {
     return sums;
   }
 
-  /** Counts and logs the request, once. `outcome` is `ok` or an error, without the client's data. */
+  /** Counts and logs the request, once. `outcome` is `ok` or an error, without client data. */
   end(outcome: string): void {
     if (this.#stage === undefined) return;
     const nowMs = this.#nowMs();
