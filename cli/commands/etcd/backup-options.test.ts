@@ -40,7 +40,7 @@ async function backUp(t: Test, planned: readonly Flags[]): Promise<string> {
   return backups;
 }
 
-t.test('the backup flags have the defaults and checks of keelson up', async (t) => {
+t.test('the backup flags have the defaults and checks of keelson up', (t) => {
   const read = (...args: string[]) => memberOptionsOf(readSettings(args, {})).options.backups;
   t.equal(read(), undefined);
   t.same(read('--backup-dir=/b'), { directory: '/b', intervalMs: 3_600_000, keep: 24 });
@@ -48,6 +48,7 @@ t.test('the backup flags have the defaults and checks of keelson up', async (t) 
   t.throws(() => read('--backup-keep=2'), /require --backup-dir/);
   t.throws(() => read('--backup-dir=/b', '--backup-keep=0'), /--backup-keep "0"/);
   t.throws(() => read('--backup-dir=/b', '--backup-interval=daily'), /"daily".*such as 30m/);
+  t.end();
 });
 
 t.test('with TLS and authentication, the backups of leader and follower restore', async (t) => {

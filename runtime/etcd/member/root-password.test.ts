@@ -130,8 +130,10 @@ t.test('a metrics port is live, but not ready, while authentication is awaited',
   const url = `http://${(await planMembers(1))[0]!.address}`;
   const dataDir = join(root, 'awaiting');
   const anyPort = ['http://127.0.0.1:0'];
-  const hasQuorum = deferred<void>();
-  const info = (message: string) => void (message === 'serving clients' && hasQuorum.resolve());
+  const hasQuorum = deferred();
+  const info = (message: string) => {
+    if (message === 'serving clients') hasQuorum.resolve();
+  };
   const member = await startEtcdMember(
     {
       bootstrap: { dataDir, initialAdvertisePeerUrls: url, isExisting: false, discovery: [] },
