@@ -7,7 +7,7 @@ import type { CommandBody } from '../../command';
 import { MemoryEngine, OverlayEngine } from '../../engine';
 import type { StateStoreOptions } from '../state-options';
 import { StateStore } from '../state-store';
-import { ALL, Bench, CLUSTER, CONF, put } from '../test-support';
+import { ALL, Bench, CLUSTER, CONF, put, remove } from '../test-support';
 
 async function open(options: Partial<StateStoreOptions> = {}) {
   const [base, clock] = [new MemoryEngine(), new RealClock()];
@@ -87,4 +87,14 @@ t.test('R92 small commands that read a large value let the event loop turn', asy
   for (let i = 0; i < 3; i++)
     await apply({ kind: 'txn', txn: { compare, success: [], failure: [] } });
   t.ok(hasTurned);
+});
+
+t.test('R92 each delete of a value of nearly 1 MiB has a batch of its own', async (t) => {
+  const sizes: number[] = [];
+  const bench = await Bench.open(undefined, { onApplied: (b) => sizes.push(b.entries.length) });
+  const keys = ['a', 'b', 'c'];
+  for (const key of keys) await bench.apply(put(key, 'x'.repeat(900_000)));
+  sizes.length = 0;
+  await bench.apply(...keys.map((key) => remove(key)));
+  t.same(sizes, [1, 1, 1]);
 });

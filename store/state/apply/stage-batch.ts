@@ -74,7 +74,7 @@ export function* stageBatch(
     if (hasSweep || isHashKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
     // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
     // lookups of large values end a batch well below the limit.
-    if (hasSweep || staged.readBytes > limits.bytesMax / 4) break;
+    if (hasSweep || staged.readBytes > limits.bytesMax / 8) break;
   }
   const last = entries[results.length - 1] as StateEntry;
   const isAll = results.length === entries.length;
