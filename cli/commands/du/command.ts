@@ -9,7 +9,7 @@ export function registerDu(program: Command): void {
   const backup = new Option('--backup <file>', 'read a backup of keelson or etcd instead');
   const command = program
     .command('du')
-    .description('Show what fills the store: keys, live bytes and history by prefix.')
+    .description('Show what fills the store, by key prefix.')
     .argument('[prefix]', 'count only these keys, all of which the user must be allowed to read')
     .option('--depth <levels>', 'levels below the prefix to tell apart', wholeNumber(1, 100), 1)
     .option('--separator <text>', 'what ends a level of a key', '/')

@@ -8,9 +8,7 @@ export function registerTop(program: Command): void {
   const columns = ['requests', 'in', 'out', 'scanned', 'watches', 'slow', 'rejected'];
   const command = program
     .command('top')
-    .description(
-      'Show which clients and key prefixes load the store, and the latest large deletes.',
-    )
+    .description('Show which clients and keys load the store.')
     .addOption(new Option('--sort <column>', 'sort the tables (default: by work)').choices(columns))
     .option('--once', 'print one sample, also on a terminal')
     .option('--json', 'print one sample as JSON, with all rows')

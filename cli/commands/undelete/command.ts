@@ -18,7 +18,7 @@ export function registerUndelete(program: Command): void {
   const deleted = new Option('--deleted <n[-m]>', 'restore the keys that these revisions deleted');
   const command = program
     .command('undelete [key]')
-    .description('Put back deleted keys, from history or a backup, after showing the plan.')
+    .description('Restore deleted keys from history or a backup.')
     .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
     .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
     .option('--etcd-prefix <prefix>', "the prefix of Kubernetes' keys", '/registry')
