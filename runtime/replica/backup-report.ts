@@ -30,7 +30,13 @@ const GAUGES: readonly Row[] = [
 
 /** What a replica last heard from its supervisor. Without scheduled backups it shows nothing. */
 export class BackupReport {
+  readonly #isMetricsOnly: boolean;
   #status: BackupStatus | undefined;
+
+  /** The route has no login, so `isMetricsOnly` keeps paths and errors off etcd's client ports. */
+  constructor({ isMetricsOnly = false } = {}) {
+    this.#isMetricsOnly = isMetricsOnly;
+  }
 
   readonly update = (status: BackupStatus): void => {
     this.#status = status;
@@ -51,7 +57,7 @@ export class BackupReport {
           return;
         }
         response.writeHead(200, { 'content-type': 'application/json' });
-        response.end(JSON.stringify(this.#status ?? null));
+        response.end(JSON.stringify(this.#isMetricsOnly ? null : (this.#status ?? null)));
       },
     };
   }

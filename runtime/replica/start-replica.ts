@@ -117,7 +117,8 @@ async function assemble(
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
   const etcd = new EtcdFace(metrics.etcdCalls.meterCall);
-  const backups = new BackupReport();
+  const isEtcdMember = options.ports !== undefined;
+  const backups = new BackupReport({ isMetricsOnly: isEtcdMember });
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
   const connections = new ConnectionLimit(context);
@@ -179,7 +180,6 @@ async function assemble(
   defer(() => etcd.close());
   defer(await followCluster(replica, membership, ports, known, context));
   const scrape = metrics.attach({ replica, traffic, connections, memberId: config.memberId });
-  const isEtcdMember = options.ports !== undefined;
   const { onHealth } = metrics;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember, onHealth };
   const pages = replicaPages(shown);

@@ -3,7 +3,6 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { restoreMember } from '../../../runtime/admin/restore';
-import { clusterStatus } from '../../../runtime/admin/status';
 import { connectStore } from '../../../runtime/library/store/connect-store';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';
@@ -51,6 +50,15 @@ t.test('the backup flags have the defaults and checks of keelson up', (t) => {
   t.end();
 });
 
+t.test("the variables of a user's backup script have no effect", (t) => {
+  const env = { ETCD_BACKUP_DIR: '/a', ETCD_BACKUP_INTERVAL: 'daily', ETCD_BACKUP_KEEP: '7d' };
+  const read = (...args: string[]) => memberOptionsOf(readSettings(args, env));
+  t.equal(read().options.backups, undefined);
+  t.strictSame(read().unused, Object.keys(env));
+  t.has(read('--backup-dir=/b').options.backups, { directory: '/b', keep: 24 });
+  t.end();
+});
+
 t.test('with TLS and authentication, the backups of leader and follower restore', async (t) => {
   const backups = await backUp(t, await planCluster(directory, 2));
   const files = readdirSync(backups).sort();
@@ -92,17 +100,12 @@ t.test('a member whose backups fail serves, and shows the failure', async (t) =>
   const file = join(directory, 'file');
   writeFileSync(file, '');
   const more = { 'backup-dir': file, 'listen-metrics-urls': 'http://127.0.0.1:0' };
-  const secure = String(flags['listen-client-urls']);
-  const urls = [secure, secure.replace('https', 'http')];
-  const member = await startFromFlags(t, { ...flags, ...more, 'listen-client-urls': urls.join() });
+  const url = String(flags['listen-client-urls']).replace('https', 'http');
+  const member = await startFromFlags(t, { ...flags, ...more, 'listen-client-urls': url }, ROOT);
   await member.logged(/backup to .*file failed/);
   const page = (path: string) => fetch(`http://${member.metrics}/${path}`);
   t.match(await (await page('metrics')).text(), 'keelson_backup_is_failing 1');
   t.equal((await page('readyz')).status, 200);
-  const dataDir = String(flags['data-dir']);
-  for (const url of urls) {
-    const ca = join(dataDir, 'fixtures/client/cert.pem');
-    const { backups } = await clusterStatus({ dataDir, endpoints: [url], ca });
-    t.match([...backups.values()], [{ directory: file, failure: { message: String } }], url);
-  }
+  const anonymous = await fetch(`${url}/keelson/v1/backups`);
+  t.equal(await anonymous.text(), 'null', 'the client port shows no path or error');
 });

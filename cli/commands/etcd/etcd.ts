@@ -15,8 +15,9 @@ import { readSettings, type GivenSettings } from './sources';
 const HEADING = `Usage: keelson etcd [flags]
        keelson etcd check BACKUP [flags]
 
-Runs a store member with the settings of etcd 3.4 to 3.6. Each flag can be a variable instead, such
-as ETCD_DATA_DIR for --data-dir. With --config-file, other flags and variables are ignored.
+Runs a store member with the settings of etcd 3.4 to 3.6. Each flag except --backup-* can be a
+variable instead, such as ETCD_DATA_DIR for --data-dir.
+With --config-file, other flags and variables are ignored.
 ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE enables authentication, as in Bitnami's image.
 
 check reports what would fail or differ if the etcd member with these settings moved to keelson.

@@ -22,6 +22,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** Images and install scripts often set `ETCD_VERSION` for their own use. */
 const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && name !== 'version');
 
+/** Backup scripts often set `ETCD_BACKUP_DIR` and the like, which etcd ignores. */
+const NAMES_WITH_VARIABLE = NAMES.filter((name) => !name.startsWith('backup-'));
+
 /** A flag that applies even beside a configuration file: a format upgrade cannot be undone. */
 const HOLD = 'hold-format';
 
@@ -52,7 +55,7 @@ export function readSettings(args: readonly string[], environment: Environment):
   }
   const unread: string[] = [];
   for (const key of variables) {
-    const name = NAMES.find((each) => variableOf(each) === key);
+    const name = NAMES_WITH_VARIABLE.find((each) => variableOf(each) === key);
     if (name === undefined) unread.push(key);
     else if (flags.has(name)) throw new UsageError(`${key} conflicts with --${name}: unset one`);
     else flags.add(name, environment[key] ?? '', key);

@@ -1,4 +1,4 @@
-/** Asks replicas for the state of their scheduled backups. */
+/** Asks replicas for the state of their supervisors' backups. */
 import { NodeHttpsClient, parseAddress } from '../../../base/node';
 import type { Clock } from '../../../base/ports/clock';
 import { HttpsError } from '../../../base/ports/https-client';
@@ -15,9 +15,10 @@ export async function fetchBackupStatus(
   clock: Clock,
 ): Promise<BackupStatus | undefined> {
   const at = parseAddress(address);
-  if (at === undefined) return undefined;
-  const { authority, certificate, key } = tls?.identity ?? {};
-  const hasPair = certificate !== undefined && key !== undefined;
+  // Supervised replicas always use mutual TLS.
+  if (tls === undefined || at === undefined) return undefined;
+  const { authority, certificate, key } = tls.identity;
+  if (certificate === undefined || key === undefined) return undefined;
   const client = new NodeHttpsClient();
   const timeout = new AbortController();
   const cancel = clock.after(TIMEOUT_MS, () => timeout.abort());
@@ -27,9 +28,8 @@ export async function fetchBackupStatus(
       method: 'GET',
       path: BACKUP_STATUS_PATH,
       headers: {},
-      isPlain: tls === undefined,
-      serverName: tls?.peerName ?? at.host,
-      trust: { caBundle: authority, clientCertificate: hasPair ? { certificate, key } : undefined },
+      serverName: tls.peerName ?? at.host,
+      trust: { caBundle: authority, clientCertificate: { certificate, key } },
       signal: timeout.signal,
     });
     if (response.status !== 200) return undefined;
