@@ -15,6 +15,10 @@ metadata:
   labels: {{ include "keelson.labels" $ }}
   # The volumes outlive the release, and their data needs the same password.
   annotations: { helm.sh/resource-policy: keep }
+{{- if eq $use "root" }}
+# Under helm template, lookup finds nothing. A new password must not replace the store's only copy.
+immutable: true
+{{- end }}
 data:
   {{- if $existing }}
   {{- toYaml $existing.data | nindent 2 }}

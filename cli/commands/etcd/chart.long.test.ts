@@ -103,6 +103,9 @@ t.test('it installs in a restricted namespace, and its Secrets outlive the relea
   await helm('install', 'store', CHART, '--set=image=k:1');
   await kubectl.ok(['wait', 'pdb/store-keelson', '--for=jsonpath={.status.disruptionsAllowed}=1']);
   t.equal((await k.list({ resource: 'persistentvolumeclaims' })).length, 6);
+  t.notMatch(await kubectl.ok(['get', 'pvc', '--show-labels']), 'app.kubernetes.io/instance');
+  const patch = ['patch', 'secret/store-keelson-root', '-p={"stringData":{"password":"new"}}'];
+  await t.rejects(kubectl.ok(patch), /immutable/);
 
   const first = await secrets();
   const [peer = {}, , server = {}] = first;
