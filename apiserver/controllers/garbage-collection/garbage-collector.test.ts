@@ -187,3 +187,27 @@ t.test('an undecodable value delays orphaning only in its own namespace (K81)', 
     );
   }
 });
+
+t.test('a restored dependent stays although it is seen before its restored owner', async (t) => {
+  const resource = { group: '', version: 'v1', isNamespaced: true } as ResourceDefinition;
+  const owner = { metadata: { uid: 'gone', namespace: 'shop', resourceVersion: '5' } };
+  for (const isDeletionLate of [false, true]) {
+    const find = t.captureFn((): unknown => owner);
+    const send = t.captureFn(() => undefined);
+    const queue = { add: () => undefined, moveToLane: () => undefined };
+    const context = { queue, client: { find, send }, resources: { ofKind: () => resource } };
+    const collector = new GarbageCollector(context as never);
+    const see = (uid: string, resourceVersion: string): void =>
+      collector.changed(resource, {
+        metadata: { ...ownedByAbsent(uid).metadata, namespace: 'shop', uid, resourceVersion },
+      });
+    see('lingering', '4');
+    if (!isDeletionLate) collector.deleted(resource, owner);
+    see('restored', '10');
+    if (isDeletionLate) collector.deleted(resource, owner);
+    await collector.reconcile('restored');
+    t.equal(send.calls.length, 0);
+    await collector.reconcile('lingering');
+    t.same([find.calls.length, send.calls.length], [1, 1], 'an earlier dependent needs no read');
+  }
+});

@@ -103,11 +103,11 @@ export class GarbageCollector implements Controller, Observer {
     return flow.each([...this.#graph.nodes()], visit, signal);
   }
 
-  #forget({ uid = '', namespace = '' }: ObjectMeta): void {
+  #forget({ uid = '', namespace = '', resourceVersion }: ObjectMeta): void {
     const previous = this.#graph.remove(uid);
     this.#wakeOwners(previous);
     this.#passOnChecks(previous, []);
-    this.#graph.setGone(uid, namespace);
+    this.#graph.setGone(uid, namespace, Number(resourceVersion));
     for (const dependent of this.#graph.dependentsOf(uid)) this.#queue.add(dependent.uid);
   }
 
@@ -231,9 +231,11 @@ export class GarbageCollector implements Controller, Observer {
   }
 
   async #stateOf(owner: OwnerReference, dependent: GraphNode): Promise<OwnerState> {
-    const { namespace = '' } = dependent.metadata;
-    if (this.#graph.isGone(owner.uid, namespace)) return 'absent';
+    const { namespace = '', resourceVersion } = dependent.metadata;
+    const goneAt = this.#graph.goneAt(owner.uid, namespace);
     const resource = this.#context.resources.ofKind(owner.apiVersion, owner.kind);
+    // A later dependent may be restored by `keelson undelete`, with an owner that is not yet seen.
+    if (goneAt !== undefined && (!resource || Number(resourceVersion) <= goneAt)) return 'absent';
     // An owner of a kind that is not served cannot be shown to be absent.
     if (resource === undefined) {
       this.#unserved.add(kindKey(groupOf(owner.apiVersion), owner.kind));
@@ -251,6 +253,7 @@ export class GarbageCollector implements Controller, Observer {
     if (found?.uid === owner.uid) {
       return waitsFor(found, 'foregroundDeletion') ? 'waiting' : 'present';
     }
+    if (goneAt !== undefined) return 'absent';
     await reportMisplacedOwner(this.#context, reference);
     this.#recheck(owner, namespace);
     return 'absent';

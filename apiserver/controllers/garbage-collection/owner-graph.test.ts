@@ -8,9 +8,9 @@ const node = (uid: string, ...owners: string[]): GraphNode =>
 t.test('an owner that is restored while a dependent lingers is no longer gone', (t) => {
   const graph = new OwnerGraph();
   graph.update(node('pod', 'owner'));
-  graph.setGone('owner', 'shop');
-  t.ok(graph.isGone('owner', 'shop'));
+  graph.setGone('owner', 'shop', 5);
+  t.equal(graph.goneAt('owner', 'shop'), 5);
   graph.update(node('owner'));
-  t.notOk(graph.isGone('owner', 'shop'));
+  t.notOk(graph.goneAt('owner', 'shop'));
   t.end();
 });

@@ -29,8 +29,8 @@ interface Owner {
   readonly dependents: Set<GraphNode>;
   /** The state of the check that one dependent makes for all, by the `formOf` of its reference. */
   readonly checks: Map<string, 'pending' | 'done'>;
-  /** The owner's namespace once it is seen deleted; empty for cluster scope. */
-  goneFrom: string | undefined;
+  /** The owner's deletion, once that is seen. The namespace is empty for cluster scope. */
+  gone: { readonly namespace: string; readonly revision: number } | undefined;
 }
 
 /** The finalizers that the garbage collector removes (K48). */
@@ -67,7 +67,7 @@ export class OwnerGraph {
     const previous = this.#nodes.get(node.uid);
     // `keelson undelete` brings an owner back under its uid.
     const asOwner = this.#owners.get(node.uid);
-    if (asOwner !== undefined) asOwner.goneFrom = undefined;
+    if (asOwner !== undefined) asOwner.gone = undefined;
     // Add the new links first: an owner's state is kept only while a dependent references it.
     for (const { uid } of node.owners) this.#ownerOf(uid).dependents.add(node);
     this.remove(node.uid);
@@ -94,9 +94,9 @@ export class OwnerGraph {
    * observed after its owner's deletion.
    */
   mustCheck(reference: OwnerReference, namespace: string): boolean {
-    const { checks, goneFrom } = this.#ownerOf(reference.uid);
+    const { checks, gone } = this.#ownerOf(reference.uid);
     const form = formOf(reference, namespace);
-    if (goneFrom !== undefined) return true;
+    if (gone !== undefined) return true;
     if (checks.has(form)) return false;
     checks.set(form, 'pending');
     return true;
@@ -121,22 +121,22 @@ export class OwnerGraph {
   }
 
   /** Records an owner's deletion, for its current and future dependents. */
-  setGone(uid: string, namespace: string): void {
+  setGone(uid: string, namespace: string, revision: number): void {
     const owner = this.#owners.get(uid);
     if (owner === undefined) return;
-    owner.goneFrom = namespace;
+    owner.gone = { namespace, revision };
   }
 
-  /** Whether the owner was deleted and was cluster-scoped or in this namespace. */
-  isGone(uid: string, namespace: string): boolean {
-    const goneFrom = this.#owners.get(uid)?.goneFrom;
-    return goneFrom === '' || goneFrom === namespace;
+  /** The revision of the owner's deletion, if it was cluster-scoped or in this namespace. */
+  goneAt(uid: string, namespace: string): number | undefined {
+    const gone = this.#owners.get(uid)?.gone;
+    return gone?.namespace === '' || gone?.namespace === namespace ? gone.revision : undefined;
   }
 
   #ownerOf(uid: string): Owner {
     const known = this.#owners.get(uid);
     if (known !== undefined) return known;
-    const owner: Owner = { dependents: new Set(), checks: new Map(), goneFrom: undefined };
+    const owner: Owner = { dependents: new Set(), checks: new Map(), gone: undefined };
     this.#owners.set(uid, owner);
     return owner;
   }
