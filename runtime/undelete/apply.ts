@@ -15,6 +15,8 @@ export interface ApplyOptions {
   readonly withoutLease?: boolean | undefined;
   /** How long a write is retried while the store is full or unavailable. */
   readonly timeoutMs: number;
+  /** Runs before the first write, and throws if the plan no longer applies. */
+  readonly check: () => Promise<unknown>;
   readonly onWait: (error: StoreError) => void;
   readonly report: (result: Result, key: Uint8Array) => void;
 }
@@ -28,6 +30,7 @@ const STAGE_PAUSE_MS = 1_000;
 
 /** Applies the plan stage by stage. */
 export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<void> {
+  await retried(options.check, options);
   const left = [...plan.stages];
   async function* untilPause(): AsyncGenerator<Write> {
     // An owner without owners is safe, and a pause would let its controller replace the dependents.
@@ -43,7 +46,7 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<void
 
 /** Halves a rejected batch, which finds both the key at fault and a member's lower limits. */
 async function write(batch: readonly Write[], options: ApplyOptions): Promise<void> {
-  const result = await attempt(batch, options);
+  const result = await retried(() => attempt(batch, options.kv), options);
   if (result !== 'restored' && batch.length > 1) {
     await write(batch.slice(0, batch.length >> 1), options);
     await write(batch.slice(batch.length >> 1), options);
@@ -53,23 +56,31 @@ async function write(batch: readonly Write[], options: ApplyOptions): Promise<vo
   } else for (const { key } of batch) options.report(result, key);
 }
 
-async function attempt(batch: readonly Write[], options: ApplyOptions): Promise<Result> {
-  const { kv, clock, timeoutMs } = options;
+async function attempt(batch: readonly Write[], kv: TxnKv): Promise<Result> {
+  try {
+    if (batch.length > 1) return (await kv.txn(txnOf(batch))).succeeded ? 'restored' : 'changed';
+    const [{ key, value, modRevision, leaseId }] = batch as [Write];
+    const put = await kv.optimisticPut(key, value, modRevision, { leaseId });
+    // An attempt whose outcome is unknown may have written it.
+    const isThere = put.succeeded || (put.keyValue && equalBytes(put.keyValue.value, value));
+    return isThere ? 'restored' : 'changed';
+  } catch (error) {
+    const code = isStoreError(error) && error.code;
+    if (code === 'STORE_LEASE_NOT_FOUND') return 'leaseGone';
+    if (code === 'STORE_TOO_LARGE' || code === 'STORE_TOO_MANY_OPERATIONS') return 'tooLarge';
+    throw error;
+  }
+}
+
+async function retried<T>(call: () => Promise<T>, options: ApplyOptions): Promise<T> {
+  const { clock, timeoutMs } = options;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   for (let isFirst = true; ; isFirst = false) {
     try {
-      if (batch.length > 1) return (await kv.txn(txnOf(batch))).succeeded ? 'restored' : 'changed';
-      const [{ key, value, modRevision, leaseId }] = batch as [Write];
-      const put = await kv.optimisticPut(key, value, modRevision, { leaseId });
-      // An attempt whose outcome is unknown may have written it.
-      const isThere = put.succeeded || (put.keyValue && equalBytes(put.keyValue.value, value));
-      return isThere ? 'restored' : 'changed';
+      return await call();
     } catch (error) {
-      if (!isStoreError(error)) throw error;
-      if (error.code === 'STORE_LEASE_NOT_FOUND') return 'leaseGone';
-      if (['STORE_TOO_LARGE', 'STORE_TOO_MANY_OPERATIONS'].includes(error.code)) return 'tooLarge';
       // A full store drops its history, so the plan may hold the last copy of the keys.
-      const mayPass = error.retriable || error.code === 'STORE_NO_SPACE';
+      const mayPass = isStoreError(error) && (error.retriable || error.code === 'STORE_NO_SPACE');
       if (!mayPass || clock.monotonicMs() >= deadlineMs) throw error;
       if (isFirst) options.onWait(error);
       await delay(clock, RETRY_MS);

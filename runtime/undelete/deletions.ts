@@ -51,6 +51,11 @@ export async function chooseDeletion(steps: AsyncIterable<Step>): Promise<Choice
   return { chosen: chosen[0], deletions, isAmbiguous: largest.filter(isLarge).length > 1 };
 }
 
+/** Whether a deletion may be the end of a run whose start is compacted. */
+export function mayBeCutOff({ from, to, keys }: Deletion, oldestRevision: number): boolean {
+  return oldestRevision > 1 && from - oldestRevision < GAP_MAX && (from < to || keys === 1);
+}
+
 async function* grouped(steps: AsyncIterable<Step>): AsyncGenerator<Deletion> {
   let run: Deletion = { from: 0, to: 0, keys: 0, weight: 0 };
   let state = 'ended' as 'ended' | 'open' | 'terminating';

@@ -12,10 +12,16 @@ import { isInScope, isOwnNamespace, metadataOf, type Scope } from './kubernetes'
 /** A version to put back. `isNewer`: its key was created only within the chosen revisions. */
 export type Version = KeyValue & { readonly isNewer?: boolean };
 
+const BEGAN_EARLIER =
+  'The namespace began to terminate earlier, so this plan may lack objects or hold late ' +
+  'versions. Try an earlier --revision, or a --backup.';
+
 /** The history of one scope. */
 export class History {
   readonly kv: TxnKv;
   readonly scope: Scope;
+  /** Reasons why the versions that were read may be incomplete. */
+  readonly warnings = new Set<string>();
   readonly #leases = new LRUCache<string, Promise<boolean>>({ max: 10_000 });
 
   constructor(kv: TxnKv, scope: Scope) {
@@ -50,6 +56,7 @@ export class History {
   async *at(revision: number): AsyncGenerator<Version> {
     const options = { revision: revision as Revision };
     for await (const pair of iterateRange(this.kv, this.scope.range, options)) {
+      if (this.#isTerminatingNamespace(pair)) this.warnings.add(BEGAN_EARLIER);
       if (isInScope(this.scope, pair)) yield await this.#beforeTermination(pair);
     }
   }
@@ -61,14 +68,26 @@ export class History {
     // Controllers rewrite the objects of a terminating namespace, so later versions are not wanted.
     let intactAt = Infinity;
     for await (const { kind, keyValue, previous } of this.#events(span)) {
-      if (isOwnNamespace(this.scope, keyValue) && this.#isTerminating(keyValue)) {
+      if (intactAt === Infinity && previous && this.#isTerminatingNamespace(previous)) {
+        this.warnings.add(BEGAN_EARLIER);
+      }
+      if (this.#isTerminatingNamespace(keyValue)) {
         intactAt = Math.min(intactAt, keyValue.modRevision - 1);
       }
       if (kind === 'put' || previous === undefined) continue;
+      if (previous.createRevision >= span.from) {
+        yield { ...previous, isNewer: true };
+        continue;
+      }
       const earlier = previous.modRevision > intactAt ? await this.#get(previous, intactAt) : null;
-      if (previous.createRevision >= span.from) yield { ...previous, isNewer: true };
-      else yield await this.#beforeTermination(earlier ?? previous);
+      // The version from before the termination is compacted.
+      if (earlier === undefined) this.warnings.add(BEGAN_EARLIER);
+      yield await this.#beforeTermination(earlier ?? previous);
     }
+  }
+
+  #isTerminatingNamespace(pair: KeyValue): boolean {
+    return isOwnNamespace(this.scope, pair) && this.#isTerminating(pair);
   }
 
   #isTerminating(pair: KeyValue): boolean {

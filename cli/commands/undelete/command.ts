@@ -25,6 +25,7 @@ export function registerUndelete(program: Command): void {
     .addOption(deleted.argParser(span).conflicts(['revision', 'backup']))
     .option('--revision <n>', 'restore the keys that existed at this revision', revision)
     .option('--backup <file>', 'restore the keys in this backup of keelson or etcd')
+    .option('--skip-hash-check', "with --backup: accept etcd's database without a checksum")
     .option('--overwrite', 'also replace existing keys, unless they change after the plan')
     .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
     .option('-y, --yes', 'apply the plan without asking')

@@ -18,7 +18,7 @@ const TITLES: Readonly<Record<Group, string>> = {
   exists: 'Skipped, exists with another value (see --overwrite)',
   leaseGone: 'Skipped, lease is gone (see --without-lease)',
   lock: 'Skipped, part of a lock or an election',
-  terminating: 'Skipped, every kept version has a deletionTimestamp (try an earlier backup)',
+  terminating: 'Skipped, has a deletionTimestamp (try an earlier --revision or --backup)',
   newer: 'Skipped, created only within these revisions',
   changed: 'Skipped, changed since the plan',
   tooLarge: "Failed, over the member's --max-request-bytes",

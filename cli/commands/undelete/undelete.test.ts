@@ -225,6 +225,47 @@ t.test('one object returns without its deletionTimestamp, if that can be seen', 
   await t.rejects(s.run(SHOP), { message: /encrypted.*--revision/ });
 });
 
+t.test('a deletion whose start may be compacted gets a warning', async (t) => {
+  const s = await open(t);
+  await s.fill(4);
+  for (let i = 0; i < 4; i++) await s.remove(`/app/${i}`);
+  t.notOk((await s.run(APP, () => false))['warnings']);
+  await s.kv.compact(await s.kv.currentRevision());
+  t.match(await s.run(APP), { warnings: [/compacted/], result: { restored: { count: 1 } } });
+  t.match(s.lines.join('\n'), /Warning: This deletion[^]*Writing/);
+});
+
+t.test("a start within a namespace's termination gets a warning", async (t) => {
+  const s = await open(t);
+  const key = '/registry/secrets/shop/e';
+  await s.put(NAMESPACE, object('n'));
+  await s.put(key, 'k8s:enc:intact');
+  const marked = await s.put(NAMESPACE, terminating('n'));
+  await s.put(key, 'k8s:enc:terminating');
+  const [from, to] = [await s.remove(key), await s.remove(NAMESPACE)];
+  const warningsOf = async (flags: object) =>
+    String((await s.run({ ...SHOP, ...flags }, () => false))['warnings']);
+  t.equal(await warningsOf({}), 'undefined');
+  t.match(await warningsOf({ revision: from }), 'terminate earlier');
+  t.match(await warningsOf({ deleted: { from, to } }), 'terminate earlier');
+  await s.put(NAMESPACE, object('recreated'));
+  await s.kv.compact(marked);
+  t.match(await warningsOf({ deleted: { from: marked, to } }), 'terminate earlier');
+});
+
+t.test("a namespace's plan outlasts the loss of the leader at the question", async (t) => {
+  const s = await open(t);
+  await s.put('/namespaces/shop', object('n'));
+  await s.remove('/');
+  await s.run({ ...SHOP, etcdPrefix: '/' }, () => {
+    const failing = t.capture(s.kv, 'get', () => {
+      failing.restore();
+      return Promise.reject(storeError('RAFT_NO_LEADER', 'no leader'));
+    });
+  });
+  t.equal(await s.count(), 1);
+});
+
 t.test('bad input', async (t) => {
   const s = await open(t);
   for (const flags of [{}, { ...APP, ...SHOP }, { namespace: '' }, { prefix: true as const }]) {

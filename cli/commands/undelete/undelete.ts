@@ -1,7 +1,9 @@
 /** `keelson undelete`: finds the versions, shows the plan, asks, and applies it. */
 import { tmpdir } from 'node:os';
+import { posix } from 'node:path';
 import { createInterface } from 'node:readline';
 import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { escapeControls } from '../../../base/encoding/escape-controls';
 import { hasCode } from '../../../base/error';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { RealClock, RealDisk } from '../../../base/node';
@@ -12,7 +14,7 @@ import type { StoreOptions } from '../../../runtime/options';
 import { collectBuffersYoung } from '../../../runtime/process-tuning';
 import { applyPlan } from '../../../runtime/undelete/apply';
 import { keysInBackup } from '../../../runtime/undelete/backup';
-import type { Span } from '../../../runtime/undelete/deletions';
+import { mayBeCutOff, type Span } from '../../../runtime/undelete/deletions';
 import { History } from '../../../runtime/undelete/history';
 import type { Scope } from '../../../runtime/undelete/kubernetes';
 import { isNamespaceAbsent, makePlan } from '../../../runtime/undelete/plan';
@@ -29,6 +31,7 @@ export interface UndeleteFlags extends StoreOptions {
   readonly deleted?: Span;
   readonly revision?: number;
   readonly backup?: string;
+  readonly skipHashCheck?: boolean;
   readonly overwrite?: boolean;
   readonly withoutLease?: boolean;
   readonly yes?: boolean;
@@ -64,7 +67,7 @@ export async function runUndelete(key: string | undefined, flags: UndeleteFlags)
     const run = (backup?: BackupVersions): Promise<Report> =>
       undelete(scope, flags, { kv, backup, clock, say, warn, confirm });
     const { backup: file } = flags;
-    const report = await (file === undefined ? run() : withBackupVersions(file, {}, run));
+    const report = await (file === undefined ? run() : withBackupVersions(file, flags, run));
     if (flags.json === true) printJson(report);
     if (report.result?.tooLarge !== undefined) process.exitCode = 1;
   });
@@ -76,7 +79,7 @@ export function scopeOf(key: string | undefined, flags: UndeleteFlags): Scope {
   if (name === undefined || others.length > 0 || (name === '' && prefix === undefined)) {
     throw new CommandError('Specify one of a key, --prefix and --namespace.');
   }
-  const registry = flags.etcdPrefix.replace(/^\/*(.*?)\/*$/, '/$1/');
+  const registry = posix.join('/', flags.etcdPrefix, '/');
   const start = utf8(namespace === undefined ? name : registry);
   const end = (prefix ?? namespace) === undefined ? keyAfter(start) : prefixRangeEnd(start);
   return { range: { start, end }, registry, namespace };
@@ -96,22 +99,25 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
     if (Object.keys(planned).length === 0) throw new CommandError('No matching key was found.');
     if (source.revision) say(`The keys as they were at revision ${source.revision}:`);
     groupLines(planned).forEach(say);
+    const warnings = [...(parts.backup?.warnings ?? []), ...history.warnings];
+    for (const text of warnings) warn(`Warning: ${escapeControls(text)}`);
+    const report = { ...source, ...(warnings.length > 0 && { warnings }), plan: planned };
     const question = `Write ${keyCount(plan.count)}?`;
     if (plan.count === 0 || !(flags.yes ?? (await parts.confirm(question)))) {
       say(`Nothing was changed.${plan.count > 0 ? ` To apply this plan, add: ${pin}--yes` : ''}`);
-      return { ...source, plan: planned };
+      return report;
     }
-    await isNamespaceAbsent(history);
     say(`Writing. If this is interrupted, repeat the command${pin && ` with ${pin}--yes`}.`);
     await applyPlan(plan, {
       ...parts,
       withoutLease: flags.withoutLease,
       timeoutMs: flags.timeout ?? 600_000,
+      check: () => isNamespaceAbsent(history),
       onWait: (error) => warn(`Keeping the plan, and retrying: ${describeFailure(error)}`),
       report: tally(result, flags.show),
     }).finally(() => groupLines(result).forEach(say));
     if (plan.hasOwners) warn(COLLECTOR_ADVICE);
-    return { ...source, plan: planned, result };
+    return { ...report, result };
   } catch (error) {
     if (error instanceof NoScratchSpace) {
       throw new CommandError(`Cannot keep the plan in ${tmpdir()}. Free space, or set TMPDIR.`);
@@ -138,6 +144,9 @@ async function sourceOf(history: History, flags: UndeleteFlags, { backup, say }:
     );
   }
   choiceLines(choice, oldestRevision).forEach(say);
+  if ((flags.prefix ?? flags.namespace) !== undefined && mayBeCutOff(chosen, oldestRevision)) {
+    history.warnings.add('This deletion may have begun in compacted history. Check a --backup.');
+  }
   const pin = `${flagOf(chosen)} `;
   if (choice.isAmbiguous && flags.yes === true) {
     throw new CommandError(
