@@ -19,3 +19,15 @@ t.test('failures are the same only if their output is', (t) => {
   );
   t.end();
 });
+
+t.test('broken migrations are the same at different times', (t) => {
+  const items = ['a', 'b'].map((name, second) => ({
+    kind: 'broken-migration',
+    name,
+    message: `widgets ${name} is stored as v1`,
+    remedy: '',
+    evidence: [`12:00:0${second} get by kubectl`],
+  }));
+  t.match(formatFindings({ items, truncated: [] } as unknown as FindingPage), 'The same for b.');
+  t.end();
+});

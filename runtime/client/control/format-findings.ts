@@ -26,9 +26,11 @@ export function formatFindings(page: FindingPage): string {
 }
 
 function causeOf({ kind, clients, resource, field, message, remedy, evidence }: Finding): string {
+  // A workload's evidence is its output. A migration's has times, which always differ.
+  const output = kind === 'broken-migration' ? [] : evidence;
   // A workload's message starts with its kind and name.
   if (remedy !== undefined)
-    return JSON.stringify([kind, message.split(' ').slice(2), remedy, evidence]);
+    return JSON.stringify([kind, message.split(' ').slice(2), remedy, output]);
   // Each denial is another missing permission, and each finalizer has another controller.
   const detail = kind === 'rbac-denied' ? message : '';
   const finalizer = kind === 'stuck-finalizer' ? message.split(' of ', 1) : '';
