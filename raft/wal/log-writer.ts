@@ -131,8 +131,8 @@ export class LogWriter {
     };
     const isTight = begin.isTight === true;
     const forVotes = isTight ? Math.min(TIGHT_VOTE_BYTES_MAX, files.segmentBytes / 4) : 0;
-    const bytesMin = segmentBytesFor(begin.batchSize) + forVotes;
-    const { file, name, header } = await files.create(fields, bytesMin, isTight);
+    const bytesMin = segmentBytesFor(begin.batchSize);
+    const { file, name, header } = await files.create(fields, bytesMin, isTight, forVotes);
     if (header.bytes === files.segmentBytes) reserve.take();
     await this.#active?.file.close();
     this.#active = { file, header };

@@ -74,10 +74,14 @@ export class SegmentFiles {
     fields: Omit<SegmentHeader, 'bytes'>,
     bytesMin: number,
     isTight = false,
+    voteBytes = 0,
   ): Promise<{ readonly file: DiskFile; readonly name: string; readonly header: SegmentHeader }> {
     const hasSpare = !isTight || (await this.#disk.list(this.#directory)).includes('spare');
     const share = isTight ? this.#segmentBytes / 4 : this.#segmentBytes;
-    const sectors = Math.ceil(Math.max(hasSpare ? share : 0, bytesMin) / SECTOR_BYTES);
+    const wanted = bytesMin + voteBytes;
+    // The space for votes must not make a batch outgrow the spare, which may be all there is.
+    const ofSpare = Math.min(Math.max(share, wanted), this.#segmentBytes);
+    const sectors = Math.ceil(Math.max(hasSpare ? ofSpare : wanted, bytesMin) / SECTOR_BYTES);
     const bytes = sectors * SECTOR_BYTES;
     const header: SegmentHeader = { ...fields, bytes };
     // One entry larger than a segment gets a file of its own size; the spare stays for the next.

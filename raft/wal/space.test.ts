@@ -310,3 +310,15 @@ t.test('a start on a full disk leaves space for the state machine (S66)', async 
     t.same([log.lastIndex(), log.initialState().hardState], [2, hardState(2, 1, MEMBER)]);
   }
 });
+
+t.test('a start on a full disk copies a last batch that nearly fills the spare', async (t) => {
+  const machine = new Machine('large last batch', OPTIONS);
+  const wal = await machine.open();
+  await machine.simulator.runFor(100);
+  await machine.save(wal, [entry(1, 1, SEGMENT_BYTES - 40_000)], hardState(1, 0));
+  machine.powerCut();
+  machine.disk.conditions.capacityBytes = machine.disk.usedBytes();
+  const reopened = await machine.open();
+  await machine.save(reopened, [], hardState(2, 1, MEMBER));
+  t.equal(reopened.log.lastIndex(), 1);
+});
