@@ -15,6 +15,7 @@ import type { GivenSettings } from './sources';
 import { tlsWarnings, unusedTlsFlags } from './tls-options';
 import { choiceOf, positive } from './values';
 
+const THRESHOLDS = ['warning-apply-duration', 'warning-unary-request-duration'];
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
 const REVISIONS_KEPT_MAX = 1e15 - 1;
@@ -47,10 +48,8 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const ports = portsOf(flags);
   const { limits, warnings } = limitsOf(flags);
   const auth = loginOf(flags);
-  const slowThresholds = {
-    applyMs: thresholdMs(flags, 'warning-apply-duration'),
-    requestMs: thresholdMs(flags, 'warning-unary-request-duration'),
-  };
+  const [applyMs, requestMs] = THRESHOLDS.map((name) => thresholdMs(flags, name) || undefined);
+  const slowThresholds = { applyMs, requestMs };
   const options: EtcdMemberOptions = {
     bootstrap: {
       name: flags.text('name'),
@@ -80,6 +79,9 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
 function* surprisesOf(flags: GoFlags, isFromFile: boolean): Generator<string> {
   if (flags.bool('enable-v2') === true || flags.text('experimental-enable-v2v3') !== undefined) {
     yield 'keelson has no v2 API: requests to /v2 fail, so clients must use v3';
+  }
+  for (const name of THRESHOLDS.filter((each) => Number.isNaN(thresholdMs(flags, each)))) {
+    yield `--${spellingOf(flags, name)} is not a duration such as 100ms: using the default`;
   }
   const retention = flags.text('auto-compaction-retention');
   if (isFromFile && retention !== '0' && !flags.has('auto-compaction-mode')) {
@@ -178,10 +180,10 @@ function retentionTextOf(flags: GoFlags): string {
   return String(Math.min(Number(nanos), REVISIONS_KEPT_MAX));
 }
 
-/** Zero selects the default. */
-function thresholdMs(flags: GoFlags, name: string): number | undefined {
+/** Zero selects the default. NaN for a malformed value, with which 0.6.0 started. */
+function thresholdMs(flags: GoFlags, name: string): number {
   const nanos = Number(parseDurationNanos(flags.text(spellingOf(flags, name)) ?? '0'));
-  return nanos > 0 ? nanos / 1e6 : undefined;
+  return Math.max(0, nanos / 1e6);
 }
 
 /** A flag's name as it was given: with or without the `experimental-` that etcd 3.6 dropped. */

@@ -323,3 +323,20 @@ t.test('the manual names every setting that is honoured or rejected', (t) => {
   );
   t.end();
 });
+
+t.test('a malformed threshold, which 0.6.0 ignored, gives the default and a warning', (t) => {
+  const check = (line: string, applyMs: number | undefined, warned: number): void => {
+    const { options, warnings } = translate(line);
+    t.strictSame(
+      [options.tuning.slowThresholds?.applyMs, warnings.length],
+      [applyMs, warned],
+      line,
+    );
+  };
+  check('--experimental-warning-apply-duration=2s', 2_000, 0);
+  check('--warning-apply-duration=', undefined, 0);
+  check('--warning-apply-duration=200', undefined, 1);
+  check(`--config-file=${fileWith('warning-apply-duration: 200000000')}`, 200, 0);
+  check(`--config-file=${fileWith('warning-apply-duration: false')}`, undefined, 1);
+  t.end();
+});
