@@ -33,8 +33,9 @@ const MEMBER_HINT = 'For a member of a cluster, pass --endpoints.';
 /**
  * `live`: the command writes or watches, so a copy of the store would not do. `observe`: it reads
  * for hours, so it must not be the host, which would suspend the program's quota and compaction.
+ * `running`: it only connects to a host.
  */
-export type Need = 'read' | 'live' | 'observe';
+export type Need = 'read' | 'live' | 'observe' | 'running';
 type Use<T> = (network: Network, isCopy?: boolean) => Promise<T>;
 
 /** Runs `use` with a network in which every address leads to the store in `directory`. */
@@ -45,8 +46,9 @@ export async function withLibraryStore<T>(directory: string, need: Need, use: Us
   if (owner === undefined && mayHost) return share(directory, use);
   const lock = await lockForReading(directory);
   if ('heldBy' in lock) return connect(directory, lock.heldBy ?? UNKNOWN_HOLDER, use);
-  if (need === 'live') {
+  if (need === 'live' || need === 'running') {
     await lock.release();
+    if (need === 'running') throw new CommandError(`The store in ${directory} is not running.`);
     throw new CommandError(
       `${directory} is closed and belongs to user ${owner}. Run this command as that user.`,
     );

@@ -163,4 +163,6 @@ t.test('a shared store reports its load, and logs slow requests as information',
     ['ok'],
   );
   t.equal(load.prefixes.find(({ prefix }) => prefix === '/app/')?.watches, 1);
+  await store.close();
+  t.match(await keelson(['top', '--data-dir', directory]), { exitCode: 1, stderr: 'not running' });
 });

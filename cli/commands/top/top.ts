@@ -6,7 +6,6 @@ import { clusterLoad } from '../../../runtime/admin/top';
 import { withStoreAccess } from '../../../runtime/client/command-access';
 import type { StoreOptions } from '../../../runtime/options';
 import { print, printJson } from '../../output/print';
-import { removeCopyOnSignal } from '../exit-on-signal';
 import { stopSignal } from '../store-client';
 import { formatLoad, sortLoad, type SortColumn } from './format';
 
@@ -24,9 +23,7 @@ const WRAP = '\x1b[?7h';
 /** Fails if no member reports its load at first. */
 export function runTop(flags: TopFlags): Promise<void> {
   const { stdout, env } = process;
-  removeCopyOnSignal(flags);
-  return withStoreAccess(flags, 'read', async (access) => {
-    if (access.isCopy === true) throw new CommandError('The store is not running: it has no load.');
+  return withStoreAccess(flags, 'running', async (access) => {
     const clock = new RealClock();
     let load = sortLoad(await clusterLoad(access, clock), flags.sort);
     const isServed = load.members.some(({ state }) => state === 'ok');
