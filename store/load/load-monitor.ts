@@ -41,7 +41,7 @@ const REJECTIONS = Object.entries({
   overload: /OVERLOADED|too many requests/,
   permission: /AUTH_REFUSED|permission denied|auth token|authentication failed|user name is empty/,
   quota: /NO_SPACE|space exceeded/,
-  'no leader': /NO_LEADER|PROPOSAL_DROPPED|no leader|leader changed/,
+  'no leader': /NO_LEADER|LEADER_CHANGED|PROPOSAL_DROPPED|no leader|leader changed/,
   timeout: /TIMEOUT|timed out/,
   'too large': /TOO_LARGE|TOO_MANY|is too large|too many operations|resourceExhausted/,
 });

@@ -2,6 +2,8 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { storeError } from '../errors';
+import { toGrpcError } from '../etcd/refusals';
 import { mergeLoad } from './cluster-load';
 import { prefixOf, showRange } from './key-names';
 import { LoadMonitor } from './load-monitor';
@@ -145,5 +147,24 @@ t.test('routine deletes do not displace a huge one, whose client had left', (t) 
   begin('b:1', 'k').deleted(9, 101, 'k');
   const { deletes } = load();
   t.same([deletes.length, deletes[0]?.revision, deletes.at(-1)?.keys], [16, 100, 50_000]);
+  t.end();
+});
+
+t.test("a rejection has the same reason by the store's code and by etcd's text", (t) => {
+  for (const [code, reason] of [
+    ['STORE_OVERLOADED', 'overload'],
+    ['STORE_NO_SPACE', 'quota'],
+    ['RAFT_NO_LEADER', 'no leader'],
+    ['RAFT_LEADER_CHANGED', 'no leader'],
+    ['STORE_TIMEOUT', 'timeout'],
+    ['STORE_TOO_LARGE', 'too large'],
+    ['STORE_COMPACTED', ''],
+  ] as const) {
+    for (const outcome of [code, toGrpcError(storeError(code, '')).message]) {
+      const { begin, load } = monitored();
+      begin('a:1', 'k').end(outcome);
+      t.equal(load().clients[0]?.lastRejection, reason, outcome);
+    }
+  }
   t.end();
 });
