@@ -2,9 +2,11 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
 import type { Operation, Revision, Txn } from '../../store/kv';
 import { SimReplicas } from '../../store/test-support/sim-replicas';
-import { KvServer } from '../../store/wire';
+import { KvServer, withLogin } from '../../store/wire';
+import type { StoreAccess } from '../client/store-access';
 import { clusterLoad } from './top';
 
 const NEW = 0 as Revision;
@@ -28,7 +30,7 @@ async function started() {
   const network = cluster.network.of(process);
   const access = { network, endpoints: [follower.address], members: [] };
   const run = <T>(work: Promise<T>): Promise<T> => cluster.simulator.runUntilSettled(work);
-  const top = (given = access) => run(clusterLoad(given, process.clock));
+  const top = (given: StoreAccess = access) => run(clusterLoad(given, process.clock));
   return { cluster, leader, follower, slow, kv, access, run, top };
 }
 
@@ -96,5 +98,28 @@ t.test('a member that has no load is shown as old, and leads to the others', asy
   t.same(
     members.map(({ state }) => state),
     cluster.members.map((each) => (each === follower ? 'old' : 'ok')),
+  );
+});
+
+t.test('a stranger at an advertised address does not get the password', async (t) => {
+  const { cluster, leader, follower, access, top } = await started();
+  const third = cluster.members.find((each) => each !== leader && each !== follower)!;
+  const told = new Set<string>();
+  const dial: Network['dial'] = (address, ...rest) => {
+    const link = access.network.dial(address === third.address ? leader.address : address, ...rest);
+    const send = link.send.bind(link);
+    link.send = (frame) => {
+      if (Buffer.from(frame).includes('hunter2')) told.add(address);
+      return send(frame);
+    };
+    return link;
+  };
+  const tunnel = { dial, listen: access.network.listen.bind(access.network) };
+  const networkTo = (id?: string) => withLogin(tunnel, { user: 'root', password: 'hunter2' }, id);
+  const { members } = await top({ ...access, network: networkTo(), networkTo });
+  t.same([...told], [follower.address, leader.address]);
+  t.match(
+    members.find(({ name }) => name === third.name),
+    { reason: 'another member' },
   );
 });

@@ -1,4 +1,5 @@
 /** Asks every member for its load. Each responds by itself, so no quorum is needed. */
+import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
@@ -39,7 +40,9 @@ export async function clusterLoad(
         first.find((each) => each.memberId === memberId) ??
         first.find((each) => each.load.address === address);
       if (known === undefined && address === '') return missing('it has announced no client URL');
-      const found = known ?? (await ask(access, clock, address));
+      const network = access.networkTo?.(memberId) ?? access.network;
+      const found = known ?? (await ask({ ...access, network }, clock, address));
+      if (found.memberId === NO_ID) return missing('it has no data yet');
       const isOther = found.memberId !== '' && found.memberId !== memberId;
       return isOther ? missing('its address leads to another member') : { ...found.load, name };
     }),

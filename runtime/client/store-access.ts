@@ -17,6 +17,8 @@ type ClientFiles = Partial<TlsIdentity> & Pick<TlsIdentity, 'authority'>;
 /** A way to the store. */
 export interface StoreAccess {
   readonly network: Network;
+  /** For an advertised address, which may lead elsewhere: only this member gets the password. */
+  readonly networkTo?: (memberId: string) => Network;
   readonly endpoints: readonly string[];
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
@@ -38,7 +40,8 @@ export function openStoreAccess(
       : accessByUrls(options, options.endpoints, certificates);
   // Without TLS, an empty login tells this client from a member of an older release.
   if (login === undefined && access.tls !== undefined) return access;
-  return { ...access, network: withLogin(access.network, login ?? {}) };
+  const networkTo = (id?: string): Network => withLogin(access.network, login ?? {}, id);
+  return { ...access, network: networkTo(), networkTo };
 }
 
 /** As with etcdctl, the password may follow the name after a colon. */

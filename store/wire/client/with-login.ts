@@ -5,8 +5,11 @@ import { writeClientMessage } from '../codec/client-codec';
 import { MessageBuffer } from '../../../base/protobuf';
 import type { Login } from '../messages';
 
-/** Logs in on each dialled link. An older replica gets no login: it would close the connection. */
-export function withLogin(network: Network, login: Partial<Login>): Network {
+/**
+ * Logs in on each dialled link, or with `memberId` only on those that lead to that member. An older
+ * replica gets no login: it would close the connection.
+ */
+export function withLogin(network: Network, login: Partial<Login>, memberId?: string): Network {
   const body = { kind: 'logIn', user: '', password: '', isMember: false, ...login } as const;
   return {
     listen: (address, accept) => network.listen(address, accept),
@@ -16,7 +19,7 @@ export function withLogin(network: Network, login: Partial<Login>): Network {
       const link = network.dial(address, protocol, {
         onOpen: () => handler.onOpen?.(),
         onFrame: (frame) => {
-          if (isFirst && takesLogin(frame)) {
+          if (isFirst && takesLogin(frame, memberId)) {
             const buffer = new MessageBuffer();
             writeClientMessage(buffer, 0, body);
             link.send(buffer.take());
@@ -33,10 +36,11 @@ export function withLogin(network: Network, login: Partial<Login>): Network {
   };
 }
 
-function takesLogin(frame: Uint8Array): boolean {
+function takesLogin(frame: Uint8Array, memberId: string | undefined): boolean {
   try {
     const body = readServerFrame(frame)[0]?.body;
-    return body?.kind === 'hello' && body.takesLogin === true;
+    if (body?.kind !== 'hello' || body.takesLogin !== true) return false;
+    return memberId === undefined || memberId === body.memberId;
   } catch (error) {
     // The connection reads the frame too, and reports it.
     if (error instanceof RangeError) return false;
