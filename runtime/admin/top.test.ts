@@ -1,6 +1,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { realCredentials } from '../../base/node';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
 import type { Operation, Revision, Txn } from '../../store/kv';
@@ -21,6 +22,7 @@ function puts(leaseId = NO_ID): Txn {
 /** The client and `top` know only one follower. */
 async function started() {
   const cluster = new SimReplicas('top', 3, { slowThresholds: {} });
+  cluster.credentials = realCredentials(4);
   await cluster.startAll();
   const leader = await cluster.leader();
   const follower = cluster.members.find((each) => each !== leader)!;

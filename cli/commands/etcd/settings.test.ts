@@ -121,7 +121,8 @@ t.test('every honoured setting changes the options', (t) => {
     // These count only without files.
     if (/auto-tls|self-signed/.test(name)) continue;
     if (['help', 'version', 'config-file'].includes(name)) continue;
-    const value = special[name] ?? (name.endsWith('-urls') ? 'https://h:7' : values[type]);
+    const usual = values[name.endsWith('-duration') ? 'duration' : type];
+    const value = special[name] ?? (name.endsWith('-urls') ? 'https://h:7' : usual);
     t.notSame(of(`${base} --${name}=${value}`), of(base), name);
   }
   t.end();
