@@ -19,7 +19,7 @@ import type { ServiceContext } from '../../service';
 const FILE = 'peer-access.json';
 const PATH_KEYS = ['cert', 'key', 'ca', 'crl'];
 
-interface PeerAccess {
+export interface PeerAccess {
   readonly peer: PeerPorts;
   /** For the commands that use the store. Releases up to 0.6.0 do not write it. */
   readonly client?: ClientPorts;

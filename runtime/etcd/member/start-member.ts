@@ -12,7 +12,7 @@ import { prepareCertificates } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { establishIdentity, type Bootstrap } from './first-start';
 import { DEFAULT_NAME, etcdPaths } from './identity';
-import { writePeerAccess } from './peer-access';
+import { writePeerAccess, type PeerAccess } from './peer-access';
 import { enterService } from './promotion';
 import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
 import { enableAuthentication, withRootPassword } from './root-password';
@@ -64,16 +64,9 @@ export async function startEtcdMember(
   }
   // This handler precedes the caller's, which ends the process.
   service.ended?.catch((error: unknown) => recordDismissal(memberDir, error, context.logger));
-  const recordAccess = async (): Promise<void> => {
-    const list = await replica.membership.memberList();
-    const access = {
-      peer,
-      client: { ...options.ports.client, advertiseUrls: service.clientUrls },
-      memberId: list.memberId,
-      members: list.members.length > 0 ? list.members : members,
-    };
-    tryToRecord('how to reach the peers', context.logger, () => writePeerAccess(memberDir, access));
-  };
+  const client = { ...options.ports.client, advertiseUrls: service.clientUrls };
+  const recordAccess = (): Promise<void> =>
+    recordPeerAccess(memberDir, replica, { peer, client, members }, context);
   await recordAccess();
   const stop = new AbortController();
   const credentials = realCredentials(tuning.login?.bcryptCost);
@@ -111,6 +104,18 @@ async function prepareMember(
   const login = withRootPassword({ joinUser, join: true }, rootPassword);
   const healing = selfHeal === true ? login : undefined;
   return establishIdentity({ ...bootstrap, selfHeal: healing }, ports, context);
+}
+
+/** Writes `peer-access.json`. The given members count until the replica knows any. */
+async function recordPeerAccess(
+  directory: string,
+  { membership }: RunningReplica['replica'],
+  given: Omit<PeerAccess, 'memberId'>,
+  { logger }: ServiceContext,
+): Promise<void> {
+  const { memberId, members } = await membership.memberList();
+  const access = { ...given, memberId, ...(members.length > 0 && { members }) };
+  tryToRecord('how to reach the peers', logger, () => writePeerAccess(directory, access));
 }
 
 /** Call this once the member serves: an earlier backup could lack the root password. */
