@@ -29,7 +29,7 @@ async function outcomes(
   const results = members.map(() => 'waits');
   const processes = members.map(({ name, address }, i) => {
     const process = simulator.process(`empty ${name}`);
-    const others = endpoints.filter((each) => each !== address);
+    const others = endpoints.slice(0, 3).filter((each) => each !== address);
     const own = network.of(process);
     const moved: Network = { ...own, listen: (at, accept) => own.listen(listenAt ?? at, accept) };
     selfHeal(
@@ -64,6 +64,19 @@ t.test('a cluster is founded only if every member responds (S68)', async (t) => 
   const clusterId = '00000000000000c2';
   t.strictSame(await outcomes(cluster, members.slice(1), { clusterId }), ['waits', 'waits']);
   t.strictSame(await outcomes(cluster, members.slice(1)), ['founder', 'founder']);
+});
+
+t.test('emptied founders found nothing beside a member that was added later', async (t) => {
+  const { cluster, leader } = await running(4);
+  const founders = cluster.members.slice(0, 3);
+  const added = cluster.members[3]!;
+  await cluster.simulator.runUntilSettled(leader.replica!.membership.memberAdd(added));
+  await cluster.simulator.runFor(3_000);
+  for (const each of founders) cluster.kill(each);
+  await cluster.simulator.runFor(WAIT_MS);
+  for (const mayFound of [true, false]) {
+    t.strictSame(await outcomes(cluster, founders, { mayFound }), ['waits', 'waits', 'waits']);
+  }
 });
 
 t.test('two emptied members wait for the third, and then stop', async (t) => {

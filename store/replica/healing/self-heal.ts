@@ -61,11 +61,12 @@ export async function selfHeal(options: HealOptions, ports: HealPorts): Promise<
   const { network, clock, logger, originOf } = ports;
   if (options.others.length === 0) throw cannotHeal(options, 'its settings list no other member');
   const healing = new Healing(options, ports);
-  const listener = await network.listen(options.address, (link, protocol) =>
-    protocol === 'kv' && originOf?.(link).mayBePeer !== false
-      ? serveStatusOnly(link, clock, healing.status, () => true)
-      : undefined,
-  );
+  const listener = await network.listen(options.address, (link, protocol) => {
+    if (originOf?.(link).mayBePeer === false) return undefined;
+    if (protocol === 'kv') return serveStatusOnly(link, clock, healing.status, () => true);
+    healing.dialledFrom = link.remoteAddress;
+    return undefined;
+  });
   logger?.info('this member has no data; asking its peers');
   try {
     for (let logMs = clock.monotonicMs() + 2 * CONFIRM_MS; ;) {
@@ -86,6 +87,8 @@ export async function selfHeal(options: HealOptions, ports: HealPorts): Promise<
 class Healing {
   /** The random member ID only tells this process from another one. */
   readonly status: MemberStatus;
+  /** The source of the last Raft link. Only a member with data opens one. */
+  dialledFrom: string | undefined;
   readonly #options: HealOptions;
   readonly #ports: HealPorts;
   readonly #asPeer: HealPorts;
@@ -128,9 +131,21 @@ class Healing {
       return { reason: `its address ${address} does not lead to this process: ${cause}` };
     }
     const reports = await Promise.all(others.map((each) => this.#ask(each)));
+    const areAllEmpty = reports.every(({ status }) => status?.role === 'empty');
+    if (areAllEmpty && this.dialledFrom !== undefined) {
+      return {
+        reason:
+          'all listed members are empty, but one with data has connected from ' +
+          `${this.dialledFrom}. List all current members in the settings, and restart`,
+      };
+    }
     const verdict = judgePeers(options, reports, [...this.#emptied]);
     switch (verdict.kind) {
       case 'found':
+        // A member that was added later is not listed, and needs time to redial.
+        if (areAllEmpty && !this.#hasLasted('all are empty')) {
+          return { reason: 'an unlisted member may have data' };
+        }
         this.#ports.logger?.info('no member has data; founding the cluster');
         // Lets the others see the same. One that misses it joins under a new ID.
         await delay(this.#ports.clock, 2 * POLL_MS);
