@@ -1,17 +1,31 @@
 /** The option `selfHeal`. */
+import dns from 'node:dns';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { createAuthority, issueCertificate } from '../../../base/node';
 import { openStore } from '../../store-entry';
 import { freeMembers, memberOptions } from './test-support';
 
 t.setTimeout(200_000);
 
-t.test('members found a cluster, and heal in turn with the same options', async (t) => {
+t.test('over TLS, members found a cluster, and heal in turn with the same options', async (t) => {
   const root = t.testdir();
   const members = await freeMembers('a', 'b', 'c');
-  const open = (id: string, selfHeal = true) =>
-    openStore({ ...memberOptions(root, id, members), selfHeal });
+  const validity = { validDays: 1, nowMs: Date.now() };
+  const ca = await createAuthority({ commonName: 'test', ...validity });
+  const open = async (id: string, selfHeal = true) => {
+    const { certificate: cert, key } = await issueCertificate(ca, {
+      ...validity,
+      commonName: id,
+      organizations: [],
+      dnsNames: [id, 'store'],
+      ipAddresses: [],
+      usages: ['server', 'client'],
+    });
+    const tls = { ca: ca.certificate, cert, key };
+    return openStore({ ...memberOptions(root, id, members), selfHeal, tls });
+  };
   const ids = Object.keys(members);
   const stores = await Promise.all(ids.map((id) => open(id)));
   try {
@@ -23,9 +37,10 @@ t.test('members found a cluster, and heal in turn with the same options', async 
       for (const path of lost) rmSync(join(root, path), { recursive: true });
       stores[i] = await open(ids[i]!);
     }
-    await stores[0]!.close();
+    for (const store of stores) await store.close();
+    // A healed member opens without a quorum, as any other.
     stores[0] = await open('a', false);
-    await stores[2]!.close();
+    stores[1] = await open('b');
     t.equal((await stores[0].count({ prefix: 'key' })).count, 1, 'the healed two are a quorum');
     const after = (await stores[0].memberList()).members;
     t.strictSame(
@@ -45,4 +60,23 @@ t.test('it needs other members, and its wait can be cancelled', async (t) => {
   const options = memberOptions(directory, 'a', await freeMembers('a', 'b', 'c'));
   const signal = AbortSignal.timeout(300);
   await t.rejects(openStore({ ...options, selfHeal: true, signal }), { name: 'TimeoutError' });
+});
+
+t.test('it keeps asking a peer whose name does not resolve', async (t) => {
+  const stop = new AbortController();
+  const { lookup } = dns;
+  let failures = 0;
+  const failing = (host: string, options: object, done: (error: unknown) => void): void => {
+    if (host !== 'b.invalid') lookup(host, options, done);
+    else {
+      setImmediate(done, Object.assign(new Error('not found'), { code: 'ENOTFOUND' }));
+      if (++failures === 3) stop.abort();
+    }
+  };
+  Object.assign(dns, { lookup: failing });
+  t.teardown(() => void Object.assign(dns, { lookup }));
+  const members = { ...(await freeMembers('a')), b: 'b.invalid:1' };
+  const options = { ...memberOptions(t.testdir(), 'a', members), insecurePlaintext: true };
+  const opening = openStore({ ...options, selfHeal: true, signal: stop.signal });
+  await t.rejects(opening, { name: 'AbortError' });
 });
