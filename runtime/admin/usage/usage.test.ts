@@ -95,3 +95,17 @@ t.test('passes over a member that lacks the call', async (t) => {
   await t.rejects(du({}, ['old:1']), /0\.6\.0 or older/);
   t.equal((await du({}, ['old:1', 'r1:1'])).member?.name, 'r1');
 });
+
+t.test('no cursor leads out of the range, on which the permission is checked', async (t) => {
+  const { cluster, run, write } = await setUp(t, 1);
+  for (const value of '12') await write(...['a', 'b', 'b\0', 'c'].map((key) => put(key, value)));
+  const keys = async (end: string, startRevision: number): Promise<string> => {
+    const request = { range: { start: utf8('b'), end: utf8(end) }, isHistory: true, startRevision };
+    const { versions } = await run(cluster.members[0]!.replica!.kv.sizes(request));
+    return versions.map(({ key }) => Buffer.from(key).toString()).join();
+  };
+  for (const revision of [0, 1, 2, Number.MAX_SAFE_INTEGER]) {
+    t.equal(await keys('b\0', revision), revision === 1 ? '' : 'b');
+    for (const end of ['', 'a', 'b']) t.equal(await keys(end, revision), '');
+  }
+});
