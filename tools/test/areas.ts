@@ -86,6 +86,7 @@ export const ROWS: readonly Row[] = [
   ['testing/', 'testing', 'workloads', 'commands'],
   ['runtime/memory/', 'testing', 'apiserver', 'commands'],
   ['ui/', 'testing'],
+  ['cli/commands/ui/store-page', 'testing'],
   ['cluster-test/end-to-end/browser/', 'testing'],
   ['cluster-test/end-to-end/control-plane/', 'testing'],
 
@@ -104,6 +105,7 @@ export const ROWS: readonly Row[] = [
   ['tools/generate-reference/', 'docs'],
 
   ['bin/', 'commands'],
+  ['cli/commands/ui/', 'commands', 'testing', 'docs'],
   ['cli/', 'commands', 'etcd', 'docs'],
   ['runtime/', 'commands', ...AREAS],
   ['cluster-test/end-to-end/', 'commands'],
