@@ -18,6 +18,7 @@ export function registerUi(program: Command): void {
         'The views of Kubernetes need cluster-admin.',
     )
     .option('--port <port>', `on 127.0.0.1 (default: ${PREFERRED_PORT}, or a free one)`, port)
+    .option('--json', 'print the link as one line of JSON')
     .action(async (flags: UiFlags) =>
       (require('./ui') as typeof import('./ui')).runUi(flags, PREFERRED_PORT),
     );

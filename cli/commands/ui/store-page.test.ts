@@ -12,7 +12,7 @@ import { connectStore, openStore } from '../../../runtime/store-entry';
 import { startCluster } from '../../../testing';
 import { pageClient } from '../../../testing/control/test-support';
 import { send } from '../../../testing/test-support';
-import { KEELSON } from '../../../cluster-test/launch/process-cluster';
+import { KEELSON, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
 import {
   launchChromium,
   missingChromium,
@@ -35,10 +35,13 @@ async function openUi(t: Test, ...flags: string[]) {
   t.teardown(() => child.kill());
   const line = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
   if (line.done === true) throw new Error(await errors);
-  const { page, problems } = await openPage(await browser(), line.value);
+  const link = flags.includes('--json')
+    ? (JSON.parse(line.value) as { link: string }).link
+    : line.value;
+  const { page, problems } = await openPage(await browser(), link);
   return {
     page,
-    routes: pageClient(line.value),
+    routes: pageClient(link),
     shows: (selector: string, hasText: string | RegExp) =>
       sees(t, page.locator(selector, { hasText })),
     click: (name: string) => page.getByText(name, { exact: true }).first().click(),
@@ -205,7 +208,8 @@ t.test("a library's store is never kept from its program", { skip: missingChromi
   await live.shows('h2', 'Members');
   await store.close();
   await live.shows('header', 'No member responds');
-  const copy = await openUi(t, '--data-dir', directory);
+  await t.rejects(live.routes.open('store/usage', {}), /^503(?!.*quorum)/);
+  const copy = await openUi(t, '--data-dir', directory, '--json');
   await copy.shows('#app', 'a copy of the closed store');
   await (await openStore({ directory })).close();
   await copy.submit('space', 'separator', ':');
@@ -237,4 +241,12 @@ t.test('a cluster has both kinds of views', { skip: missingChromium }, async (t)
   const alone = await openUi(t, '--data-dir', cluster.dataDir);
   await alone.shows('tr', 'replica-1leader');
   await alone.stop();
+});
+
+t.test('keelson up without API servers', { skip: missingChromium }, async (t) => {
+  const cluster = await ProcessCluster.start(['--replicas', '1', '--apiservers', '0']);
+  t.teardown(() => cluster.destroy());
+  const { shows, stop } = await openUi(t, '--data-dir', cluster.dataDir);
+  await shows('tr', 'replica-1leader');
+  await stop();
 });

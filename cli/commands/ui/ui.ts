@@ -1,4 +1,5 @@
 /** `keelson ui`: prints the link, and serves the page until it is stopped. */
+import { existsSync } from 'node:fs';
 import { hasCode } from '../../../base/error';
 import { describeFailure } from '../../../base/failure';
 import { RealClock, systemRandom } from '../../../base/node';
@@ -9,6 +10,7 @@ import { storeRoutes } from '../../../runtime/client/ui/store/routes';
 import { withStoreAlone } from '../../../runtime/client/ui/store/store-alone';
 import { startUiServer, type UiSources } from '../../../runtime/client/ui/ui-server';
 import type { UiTargets } from '../../../runtime/client/ui/upstream';
+import { readUpFile } from '../../../runtime/cluster/up-file';
 import {
   dataPaths,
   holdsOneMember,
@@ -17,15 +19,18 @@ import {
 import { etcdPaths } from '../../../runtime/etcd/member/identity';
 import type { StoreOptions } from '../../../runtime/options';
 import { print } from '../../output/print';
+import { removeCopyOnSignal } from '../exit-on-signal';
 
 export interface UiFlags extends TargetOptions, StoreOptions {
   readonly port?: number;
+  readonly json?: boolean;
 }
 
 /** Resolves after SIGINT, SIGTERM or SIGHUP. */
 export async function runUi(flags: UiFlags, preferredPort: number): Promise<void> {
   const edges = { clock: new RealClock(), random: systemRandom().random };
   const show = (sources: UiSources): Promise<void> => serve(sources, flags, preferredPort);
+  removeCopyOnSignal(flags);
   const store = storeKindOf(flags);
   if (store === 'alone') return withStoreAlone(flags, edges, show);
   const target = findControlTarget(flags);
@@ -49,8 +54,11 @@ function storeKindOf(flags: UiFlags): 'none' | 'alone' | 'withApi' {
   if (flags.kubeconfig !== undefined || flags.context !== undefined) return 'none';
   // The kubeconfig's administrator would see more than --user may.
   if (flags.endpoints !== undefined || flags.user !== undefined) return 'alone';
-  const cluster = readClusterFile(dataPaths(flags.dataDir));
-  if (cluster !== undefined) return cluster.storage === 'etcd' ? 'none' : 'withApi';
+  const paths = dataPaths(flags.dataDir);
+  const cluster = readClusterFile(paths);
+  if (cluster?.storage === 'etcd') return 'none';
+  if (cluster !== undefined)
+    return existsSync(readUpFile(paths.up)?.kubeconfig ?? paths.kubeconfig) ? 'withApi' : 'alone';
   const directories = [flags.dataDir, etcdPaths(flags).directory];
   return directories.some((each) => holdsOneMember(dataPaths(each))) ? 'alone' : 'none';
 }
@@ -62,10 +70,12 @@ async function serve(sources: UiSources, flags: UiFlags, preferredPort: number):
       return startUiServer(sources);
     },
   );
-  const stopped = new Promise((resolve) =>
-    process.once('SIGINT', resolve).once('SIGTERM', resolve).once('SIGHUP', resolve),
-  );
-  print(server.link);
+  const stopped = new Promise((resolve) => {
+    // From here on a signal is the normal end, so these replace the listeners that exit at once.
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+      process.removeAllListeners(signal).once(signal, resolve);
+  });
+  print(flags.json === true ? JSON.stringify({ link: server.link }) : server.link);
   process.stderr.write(`Open this link to inspect ${sources.url}. Press Ctrl-C to stop.\n`);
   await stopped;
   await server.close();

@@ -56,7 +56,7 @@ export function storeRoutes(locate: () => StoreAccess, edges: Edges): LocalRoute
       kv.close();
     }
   };
-  return (...request) => read(...request).catch(explain);
+  return (route, ...rest) => read(route, ...rest).catch((error: unknown) => explain(route, error));
 }
 
 function revisionOf(text: string | null): number {
@@ -64,11 +64,12 @@ function revisionOf(text: string | null): number {
   throw new ControlError(400, 'A revision must be a positive integer.');
 }
 
-function explain(error: unknown): never {
+function explain(route: string, error: unknown): never {
   if (!isStoreError(error)) throw error;
   const { code, message, retriable } = error;
   if (code === 'STORE_AUTH_REFUSED')
     throw new ControlError(403, `${message}. Check --user and its roles.`);
   if (!retriable || code === 'STORE_FUTURE_REVISION') throw new ControlError(400, message);
+  if (route === 'store/usage') throw new ControlError(503, message);
   throw new ControlError(503, `${message}. The store may lack a quorum: see the Cluster view.`);
 }
