@@ -198,6 +198,9 @@ function newPeriod(endMs: number): Period {
 function addTo(period: Period, trace: RequestTrace, load: LoadRow, weight: number): void {
   const { client, range } = trace;
   load.prefix = prefixOf(range);
-  period.clients.add(`${client.address}\t${client.user.slice(0, 200)}`, load, weight);
+  const name = `${client.address}\t${client.user.slice(0, 200)}`;
+  // An API server polls on a new connection each time, and a row for each would fill the table.
+  const isPoll = trace.method === 'status' || trace.method === 'memberList';
+  period.clients.add((isPoll && parentClient(name)) || name, load, weight);
   period.prefixes.add(load.prefix, load, weight);
 }

@@ -168,3 +168,11 @@ t.test("a rejection has the same reason by the store's code and by etcd's text",
   }
   t.end();
 });
+
+t.test("a host's status polls share a row", (t) => {
+  const { begin, load } = monitored();
+  for (const [port, method] of ['status', 'status', 'memberList', 'get'].entries())
+    begin(`a:${port}`, 'k', { method }).end('ok');
+  t.match(load().clients, [{ client: 'a:*', requestsPerSecond: 3 }, { client: 'a:3' }]);
+  t.end();
+});
