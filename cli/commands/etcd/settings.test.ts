@@ -68,6 +68,11 @@ t.test("Bitnami's root password comes from a variable or a file", (t) => {
   t.end();
 });
 
+t.test('a configuration file can enable self-healing', (t) => {
+  t.equal(translate(`--config-file ${fileWith('self-heal: true')}`).options.selfHeal, true);
+  t.end();
+});
+
 t.test('--hold-format counts beside a configuration file', (t) => {
   const holds = (text: string, line: string, variables = {}) => {
     const { options, unused } = translate(`--config-file ${fileWith(text)} ${line}`, variables);
