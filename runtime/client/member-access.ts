@@ -30,7 +30,8 @@ export async function openMemberAccess(
   };
   const { clusterId } = requireMemberFile(directory);
   const problems: string[] = [];
-  for (const url of new Set([...advertiseUrls, ...local].filter((it) => it.startsWith('http')))) {
+  // An advertised URL comes last, since it may lead to another cluster, which would get the login.
+  for (const url of new Set([...local, ...advertiseUrls].filter((it) => it.startsWith('http')))) {
     try {
       const access = openStoreAccess({ ...options, ...files, endpoints: [url] });
       const edges = { network: access.network, clock: new RealClock() };
