@@ -1,6 +1,6 @@
 /** One replica of the store: the only folder that joins raft and store. */
 export { joinDenied } from './membership/peer-admission';
-export { selfHeal, type HealPorts, type Replacement } from './healing/self-heal';
+export { selfHeal, type HealPorts } from './healing/self-heal';
 export { Applier } from './applier';
 export type { LeaseJournal } from './leases/lease-journal';
 export { openLocalStore, type LocalStore } from './local/local-store';

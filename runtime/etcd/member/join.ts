@@ -72,7 +72,7 @@ function unstartedEntry(listed: EtcdIdentity, members: readonly MemberInfo[]): M
     throw new CommandError(
       `Member ${own.memberId} has already started once, but ${listed.dataDir} has no data. It ` +
         `could vote twice, so it cannot rejoin. Run etcdctl member remove ${own.memberId}, then ` +
-        'etcdctl member add.',
+        'etcdctl member add. Or start it with --self-heal, which does both.',
     );
   }
   return own;
