@@ -7,7 +7,7 @@ import { tally, type UsageQuery } from './tally';
 
 function tallyOf(keys: readonly string[], query: UsageQuery & { prefix?: string }) {
   const chunks = keys
-    .filter((key) => key.startsWith(String(query.prefix ?? '')))
+    .filter((key) => key.startsWith(query.prefix ?? ''))
     .sort()
     .map((key) => [{ key: Buffer.from(key, 'latin1'), valueBytes: 0, version: 1, endRevision: 0 }]);
   return tally(Readable.from(chunks), { limit: 1_000, ...query }, 1);
