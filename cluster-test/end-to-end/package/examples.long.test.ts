@@ -39,7 +39,8 @@ t.test('the examples pass on the packed tarball', async (t) => {
       const examples = join(releaseManual(release), 'examples');
       for (const name of foldersIn(examples)) {
         const content = contentOf(join(examples, name));
-        if (seen.has(content)) continue;
+        // The example for kind is a hosted workflow, with nothing that can run here.
+        if (seen.has(content) || name === 'kind') continue;
         seen.add(content);
         // Inside the project, so that it finds its packages and commands.
         const folder = join(project, release, name);
