@@ -50,8 +50,8 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     "a member ignores the client's timeout",
     {
       file: 'store/replica/proposals/client-writes.ts',
-      old: `body.kind, timeoutMs }`,
-      new: `body.kind }`,
+      old: `body.kind,\n      timeoutMs,`,
+      new: `body.kind,`,
     },
     test('store/replica/overload'),
   ),

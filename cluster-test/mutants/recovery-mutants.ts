@@ -115,7 +115,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'runtime/etcd/member/start-member.ts',
-        old: `rejectDismissed(memberDir);`,
+        old: `rejectDismissed(etcdPaths(bootstrap).directory);`,
         new: `void rejectDismissed;`,
       },
     ],

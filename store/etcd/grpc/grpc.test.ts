@@ -118,6 +118,7 @@ t.test(
       const told: boolean[] = [];
       const options = {
         clock,
+        certificate: {},
         gate: { rejected: (wasOld: boolean) => told.push(wasOld) },
         isOverload: (each: unknown) => each === 'overload',
         toGrpcError: () => new GrpcError('unavailable', error),
@@ -155,7 +156,11 @@ t.test('a partial message is a copy, with room in proportion to what has arrived
 
 t.test('a watch stream buffers a burst only while the member holds little else', (t) => {
   const memory = new HeldMemory();
-  const options = { clock: new ManualClock(), memory } as unknown as ServerCallOptions;
+  const options = {
+    clock: new ManualClock(),
+    memory,
+    certificate: {},
+  } as unknown as ServerCallOptions;
   const isCongested = (mib: number) => {
     const stream = { queuedBytes: mib * 2 ** 20 } as unknown as Http2Stream;
     return new ServerCall(stream, {}, Watch.watch, options).isCongested;
