@@ -255,6 +255,7 @@ function createParts(
     storageOf,
     random: random.fork('services'),
     hasWorkloads: Boolean(workloads),
+    podCidrs: workloads?.podCidrs,
     pods: processPods,
   });
   return {

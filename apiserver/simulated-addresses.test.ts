@@ -59,7 +59,7 @@ async function start(
     await api.post(VALIDATING, { ...ANY, webhooks: [webhookSpec('w', { clientConfig })] });
     return api.post(CONFIG_MAPS, ANY);
   };
-  return { api, dialed, writeThrough };
+  return { api, dialed, writeThrough, backed };
 }
 
 const SIMULATED: [JsonObject, RegExp][] = [
@@ -108,6 +108,16 @@ t.test('without the option to skip', async (t) => {
     await writeThrough({ url: `https://${REAL}` });
     t.same(dialed, [REAL, REAL]);
   });
+});
+
+t.test("a Node's own range of Pods is not dialed, but its neighbour is", async (t) => {
+  const workloads = { ...EMPTY_WORKLOADS, podCidrs: ['10.244.0.0/24'] };
+  const { dialed, writeThrough, backed } = await start(t, { workloads });
+  await backed('kind', ['10.244.0.5']);
+  t.match((await writeThrough(service('kind'))).text, 'only simulated endpoints');
+  t.match((await writeThrough({ url: 'https://10.244.0.5' })).text, 'simulated Pod');
+  await writeThrough({ url: 'https://10.244.1.5' });
+  t.same(dialed, ['10.244.1.5']);
 });
 
 t.test('the option skips only webhooks without a process, with a warning', async (t) => {

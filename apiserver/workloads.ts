@@ -31,6 +31,8 @@ export interface Workloads {
   readonly processes?: ProcessControl | undefined;
   /** Undefined unless some containers run as local processes. */
   readonly access?: PodAccess | undefined;
+  /** The ranges that Pods have besides the reserved one. They are never dialed either. */
+  readonly podCidrs?: readonly string[] | undefined;
   /** Whether containers with this image run as local processes. */
   readonly runsImage?: ((image: string) => boolean) | undefined;
 }

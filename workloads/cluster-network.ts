@@ -10,6 +10,8 @@ export interface ClusterNetwork {
 export interface ClusterView {
   /** The cluster IP of the Service `kubernetes`. */
   apiIp(): string | undefined;
+  /** The addresses of the Nodes whose {@link API_NODE_PORT} leads to the API server. */
+  apiNodeIps(): readonly string[];
   /** The addresses of the Nodes that work, and so serve node ports. */
   nodeIps(): readonly string[];
   routes(): readonly Route[];
@@ -74,3 +76,9 @@ export const CLUSTER_DOMAIN = 'cluster.local';
 
 /** The router of the Pods. It is also their name server, and the source of probes. */
 export const GATEWAY_IP = '198.19.128.1';
+
+/** The name server of the Nodes. It knows their names, and none of a Service or Pod. */
+export const NODE_DNS_IP = '198.19.128.2';
+
+/** The API server's port on a control-plane Node, as kubeadm sets it. */
+export const API_NODE_PORT = 6443;

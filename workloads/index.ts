@@ -6,12 +6,14 @@
 import type { ControllerFactory } from '../apiserver/controllers';
 import type { WorkloadHost, Workloads } from '../apiserver/workloads';
 import type { SimulatedController, WorkloadOptions } from './context';
-import { checkNodeOptions } from './node-options';
+import { checkNodeOptions, controlPlaneNames } from './node-options';
 import { podLimitedClient } from './pod-limit';
 import type { PodRuntime } from './pod-runtime';
 
 export {
+  API_NODE_PORT,
   GATEWAY_IP,
+  NODE_DNS_IP,
   type ClusterNetwork,
   type ClusterView,
   type Isolation,
@@ -100,6 +102,7 @@ export function simulatedWorkloads(options: WorkloadOptions = {}): Workloads {
   }
   return {
     network: local,
+    podCidrs: options.nodes?.named?.flatMap(({ podCidr }) => podCidr ?? []),
     processes: local,
     access: local?.access,
     controllers: (host) => loadControllers(simulated, options, host),
@@ -142,7 +145,11 @@ function loadControllers(
   const { runtime } = workloads;
   if (runtime !== undefined) {
     factories.set('service-proxy', (context) =>
-      network().serviceProxyController(context, runtime.network),
+      network().serviceProxyController(
+        context,
+        runtime.network,
+        controlPlaneNames(workloads.nodes),
+      ),
     );
   }
   const { certManager: pki } = workloads;

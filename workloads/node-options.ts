@@ -1,13 +1,15 @@
 /** The number and size of the simulated Nodes. */
 import type { PodSpec, Taint } from '../apiserver/controllers';
 import { parseQuantity } from '../apiserver/machinery/quantity';
-import { nodeName } from './simulated-node';
+import { CONTROL_PLANE, nodeName, nodeNumber } from './simulated-node';
 
 /** A Node that has its own name, and no zone or role besides what its labels say. */
 export interface NamedNode {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
+  /** The /24 of its Pods' addresses. */
+  readonly podCidr?: string;
   /** Gives it files of its own, for `hostPath` and local-path volumes. */
   readonly disk?: { readonly mounts: readonly NodeMount[] };
   /** The Node's static Pods, in `kube-system`. The Node's name is added to each Pod's. */
@@ -59,6 +61,22 @@ export function nodeNames({
   named,
 }: NodeOptions = {}): readonly string[] {
   return named?.map(({ name }) => name) ?? Array.from({ length: count }, (_, i) => nodeName(i + 1));
+}
+
+/** The registered Nodes at which Pods reach the API server. */
+export function controlPlaneNames(options: NodeOptions = {}): readonly string[] {
+  const named = options.named?.filter(({ labels }) => CONTROL_PLANE in labels);
+  return named?.map(({ name }) => name) ?? [nodeName(1)];
+}
+
+/** The range of all Pods but those in a named Node's `podCidr`. */
+export const RESERVED_POD_SUBNET = '198.18.0.0/16';
+
+/** The /24 of a registered Node's Pods. Only 256 numbered Nodes can have one. */
+export function podCidrOf({ named }: NodeOptions = {}, node = ''): string | undefined {
+  if (named !== undefined) return named.find(({ name }) => name === node)?.podCidr;
+  const number = nodeNumber(node) ?? Infinity;
+  return number <= 256 ? `198.18.${number - 1}.0/24` : undefined;
 }
 
 /** A path of a Node; undefined unless that has a disk. */

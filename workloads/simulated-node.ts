@@ -6,6 +6,8 @@ export { SIMULATED_LABEL };
 
 /** With the value `true`, marks a simulated Node whose kubelet has stopped. */
 export const FAILED_ANNOTATION = 'keelson.dev/failed';
+/** The label and the taint of a control-plane Node. */
+export const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 /** The well-known label of a Node's zone. */
 export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 

@@ -49,6 +49,7 @@ interface Dependencies {
   readonly storageOf: (resource: GroupResource) => Pick<Storage, 'get' | 'list'>;
   readonly random: Random;
   readonly hasWorkloads: boolean;
+  readonly podCidrs?: readonly string[] | undefined;
   readonly pods?: ProcessPods | undefined;
 }
 
@@ -133,7 +134,7 @@ export class ServiceResolver {
   async #simulatedHolder(host: string, signal?: AbortSignal): Promise<string | undefined> {
     const address = canonicalAddress(host);
     if (address === undefined || isLoopback(address)) return undefined;
-    const holder = simulatedHolder(address);
+    const holder = simulatedHolder(address, this.#dependencies.podCidrs);
     if (holder !== undefined) return holder;
     // The range of Services may overlap a real network, so only allocated addresses count.
     const allocations = this.#dependencies.storageOf(IP_ADDRESSES);

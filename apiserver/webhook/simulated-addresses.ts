@@ -23,9 +23,13 @@ export function canonicalAddress(host: string): string | undefined {
 }
 
 /** What kind of simulated thing an address belongs to; undefined if it may be real. */
-export function simulatedHolder(host: string): string | undefined {
+export function simulatedHolder(
+  host: string,
+  podCidrs: readonly string[] = [],
+): string | undefined {
   const address = addressOf(host);
   if (!(address instanceof IPv4)) return undefined;
+  if (podCidrs.some((cidr) => address.match(parseCIDR(cidr)))) return 'Pod';
   return RANGES.find(({ range }) => address.match(range))?.holder;
 }
 

@@ -13,7 +13,9 @@ import { defaultsOf } from '../../base/arguments/settings';
 import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import { createSigningKey, isLoopback, parseAddress, type HostPort } from '../../base/node';
-import { GATEWAY_IP, type PodRuntime } from '../../workloads';
+import { API_NODE_PORT, GATEWAY_IP, type PodRuntime } from '../../workloads';
+import { nodeIp } from '../../workloads/kubelet/addresses';
+import { controlPlaneNames } from '../../workloads/node-options';
 import { checkApiFeatures, checkVersion } from '../apiserver/check-options';
 import { controllersOf } from '../apiserver/selected-controllers';
 import {
@@ -178,7 +180,8 @@ async function assemble(
       control: { faults: true, routes, onWrite: (signal) => fence.enter(signal) },
     },
   };
-  const endpoint = podRuntime?.network && { advertise: `${GATEWAY_IP}:443` };
+  const [node = ''] = controlPlaneNames({ named: options.namedNodes });
+  const endpoint = podRuntime?.network && { advertise: `${nodeIp(node)}:${API_NODE_PORT}` };
   const { api, address, processes } = await serveApi(
     { ...options, ...endpoint },
     backend,
@@ -263,14 +266,18 @@ async function credentialsOf(options: Recipe['options'], nowMs: number): Promise
   const pair =
     options.podRuntime === undefined
       ? pki.serving
-      : await issueServingCertificate(pki.ca, [...pki.hosts, ...inClusterIps(options)], nowMs);
+      : await issueServingCertificate(pki.ca, [...pki.hosts, ...inClusterHosts(options)], nowMs);
   return { tokens, serving: { ...pair, clientCa: ca, servingCa: ca }, pki, frontProxy };
 }
 
-/** The cluster IP and the endpoint of the Service `kubernetes`, at which Pods reach the server. */
-function inClusterIps({ serviceClusterIpRange }: Recipe['options']): readonly string[] {
+/** The addresses and Node names at which Pods reach the server. */
+function inClusterHosts({
+  serviceClusterIpRange,
+  namedNodes,
+}: Recipe['options']): readonly string[] {
   const [range] = parseClusterIpRanges(serviceClusterIpRange);
-  return [range.nameOf(range.lowest), GATEWAY_IP];
+  const nodes = controlPlaneNames({ named: namedNodes });
+  return [range.nameOf(range.lowest), GATEWAY_IP, ...nodes, ...nodes.map(nodeIp)];
 }
 
 /** Fills in the defaults. Throws a `CommandError` for an unusable key. */

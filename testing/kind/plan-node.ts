@@ -8,6 +8,7 @@ import {
 import type { Section } from '../../runtime/client/control/kubeconfig/section';
 import type { NamedNode } from '../../workloads';
 import type { NodeMount } from '../../workloads/node-options';
+import { CONTROL_PLANE } from '../../workloads/simulated-node';
 import { realPathOf } from '../images/paths';
 import { booleanAt, choiceAt } from './config-file';
 import type { KubeadmPatches } from './kubeadm-patches';
@@ -21,8 +22,6 @@ export interface NodeEntry {
   readonly isAlone: boolean;
 }
 
-/** The label and the taint of a control-plane Node. */
-export const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 const NOT_BALANCED = 'node.kubernetes.io/exclude-from-external-load-balancers';
 const EFFECTS = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'] as const;
 

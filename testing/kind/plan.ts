@@ -15,6 +15,7 @@ import { isOfSystem } from '../images/node-folder';
 import { booleanAt, choiceAt, parseConfig, portAt } from './config-file';
 import { KubeadmPatches } from './kubeadm-patches';
 import { planNode, roleOf, type NodeEntry } from './plan-node';
+import { podSubnetOf } from './pod-subnet';
 
 /** A port of this machine that leads to a port of a Node. */
 export interface PortMapping {
@@ -49,8 +50,6 @@ export interface Overrides extends FeatureSettings {
 type Warn = (message: string) => void;
 
 const API_SERVER = 'ClusterConfiguration.apiServer';
-/** Where keelson's Pods have their addresses. */
-const POD_SUBNET = '198.18.0.0/16';
 const ONLY_IPV4 =
   'networking.ipFamily is dual, but the only IPv6 address of a Pod is ::1, ' +
   'and no IPv6 address of a Service can be reached';
@@ -58,7 +57,6 @@ const SERVICE_SUBNETS = { ipv4: '10.96.0.0/16', dual: '10.96.0.0/16,fd00:10:96::
 const NO_EFFECT = [
   'runtimeConfig',
   'kubeadmConfigPatchesJSON6902',
-  'podSubnet',
   'dnsSearch',
   'containerdConfigPatches',
   'containerdConfigPatchesJSON6902',
@@ -86,6 +84,8 @@ export function planCluster(text: string, overrides: Overrides): ClusterPlan {
     ...pluginsOf(patches),
     tlsSan: patches.takeList(`${API_SERVER}.certSANs`),
   };
+  const needs = { nodeCount: nodes.length, serviceSubnets: server.serviceClusterIpRange ?? '' };
+  const podSubnet = podSubnetOf(config.section('networking'), needs, warn);
   for (const section of [config, config.section('networking'), ...sections]) {
     const ignored = NO_EFFECT.filter((field) => Object.keys(section.value(field) ?? {}).length > 0);
     for (const field of ignored) warn(section.error(field, 'has no effect').message);
@@ -94,7 +94,14 @@ export function planCluster(text: string, overrides: Overrides): ClusterPlan {
     warn(`the patch of ${path} has no effect`);
   for (const { containerPath: path } of nodes.flatMap(({ disk }) => disk?.mounts ?? []))
     if (isOfSystem(path)) warn(`only hostPath volumes see ${path}: a Node runs no programs`);
-  return { name, nodes, ports, network, server, warnings: [...warnings] };
+  return {
+    name,
+    nodes,
+    ports,
+    network: { ...network, podSubnet },
+    server,
+    warnings: [...warnings],
+  };
 }
 
 function entriesOf(
@@ -143,12 +150,12 @@ function parseVersion(text: string): KubernetesVersion {
   }
 }
 
-function networkOf(networking: Section, warn: Warn): ClusterPlan['network'] {
+function networkOf(networking: Section, warn: Warn): Omit<ClusterPlan['network'], 'podSubnet'> {
   const hasKindnet = !booleanAt(networking, 'disableDefaultCNI');
   if (!hasKindnet) warn("networking.disableDefaultCNI has no effect: Pods use keelson's network");
   const mode = choiceAt(networking, 'kubeProxyMode', ['iptables', 'nftables', 'ipvs', 'none']);
   if (mode === 'ipvs' || mode === 'none') warn('networking.kubeProxyMode has no effect');
-  return { hasKindnet, proxyMode: mode, podSubnet: POD_SUBNET };
+  return { hasKindnet, proxyMode: mode };
 }
 
 function addressesOf(networking: Section, warn: Warn): Partial<ClusterOptions> {

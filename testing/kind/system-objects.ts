@@ -5,13 +5,14 @@
 import { stringify } from 'yaml';
 import type { JsonObject } from '../../apiserver/machinery/object';
 import { parseClusterIpRanges } from '../../apiserver/registry';
-import { GATEWAY_IP, type NamedNode } from '../../workloads';
+import { API_NODE_PORT, GATEWAY_IP, type NamedNode } from '../../workloads';
 import { CLUSTER_DOMAIN } from '../../workloads/cluster-network';
-import { SIMULATED_LABEL } from '../../workloads/simulated-node';
+import { controlPlaneNames } from '../../workloads/node-options';
+import { CONTROL_PLANE, SIMULATED_LABEL } from '../../workloads/simulated-node';
 import { LOCAL_PATH, LOCAL_PATH_FOLDER } from '../../workloads/storage';
 import { SYSTEM_REGISTRY } from '../../workloads/system-pods';
 import type { ClusterPlan } from './plan';
-import { CONTROL_PLANE } from './plan-node';
+import { nodeRangeIn } from './pod-subnet';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -44,7 +45,7 @@ const COREFILE = `.:53 {
 }
 `;
 
-/** The plan's Nodes, with the static Pods of those that have the control plane. */
+/** The plan's Nodes, with their Pods' ranges, and the static Pods of the control plane. */
 export function nodesOf(plan: ClusterPlan): readonly NamedNode[] {
   const tolerations = [{ operator: 'Exists', effect: 'NoExecute' }] as const;
   const staticPods = COMPONENTS.map((name) => ({
@@ -52,7 +53,11 @@ export function nodesOf(plan: ClusterPlan): readonly NamedNode[] {
     labels: { component: name, tier: 'control-plane' },
     spec: { ...ON_NODE, tolerations, containers: [containerOf(plan, name)] },
   }));
-  return plan.nodes.map((node) => (CONTROL_PLANE in node.labels ? { ...node, staticPods } : node));
+  return plan.nodes.map((node, index) => ({
+    ...node,
+    podCidr: nodeRangeIn(plan.network.podSubnet, index),
+    ...(CONTROL_PLANE in node.labels && { staticPods }),
+  }));
 }
 
 /** The manifests of everything else. `authority` is the certificate of the cluster's CA. */
@@ -149,7 +154,7 @@ function storageObjects(plan: ClusterPlan): readonly JsonObject[] {
 }
 
 function kubeadmObjects(plan: ClusterPlan, authority: string): readonly JsonObject[] {
-  const endpoint = `${GATEWAY_IP}:443`;
+  const endpoint = `${controlPlaneNames({ named: plan.nodes })[0]}:${API_NODE_PORT}`;
   const { podSubnet } = plan.network;
   const serviceSubnet = plan.server.serviceClusterIpRange;
   const kubeadm = {

@@ -16,7 +16,7 @@ import { claimsOf } from '../scheduler';
 import { hasFailed, isSimulated } from '../simulated-node';
 import type { ClusterState } from './cluster-state';
 import type { Cause } from './observation';
-import { causeFrom, referenceRemedy, ruleRemedy } from './remedies';
+import { addressRemedy, causeFrom, referenceRemedy, ruleRemedy } from './remedies';
 
 /** Waiting reasons that only say that something else comes first. */
 const PLAIN_WAITS = ['ContainerCreating', 'PodInitializing'];
@@ -38,8 +38,10 @@ export function podCause(pod: Pod, state: ClusterState): Cause {
   const missing = MISSING_OBJECT.test(text) ? referenceCause(pod, state) : undefined;
   if (missing !== undefined) return missing;
   const cause = OWN_WORDS.test(text) ? { text, remedy: '' } : causeFrom(text);
-  const remedy = cause.remedy || (ruleRemedy(pod, state) ?? '');
-  return { text: cause.text, remedy, evidence: lastOutput(pod, state) };
+  const evidence = lastOutput(pod, state);
+  const remedy =
+    cause.remedy || (ruleRemedy(pod, state) ?? addressRemedy([text, ...evidence]) ?? '');
+  return { text: cause.text, remedy, evidence };
 }
 
 /** The last output of the Pod's failing process, since the logs may be gone when the user looks. */

@@ -1,6 +1,7 @@
 /** What a user can do about a cause. A cause that is not known here is reported without one. */
 import type { Pod } from '../../apiserver/controllers';
 import { textAt } from '../../apiserver/machinery/fields';
+import { RESERVED_POD_SUBNET } from '../node-options';
 import { PodRules } from '../rules';
 import type { ClusterState } from './cluster-state';
 import { listed, type Cause } from './observation';
@@ -70,6 +71,14 @@ export function causeFrom(message: string): Cause {
     .replace(/^(\(combined from similar events\): )?(Error creating: )?/, '')
     .replace(/ (no new claims to deallocate, )?preemption: .*/, '');
   return { text, remedy: REMEDIES.find(([pattern]) => pattern.test(text))?.[1] ?? '' };
+}
+
+/** Explains output in which a server rejects a Pod for its address in the reserved range. */
+export function addressRemedy(output: readonly string[]): string | undefined {
+  const rejection = /no pg_hba.conf entry|not allowed to connect|forbidden by rule|client denied/;
+  if (!output.some((line) => rejection.test(line) && /\b198\.18\.\d+\.\d/.test(line)))
+    return undefined;
+  return `Pods are in ${RESERVED_POD_SUBNET} here, and in 10.244.0.0/16 on kind. If the server admits clients by address, add the former or use \`keelson kind\`.`;
 }
 
 /** Names the newest rule that can hold up the Pod. */

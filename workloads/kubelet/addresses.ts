@@ -1,8 +1,9 @@
 /**
- * Addresses of simulated Pods and Nodes, from the range that RFC 2544 reserves for benchmarks. The
- * API server never dials them.
+ * Addresses of simulated Pods and Nodes, from the range that RFC 2544 reserves for benchmarks,
+ * unless a Node has its own. The API server never dials them.
  */
 import { isPodTerminal, keyOf, type Lister, type Pod } from '../../apiserver/controllers';
+import { podCidrOf, type NodeOptions } from '../node-options';
 import { nodeNumber } from '../simulated-node';
 import { digestOf } from './container-id';
 
@@ -20,15 +21,19 @@ export function nodeIp(name: string): string {
 }
 
 /**
- * Allocates addresses in 198.18.0.0/16. The search starts at a hash of the Pod's uid, so a
- * replacement rarely gets its predecessor's address, and no cursor has to be stored.
+ * Allocates addresses in the range of the Pod's Node, or else anywhere in 198.18.0.0/16. The first
+ * search starts at a hash of the Pod's uid, so that no cursor has to be stored.
  */
 export class PodIps {
   readonly #usersOf: (ip: string) => readonly Pod[];
   /** Addresses that may not be in their Pod's status yet, by the Pod's key. */
   readonly #reserved = new Map<string, string>();
+  /** By range. Addresses are taken in turn, so a replacement does not get its predecessor's. */
+  readonly #cursors = new Map<string, number>();
+  readonly #nodes: NodeOptions | undefined;
 
-  constructor(pods: Lister<Pod>) {
+  constructor(pods: Lister<Pod>, nodes: NodeOptions | undefined) {
+    this.#nodes = nodes;
     this.#usersOf = pods.index('pod-ip', (pod) =>
       pod.status.podIP === undefined || isPodTerminal(pod) ? [] : [pod.status.podIP],
     );
@@ -38,9 +43,7 @@ export class PodIps {
   reserve(pod: Pod): string | undefined {
     this.release(pod);
     const reserved = new Set(this.#reserved.values());
-    const first = hashOf(pod.metadata.uid, POD_ADDRESSES);
-    for (let offset = 0; offset < POD_ADDRESSES; offset++) {
-      const ip = addressAt('198.18', (first + offset) % POD_ADDRESSES);
+    for (const ip of this.#candidates(pod)) {
       if (reserved.has(ip) || this.#usersOf(ip).length > 0) continue;
       this.#reserved.set(keyOf(pod), ip);
       return ip;
@@ -51,6 +54,20 @@ export class PodIps {
   /** To be called when the lister shows the outcome of the status write. */
   release(pod: Pod): void {
     this.#reserved.delete(keyOf(pod));
+  }
+
+  *#candidates({ metadata, spec }: Pod): Iterable<string> {
+    const first = hashOf(metadata.uid, POD_ADDRESSES);
+    const range = podCidrOf(this.#nodes, spec.nodeName);
+    // On a cluster, the first host of a Node's range is its gateway.
+    const size = SUBNET_HOSTS - 1;
+    for (let tried = 0; range !== undefined && tried < size; tried++) {
+      const index = (this.#cursors.get(range) ?? first) % size;
+      this.#cursors.set(range, index + 1);
+      yield range.replace('0/24', String(index + 2));
+    }
+    for (let offset = 0; offset < POD_ADDRESSES; offset++)
+      yield addressAt('198.18', (first + offset) % POD_ADDRESSES);
   }
 }
 

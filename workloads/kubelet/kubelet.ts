@@ -74,7 +74,7 @@ class Kubelet {
     this.#rules = new RuleSource(context);
     this.#references = new ReferencedObjects(context);
     this.#volumes = volumeAccess(context);
-    this.#ips = new PodIps(this.#pods);
+    this.#ips = new PodIps(this.#pods, context.workloads.nodes);
     this.#allocations = new Allocations(context);
     this.#needs = sandboxNeeds(context);
     this.watches = [

@@ -7,10 +7,10 @@ import {
 } from '../../apiserver/controllers';
 import type { FeatureGates } from '../../apiserver/features';
 import { canonicalQuantity } from '../../apiserver/machinery/quantity';
-import { nodeName, SIMULATED_LABEL, ZONE_LABEL } from '../simulated-node';
+import { CONTROL_PLANE, nodeName, SIMULATED_LABEL, ZONE_LABEL } from '../simulated-node';
 import { nodeIp } from './addresses';
 import { digestOf } from './container-id';
-import { NODE_DEFAULTS, type NamedNode, type NodeOptions } from '../node-options';
+import { NODE_DEFAULTS, podCidrOf, type NamedNode, type NodeOptions } from '../node-options';
 
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 /** A fixed platform, so that a test's outcome does not depend on where it runs. */
@@ -63,10 +63,13 @@ export function newNode(number: number, facts: NodeFacts): Draft<Node> {
     'beta.kubernetes.io/arch': PLATFORM.architecture,
     ...own,
   };
-  const spec = taints.length === 0 ? undefined : { taints };
+  const podCIDR = podCidrOf(facts.options, name);
   return {
     metadata: { name, labels },
-    ...(spec && { spec }),
+    spec: {
+      ...(podCIDR !== undefined && { podCIDR, podCIDRs: [podCIDR] }),
+      ...(taints.length > 0 && { taints }),
+    },
     status: healthyStatus(name, {}, facts),
   };
 }
@@ -76,7 +79,7 @@ function numberedNode(number: number): NamedNode {
     'topology.kubernetes.io/region': 'keelson',
     [ZONE_LABEL]: ZONES[(number - 1) % ZONES.length] as string,
     // Without its taint, as on a cluster of one Node.
-    ...(number === 1 && { 'node-role.kubernetes.io/control-plane': '' }),
+    ...(number === 1 && { [CONTROL_PLANE]: '' }),
   };
   return { name: nodeName(number), labels, taints: [] };
 }

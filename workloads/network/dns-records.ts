@@ -7,6 +7,7 @@ import { clusterIpsOf, isReady } from './service-routes';
 /** The objects that names are looked up in. */
 export interface Directory {
   readonly hasNamespace: (name: string) => boolean;
+  readonly nodeIp: (name: string) => string | undefined;
   readonly service: (key: string) => Service | undefined;
   /** The Services that have this cluster IP or endpoint. */
   readonly servicesAt: (ip: string) => readonly Service[];
@@ -27,6 +28,8 @@ const SCHEMA_VERSION = '1.1.0';
 export function recordsOf(name: string, directory: Directory): readonly DnsRecord[] | undefined {
   if (name.endsWith(REVERSE_ZONE))
     return ifAny(pointersTo(labelsBelow(REVERSE_ZONE, name).join('.'), directory));
+  const nodeIp = directory.nodeIp(name);
+  if (nodeIp !== undefined) return [{ type: 'A', data: nodeIp }];
   if (name === CLUSTER_DOMAIN) return [];
   if (name === `dns-version.${CLUSTER_DOMAIN}`) return [{ type: 'TXT', data: SCHEMA_VERSION }];
   if (!name.endsWith(`.${CLUSTER_DOMAIN}`)) return undefined;

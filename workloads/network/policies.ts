@@ -9,7 +9,13 @@ import {
   type NetworkPolicy,
   type Pod,
 } from '../../apiserver/controllers';
-import { GATEWAY_IP, type Isolation, type PortRange, type Target } from '../cluster-network';
+import {
+  API_NODE_PORT,
+  GATEWAY_IP,
+  NODE_DNS_IP,
+  type Isolation,
+  type PortRange,
+} from '../cluster-network';
 
 type Labels = Readonly<Record<string, string>> | undefined;
 type Spec = NonNullable<NetworkPolicy['spec']>;
@@ -40,15 +46,14 @@ export interface PolicySources {
   readonly podAt: (ip: string) => Pod | undefined;
   /** The addresses of the Nodes on which a cluster has its API servers. */
   readonly controlPlaneIps: readonly string[];
-  /** The endpoints of the Service `kubernetes`. */
-  readonly apiEndpoints: readonly Target[];
+  /** The endpoints of the Service `kube-dns`, if there is one. */
+  readonly dnsIps: readonly string[];
 }
 
 /** Manifests name kind's ranges, so each Pod and Node also answers to an address in those. */
 const KIND_POD_PREFIX = '10.244';
 const KIND_NODE_IP = '172.18.0.2';
-/** The usual ports of an API server: 443 in managed clusters, and 6443 with kubeadm. */
-const API_PORTS = [443, 6443];
+const NODE_DNS: Peer = { addresses: [NODE_DNS_IP, '172.18.0.1'] };
 
 /** The router answers in the place of CoreDNS's Pods. */
 const DNS: Peer = {
@@ -72,13 +77,17 @@ export function isolationsOf(ips: readonly string[], sources: PolicySources): re
       const rules = pod && rulesOf(pod, direction, sources.policiesIn(pod.metadata.namespace));
       if (pod === undefined || rules === undefined) return [];
       const allowed = hosts.map(({ ip: other, peer }) => {
-        // k8s: no policy separates a Pod from itself or from its Node.
-        if (other === ip || other === pod.status.hostIP) return { ip: other, ports: [{}] };
+        // On kind, a Node always reaches its Pods, but they need an egress rule to reach it.
+        if (other === ip || (direction === 'ingress' && other === pod.status.hostIP))
+          return { ip: other, ports: [{}] };
         const server = direction === 'ingress' ? own : peer;
         return { ip: other, ports: portsOf(rules, { peer, server }, sources) };
       });
       if (direction === 'egress')
-        allowed.push({ ip: GATEWAY_IP, ports: gatewayPortsOf(pod, rules, sources) });
+        allowed.push(
+          { ip: GATEWAY_IP, ports: gatewayPortsOf(rules, sources) },
+          { ip: NODE_DNS_IP, ports: portsOf(rules, { peer: NODE_DNS, server: NODE_DNS }, sources) },
+        );
       return { ip, direction, allowed };
     }),
   );
@@ -89,7 +98,7 @@ function peerOf(ip: string, pod: Pod | undefined): Peer {
   const { initContainers = [], containers } = pod.spec;
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');
   return {
-    addresses: [ip, ip.replace(/^\d+\.\d+/, KIND_POD_PREFIX)],
+    addresses: [ip, ip.replace(/^198\.18\b/, KIND_POD_PREFIX)],
     namespace: pod.metadata.namespace,
     labels: pod.metadata.labels,
     ports: [...containers, ...sidecars].flatMap(({ ports = [] }) => ports),
@@ -153,28 +162,19 @@ function isInBlock(ip: string, cidr: string): boolean {
 }
 
 /** The router's ports that a Pod may reach. Policies see its DNS and its API as two peers. */
-function gatewayPortsOf(
-  pod: Pod,
-  rules: readonly Rule[],
-  sources: PolicySources,
-): readonly PortRange[] {
-  const { controlPlaneIps, apiEndpoints } = sources;
+function gatewayPortsOf(rules: readonly Rule[], sources: PolicySources): readonly PortRange[] {
+  const { controlPlaneIps, dnsIps } = sources;
   const reaches = (peer: Peer, protocol: string, port: number): boolean =>
     portsOf(rules, { peer, server: peer }, sources).some(
       ({ protocol: own = protocol, span: [first, last] = [port, port] }) =>
         own === protocol && first <= port && port <= last,
     );
-  const api = {
-    addresses: [...controlPlaneIps, KIND_NODE_IP, ...apiEndpoints.map(({ ip }) => ip)],
-  };
-  const reachesApi =
-    controlPlaneIps.includes(pod.status.hostIP ?? '') ||
-    [...API_PORTS, ...apiEndpoints.map(({ port }) => port)].some((port) =>
-      reaches(api, 'TCP', port),
-    );
+  const dns = dnsIps.length === 0 ? DNS : { ...DNS, addresses: [GATEWAY_IP, ...dnsIps] };
+  // A policy sees the endpoint of the Service `kubernetes`, and neither its address nor its port.
+  const api = { addresses: [...controlPlaneIps, KIND_NODE_IP] };
   const open = (protocol: string, port: number): PortRange => ({ protocol, span: [port, port] });
   return [
-    ...['UDP', 'TCP'].filter((each) => reaches(DNS, each, 53)).map((each) => open(each, 53)),
-    ...(reachesApi ? [open('TCP', 443)] : []),
+    ...['UDP', 'TCP'].filter((each) => reaches(dns, each, 53)).map((each) => open(each, 53)),
+    ...(reaches(api, 'TCP', API_NODE_PORT) ? [open('TCP', 443)] : []),
   ];
 }

@@ -17,10 +17,11 @@ import {
   type EndpointSlice,
   type Pod,
 } from '../../apiserver/controllers';
-import type { ClusterNetwork, ClusterView } from '../cluster-network';
+import { API_NODE_PORT, type ClusterNetwork, type ClusterView } from '../cluster-network';
 import { nodeIp } from '../kubelet';
 import { announce, skippedCheck } from '../notices';
 import { hasFailed, isSimulated } from '../simulated-node';
+import { DNS_SERVICE_KEY } from '../system-pods';
 import { recordsOf, type Directory } from './dns-records';
 import { isolationsOf, type PolicySources } from './policies';
 import { clusterIpsOf, routesOf } from './service-routes';
@@ -28,7 +29,6 @@ import { SERVICE_NAME } from './slice-writer';
 
 /** One key, so that a burst of changes becomes one update. */
 const ROUTES_KEY = 'routes';
-const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 const NOT_ENFORCED =
   'In a cluster, this policy would restrict traffic. Here that needs the level "isolated"';
 
@@ -36,15 +36,19 @@ const NOT_ENFORCED =
 export function serviceProxyController(
   context: ControllerContext,
   network: ClusterNetwork | undefined,
+  controlPlane: readonly string[],
 ): Controller {
   if (network === undefined) return withoutNetwork(context);
   const services = context.lister(SERVICES);
   const nodes = context.lister(NODES);
   const policies = context.lister(NETWORK_POLICIES);
   const directory = directoryOf(context);
-  const sources = policySourcesOf(context, directory);
+  const sources = policySourcesOf(context, directory, controlPlane.map(nodeIp));
+  const pods = context.lister(PODS);
   const view: ClusterView = {
     apiIp: () => services.get('default/kubernetes')?.spec.clusterIP,
+    apiNodeIps: () =>
+      controlPlane.filter((name) => !pods.onNode(name).some(takesApiPort)).map(nodeIp),
     nodeIps: () =>
       nodes
         .all()
@@ -91,28 +95,35 @@ function withoutNetwork(context: ControllerContext): Controller {
   };
 }
 
+/** Such a Pod keeps its port, or the API server would answer its probes and clients. */
+function takesApiPort(pod: Pod): boolean {
+  const ports = pod.spec.containers.flatMap((container) => container.ports ?? []);
+  return !isPodTerminal(pod) && ports.some(({ hostPort }) => hostPort === API_NODE_PORT);
+}
+
 /** k8s: policies do not see a Pod in the host network. */
 function addressesOf(pod: Pod): readonly string[] {
   const { podIP } = pod.status;
   return podIP === undefined || pod.spec.hostNetwork === true || isPodTerminal(pod) ? [] : [podIP];
 }
 
-function policySourcesOf(context: ControllerContext, directory: Directory): () => PolicySources {
+function policySourcesOf(
+  context: ControllerContext,
+  directory: Directory,
+  controlPlaneIps: readonly string[],
+): () => PolicySources {
   const policies = context.lister(NETWORK_POLICIES);
   const namespaces = context.lister(NAMESPACES);
-  const nodes = context.lister(NODES);
   const podsAt = context.lister(PODS).index('policy-peers', addressesOf);
   return () => {
-    const api = directory.service('default/kubernetes');
+    const dns = directory.service(DNS_SERVICE_KEY);
+    const endpoints = dns && directory.slicesOf(dns).flatMap((slice) => slice.endpoints ?? []);
     return {
       policiesIn: (namespace) => policies.inNamespace(namespace),
       labelsOf: (name) => namespaces.get(name)?.metadata.labels,
       podAt: (ip) => podsAt(ip)[0],
-      controlPlaneIps: nodes
-        .all()
-        .filter(({ metadata }) => metadata.labels?.[CONTROL_PLANE] !== undefined)
-        .map(({ metadata }) => nodeIp(metadata.name)),
-      apiEndpoints: api ? (routesOf(api, directory.slicesOf(api))[0]?.targets ?? []) : [],
+      controlPlaneIps,
+      dnsIps: endpoints?.flatMap(({ addresses }) => addresses) ?? [],
     };
   };
 }
@@ -120,6 +131,7 @@ function policySourcesOf(context: ControllerContext, directory: Directory): () =
 function directoryOf(context: ControllerContext): Directory {
   const namespaces = context.lister(NAMESPACES);
   const services = context.lister(SERVICES);
+  const nodes = context.lister(NODES);
   const slices = context.lister(ENDPOINT_SLICES);
   const withClusterIp = services.index('cluster-ips', clusterIpsOf);
   const ofService = slices.index('service', (slice) => [serviceKeyOf(slice)]);
@@ -128,6 +140,10 @@ function directoryOf(context: ControllerContext): Directory {
   );
   return {
     hasNamespace: (name) => namespaces.get(name) !== undefined,
+    nodeIp: (name) => {
+      const node = nodes.get(name);
+      return node && isSimulated(node) ? nodeIp(name) : undefined;
+    },
     service: (key) => services.get(key),
     servicesAt: (ip) => [
       ...withClusterIp(ip),

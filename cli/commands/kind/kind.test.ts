@@ -8,7 +8,7 @@ import { createMemoryPki } from '../../../runtime/memory/credentials';
 import { restrictionRemedy } from '../../../testing/images/isolated/restrictions';
 import { renamedKubeconfig, UserKubeconfig } from '../../../testing/kind/kubeconfig';
 import { planCluster, type Overrides } from '../../../testing/kind/plan';
-import { systemObjects } from '../../../testing/kind/system-objects';
+import { nodesOf, systemObjects } from '../../../testing/kind/system-objects';
 import { parseCommandLine } from './command-line';
 
 const plan = (text: string, overrides: Overrides = {}) =>
@@ -81,13 +81,25 @@ kubeadmConfigPatches:
     port: 7443,
     enableAdmissionPlugins: ['AlwaysPullImages'],
   });
-  t.match(
-    warnings.join('\n'),
-    /^.*apiServerAddress.*\n.*NoSuchGate.*\n.*podSubnet.*\n.*oidc-client-id.*$/,
-  );
+  t.match(warnings.join('\n'), /^.*apiServerAddress.*\n.*NoSuchGate.*\n.*oidc-client-id.*$/);
   const older = plan(config, { image: 'kindest/node:v1.35.0' });
   t.strictSame(older.nodes[1]?.taints, []);
   t.match(older.warnings.at(-1), 'JoinConfiguration for kubeadm.k8s.io/v1beta4');
+  t.end();
+});
+
+t.test('each Node has a /24 of podSubnet, or a warning says why not', (t) => {
+  const rangesOf = (networking: string) => {
+    const planned = plan(`nodes: [{}, {role: worker}]\nnetworking: {${networking}}`);
+    return [...nodesOf(planned).map(({ podCidr }) => podCidr), ...planned.warnings].join(' ');
+  };
+  t.equal(rangesOf(''), '10.244.0.0/24 10.244.1.0/24');
+  t.equal(rangesOf('podSubnet: "fd00::/56,192.168.7.9/23"'), '192.168.6.0/24 192.168.7.0/24');
+  t.match(rangesOf('podSubnet: 10.1.0.0/24'), /^198.18.0.0.* for each Node/);
+  t.match(rangesOf('podSubnet: 10.0.0.0/8'), /^198.18.0.0.* overlaps 10.96.0.0/);
+  t.match(rangesOf('podSubnet: 127.1.0.0/16'), /^198.18.0.0.* overlaps 127/);
+  for (const wrong of ['10.1.0.0', '10.1.0.0/33', '10/8', 'fd00::/56'])
+    t.throws(() => rangesOf(`podSubnet: "${wrong}"`), /podSubnet must have an IPv4 range/);
   t.end();
 });
 

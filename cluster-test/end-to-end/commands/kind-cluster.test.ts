@@ -4,7 +4,12 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { isPodReady, type PersistentVolume, type Pod } from '../../../apiserver/controllers';
+import {
+  isPodReady,
+  type Node,
+  type PersistentVolume,
+  type Pod,
+} from '../../../apiserver/controllers';
 import { removeFolder } from '../../../testing/command/remove-folder';
 import { testAt } from '../../../testing/images/test-support';
 import { clientOf, installKind, PODS } from '../../../testing/kind/test-support';
@@ -109,6 +114,40 @@ testAt(t, 'isolated', 'the Service kube-dns answers, and a Pod has ::1', async (
   if ((await client.send('/api/v1/events')).includes('install '))
     t.pass('DNS', { skip: 'Pods have no network' });
   else t.strictSame(output.split('\n').sort(), ['', '10.96.0.10', '::1']);
+});
+
+t.test("Pods are in their Node's part of kind's range", async (t) => {
+  const ranges = (await list<Node>('/api/v1/nodes')).map(({ spec }) => spec.podCIDR);
+  t.strictSame(ranges, ['10.244.0.0/24', '10.244.1.0/24', '10.244.2.0/24']);
+  const [pod] = await list(`${SYSTEM}/pods?labelSelector=k8s-app=kube-dns`);
+  t.match(pod, { spec: { nodeName: 'kind-control-plane' }, status: { podIP: /^10\.244\.0\./ } });
+});
+
+testAt(t, 'isolated', 'the API is at port 6443 of the control-plane Node', async (t) => {
+  if ((await client.send('/api/v1/events')).includes('install '))
+    return void t.pass('', { skip: 'Pods have no network' });
+  const nodeName = 'kind-control-plane';
+  const ip = (await get<Node>(`/api/v1/nodes/${nodeName}`)).status.addresses![0]!.address;
+  t.match(await get('/api/v1/namespaces/default/endpoints/kubernetes'), {
+    subsets: [{ addresses: [{ ip }], ports: [{ port: 6443 }] }],
+  });
+  const spec = { selector: { component: 'kube-apiserver' }, ports: [{ port: 6443 }] };
+  await client.send(`${SYSTEM}/services`, { metadata: { name: 'api' }, spec });
+  const script = `
+    const ca = fs.readFileSync('/var/run/secrets/kubernetes.io/serviceaccount/ca.crt');
+    for (const host of process.argv.slice(1)) {
+      const servername = host === 'api.kube-system' ? 'kubernetes' : undefined;
+      https.get({ host, servername, port: 6443, path: '/livez', ca }, (r) => r.pipe(process.stdout));
+    }`;
+  const calling = (host: string) => ({ image: 'node', args: ['-e', script, ip, nodeName, host] });
+  const onNode = { nodeName, hostNetwork: true };
+  t.equal(await outputOf('on-node', calling('127.0.0.1'), onNode), 'okokok');
+  t.equal(await outputOf('on-worker', calling('api.kube-system')), 'okokok');
+
+  const own = `net.createServer((c) => c.end('own')).listen(6443, () =>
+    net.connect(6443, '${ip}').pipe(process.stdout)).unref()`;
+  const server = { image: 'node', args: ['-e', own], ports: [{ containerPort: 6443 }] };
+  t.equal(await outputOf('own-port', server, onNode), 'own', 'unless a Pod declares that port');
 });
 
 t.test('a volume of the class standard is on one Node, and ends with its claim', async (t) => {

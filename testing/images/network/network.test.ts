@@ -177,7 +177,7 @@ test('a cluster', async (t) => {
       await b(`fs.readFileSync('/etc/resolv.conf', 'utf8')`),
       `search ${ZONE} svc.cluster.local cluster.local example.test\nnameserver ${GATEWAY_IP}\noptions ndots:3\n`,
     );
-    t.equal(await node(`dig('web.${ZONE}')`), 'ECONNREFUSED', 'hostNetwork needs its own policy');
+    t.equal(await node(`dig('web.${ZONE}')`), 'ENOTFOUND', 'hostNetwork needs its own policy');
   });
 
   await t.test("this machine's listeners are out of reach", async (t) => {
@@ -266,6 +266,7 @@ test('more routes and peers than fit one transaction take effect', async (t) => 
   ];
   const view = {
     apiIp: () => undefined,
+    apiNodeIps: () => [],
     nodeIps: () => [],
     routes: () => routes,
     // Each peer has a port of its own, or all have the same.

@@ -138,11 +138,11 @@ async function startModel() {
     ports: PORTS.map(({ port, ...rest }) => ({ ...rest, containerPort: port })),
     readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 1, timeoutSeconds: 30 },
   };
-  const add = async (key: string) => {
+  const add = async (key: string, more = {}) => {
     const [namespace = '', name = ''] = key.split('/');
     const metadata = { namespace, name, labels: { pod: name } };
     const nodeName = `keelson-node-${name === 'c' ? 1 : 2}`;
-    const spec = { nodeName, containers: [container] };
+    const spec = { nodeName, containers: [container], ...more };
     await k.apply({ apiVersion: 'v1', kind: 'Pod', metadata, spec });
     const ports = { selector: metadata.labels, ports: PORTS };
     await k.apply({ apiVersion: 'v1', kind: 'Service', metadata, spec: ports });
@@ -153,7 +153,7 @@ async function startModel() {
     const service = await k.get<Service>({ resource: 'services', namespace, name });
     serviceIps.set(key, service.spec.clusterIP!);
   };
-  await Promise.all(PODS.map(add));
+  await Promise.all(PODS.map((key) => add(key)));
   const policiesIn = (name: string) =>
     `/apis/networking.k8s.io/v1/namespaces/${name}/networkpolicies`;
   /** An advance waits for the controllers, and so for the rules. */
@@ -189,14 +189,14 @@ async function startModel() {
     });
     return (await Promise.all(rows)).flat().map(({ pair }) => pair);
   };
-  return { k, podIps, serviceIps, setPolicies, attempt, mismatches };
+  return { k, add, podIps, serviceIps, setPolicies, attempt, mismatches };
 }
 
 const { missing } = new Programs(describeCaller({}));
 
 testAt(t, 'isolated', 'NetworkPolicies', async (t) => {
   if (missing.length > 0) return void t.pass('', { skip: `needs ${missing.join(' and ')}` });
-  const { k, podIps, serviceIps, setPolicies, attempt, mismatches } = await startModel();
+  const { k, add, podIps, serviceIps, setPolicies, attempt, mismatches } = await startModel();
   for (const [name, policies, denied] of casesOf((pod) => podIps.get(pod)!)) {
     await setPolicies(policies);
     for (const [way, pairs] of Object.entries(denied))
@@ -257,6 +257,19 @@ testAt(t, 'isolated', 'NetworkPolicies', async (t) => {
     t.equal(ended.status.phase, 'Succeeded');
   });
 
+  await t.test('a Pod needs an egress rule for its own Node, which needs none', async (t) => {
+    await add('x/node', { hostNetwork: true });
+    const reaches = async (from: string, to: string, isExpected: boolean) => {
+      const target = { host: podIps.get(to)!, port: 80, protocol: 'TCP', isExpected };
+      t.same(await attempt(from, [target]), [isExpected], `${from}>${to}`);
+    };
+    await setPolicies([ingress(), egress()]);
+    await reaches('x/node', 'x/a', true);
+    await reaches('x/a', 'x/node', false);
+    await setPolicies([egress({ ports: [{ port: 80 }] })]);
+    await reaches('x/a', 'x/node', true);
+  });
+
   await t.test('DNS and the API server need egress rules', async (t) => {
     const api = await k.get<Service>({ resource: 'services', name: 'kubernetes' });
     const reaches = async (from: string, rules: object[], ...expected: boolean[]) => {
@@ -270,7 +283,13 @@ testAt(t, 'isolated', 'NetworkPolicies', async (t) => {
     };
     const dns = { ...space('kube-system'), podSelector: labelled('k8s-app', 'kube-dns') };
     await reaches('x/a', [], false, false, true);
-    await reaches('x/c', [], false, true, true);
+    const only = (ip: string) => [{ to: [{ ipBlock: { cidr: `${ip}/32` } }] }];
+    // Only c is on the control-plane Node.
+    for (const from of ['x/a', 'x/c']) {
+      await reaches(from, [{ ports: [{ port: 443 }] }], false, false, true);
+      await reaches(from, only(api.spec.clusterIP!), false, false, true);
+      await reaches(from, only('198.19.0.1'), false, true, true);
+    }
     await reaches(
       'x/a',
       [{ to: [dns], ports: [{ port: 53, protocol: 'UDP' }] }],

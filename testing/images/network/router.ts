@@ -9,7 +9,14 @@
  * which needs root to load.
  */
 import { isIPv4, type Socket } from 'node:net';
-import { GATEWAY_IP, type ClusterView, type PodNetworking, type Route } from '../../../workloads';
+import {
+  API_NODE_PORT,
+  GATEWAY_IP,
+  NODE_DNS_IP,
+  type ClusterView,
+  type PodNetworking,
+  type Route,
+} from '../../../workloads';
 import { serveTcp, serveUdp } from './dns';
 import { Host } from './host';
 import type { PodLink } from './pod-link';
@@ -26,6 +33,7 @@ interface Member {
 }
 
 const API_PORT = 443;
+const API = { ip: GATEWAY_IP, port: API_PORT };
 const DNS_PORT = 53;
 
 const SETUP = [
@@ -38,6 +46,7 @@ const SETUP = [
 const LINKS = `link add ${DEAD_END} up type veth peer name unused
 link set unused up
 address add ${GATEWAY_IP} dev ${DEAD_END}
+address add ${NODE_DNS_IP} dev ${DEAD_END}
 route add default dev ${DEAD_END}
 `;
 
@@ -81,6 +90,9 @@ export class Router {
     await maker.listen(GATEWAY_IP, API_PORT, (each) => connections.relay(each, apiAddress()));
     await maker.listen(GATEWAY_IP, DNS_PORT, (each) => serveTcp(connections.add(each), lookup));
     serveUdp(await maker.bind(GATEWAY_IP, DNS_PORT), lookup);
+    serveUdp(await maker.bind(NODE_DNS_IP, DNS_PORT), (name) =>
+      /\.(local|arpa)$/.test(name) ? undefined : lookup(name),
+    );
   }
 
   /** Resolves once the current routes are in effect. */
@@ -156,11 +168,13 @@ export class Router {
   }
 
   #routes(): readonly Route[] {
-    const targets = [{ ip: GATEWAY_IP, port: API_PORT }];
     return [
+      ...this.#view()
+        .apiNodeIps()
+        .map((ip) => apiRoute(ip, API_NODE_PORT)),
       ...this.#pods().flatMap((pod) => hostPortsAt(pod.nodeIp, pod)),
       ...this.#serviceRoutes(),
-      { ip: this.#apiIp(), protocol: 'TCP', port: API_PORT, targets },
+      apiRoute(this.#apiIp(), API_PORT),
     ];
   }
 
@@ -169,6 +183,7 @@ export class Router {
     const nodePorts = this.#serviceRoutes().filter(({ ip }) => ip === undefined);
     const pods = this.#pods().filter((pod) => pod.nodeIp === nodeIp);
     return [nodeIp, '127.0.0.1'].flatMap((ip) => [
+      ...(this.#view().apiNodeIps().includes(nodeIp) ? [apiRoute(ip, API_NODE_PORT)] : []),
       ...pods.flatMap((pod) => hostPortsAt(ip, pod)),
       ...nodePorts.map(({ protocol, port }) => ({
         ip,
@@ -181,17 +196,26 @@ export class Router {
 
   /** The routes of Services, without the targets that are simulated Pods and so cannot answer. */
   #serviceRoutes(): readonly Route[] {
+    const apiIps = this.#view().apiNodeIps();
     return this.#view()
       .routes()
       .map((route) => ({
         ...route,
-        targets: route.targets.filter(({ ip }) => this.#members.has(ip) || ip === GATEWAY_IP),
+        targets: route.targets
+          .map((to) =>
+            to.port === API_NODE_PORT && apiIps.includes(to.ip) ? { ...to, ...API } : to,
+          )
+          .filter(({ ip }) => this.#members.has(ip) || ip === GATEWAY_IP),
       }));
   }
 
   #pods(): readonly PodNetworking[] {
     return [...this.#members.values()].flatMap(({ pods }) => [...pods]);
   }
+}
+
+function apiRoute(ip: string, port: number): Route {
+  return { ip, protocol: 'TCP', port, targets: [API] };
 }
 
 function hostPortsAt(ip: string, { hostPorts }: PodNetworking): readonly Route[] {

@@ -20,6 +20,7 @@ export class ServerNetwork implements ClusterNetwork {
   readonly #apiAddress: () => string;
   #view: ClusterView = {
     apiIp: () => undefined,
+    apiNodeIps: () => [],
     nodeIps: () => [],
     routes: () => [],
     isolations: () => [],

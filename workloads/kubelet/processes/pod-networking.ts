@@ -1,11 +1,15 @@
 /** The host ports and the resolver configuration of a Pod. Pure. */
 import type { Pod } from '../../../apiserver/controllers';
-import { CLUSTER_DOMAIN, GATEWAY_IP, type PodNetworking, type Route } from '../../cluster-network';
+import {
+  CLUSTER_DOMAIN,
+  GATEWAY_IP,
+  NODE_DNS_IP,
+  type PodNetworking,
+  type Route,
+} from '../../cluster-network';
 
 type DnsConfig = NonNullable<Pod['spec']['dnsConfig']>;
 
-/** A Node's name server knows only outside names. This one refuses every query. */
-const NODE_DNS_IP = '198.19.128.2';
 const NAMESERVERS_MAX = 3;
 const SEARCHES_MAX = 32;
 
