@@ -11,8 +11,8 @@
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
-import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shares';
-import { delay, type Clock } from '../../base/ports/clock';
+import { descriptorShares } from '../../base/descriptor-shares';
+import type { Clock } from '../../base/ports/clock';
 import { ChangeBatch, type Changes } from './change-batch';
 import type {
   EngineBatch,
@@ -32,6 +32,7 @@ import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
 import { LevelGuard } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
+import { pollLogs } from './level-logs';
 import { LevelManifest } from './level-manifest';
 import { prepareLevelFiles, type PrepareOptions } from './level-prepare';
 import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
@@ -48,6 +49,8 @@ type Database = Level<Uint8Array, Uint8Array> & {
   getProperty(name: string): string;
 };
 
+type Flushed = { readonly compacted: Promise<void> };
+
 /** Larger blocks save system calls. */
 const BLOCK_BYTES = 16 * 1024;
 const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
@@ -59,7 +62,6 @@ const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 /** Polls for LevelDB's new log that run without a pause (0.1 s or more), since writes wait. */
 const QUICK_POLLS = 1_000;
-const POLL_INTERVAL_MS = 25;
 /** The most compactions at once. Each holds a libuv thread, of which there may be only four. */
 const COMPACTIONS_MAX = 3;
 
@@ -303,15 +305,12 @@ class LevelEngine implements OpenedLevel {
   }
 
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
-  async #flush(
-    { start, end = END_KEY }: EngineRange,
-    onRoom?: () => void,
-  ): Promise<{ readonly compacted: Promise<void> }> {
+  async #flush(range: EngineRange, onRoom?: () => void): Promise<Flushed> {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(!this.#isFlushing, 'one flush at a time');
     await this.flushBlocker;
     await this.#snapshots.convertOutdated();
-    const { files, directory } = this.#options;
+    const { files } = this.#options;
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
     this.#coverage.update();
@@ -319,6 +318,17 @@ class LevelEngine implements OpenedLevel {
     this.loggedSequence = 0;
     // Listed only now: if the buffer was full, that write has started a log of its own.
     const before = (await files?.logs()) ?? [];
+    const replace = (): Promise<Flushed> => this.#replaceLogs(before, range, onRoom);
+    return files?.keepOpen(before, replace) ?? replace();
+  }
+
+  /** Makes LevelDB start a new log, and move the logs `before` into a table. */
+  async #replaceLogs(
+    before: readonly string[],
+    { start, end = END_KEY }: EngineRange,
+    onRoom?: () => void,
+  ): Promise<Flushed> {
+    const { files, directory } = this.#options;
     const compacted = this.#database
       .compactRange(start, end)
       .finally(() => void this.#compactions.delete(compacted));
@@ -327,7 +337,7 @@ class LevelEngine implements OpenedLevel {
       this.flushBlocker = Promise.race(this.#compactions).then(unblock, unblock);
     }
     const isOld = (name: string): boolean => before.includes(name);
-    await this.#pollLogs(compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
+    await pollLogs(this.#options, compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
     // `compactRange` hides errors. The next write reports a failed table, but not a failed log.
     const hasEnded = !this.#compactions.has(compacted);
     if (hasEnded && (await files?.logs())?.every(isOld) === true) throw noNewLog(directory);
@@ -338,35 +348,10 @@ class LevelEngine implements OpenedLevel {
     this.#hasNewLog = true;
     onRoom?.();
     // LevelDB deletes a log when all of it is in synced tables, also in the middle of a merge.
-    await (onRoom ? this.#pollLogs(compacted, (logs) => !logs.some(isOld)) : compacted);
+    await (onRoom ? pollLogs(this.#options, compacted, (logs) => !logs.some(isOld)) : compacted);
     this.#isFlushing = false;
     this.#flushingBytes = 0;
     return { compacted };
-  }
-
-  /** Resolves once LevelDB's logs meet a condition, and at the latest with `compacted`. */
-  async #pollLogs(
-    compacted: Promise<void>,
-    isMet: (logs: readonly string[]) => boolean,
-    quickPolls = 0,
-  ): Promise<void> {
-    const { files, clock } = this.#options;
-    const stop = new AbortController();
-    const poll = async (): Promise<void> => {
-      for (let polls = 0; files !== undefined; polls++) {
-        if (polls >= quickPolls) {
-          if (clock === undefined) break;
-          await delay(clock, POLL_INTERVAL_MS, stop.signal);
-        }
-        try {
-          if (stop.signal.aborted || isMet(await files.logs())) return;
-        } catch (error) {
-          if (!isOutOfDescriptors(error)) throw error;
-        }
-      }
-      await compacted;
-    };
-    await Promise.race([compacted, poll()]).finally(() => stop.abort());
   }
 
   async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {

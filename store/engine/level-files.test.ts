@@ -2,7 +2,7 @@
  * Checks files that LevelDB wrote: any flipped bit in a table is detected, and intact files are
  * never reported as corrupt.
  */
-import { mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -312,6 +312,23 @@ t.test('open tables are released when descriptors run out, and at close', async 
   await again.checkFiles(noPause, 'used');
   t.equal(openFiles, 3, 'a quarter of a known limit');
   await again.close();
+});
+
+t.test('a flush closes the old log only after LevelDB has deleted it', async (t) => {
+  const watched = new RealDisk(root);
+  const files = filesIn('held', watched);
+  const engine = await openLevelEngine({ directory: join(root, 'held'), files });
+  const [log] = await files.logs();
+  const closed: unknown[] = [];
+  watched.open = async (path, options) => {
+    const file = await disk.open(path, options);
+    const close = file.close.bind(file);
+    const record = () => closed.push({ path, exists: existsSync(join(root, path)) });
+    return Object.assign(file, { close: () => close().finally(record) });
+  };
+  await write(engine, [['a', utf8('1')]]);
+  t.strictSame(closed, [{ path: `held/${log}`, exists: false }]);
+  await engine.close();
 });
 
 t.test('the hint of text keys changes no result, whatever the keys are', async (t) => {

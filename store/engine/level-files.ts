@@ -63,6 +63,21 @@ export class LevelFiles {
     return this.#options.disk.open(this.#path(nameOf(table)), { create: false, neverWaits: true });
   }
 
+  /**
+   * Keeps files open during `work`, as far as descriptors allow. LevelDB deletes files under the
+   * lock that reads take. The blocks of an open file are freed only when it is closed.
+   */
+  async keepOpen<T>(names: readonly string[], work: () => Promise<T>): Promise<T> {
+    const open = (name: string): Promise<DiskFile> =>
+      this.#options.disk.open(this.#path(name), { create: false, neverWaits: true });
+    const opened = await Promise.allSettled(names.map(open));
+    try {
+      return await work();
+    } finally {
+      for (const each of opened) if (each.status === 'fulfilled') await each.value.close();
+    }
+  }
+
   /** Checks one table. Resolves with the checksum of its file, or undefined if that is gone. */
   async checkTable(
     table: LevelTable,
