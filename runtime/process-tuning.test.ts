@@ -3,6 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { replicaFlags } from './process-tuning';
 import { bufferSizes } from './replica/buffer-sizes';
 
 const MIB = 1024 * 1024;
@@ -131,5 +132,14 @@ t.test('a replica restarts with the settings of malloc, unless that loses someth
   if (process.platform === 'linux') {
     t.equal(run({ LIMIT: String(256 * MIB), MALLOC_ARENA_MAX: '4' }), 'a b,4,32768');
   }
+  t.end();
+});
+
+t.test("V8's background threads leave a core to the replica, unless the user sets them", (t) => {
+  t.strictSame(
+    [1, 2, 4, 5].map((cores) => replicaFlags(cores, '')),
+    [['--v8-pool-size=1'], ['--v8-pool-size=1'], ['--v8-pool-size=3'], []],
+  );
+  t.strictSame(replicaFlags(2, '--v8-pool-size=8'), []);
   t.end();
 });

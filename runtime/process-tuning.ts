@@ -12,6 +12,7 @@ import type { ResourceLimits } from 'node:worker_threads';
 import { isMemoryScarce } from '../base/node/memory-limit';
 
 const MIB = 1024 * 1024;
+const IS_NODE = !('Bun' in globalThis || 'Deno' in globalThis);
 const IS_V8_13 = process.versions.v8.startsWith('13.');
 /** See {@link collectBuffersYoung}. */
 const EARLY_SCAVENGES = '--scavenger-max-new-space-capacity-mb=4';
@@ -42,9 +43,18 @@ const THREAD_LIMITS = { maxYoungGenerationSizeMb: 48, maxOldGenerationSizeMb: 2_
  * dropped, so only versions known to have this one get it.
  */
 export const API_SERVER_FLAGS: readonly string[] =
-  Number.parseInt(process.versions.node) <= 24 && !('Bun' in globalThis || 'Deno' in globalThis)
+  Number.parseInt(process.versions.node) <= 24 && IS_NODE
     ? ['--no-allocation-site-pretenuring']
     : [];
+
+/**
+ * The flags of a supervised replica. V8 has four background threads on any machine. On few cores,
+ * the garbage collections of several replicas keep the leader's main thread from its heartbeats.
+ */
+export function replicaFlags(cores: number, given = givenFlags()): readonly string[] {
+  if (!IS_NODE || cores > 4 || /v8[-_]pool[-_]size/.test(given)) return [];
+  return [`--v8-pool-size=${Math.max(1, cores - 1)}`];
+}
 
 /**
  * The limits of a replica's thread. They replace those of Node.js, so there are none if the program

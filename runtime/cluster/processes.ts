@@ -1,11 +1,12 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
+import { availableParallelism } from 'node:os';
 import { extname, join } from 'node:path';
 import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import { LOG_SETTINGS } from '../cluster-settings';
 import type { DataPaths } from '../data-dir/data-directory';
 import { API_SERVER_MALLOC_ENV, REPLICA_MALLOC_ENV } from '../malloc-tuning';
-import { API_SERVER_FLAGS } from '../process-tuning';
+import { API_SERVER_FLAGS, replicaFlags } from '../process-tuning';
 import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
 import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, SLOW_SETTINGS } from '../store-settings';
 import type { ChildSpec } from './supervisor/child-process';
@@ -99,7 +100,7 @@ function processSpec(
   role: ChildSpec['role'],
   args: () => readonly string[],
 ): ChildSpec {
-  const flags = role === 'apiserver' ? API_SERVER_FLAGS : [];
+  const flags = role === 'apiserver' ? API_SERVER_FLAGS : replicaFlags(availableParallelism());
   const log = argumentsOf(LOG_SETTINGS, options);
   return {
     name,
