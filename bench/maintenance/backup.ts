@@ -11,9 +11,9 @@ import {
   startMember,
   type EtcdOptions,
 } from '../../cluster-test/launch/etcd-process';
-import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { EtcdClient } from '../clients/etcd-client';
+import { sidesOf, type Build } from '../harness/builds';
 import { printComparison, printHead, type Result, type Runtime } from '../harness/comparison';
 import { processUsage } from '../harness/process-usage';
 import { fill } from './data';
@@ -21,7 +21,11 @@ import { fill } from './data';
 const GIB = 2 ** 30;
 
 /** Prints a table, and returns the exit code. */
-export async function benchBackup(gib: number, runtimes: readonly Runtime[]): Promise<number> {
+export async function benchBackup(
+  gib: number,
+  runtimes: readonly Runtime[],
+  beside: readonly Build[],
+): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined) {
     console.error(
@@ -37,12 +41,17 @@ export async function benchBackup(gib: number, runtimes: readonly Runtime[]): Pr
     const restore = ['snapshot', 'restore', pathOf('etcd.db'), '--name=default', '--data-dir'];
     const backups = [await backUp({ command: 'etcd' }, gib, pathOf('etcd.db'))];
     const restores = [await timed(restorer, [...restore, pathOf('etcd')])];
-    for (const [index, { execPath }] of runtimes.entries()) {
-      const launch = { command: execPath, leadingArgs: [KEELSON, 'etcd'] };
+    const sides = sidesOf(beside, runtimes);
+    for (const [index, { execPath, command }] of sides.entries()) {
+      const launch = { command: execPath, leadingArgs: [command, 'etcd'] };
       backups.push(await backUp(launch, gib, pathOf(`${index}.db`)));
-      restores.push(await timed(execPath, [KEELSON, ...restore, pathOf(String(index))]));
+      restores.push(await timed(execPath, [command, ...restore, pathOf(String(index))]));
     }
-    printHead(`etcd ${version}`, runtimes);
+    printHead(
+      `etcd ${version}`,
+      runtimes,
+      sides.map(({ name }) => name),
+    );
     const rows = {
       backup: backups,
       "backup: the member's CPU": backups.map(({ cpu = 0 }) => ({ value: cpu })),

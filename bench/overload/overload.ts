@@ -4,6 +4,7 @@
  * each. Every load gets a new cluster, since it writes up to a gigabyte.
  */
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
+import { sidesOf, type ClusterRun } from '../harness/builds';
 import { printMachine, type Runtime } from '../harness/comparison';
 import { startEtcd } from '../harness/etcd-cluster';
 import type { EtcdPeer } from '../harness/etcd-peer';
@@ -40,7 +41,7 @@ interface Side {
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchOverload(
   parts: readonly (keyof typeof OVERLOAD_PARTS)[],
-  { seconds, members }: { readonly seconds: number; readonly members: number },
+  { seconds, members, beside }: ClusterRun,
   runtimes: readonly Runtime[],
 ): Promise<number> {
   const version = etcdVersion('etcd');
@@ -50,9 +51,9 @@ export async function benchOverload(
   }
   const sides: readonly Side[] = [
     { name: `etcd ${version}`, start: () => startEtcd(version, members) },
-    ...runtimes.map((runtime) => ({
-      name: `keelson, Node.js ${runtime.version}`,
-      start: () => startKeelsonAsEtcd(runtime.execPath, members),
+    ...sidesOf(beside, runtimes).map(({ name, execPath, command }) => ({
+      name,
+      start: () => startKeelsonAsEtcd(execPath, members, command),
     })),
   ];
   printMachine(runtimes);
