@@ -41,3 +41,12 @@ export const HIGHEST_LIMITS: RequestLimits = {
   requestBytesMax: 10 * 1024 * 1024,
   operationsPerTxnMax: 10_000,
 };
+
+/** A lock's default TTL. A renewal after a third leaves time for a failover in any profile. */
+export const LOCK_TTL_SECONDS = 15;
+
+/**
+ * The TTL of a lock that lasts while its process lives: 31 years. It also marks such a lease in the
+ * store, so it must never change.
+ */
+export const LIFELONG_TTL_SECONDS = 999_999_937;

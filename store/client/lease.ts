@@ -14,6 +14,7 @@ import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import { isStoreError, storeError, type StoreError } from '../errors';
 import type { LeaseGrant, TxnKv } from '../kv';
+import { LIFELONG_TTL_SECONDS } from '../limits';
 import { retryUnknown, retryUntilAborted } from './retry';
 
 /** Renewing after a third of the TTL leaves time for a failover. */
@@ -36,12 +37,6 @@ export interface Lease {
   /** Like `revoke`, but does not reject if the store is unavailable. */
   [Symbol.asyncDispose](): Promise<void>;
 }
-
-/**
- * The TTL of a lock that lasts while its process lives: 31 years. It also marks such a lease in the
- * store, so it must never change.
- */
-export const LIFELONG_TTL_SECONDS = 999_999_937;
 
 /** Has a store revoke the leases of this process's locks when the process dies. */
 export interface LockTracker {

@@ -19,17 +19,14 @@ import {
   type QueueEntry,
   type Waiters,
 } from '../lock';
+import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../limits';
 import type { AbortableKvClient } from '../wire';
 import { asBuffer } from './buffers';
 import { toBytes } from './keys';
-import { LIFELONG_TTL_SECONDS, type Leases, type LockTracker, type RenewedLease } from './lease';
+import type { Leases, LockTracker, RenewedLease } from './lease';
 import { INTEGER } from './options';
 import { retryUntilAborted } from './retry';
 
-/**
- * The default TTL. It is renewed after a third, which leaves time for a failover in any profile.
- */
-const TTL_SECONDS = 15;
 /** How long a failed acquisition waits for the removal of its entry before it rejects. */
 const CLEANUP_MS = 1_000;
 
@@ -215,7 +212,7 @@ async function grantFor(
     if (lease.isTracked) return lease;
     await lease[Symbol.asyncDispose]();
   }
-  return leases.grant(ttlSeconds ?? TTL_SECONDS, signal, lockTracker);
+  return leases.grant(ttlSeconds ?? LOCK_TTL_SECONDS, signal, lockTracker);
 }
 
 /** Joins the queue and runs `decide`, through failovers. On a failure it leaves the queue. */

@@ -3,6 +3,7 @@ import t from 'tap';
 import { hasCode } from '../../../base/error';
 import type { AuthChange } from '../../auth';
 import { MemoryEngine } from '../../engine';
+import { LIFELONG_TTL_SECONDS } from '../../limits';
 import { StateImport } from './state-import';
 import { StateRestore } from './state-restore';
 import { StateStore } from '../state-store';
@@ -54,6 +55,17 @@ t.test('a restore keeps keys and leases, and has new members and revisions', asy
     MEMBERS.map(({ name, address }) => ({ name, address })),
   );
   await t.rejects(StateStore.open({ engine, clusterId: '00000000000000c1' }), /belongs to cluster/);
+});
+
+t.test('a lock of a shared directory gets a TTL in a cluster', async (t) => {
+  const source = await Bench.open();
+  await source.one({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: LIFELONG_TTL_SECONDS });
+  await source.apply(put('lock', '', LEASE));
+  const { bench } = await restoreOf(source, BASE, 50);
+  t.match([...bench.store.leases()], [{ leaseId: LEASE, ttlSeconds: 15, remainingSeconds: 15 }]);
+  t.equal(bench.store.stateHash(), source.store.stateHash());
+  await bench.one({ kind: 'leaseRevoke', leaseId: LEASE });
+  t.equal((await bench.store.ranges.list(ALL, {})).keyValues.length, 0);
 });
 
 t.test('old revisions are compacted, so that a stale cache cannot resume', async (t) => {

@@ -10,8 +10,10 @@ import { equalBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
+import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../../limits';
 import {
   beginJournal,
+  decodeLease,
   initialConfiguration,
   initialMemberTable,
   isRestored,
@@ -21,6 +23,7 @@ import {
   putApplied,
   putClusterId,
   putFlushed,
+  putLease,
   putMember,
   putMetaCounter,
   RecordWriter,
@@ -79,7 +82,23 @@ export class StateRestore {
       if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
       // An older member could neither receive nor back up this state.
       if (exceedsOldLimits({ key, value })) this.#schema = LATEST_SCHEMA_VERSION;
-      if (this.#writer.put(key, value)) await this.#writer.write();
+      if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
+      else this.#writer.put(key, value);
+      if (this.#writer.isDue) await this.#writer.write();
+    }
+  }
+
+  /** Only a sole member frees the locks of dead processes, so in a cluster they get a TTL. */
+  #putLease(key: Uint8Array, value: Uint8Array): void {
+    const lease = decodeLease('the snapshot', key, value);
+    if (lease.ttlSeconds === LIFELONG_TTL_SECONDS && this.#options.members.length > 1) {
+      putLease(new RecordWriter(), this.#writer, {
+        ...lease,
+        ttlSeconds: LOCK_TTL_SECONDS,
+        remainingSeconds: LOCK_TTL_SECONDS,
+      });
+    } else {
+      this.#writer.put(key, value);
     }
   }
 
