@@ -25,6 +25,19 @@ export function checkResourceName(field: ConfigField, earlier: readonly string[]
   if (problem !== undefined) field.refuse(invalidField(field.path, name, problem));
 }
 
+/** Whether a name matches no built-in resource, and no CRD can have it, whose group has a dot. */
+export function isUnknownResource(
+  name: string,
+  builtins: readonly { readonly group: string; readonly resource: string }[],
+): boolean {
+  const group = groupOf(name);
+  if (group === '*' || group.includes('.')) return false;
+  const [resource] = name.split('.');
+  return !builtins.some(
+    (each) => each.group === group && (resource === '*' || resource === each.resource),
+  );
+}
+
 function nameProblem(name: string): string | undefined {
   if (name === '*.*') return undefined;
   if (name === '*') return "use '*.' for the core API group, or '*.*' for all resources";

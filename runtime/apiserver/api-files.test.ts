@@ -106,6 +106,27 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
   t.end();
 });
 
+t.test('a resource to encrypt that cannot exist gets a warning, also at a reload', (t) => {
+  const file = join(temporaryDirectory(t), 'keys.yaml');
+  const write = (names: string): void =>
+    writeFileSync(
+      file,
+      'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n' +
+        `resources: [{resources: [${names}], providers: [{identity: {}}]}]`,
+    );
+  const clock = new ManualClock();
+  const warned: unknown[] = [];
+  const logger: Logger = { ...nullLogger, warn: (_, fields) => warned.push(fields?.['resources']) };
+  write("secret, secrets., deployments, jobs.batch, sites.example.com, '*.', '*.apps', '*.*'");
+  openEncryption(file, { clock, logger });
+  for (const names of ['secrets', "job.batch, '*.app'"]) {
+    write(names);
+    clock.advance(5_000);
+  }
+  t.same(warned, ['secret,deployments', 'job.batch,*.app']);
+  t.end();
+});
+
 t.test('keelson up gives each of several API servers an audit log of its own', (t) => {
   const flags = { auditLogPath: '/x/audit.log', auditLogMaxsize: 1, auditLogMaxbackup: 0 };
   t.equal(apiArguments(flags, 'apiserver-1', true)[0], '--audit-log-path=/x/audit.log');
