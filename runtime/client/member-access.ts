@@ -30,15 +30,19 @@ export async function openMemberAccess(
   };
   const { clusterId } = requireMemberFile(directory);
   const problems: string[] = [];
-  // An advertised URL comes last, since it may lead to another cluster, which would get the login.
+  // An advertised URL comes last, since it may lead to another cluster.
   for (const url of new Set([...local, ...advertiseUrls].filter((it) => it.startsWith('http')))) {
     try {
       const access = openStoreAccess({ ...options, ...files, endpoints: [url] });
-      const edges = { network: access.network, clock: new RealClock() };
+      const edges = {
+        network: access.network,
+        clock: new RealClock(),
+        expectedClusterId: clusterId,
+      };
       const found = await askEndpoint(edges, access.endpoints[0] ?? '', TIMEOUT_MS);
       // The command itself reports a rejected login.
-      if (found.reachable ? found.status.clusterId === clusterId : found.isDenied) return access;
-      problems.push(`${url}: ${found.reachable ? 'another cluster' : found.reason}`);
+      if (found.reachable || found.isDenied) return access;
+      problems.push(`${url}: ${found.reason}`);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       problems.push(error.message);

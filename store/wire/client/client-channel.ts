@@ -30,6 +30,8 @@ export interface ChannelOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
+  /** @internal The only cluster to use. Default: that of the first replica that responds. */
+  readonly expectedClusterId?: string;
   /** Interchangeable replica addresses, as `host:port`. */
   readonly endpoints: readonly string[];
   readonly logger?: Logger;
@@ -119,9 +121,9 @@ export class ClientChannel {
   }
 
   #createSelector(options: ChannelOptions): ReplicaSelector {
-    const { network, clock, random, endpoints, logger = nullLogger, waitsForInput } = options;
+    const { random, logger = nullLogger } = options;
     return new ReplicaSelector(
-      { network, clock, random: random.fork('session'), endpoints, logger, waitsForInput },
+      { ...options, random: random.fork('session'), logger },
       {
         onCurrent: (connection) => this.#onCurrent(connection),
         onMessage: (connection, message) => this.#onMessage(connection, message),

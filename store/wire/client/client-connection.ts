@@ -23,6 +23,8 @@ import { ListParts } from './list-parts';
 
 /** The owner's callbacks. None is called after `onGone`. */
 export interface ClientConnectionOwner {
+  /** If set, `withLogin` sends no password to a replica of another cluster. */
+  readonly expectedClusterId?: string | undefined;
   /** The replica introduced itself: requests may be sent. */
   onReady(connection: ClientConnection): void;
   onMessage(connection: ClientConnection, message: ServerMessage): void;
@@ -90,6 +92,10 @@ export class ClientConnection implements LinkHandler {
   /** The replica's cluster; known once ready. */
   get clusterId(): string {
     return this.#hello?.clusterId ?? '';
+  }
+
+  get expectedClusterId(): string | undefined {
+    return this.#owner.expectedClusterId;
   }
 
   get memberId(): string {

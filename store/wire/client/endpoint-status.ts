@@ -25,6 +25,10 @@ export async function askEndpoint(
   timeoutMs: number,
 ): Promise<EndpointStatus> {
   const answer = await ask(edges, address, { kind: 'status' }, timeoutMs);
+  const { expectedClusterId = answer.clusterId } = edges;
+  if (answer.body !== undefined && answer.clusterId !== expectedClusterId) {
+    return { address, reachable: false, reason: 'another cluster' };
+  }
   if (answer.body?.kind === 'status') {
     return { address, reachable: true, status: answer.body.status };
   }
@@ -65,17 +69,20 @@ export async function askTicket(
 interface AskEdges {
   readonly network: Network;
   readonly clock: Clock;
+  /** For an advertised address, which may lead elsewhere: only this cluster gets a password. */
+  readonly expectedClusterId?: string | undefined;
 }
 
 function ask(
-  { network, clock }: AskEdges,
+  { network, clock, expectedClusterId }: AskEdges,
   address: string,
   question: ClientBody,
   timeoutMs: number,
-): Promise<{ readonly body: ServerBody | undefined; readonly reason: string }> {
+): Promise<Readonly<{ body: ServerBody | undefined; reason: string; clusterId: string }>> {
   return new Promise((resolve) => {
     let answer: ServerBody | undefined;
     const connection = new ClientConnection(network, address, {
+      expectedClusterId,
       onReady: (ready) => void ready.write(1, question),
       onMessage: (from, { id, body }) => {
         if (id !== 1) return;
@@ -85,9 +92,9 @@ function ask(
       onHealth: () => undefined,
       onGoodbye: () => undefined,
       beforeFlush: () => undefined,
-      onGone: (_gone, reason) => {
+      onGone: ({ clusterId }, reason) => {
         cancel();
-        resolve({ body: answer, reason });
+        resolve({ body: answer, reason, clusterId });
       },
     });
     const cancel = timeOut(clock, timeoutMs, () =>

@@ -237,7 +237,8 @@ class WireClient implements AbortableKvClient {
   }
 
   memberListAt(address: string, timeoutMs = STATUS_TIMEOUT_MS): Promise<MemberList | undefined> {
-    return askMembers(this.#options, address, timeoutMs);
+    const { expectedClusterId } = this.#channel.selector;
+    return askMembers({ ...this.#options, expectedClusterId }, address, timeoutMs);
   }
 
   memberAdd({ memberId, name, address }: MemberAddress): Promise<MemberList> {

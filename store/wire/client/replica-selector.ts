@@ -43,6 +43,7 @@ export interface SelectorOptions {
   readonly random: Random;
   readonly endpoints: readonly string[];
   readonly logger: Logger;
+  readonly expectedClusterId?: string | undefined;
   readonly waitsForInput?: boolean | undefined;
 }
 
@@ -87,6 +88,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     this.#options = options;
     this.#owner = owner;
     this.#endpoints = options.endpoints;
+    this.#clusterId = options.expectedClusterId;
     // A random first endpoint spreads clients over the replicas.
     this.#next = options.random.below(Math.max(1, options.endpoints.length));
     this.#search = new FailoverSearch({
@@ -102,6 +104,10 @@ export class ReplicaSelector implements ClientConnectionOwner {
   /** The connection to use, if there is one. */
   get current(): ClientConnection | undefined {
     return this.#current;
+  }
+
+  get expectedClusterId(): string | undefined {
+    return this.#clusterId;
   }
 
   /** Why there is no connection, endpoint by endpoint, for messages. */

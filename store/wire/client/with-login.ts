@@ -1,13 +1,15 @@
 /** Makes every native connection of a network say who it is, before its first request. */
-import type { Network } from '../../../base/ports/network';
+import type { LinkHandler, Network } from '../../../base/ports/network';
 import { readServerFrame } from '../codec/server-codec';
 import { writeClientMessage } from '../codec/client-codec';
 import { MessageBuffer } from '../../../base/protobuf';
 import type { Login } from '../messages';
+import { ClientConnection } from './client-connection';
 
 /**
  * Logs in on each dialled link, or with `memberId` only on those that lead to that member. An older
- * replica gets no login: it would close the connection.
+ * replica gets no login: it would close the connection. Nor does another cluster than the one that
+ * the connection expects, so this must be the outermost wrapper of a handler.
  */
 export function withLogin(network: Network, login: Partial<Login>, memberId?: string): Network {
   const body = { kind: 'logIn', user: '', password: '', isMember: false, ...login } as const;
@@ -19,7 +21,7 @@ export function withLogin(network: Network, login: Partial<Login>, memberId?: st
       const link = network.dial(address, protocol, {
         onOpen: () => handler.onOpen?.(),
         onFrame: (frame) => {
-          if (isFirst && takesLogin(frame, memberId)) {
+          if (isFirst && takesLogin(frame, handler, memberId)) {
             const buffer = new MessageBuffer();
             writeClientMessage(buffer, 0, body);
             link.send(buffer.take());
@@ -36,10 +38,12 @@ export function withLogin(network: Network, login: Partial<Login>, memberId?: st
   };
 }
 
-function takesLogin(frame: Uint8Array, memberId: string | undefined): boolean {
+function takesLogin(frame: Uint8Array, handler: LinkHandler, memberId?: string): boolean {
   try {
     const body = readServerFrame(frame)[0]?.body;
     if (body?.kind !== 'hello' || body.takesLogin !== true) return false;
+    const clusterId = handler instanceof ClientConnection ? handler.expectedClusterId : undefined;
+    if (clusterId !== undefined && clusterId !== body.clusterId) return false;
     return memberId === undefined || memberId === body.memberId;
   } catch (error) {
     // The connection reads the frame too, and reports it.
