@@ -211,3 +211,23 @@ t.test('a restored dependent stays although it is seen before its restored owner
     t.same([find.calls.length, send.calls.length], [1, 1], 'an earlier dependent needs no read');
   }
 });
+
+t.test("a restored dependent stays while its owner's kind is not served", async (t) => {
+  const resource = { group: '', version: 'v1', isNamespaced: true } as ResourceDefinition;
+  const send = t.captureFn(() => undefined);
+  const queue = { add: () => undefined, moveToLane: () => undefined };
+  const context = { queue, client: { send }, resources: { ofKind: () => undefined } };
+  const collector = new GarbageCollector(context as never);
+  const see = (uid: string, resourceVersion: string): void =>
+    collector.changed(resource, {
+      metadata: { ...ownedByAbsent(uid).metadata, namespace: 'shop', uid, resourceVersion },
+    });
+  see('updated', '4');
+  collector.deleted(resource, { metadata: { uid: 'gone', resourceVersion: '5' } });
+  see('updated', '6');
+  see('restored', '10');
+  await collector.reconcile('restored');
+  t.equal(send.calls.length, 0);
+  await collector.reconcile('updated');
+  t.equal(send.calls.length, 1, 'one that was only updated since is deleted');
+});

@@ -64,7 +64,9 @@ export class GarbageCollector implements Controller, Observer {
   }
 
   changed(resource: ResourceDefinition, { metadata }: KubernetesObject): void {
-    const node = nodeOf(resource, metadata);
+    const { firstRevision = Number(metadata.resourceVersion) } =
+      this.#graph.node(metadata.uid ?? '') ?? {};
+    const node = { ...nodeOf(resource, metadata), firstRevision };
     const previous = this.#graph.update(node);
     if (this.#graph.node(node.uid) === undefined && previous === undefined) return;
     this.#wakeOwners(previous);
@@ -235,7 +237,9 @@ export class GarbageCollector implements Controller, Observer {
     const goneAt = this.#graph.goneAt(owner.uid, namespace);
     const resource = this.#context.resources.ofKind(owner.apiVersion, owner.kind);
     // A later dependent may be restored by `keelson undelete`, with an owner that is not yet seen.
-    if (goneAt !== undefined && (!resource || Number(resourceVersion) <= goneAt)) return 'absent';
+    // Without its kind the owner cannot be read, and a mere update must not save the dependent.
+    const revision = resource ? resourceVersion : dependent.firstRevision;
+    if (goneAt !== undefined && Number(revision) <= goneAt) return 'absent';
     // An owner of a kind that is not served cannot be shown to be absent.
     if (resource === undefined) {
       this.#unserved.add(kindKey(groupOf(owner.apiVersion), owner.kind));
