@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
+import { clientAddressOf } from '../../store/membership';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import { fetchBackupStatus } from '../cluster/backups/fetch-status';
 import type { BackupStatus } from '../cluster/backups/status';
@@ -12,13 +13,14 @@ import { etcdPaths } from '../etcd/member/identity';
 import type { StoreOptions } from '../options';
 import { withStoreAccess } from '../client/command-access';
 import type { StoreAccess } from '../client/store-access';
+import { mostRecent } from './current-members';
 
 /** The status of every endpoint; an unreachable one is reported, not thrown. */
 export interface ClusterStatus {
   /** `member`: the directory is that of a `keelson etcd`. */
   readonly storage: 'keelson' | 'member' | 'etcd';
   readonly responses: readonly EndpointStatus[];
-  /** From the data directory, if one was used: names the members that are unreachable. */
+  /** From the data directory or the other members: names the members that are unreachable. */
   readonly members: readonly Pick<ClusterMember, 'name' | 'address'>[];
   /** By address, for the members whose supervisor takes scheduled backups. */
   readonly backups: ReadonlyMap<string, BackupStatus>;
@@ -50,20 +52,25 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
 
 async function replicaStatus(access: StoreAccess): Promise<ClusterStatus> {
   const [clock, { random }] = [new RealClock(), systemRandom()];
-  const { network, endpoints, members } = access;
+  const { network, endpoints } = access;
   const client = createKvClient({ network, clock, random, endpoints });
   const responses = await client.endpointStatus();
-  client.close();
-  rejectDenied(responses);
   const backups = new Map<string, BackupStatus>();
   const reachable = responses.filter((each) => each.reachable);
+  const isUnnamed = access.members.length === 0 && reachable.length < responses.length;
+  const lists = await Promise.all(
+    (isUnnamed ? reachable : []).map(({ address }) => client.memberListAt(address)),
+  );
+  client.close();
+  rejectDenied(responses);
+  const listed = mostRecent(lists)?.members.map((it) => ({ ...it, address: clientAddressOf(it) }));
   await Promise.all(
     reachable.map(async ({ address }) => {
       const status = await fetchBackupStatus(address, access, clock);
       if (status !== undefined) backups.set(address, status);
     }),
   );
-  return { storage: 'keelson', responses, members, backups };
+  return { storage: 'keelson', responses, members: listed ?? access.members, backups };
 }
 
 /** Throws if a member has rejected the login, which would otherwise look like an outage. */
