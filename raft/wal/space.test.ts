@@ -322,3 +322,23 @@ t.test('a start on a full disk copies a last batch that nearly fills the spare',
   await machine.save(reopened, [], hardState(2, 1, MEMBER));
   t.equal(reopened.log.lastIndex(), 1);
 });
+
+t.test('starts that lack space to copy a large last batch lose nothing', async (t) => {
+  for (const crashAt of ['walBeforeRename', 'walBeforeWrite', 'walAfterSync']) {
+    const machine = new Machine(crashAt, OPTIONS);
+    const wal = await machine.open();
+    await machine.simulator.runFor(100);
+    const [large, vote] = [entry(1, 1, 0.75 * SEGMENT_BYTES), hardState(1, 0, MEMBER)];
+    await machine.save(wal, [large], vote);
+    machine.disk.conditions.capacityBytes = machine.disk.usedBytes();
+    const faultPoint = (point: string): void => {
+      if (point === crashAt) throw new Error('crash');
+    };
+    await t.rejects(machine.open({ faultPoint }), /crash/);
+    machine.powerCut();
+    await machine.open().catch((error: unknown) => t.match(error, { code: 'ENOSPC' }, crashAt));
+    machine.disk.conditions.capacityBytes += SEGMENT_BYTES;
+    const { log } = await machine.open();
+    t.same([log.lastIndex(), log.initialState().hardState], [1, vote]);
+  }
+});
