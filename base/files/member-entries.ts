@@ -2,7 +2,7 @@
 
 /** macOS ignores the case. */
 const NAMES = [
-  /^(lock|state|shared|rejected|removed|never-started|wal(\.new|\.damaged-\d+)?)$/i,
+  /^(lock|state|shared|rejected|removed|never-started|healing-id|wal(\.new|\.damaged-\d+)?)$/i,
   /^(member|unproven|rebuilt|auth-seen|client-urls|peers|peer-access)\.json$/i,
 ];
 const TEMPORARY = /(\.keelson-\d+)?\.tmp$/;

@@ -1,5 +1,6 @@
 /** `--self-heal` for the replicas of `up` and `serve`, whose identities are in `cluster.json`. */
 import { CommandError } from '../../base/failure';
+import { RealDisk } from '../../base/node';
 import { selfHeal } from '../../store/replica';
 import { withMembers } from '../cluster/machines/plan';
 import { rejectCopy } from '../data-dir/copies';
@@ -29,8 +30,8 @@ export async function startHealingReplica(
   if (options.members !== undefined) {
     throw new CommandError('--self-heal cannot be combined with --members, which fixes the IDs.');
   }
-  const isNew = await replaceIfEmpty(options, context);
-  const service = await startReplica({ ...options, ...(isNew && { existing: false }) }, context);
+  await replaceIfEmpty(options, context);
+  const service = await startReplica(options, context);
   const stop = new AbortController();
   // A rejection is a bug, and ends the process.
   void enterService(service.replica, context, stop.signal);
@@ -41,19 +42,18 @@ export async function startHealingReplica(
   return { ...service, close };
 }
 
-/** Returns whether the member has a new ID. */
 async function replaceIfEmpty(
   { dataDir, name, existing, listen }: StartReplicaOptions,
   context: ServiceContext,
-): Promise<boolean> {
+): Promise<void> {
   const paths = dataPaths(dataDir);
   const cluster = requireClusterFile(paths);
   const own = cluster.members.find((each) => each.name === name);
   const directory = paths.member(name);
-  if (own === undefined || !lacksData(directory)) return false;
+  if (own === undefined || !lacksData(directory)) return;
   const hasStarted = own.hasStarted || existing === true;
   // `up` knows a first start. A bundle may be a fresh copy for a machine that has run before.
-  if (!hasStarted && cluster.bundleOf === undefined) return false;
+  if (!hasStarted && cluster.bundleOf === undefined) return;
   rejectCopy(paths, cluster);
   makePrivateDirectory(directory);
   checkMemberDirectory(directory, 'rejected');
@@ -64,8 +64,8 @@ async function replaceIfEmpty(
   const others = cluster.members.flatMap((each) => (each === own ? [] : each.address));
   const mayFound = !hasStarted && own.joins !== true;
   const empty = { ...config, address: own.address, others, mayFound, recovery: RECOVERY };
-  const outcome = await selfHeal(empty, { ...context, network });
-  if (outcome === 'founder') return false;
+  const outcome = await selfHeal(empty, { ...context, network, disk: new RealDisk(directory) });
+  if (outcome === 'founder') return;
   const { memberId } = outcome;
   const renewed = { ...own, memberId, joins: true };
   updateClusterFile(paths, (file) => {
@@ -73,5 +73,4 @@ async function replaceIfEmpty(
     return file.bundleOf === undefined ? next : withMembers(next, outcome.members);
   });
   writeMemberFile(directory, { ...config, memberId });
-  return true;
 }

@@ -29,6 +29,7 @@ import { joinParts, type Parts } from './join-parts';
 import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
+import { readHealingId, removeHealingId } from './healing/healing-id';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
 import { lastRebuiltMs } from './recovery/rebuild-note';
@@ -70,7 +71,10 @@ export class Replica {
     const { state, mayServe } = await openReplicaState(options, opened);
     let wal: Wal | undefined;
     try {
-      wal = await openLog(options, state);
+      const isHealing =
+        config.isJoining === true && (await readHealingId(options.disk)) === config.memberId;
+      wal = await openLog(options, state, isHealing);
+      if (isHealing) await removeHealingId(options.disk);
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);
       const peerIds = (): string[] =>
@@ -265,7 +269,11 @@ function warnOfFirstFormat({ config, logger }: ReplicaOptions, state: ReplicaSta
   );
 }
 
-async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wal> {
+async function openLog(
+  options: ReplicaOptions,
+  state: ReplicaState,
+  isHealing: boolean,
+): Promise<Wal> {
   const { config, clock, random, disk, logger = nullLogger, faults } = options;
   const { clusterId, memberId, walSegmentBytes, walBatchEntriesMax, isLogCreationAllowed } = config;
   const installedSnapshot = state.installedSnapshot();
@@ -290,7 +298,8 @@ async function openLog(options: ReplicaOptions, state: ReplicaState): Promise<Wa
     ...(walSegmentBytes !== undefined && { segmentBytes: walSegmentBytes }),
     ...(walBatchEntriesMax !== undefined && { batchEntriesMax: walBatchEntriesMax }),
     // A member that has applied entries had a log, and must not forget its votes (R66).
-    isCreationAllowed: (isLogCreationAllowed ?? true) && state.current.applied().index === 0,
+    isCreationAllowed:
+      (isHealing || (isLogCreationAllowed ?? true)) && state.current.applied().index === 0,
     ...(faults !== undefined && { faultPoint: faults }),
   };
   // Before its first entry, a state has only its founders.

@@ -9,6 +9,7 @@ import { nullLogger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
+import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { enterService } from '../../../runtime/etcd/member/promotion';
 import type { MemberAddress } from '../../../store/membership';
 import { selfHeal, type HealPorts, type ReplicaConfig } from '../../../store/replica';
@@ -124,7 +125,7 @@ export class DiskLosses {
     const seat = this.#seats.find(({ holder }) => holder === member);
     if (seat !== undefined && !this.#identities.has(member)) {
       const faults = (step: string): Promise<void> | void => this.#maybeCrash(member, step);
-      const outcome = await this.#heal(seat, process, { faults });
+      const outcome = await this.#heal(seat, process, { faults, disk: member.disk.of(process) });
       if (!process.isAlive) return;
       // A peer that lags can make it stop, and its supervisor then starts it again.
       if (outcome === 'stopped') {
@@ -150,7 +151,7 @@ export class DiskLosses {
   async #heal(
     { name, address }: Seat,
     process: FaultyProcess,
-    ports: Partial<HealPorts>,
+    ports: Partial<HealPorts> & Pick<HealPorts, 'disk'>,
   ): Promise<Awaited<ReturnType<typeof selfHeal>> | 'stopped'> {
     const { network, eventNumber } = this.#cluster;
     const others = this.#founders.flatMap((each) => (each.name === name ? [] : each.address));
@@ -237,7 +238,8 @@ export class DiskLosses {
     const processes = seats.map((seat) => {
       const process = new FaultyProcess(cluster.simulator, seat.holder.name);
       const network = networkOf(cluster.network.of(process));
-      void this.#heal(seat, process, { network }).then((outcome) => {
+      const disk = new SimDisk(cluster.simulator, 'impostor').of(process);
+      void this.#heal(seat, process, { network, disk }).then((outcome) => {
         if (outcome === 'stopped') return;
         const rule = 'an empty member gets no identity without its address and a quorum';
         cluster.complaints.add(rule, { name: seat.name, outcome });

@@ -1,6 +1,7 @@
 /** Decides who a member is: from its directory if that has data, else from its settings. */
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
+import { RealDisk } from '../../../base/node';
 import type { Network } from '../../../base/ports/network';
 import { hasRun, withStoppedMember } from '../../admin/offline-member';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
@@ -76,7 +77,8 @@ export async function establishIdentity(
     makePrivateDirectory(directory);
     checkMemberDirectory(directory, 'rejected');
     const options = { ...selfHeal, mayFound: !bootstrap.isExisting };
-    const healed = await healedIdentity(listed, options, { ...context, network, originOf });
+    const disk = new RealDisk(directory);
+    const healed = await healedIdentity(listed, options, { ...context, disk, network, originOf });
     writeMemberFile(directory, { ...healed, wasForced: bootstrap.isForced });
     return healed;
   }

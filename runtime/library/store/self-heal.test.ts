@@ -1,6 +1,6 @@
 /** The option `selfHeal`. */
 import dns from 'node:dns';
-import { rmSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { createAuthority, issueCertificate } from '../../../base/node';
@@ -35,6 +35,10 @@ t.test('over TLS, members found a cluster, and heal in turn with the same option
     for (const [i, lost] of [['a'], ['b/wal', 'b/state']].entries()) {
       await stores[i]!.close();
       for (const path of lost) rmSync(join(root, path), { recursive: true });
+      // As after a healing that was interrupted.
+      mkdirSync(join(root, ids[i]!), { recursive: true });
+      for (const file of ['healing-id', 'healing-id.tmp'])
+        writeFileSync(join(root, ids[i]!, file), '00000000000a11e1');
       stores[i] = await open(ids[i]!);
     }
     for (const store of stores) await store.close();

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { realCredentials } from '../../../base/node';
 import type { Network } from '../../../base/ports/network';
+import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { selfHeal, type HealOptions } from './self-heal';
@@ -24,10 +25,14 @@ async function running(count = 3) {
 async function outcomes(
   { simulator, network, endpoints }: SimReplicas,
   members: readonly SimMember[],
-  { listenAt, ...changes }: Partial<HealOptions> & { listenAt?: string } = {},
+  {
+    listenAt,
+    crashAt,
+    ...changes
+  }: Partial<HealOptions> & { listenAt?: string; crashAt?: string } = {},
 ) {
   const results = members.map(() => 'waits');
-  const processes = members.map(({ name, address }, i) => {
+  const processes = members.map(({ name, address, disk }, i) => {
     const process = simulator.process(`empty ${name}`);
     const others = endpoints.slice(0, 3).filter((each) => each !== address);
     const own = network.of(process);
@@ -42,7 +47,13 @@ async function outcomes(
         recovery: 'Recover',
         ...changes,
       },
-      { network: moved, clock: process.clock, random: simulator.random.fork(name) },
+      {
+        network: moved,
+        clock: process.clock,
+        random: simulator.random.fork(`${name} ${simulator.nowMs}`),
+        disk: disk.of(process),
+        faults: (step) => (step === crashAt ? new Promise(() => undefined) : undefined),
+      },
     ).then(
       (outcome) => (results[i] = outcome === 'founder' ? outcome : outcome.memberId),
       (error: unknown) => (results[i] = String(error)),
@@ -128,11 +139,15 @@ t.test('with authentication and no certificates, only root replaces a member', a
   t.strictSame(await ids(), [...kept, ...added].sort());
 });
 
-t.test('a permanent learner stays one', async (t) => {
+t.test('a permanent learner stays one, even if it crashes at each step', async (t) => {
   const { cluster, leader, ids } = await running(4);
   const learner = cluster.members[3]!;
   await cluster.simulator.runUntilSettled(leader.replica!.membership.memberAdd(learner));
   cluster.kill(learner);
+  for (const crashAt of ['healBeforeRemove', 'healBeforeAdd', 'healAfterAdd']) {
+    t.strictSame(await outcomes(cluster, [learner], { crashAt }), ['waits']);
+    learner.disk.powerCut();
+  }
   const [memberId = ''] = await outcomes(cluster, [learner]);
   t.ok((await ids()).includes(memberId) && !isMeantToVote(memberId));
 });
@@ -162,4 +177,25 @@ t.test('a configured peer that has joined under another ID is not dialled twice'
   );
   await cluster.simulator.runFor(1_000);
   t.strictSame(dialled(), [memberId]);
+});
+
+t.test('a healed member may create its WAL once, although its name has run (R66)', async (t) => {
+  const { cluster, leader } = await running();
+  const { simulator } = cluster;
+  const [blank] = new SimReplicas('blank', 1).members as [SimMember];
+  const disk = new SimDisk(simulator, 'new');
+  const empty = { ...blank, name: 'new', address: 'new:1', disk };
+  const [memberId = ''] = await outcomes(cluster, [empty]);
+  const healed = { ...empty, memberId };
+  // Its state must stay empty, or that alone would forbid a new WAL.
+  for (const each of cluster.members) cluster.kill(each);
+  const config = { isJoining: true, isLogCreationAllowed: false, peers: [leader, healed] };
+  await cluster.start(healed, config);
+  cluster.kill(healed);
+  disk.powerCut();
+  const files = disk.of(simulator.process('operator'));
+  for (const path of disk.paths().filter((each) => each.startsWith('wal/'))) {
+    await simulator.runUntilSettled(files.remove(path));
+  }
+  await t.rejects(cluster.start(healed, config), /WAL .* is missing/);
 });

@@ -1,6 +1,6 @@
 /**
- * Finds an identity for a member that starts without data (S68). It runs before the replica, stores
- * nothing, and uses only calls that an operator could make. After a crash it starts over.
+ * Finds an identity for a member that starts without data (S68). It runs before the replica,
+ * and uses only calls that an operator could make. After a crash it starts over.
  *
  *   listen, and ask all peers ─┬─ none has seen an election ── found the cluster
  *              ▲               ├─ one knows a leader ───────── remove the old ID, add a new one
@@ -9,6 +9,7 @@
  *
  * The new ID is a learner's. The caller stores it, starts the replica and promotes it.
  */
+import { isNoSpace } from '../../../base/no-space';
 import { sharesHost } from '../../../base/peer-address';
 import { delay } from '../../../base/ports/clock';
 import { raftError } from '../../../raft';
@@ -26,6 +27,7 @@ import {
 } from '../../wire';
 import { joinDenied } from '../membership/peer-admission';
 import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
+import { readHealingId, writeHealingId } from './healing-id';
 import { judgePeers, type EmptyMember, type PeerReport, type Verdict } from './verdict';
 
 const POLL_MS = 250;
@@ -43,7 +45,7 @@ export interface HealOptions extends EmptyMember, Pick<ReplicaConfig, 'joinLogin
 
 export type HealPorts = Pick<
   ReplicaOptions,
-  'network' | 'clock' | 'random' | 'logger' | 'originOf' | 'faults'
+  'disk' | 'network' | 'clock' | 'random' | 'logger' | 'originOf' | 'faults'
 >;
 
 /** A learner that the cluster has added, and that has never run. */
@@ -96,7 +98,6 @@ class Healing {
   readonly #emptied = new Set<string>();
   #steps = 0;
   #observed = { fact: '', sinceMs: 0, step: 0 };
-  #role: 'voter' | 'learner' = 'voter';
 
   constructor(options: HealOptions, ports: HealPorts) {
     const { name, address, clusterId } = options;
@@ -178,6 +179,7 @@ class Healing {
       clock,
       random,
       endpoints: [leaderAddress],
+      expectedClusterId: clusterId,
       requestTimeoutMs: CHANGE_TIMEOUT_MS,
     };
     const reader = createKvClient({ ...common, network: this.#asPeer.network });
@@ -188,6 +190,7 @@ class Healing {
       await reader.withSignal(signal).currentRevision();
       return await this.#replace(clusterId, await reader.memberList(), writer.withSignal(signal));
     } catch (error) {
+      if (!isStoreError(error) && isNoSpace(error)) return { reason: 'its disk is full' };
       if (!isStoreError(error)) throw error;
       const isDenied = error.code === 'STORE_AUTH_REFUSED' && !error.retriable;
       if (isDenied) throw joinDenied(joinLogin?.user, error.message);
@@ -199,22 +202,28 @@ class Healing {
   }
 
   async #replace(clusterId: string, list: MemberList, leader: KvClient): Promise<Step> {
-    const { random, logger, faults } = this.#ports;
+    const { disk, random, logger, faults } = this.#ports;
     if (list.leaderId !== list.memberId) return { reason: 'the leader has changed' };
     const old = formerEntry(this.#options, list);
     if (old !== undefined) {
-      const { memberId, role, isActive } = old;
+      const { memberId, isActive } = old;
       if (isActive || !this.#hasLasted(`${memberId} is silent in term ${list.term}`)) {
         return { reason: `member ${memberId} has this name, and may still be running` };
       }
-      if (role === 'learner' && !isMeantToVote(memberId)) this.#role = 'learner';
+    }
+    const lastId = old?.memberId ?? (await readHealingId(disk));
+    const wasVoter = old !== undefined && old.role !== 'learner';
+    const votes = wasVoter || lastId === undefined || isMeantToVote(lastId);
+    // Not even an ID that seems unused is taken over: another process may have got it (R56).
+    const memberId = newMemberId(random, votes ? 'voter' : 'learner');
+    await writeHealingId(disk, memberId);
+    if (old !== undefined) {
+      const { memberId } = old;
       await faults?.('healBeforeRemove');
       await leader.memberRemove(memberId);
       logger?.warn("removed this member's former identity, whose data is lost", { memberId });
     }
     await faults?.('healBeforeAdd');
-    // Not even an ID that seems unused is taken over: another process may have got it (R56).
-    const memberId = newMemberId(random, this.#role);
     const { name, address } = this.#options;
     const added = await leader.memberAdd({ memberId, name, address: old?.address ?? address });
     await faults?.('healAfterAdd');

@@ -1,6 +1,7 @@
 /** The option `selfHeal`: gives an empty directory its identity before the member starts. */
 import { CommandError } from '../../../../base/failure';
 import { makeDirectory } from '../../../../base/files/durable';
+import { RealDisk } from '../../../../base/node';
 import { raftError } from '../../../../raft';
 import { selfHeal, type HealPorts } from '../../../../store/replica';
 import { checkMemberDirectory, writeMemberFile } from '../../../data-dir/member-file';
@@ -13,7 +14,10 @@ const RECOVERY =
   'open the directories that it creates';
 
 /** Leaves the directory empty if the member is to found its cluster. */
-export async function healDirectory(options: DurableOptions, ports: HealPorts): Promise<void> {
+export async function healDirectory(
+  options: DurableOptions,
+  ports: Omit<HealPorts, 'disk'>,
+): Promise<void> {
   const { directory, config } = await planMember({ ...options, bootstrap: true, join: false });
   const { name, peers } = config;
   await makeDirectory(directory);
@@ -30,7 +34,7 @@ export async function healDirectory(options: DurableOptions, ports: HealPorts): 
   const { signal } = options;
   const outcome = await selfHeal(
     { ...config, others, mayFound, recovery: RECOVERY, signal },
-    ports,
+    { ...ports, disk: new RealDisk(directory) },
   );
   if (outcome === 'founder') return;
   writeMemberFile(directory, { clusterId: outcome.clusterId, memberId: outcome.memberId, name });

@@ -134,7 +134,7 @@ export async function planMember(
       ...peerOf(id),
       peers: names.map(peerOf),
       isJoining: join || isHealed,
-      isLogCreationAllowed: !mustExist || (isHealed && options.selfHeal === true),
+      isLogCreationAllowed: !mustExist,
       isMutuallyAuthenticated: options.tls !== undefined,
       joinLogin: user === undefined ? undefined : { user, password },
       raft: RAFT_PROFILES[options.profile ?? 'default'],
