@@ -180,8 +180,7 @@ async function assemble(
       control: { faults: true, routes, onWrite: (signal) => fence.enter(signal) },
     },
   };
-  const [node = ''] = controlPlaneNames({ named: options.namedNodes });
-  const endpoint = podRuntime?.network && { advertise: `${nodeIp(node)}:${API_NODE_PORT}` };
+  const endpoint = podRuntime?.network && { advertise: endpointOf(options) };
   const { api, address, processes } = await serveApi(
     { ...options, ...endpoint },
     backend,
@@ -268,6 +267,12 @@ async function credentialsOf(options: Recipe['options'], nowMs: number): Promise
       ? pki.serving
       : await issueServingCertificate(pki.ca, [...pki.hosts, ...inClusterHosts(options)], nowMs);
   return { tokens, serving: { ...pair, clientCa: ca, servingCa: ca }, pki, frontProxy };
+}
+
+/** The endpoint of the Service `kubernetes` in the Pods' network. */
+function endpointOf({ namedNodes }: Recipe['options']): string {
+  const [node = ''] = controlPlaneNames({ named: namedNodes });
+  return `${nodeIp(node)}:${API_NODE_PORT}`;
 }
 
 /** The addresses and Node names at which Pods reach the server. */
