@@ -63,6 +63,7 @@ testAt(t, 'isolated', "Pods share their Node's files, and reach only its mounts"
   await runWith(at('/data'), `echo kept > /v/file; ln -s ${secrets} /v/out; ln -s ../.. /v/up`);
   t.equal(await runWith(at('/data'), 'cat /v', 'file'), 'kept');
   t.equal(await runWith(at('/data', '', 'b'), 'ls /v'), '', 'another Node');
+  t.match(await runWith(at('/etc/hosts', 'FileOrCreate'), 'cat /v'), /^127.0.0.1\tlocalhost\n/);
   t.equal(await runWith(at(secrets), 'ls /v'), '', "this machine's path");
   t.equal(await runWith(at('/data/out'), 'ls /v; touch /v/new'), '', 'a link starts at the Node');
   t.equal(await runWith(at('/data/up/data'), 'cat /v/file'), 'kept');

@@ -5,7 +5,7 @@
  * Containers can leave links there at any time. So a link is followed with the Node's folder as the
  * root, and each mount is confined to the folder that it was found in.
  */
-import { chmodSync, constants, mkdirSync } from 'node:fs';
+import { chmodSync, constants, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import type { ContainerMount } from '../../workloads';
 import type { NodeMount, NodePath } from '../../workloads/node-options';
@@ -44,6 +44,7 @@ const OF_SYSTEM = [
 ];
 const EMPTY_FOLDERS = ['home', 'media', 'mnt', 'opt', 'root', 'srv', 'var/lib', 'var/local'];
 const TEMPORARY_FOLDERS = ['tmp', 'var/tmp'];
+const HOSTS = '127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n';
 
 /** By `type` without `OrCreate`: the kubelet's name for it, and its bits. */
 const TYPES: Readonly<Record<string, readonly [string, number]>> = {
@@ -126,6 +127,7 @@ export class NodeVolume {
     for (const each of EMPTY_FOLDERS) createBelow(this.#folder, each, 'folder');
     for (const each of TEMPORARY_FOLDERS)
       chmodSync(createBelow(this.#folder, each, 'folder'), 0o1777);
+    writeFileSync(createBelow(this.#folder, 'etc/hosts', 'file'), HOSTS);
   }
 
   /** Creates a file. k8s: its folder must exist. The folders of the system count as present. */
