@@ -131,6 +131,8 @@ export interface ContainerLaunch {
   readonly console?: Partial<Record<'stdin' | 'stdinOnce' | 'tty', boolean | undefined>>;
   /** Receives standard output and standard error. */
   readonly onOutput: (chunk: Uint8Array) => void;
+  /** Receives the warnings that depend on what the container does. They may repeat. */
+  readonly onWarning?: (message: string, isSkippedCheck: boolean) => void;
 }
 
 /** From the security contexts of a container and its Pod. */
@@ -143,6 +145,12 @@ export interface ContainerSecurity {
   readonly groups?: readonly number[];
   /** The capabilities that the container has as root, without `CAP_`. */
   readonly capabilities?: readonly string[];
+  /** The capabilities that its programs could gain in a cluster. */
+  readonly boundingSet?: readonly string[];
+  readonly isPrivileged?: boolean | undefined;
+  readonly allowPrivilegeEscalation?: boolean | undefined;
+  /** Whether the memberships in the image's /etc/group are ignored. */
+  readonly hasStrictGroups?: boolean;
   readonly isRootReadOnly?: boolean | undefined;
 }
 

@@ -67,6 +67,11 @@ export function retryAsRoot(failure: unknown, script: string, args: readonly str
   return runProgramSync([...opened.enter, '/bin/sh', '-ec', script, ...args]);
 }
 
+/** Whether a file's group is one of the subordinate ids that are in use. */
+export function hasSubordinateGroup({ gid }: { readonly gid: number }): boolean {
+  return opened !== undefined && gid >= opened.firstGid && gid < opened.firstGid + opened.idMax;
+}
+
 /** The first id and the count, from the text of /etc/subuid. */
 function largestRange(table: string, owners: readonly string[]): readonly [number, number] {
   const ranges = [...table.matchAll(/^([^:\n]+):(\d+):(\d+)$/gm)]

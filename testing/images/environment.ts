@@ -16,6 +16,8 @@ export interface Caller {
   readonly lendsIds: boolean;
   /** The words that enter the namespace of those ids, if they do. */
   readonly userNamespace?: readonly string[] | undefined;
+  /** The words that enter the user namespace of containers with real users. */
+  readonly containerNamespace?: readonly string[] | undefined;
 }
 
 export interface CallerOptions {

@@ -126,7 +126,11 @@ async function chooseLevel(
     );
     const open: Choice['open'] = (apiAddress) => {
       const network = new ServerNetwork(
-        { ...caller, userNamespace: programs.users?.enter },
+        {
+          ...caller,
+          userNamespace: programs.users?.enter,
+          containerNamespace: programs.users?.enterContainers,
+        },
         apiAddress,
       );
       return { network, openLevel: (pod) => new IsolatedPod(pod, caller, programs, network) };

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import t, { type Test } from 'tap';
 import type { Pod } from '../../apiserver/controllers';
 import { builtPath } from '../../base/node/package-info';
@@ -110,6 +111,35 @@ testAt(t, 'isolated', "containers share their Pod's volumes, memory and processe
   t.equal(await first.exited, 143);
   const daemon = await sh('echo $(setsid sh -c "echo \\$\\$; exec sleep 60 >&2" &)');
   t.match(await sh(`kill -0 ${daemon}`), /No such process/, 'a daemon ends with its container');
+});
+
+testAt(t, 'isolated', 'a running container is warned of what it then does', async (t) => {
+  const { pod } = await openApp(t);
+  const warnings = new Set<string>();
+  const onWarning = (text: string) => void warnings.add(text.replace(/\. .*/, ''));
+  const serve = (script: string, more: Partial<ContainerLaunch> = {}) =>
+    start(pod, {
+      image: 'app:1',
+      command: ['sh', '-c', `${script}; sleep 60`],
+      onWarning,
+      ...more,
+    });
+  const security = { runAsUser: 0, capabilities: ['NET_RAW'] };
+  const root = await serve('echo ping; echo arping: permission denied', { security });
+  await root.printed(/denied/);
+  const stdout = new PassThrough().resume();
+  const client = { stdout, stderr: stdout, signal: new AbortController().signal };
+  await root.entry!.exec(['sh', '-c', 'timeout 1 tcpdump'], client);
+  await serve(': > /home/app/own; : >> /bin/id');
+  await pollUntil(() => warnings.size >= 3);
+  t.same(
+    [...warnings],
+    [
+      'arping gets no raw socket despite NET_RAW',
+      'tcpdump gets no raw socket despite NET_RAW',
+      'In a cluster, user 7 could not change /bin/id',
+    ],
+  );
 });
 
 testAt(t, 'isolated', 'a volume shows an image, and nothing is written to it', async (t) => {

@@ -14,7 +14,7 @@ import {
   type Stats,
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { retryAsRoot } from '../command/user-namespace';
+import { hasSubordinateGroup, retryAsRoot } from '../command/user-namespace';
 
 /** Linux's flag that opens only a file's place, whatever its type and mode. */
 export const O_PATH = 0o10000000;
@@ -102,6 +102,8 @@ export function createBelow(
 ): string {
   const names = namesOf(path);
   const opened: number[] = [];
+  const asRoot = (error: unknown): string =>
+    retryAsRoot(error, CREATE_BELOW, [root, kind, mode.toString(8), ...names]);
   try {
     let at = root;
     for (const [index, name] of names.entries()) {
@@ -116,11 +118,13 @@ export function createBelow(
         throw new Error(`Cannot mount at ${path} in a volume: ${name} is a symbolic link.`);
       }
       if (stats !== undefined) continue;
-      if (kind === 'file' && index === names.length - 1) writeFileSync(at, '', { flag: 'wx' });
+      // The caller's `chmod` would clear the set-group-ID bit that comes from `fsGroup`.
+      if (hasSubordinateGroup(statSync(dirname(at)))) asRoot({ code: 'EACCES' });
+      else if (kind === 'file' && index === names.length - 1) writeFileSync(at, '', { flag: 'wx' });
       else createFolder(at, mode);
     }
   } catch (error) {
-    retryAsRoot(error, CREATE_BELOW, [root, kind, mode.toString(8), ...names]);
+    asRoot(error);
   } finally {
     for (const descriptor of opened) closeSync(descriptor);
   }
@@ -139,10 +143,11 @@ function createFolder(path: string, mode: number): void {
 
 /**
  * Follows the links of a path as a process would whose root is `root`, but none where `isCovered`.
- * The result is absolute within that root, and need not exist.
+ * The result is absolute within that root, and need not exist. If there are mounts, `root` is a
+ * function that finds a path's file.
  */
 export function resolveInRoot(
-  root: string,
+  root: string | ((path: string) => string),
   path: string,
   isCovered: (path: string) => boolean = () => false,
 ): string {
@@ -150,7 +155,9 @@ export function resolveInRoot(
   let [at, links] = ['/', 0];
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const next = join(at, name);
-    const target = isCovered(next) ? '' : linkTargetOf(root + next);
+    const target = isCovered(next)
+      ? ''
+      : linkTargetOf(typeof root === 'string' ? root + next : root(next));
     if (target === '') {
       at = next;
       continue;

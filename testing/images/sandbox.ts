@@ -18,7 +18,7 @@ import { podArguments } from './entry-point';
 import type { Container, PodLevel, PodSetting, Started } from './level';
 import { NodeVolume } from './node-folder';
 import { readTerminationLog, terminationLogMount } from './termination-log';
-import { imageMount, Volumes, type Mount } from './volumes';
+import { byDepth, imageMount, Volumes, type Mount } from './volumes';
 
 /** A container whose process runs. */
 export interface RunningContainer extends ContainerProcess {
@@ -148,7 +148,7 @@ export class Sandbox implements PodSandbox {
         mount.memory && (await this.#level.mountMemory?.(folder, mount.memory.bytesMax));
       mounts.push(this.#volumes.resolve(mount, seenAt));
     }
-    return mounts.sort((a, b) => a.target.length - b.target.length);
+    return mounts.sort(byDepth);
   }
 
   #track(

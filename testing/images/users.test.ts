@@ -130,7 +130,7 @@ async function testContainers(t: Test) {
       mounts: [...mounts, mount('data', '/new', 'new')],
       security: { runAsUser: 7 },
     };
-    t.equal(await sh('cat /d/x/y/a /f; : > /new/f', launch), 'AX');
+    t.equal(await sh('cat /d/x/y/a /f; stat -c %u:%a /new', launch), 'AX0:700');
   });
 
   await t.test('and so may a hostPath', async (t) => {

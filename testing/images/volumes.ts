@@ -8,7 +8,15 @@
  *
  * All calls are synchronous, so that a start or a removal never sees half of an update.
  */
-import { chmodSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ContainerMount, VolumeFile } from '../../workloads';
@@ -20,6 +28,7 @@ export interface Mount {
   readonly target: string;
   /** In the Pod's folder. It may lead through `..data`. */
   readonly source: string;
+  readonly subPath?: string;
   readonly isFile: boolean;
   readonly isReadOnly: boolean;
   /** For a `subPath` that containers can change: the volume's folder, which it must not leave. */
@@ -103,7 +112,8 @@ export class Volumes {
       throw new Error(`The subPath ${subPath} leads out of the volume ${volume}.`);
     }
     const stats = statOf(source);
-    if (stats === undefined) createBelow(seenAt ?? folder, subPath, 'folder', 0o777);
+    if (stats === undefined)
+      createBelow(seenAt ?? folder, subPath, 'folder', statSync(seenAt ?? folder).mode & 0o7777);
     const isFile = stats?.isDirectory() === false;
     // k8s: a `subPath` file does not follow its source. A link to it would.
     const copy = isFile && written.files && join(this.#folder, '..copies', volume, subPath);
@@ -122,6 +132,7 @@ export class Volumes {
     return {
       target,
       source: copy || source,
+      subPath,
       isFile,
       isReadOnly: isReadOnly || written.files !== undefined,
       confinedTo: subPath === '' || written.files ? undefined : folder,
@@ -145,6 +156,11 @@ export class Volumes {
     }
     for (const [owner, paths] of pathsByOwner) this.#setOwner(owner, paths);
   }
+}
+
+/** Orders mounts as containerd does: by the number of names, before any link is followed. */
+export function byDepth(a: Mount, b: Mount): number {
+  return a.target.split('/').length - b.target.split('/').length;
 }
 
 /** The mount of an `image` volume, whose file system is at `root`. */

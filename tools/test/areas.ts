@@ -81,6 +81,7 @@ export const ROWS: readonly Row[] = [
   ['workloads/', 'workloads', 'apiserver', 'testing', 'commands'],
   ['testing/images/', 'workloads', 'testing', 'commands'],
   ['cluster-test/differential/controllers/', 'workloads'],
+  ['cluster-test/differential/runc/', 'workloads'],
   ['cluster-test/end-to-end/operators/', 'workloads'],
 
   ['testing/', 'testing', 'workloads', 'commands'],

@@ -20,6 +20,8 @@ export interface Ownership {
   readonly gid: number;
   /** The size, if the entry is a file. */
   readonly size?: number | undefined;
+  /** The attribute `security.capability`, in hexadecimal. */
+  readonly capabilities?: string | undefined;
 }
 
 /** The bounds of one tree, after decompression. */
@@ -31,7 +33,12 @@ export interface TreeLimits {
 const LIMITS: TreeLimits = { bytesMax: 16 * 2 ** 30, entriesMax: 1_000_000 };
 const WHITEOUT = '.wh.';
 const OPAQUE = '.wh..wh..opq';
-const OF_ROOT = { mode: 0o755, uid: 0, gid: 0, modified: new Date(0) };
+const OF_ROOT: Omit<Ownership, 'path' | 'isFolder'> & { readonly modified: Date } = {
+  mode: 0o755,
+  uid: 0,
+  gid: 0,
+  modified: new Date(0),
+};
 
 /** A folder that is being filled. */
 export class FileTree {
@@ -67,7 +74,7 @@ export class FileTree {
 
   /** Sets the modes, and lists all but the links, parents first. No program becomes set-user-ID. */
   finish(path = '/', isFolder = true): readonly Ownership[] {
-    const { mode, uid, gid, modified } = this.#inodes.get(path) ?? OF_ROOT;
+    const { modified, mode, ...owner } = this.#inodes.get(path) ?? OF_ROOT;
     const file = this.#root + path;
     fs.chmodSync(file, isFolder ? mode | 0o700 : (mode & 0o777) | 0o400);
     fs.utimesSync(file, modified, modified);
@@ -76,7 +83,7 @@ export class FileTree {
       each.isSymbolicLink() ? [] : this.finish(join(path, each.name), each.isDirectory()),
     );
     const size = isFolder ? undefined : fs.lstatSync(file).size;
-    return [{ path, isFolder, mode, uid, gid, size }, ...below];
+    return [{ path, isFolder, mode, ...owner, size }, ...below];
   }
 
   async #unpack(stored: AsyncIterable<Buffer>, signal: AbortSignal | undefined): Promise<string> {
@@ -131,7 +138,7 @@ export class FileTree {
   }
 
   async #create(path: string, entry: TarEntry, input: ByteReader): Promise<void> {
-    const { type, mode, uid, gid, modified, linkPath } = entry;
+    const { type, mode, uid, gid, modified, linkPath, capabilities } = entry;
     const file = this.#root + path;
     const original = type === 'link' ? this.#resolve(linkPath) : path;
     if (type === 'special' || this.#skipped.has(original)) {
@@ -145,7 +152,10 @@ export class FileTree {
       fs.linkSync(this.#root + original, file);
     } else throw new Error(`the hard link ${entry.path} leads to ${linkPath}, which is no file`);
     const inode = this.#inodes.get(original) ?? {};
-    this.#inodes.set(path, Object.assign(inode, { mode, uid, gid, modified }));
+    this.#inodes.set(
+      path,
+      Object.assign(inode, { mode, uid, gid, modified }, capabilities ? { capabilities } : {}),
+    );
   }
 
   /** A layer need not name the parents of an entry. They replace the files of earlier layers. */

@@ -32,6 +32,8 @@ const OWNERS = '../owners.json';
 const SPARSE_STAND_IN = /\/GNUSparseFile\.\d+\//;
 /** Marks an image that really has such names, because a program in its build misread a tar file. */
 const OWN_STAND_INS = '../own-stand-ins';
+/** Marks a list of owners that has the file capabilities, which releases before 0.7.0 left out. */
+const WITH_CAPABILITIES = '../with-capabilities';
 /** Each build of an operator is a new image. Beyond the latest, only those in use stay. */
 const KEPT_IMAGES = 20;
 const UNUSED_MS_MAX = 24 * 3600_000;
@@ -100,7 +102,7 @@ export function findPulled(digest: string, caller: CallerOptions): Unpacked | un
     if (folder === undefined) return undefined;
     const root = join(cache, folder, 'root');
     const noted = JSON.parse(fs.readFileSync(join(cache, folder, digest), 'utf8')) as Unpacked;
-    return markUsed(root) && isWhole(root) ? { ...noted, root } : undefined;
+    return isUsable(root) ? { ...noted, root } : undefined;
   } catch {
     // A pull replaces a damaged note, and reports a cache that cannot be used.
     return undefined;
@@ -175,7 +177,7 @@ async function unpackImage(
 ): Promise<string> {
   const hex = id.replace(/.*:/, '');
   const root = join(cache, hex, 'root');
-  if (markUsed(root) && isWhole(root)) return root;
+  if (isUsable(root)) return root;
   const tree = newTree(join(scratch, hex, 'root'));
   for (const { path, digest } of layers) {
     const found = await tree.add(fileOf(folder, path), signal).catch((cause: unknown) => {
@@ -195,8 +197,15 @@ async function unpackImage(
   } catch (error) {
     // Another process may have been faster.
     if (!markUsed(root)) throw error;
+    // If that was an older release, its containers may be using the files, so they stay.
+    fs.renameSync(join(scratch, hex, 'root', OWNERS), join(root, OWNERS));
   }
+  fs.writeFileSync(join(root, WITH_CAPABILITIES), '');
   return root;
+}
+
+function isUsable(root: string): boolean {
+  return markUsed(root) && fs.existsSync(join(root, WITH_CAPABILITIES)) && isWhole(root);
 }
 
 /**

@@ -121,6 +121,17 @@ void t.test('a cached image with a misread sparse file is unpacked again', async
   t.same(fs.readdirSync((await load(entries)).root), ['f']);
 });
 
+void t.test("an older release's cached image gets a new list, and keeps its files", async (t) => {
+  const { load } = setUp(t);
+  const entries = savedEntries({ layers: [{ f: 'F' }] });
+  const { root } = await load(entries);
+  const { ino } = fs.statSync(root);
+  fs.rmSync(join(root, '../with-capabilities'));
+  fs.writeFileSync(join(root, '../owners.json'), '[]');
+  t.equal(fs.statSync((await load(entries)).root).ino, ino);
+  t.match(fs.readFileSync(join(root, '../owners.json'), 'utf8'), '"/f"');
+});
+
 void t.test('an image that really has such a name stays in place for its containers', async (t) => {
   const { load } = setUp(t);
   const entries = savedEntries({ layers: [{ 'GNUSparseFile.0/f': 'F' }] });

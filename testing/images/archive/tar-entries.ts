@@ -21,6 +21,8 @@ export interface TarEntry {
   readonly uid: number;
   readonly gid: number;
   readonly modified: Date;
+  /** The attribute `security.capability`, in hexadecimal. */
+  readonly capabilities: string | undefined;
   /** The size of a file, with its holes. */
   readonly size: number;
   /** The caller reads or skips their bytes before it asks for the next entry. */
@@ -30,6 +32,7 @@ export interface TarEntry {
 /** The keys and values of PAX headers. A key of a sparse file may repeat. */
 type Records = readonly (readonly [string, string])[];
 
+const CAPABILITIES = 'SCHILY.xattr.security.capability';
 const BLOCK_BYTES = 512;
 const ZEROS = Buffer.alloc(BLOCK_BYTES);
 /** Go's limit for a long name, a PAX header or a sparse map. */
@@ -105,7 +108,9 @@ async function readRecords(input: ByteReader, flag: string, size: number): Promi
     const [, name, value = ''] =
       /^\d+ ([^=]+)=(.*)\n$/s.exec(bytes.toString('utf8', at, end)) ?? [];
     if (name === undefined) throw invalid('a PAX header is damaged');
-    if (value !== '') records.push([name, value]);
+    if (name === CAPABILITIES)
+      records.push([name, bytes.toString('hex', bytes.indexOf('=', at) + 1, end - 1)]);
+    else if (value !== '') records.push([name, value]);
     at = end;
   }
   return records;
@@ -132,6 +137,7 @@ function entryOf(
     uid: countOf(pax.get('uid') ?? header.uid ?? 0),
     gid: countOf(pax.get('gid') ?? header.gid ?? 0),
     modified: new Date(modifiedMs > 0 && modifiedMs < TIME_MS_MAX ? modifiedMs : 0),
+    capabilities: pax.get(CAPABILITIES),
     size,
     extents: [[0, size]],
   };

@@ -7,7 +7,10 @@ import { Header, type HeaderData } from 'tar';
 import { PLATFORM } from './platform';
 
 /** By path: a file's content, or an entry's header. A folder's path ends with a slash. */
-export type Entries = Record<string, string | Buffer | (HeaderData & { content?: string })>;
+export type Entries = Record<
+  string,
+  string | Buffer | (HeaderData & { content?: string | Buffer })
+>;
 
 export const link = (linkpath: string) => ({ type: 'SymbolicLink', linkpath }) as const;
 

@@ -5,6 +5,7 @@ import type { Container } from '../level';
 import { ContainerConsole } from './console';
 import type { FirstProcess } from './container-process';
 import { execIn, type ExecTarget } from './exec';
+import type { Monitor } from './monitor';
 import { resizer } from './terminal';
 
 /** Builds `exec` and `attach` for a container, which may already have exited. */
@@ -12,6 +13,7 @@ export function containerEntry(
   { origin, console: wanted = {} }: Container,
   { command: { exited }, pid = 0, stagePid = 0, streams }: FirstProcess,
   parts: Pick<ExecTarget, 'plan' | 'programs' | 'network'>,
+  { onExec, afterExec }: Monitor,
 ): ContainerEntry {
   const life = sharedAbortController();
   void exited.then(() => life.abort());
@@ -28,6 +30,9 @@ export function containerEntry(
     isMapped: origin.kind === 'mapped',
     hasRealUsers: parts.plan.asUser !== undefined && origin.kind === 'loaded',
     attach,
-    exec: (...args) => execIn(target, ...args),
+    exec: (command, ...more) => {
+      onExec(command);
+      return execIn(target, command, ...more).finally(afterExec);
+    },
   };
 }

@@ -16,6 +16,7 @@ import { startContainer } from './container-process';
 import { fileSystemOptions } from './file-system';
 import { loadedRecipe } from './loaded-recipe';
 import { mappedRecipe } from './mapped-recipe';
+import { monitorOf } from './monitor';
 import { enterWords, PodNamespaces, runWords, type Bubblewrap } from './pod-namespaces';
 import { ProcessPlanner } from './process-plan';
 import { openRealUsers, type RealUsers } from './real-users';
@@ -152,19 +153,22 @@ export class IsolatedPod implements PodLevel {
       if (recipe.actsAsCaller === true)
         await recipe.users?.giveIfUnused(recipe.user.uid, container.mounts, enter);
       const plan = planner.plan(recipe, container, enter);
-      const started = await startContainer(plan, container, killOrphans);
+      const monitor = monitorOf(recipe, container);
+      const started = await startContainer(
+        plan,
+        { ...container, onOutput: monitor.onOutput },
+        killOrphans,
+      );
       const lacks = container.console?.tty === true && !plan.hasTerminal ? [NO_TERMINAL] : [];
       const above = enterWords(this.#programs.nsenter, link.pid, ['--net']);
+      const target = { plan, programs: this.#programs, network: above };
       const unreadable =
         recipe.users && !recipe.actsAsCaller ? [] : unreadableFiles(container, recipe.user);
       const overridden = recipe.actsAsCaller === true ? overriddenModes(container, recipe) : [];
       return {
         ...started,
-        entry: containerEntry(container, started, {
-          plan,
-          programs: this.#programs,
-          network: above,
-        }),
+        entry: containerEntry(container, started, target, monitor),
+        release: monitor.start(),
         warnings: [
           ...link.warnings,
           ...this.#warnings,
@@ -256,7 +260,9 @@ export class IsolatedPod implements PodLevel {
       const source = join(folder, basename(target));
       writeFileSync(source, text);
       chmodSync(source, 0o644);
-      added.push({ target, source, isFile: true, isReadOnly: security?.isRootReadOnly === true });
+      // k8s: the kubelet mounts /etc/hosts, and always for writing.
+      const isReadOnly = security?.isRootReadOnly === true && target !== '/etc/hosts';
+      added.push({ target, source, isFile: true, isReadOnly });
     }
     const isFree = (own: Mount): boolean =>
       !mounts.some((each) => isWithin(own.target, each.target));

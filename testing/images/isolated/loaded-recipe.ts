@@ -9,31 +9,35 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { ContainerStartError } from '../../../workloads';
+import type { Ownership } from '../archive/file-tree';
 import { markUsed, readOwners, type LoadedImage } from '../archive/image-cache';
 import { removeFolder } from '../../command/remove-folder';
 import { isWithin, readInRoot, resolveInRoot, statOf } from '../paths';
-import type { Mount } from '../volumes';
-import { createInVolume } from './file-system';
+import { deniedWrites } from './denied-writes';
+import { fileOptionsOf } from './loaded-mounts';
+import { missingCapabilities, privilegeWarnings } from './privileges';
 import type { Recipe, RecipeParts } from './recipe';
 import { accessOf, userOf, type User } from './user';
 
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-const OF_KERNEL = ['/proc', '/dev', '/sys'];
-/** Paths that can lead to this machine's files while bubblewrap builds a container. */
-const KERNEL_LINKS = /^\/(proc|dev\/fd)\//;
 /** Programs that drop root. If `setuid` were feigned, an entry point would rerun them forever. */
 const USER_SWITCHERS = ['gosu', 'su-exec'];
 
 /**
  * bubblewrap before 0.11 cannot mount an overlay. Nor can Linux before 5.11, or any whose temporary
  * folder is itself an overlay; the image is then copied. Without `volatile`, each exit would wait
- * for the whole disk to be synced.
+ * for the whole disk to be synced. The arguments before `--` are files that must not be executed.
  */
 const MOUNT_ROOT = `umask 022; cd "$0" || exit
   mount -nt overlay overlay root 2>/dev/null \\
     -o lowerdir=access:image,upperdir=upper,workdir=work,userxattr,volatile ||
     { cp -a image/. root && cp -a access/. root; } || exit
+  while at=$1; shift; [ "$at" != -- ]; do mount -n --bind -o noexec "root$at" "root$at"; done
   exec "$@"`;
+
+/** The entries of the images by path. A large image has too many to read them at each start. */
+const entriesByImage = new WeakMap<LoadedImage, ReadonlyMap<string, Ownership>>();
 
 /** Rejects if the container cannot be created. */
 export async function loadedRecipe(image: LoadedImage, parts: RecipeParts): Promise<Recipe> {
@@ -61,17 +65,84 @@ export async function loadedRecipe(image: LoadedImage, parts: RecipeParts): Prom
       ? accessLayer(image, user, parts.serverFolder)
       : await users.ownersLayer(image, parts.serverFolder);
   prepareOverlay(folder, root, access);
-  return {
-    wrapper: ['unshare', '--mount', '/bin/sh', '-c', MOUNT_ROOT, folder],
-    fileOptions: fileOptionsOf(image, parts, workingDir),
+  const whyOneUser = typeof users === 'string' ? users : undefined;
+  const entries = entriesOf(image);
+  const privileged = [...entries.values()].filter(
+    ({ isFolder, mode, capabilities }) =>
+      !isFolder && (mode >= 0o2000 || capabilities !== undefined),
+  );
+  const blocked = privileged.filter((file) => missingCapabilities(file, security).length > 0);
+  if (blocked.length > 0) checkProgram(root, { command: words, env, workingDir }, blocked, parts);
+  const { warnings, warningsOf } = privilegeWarnings(privileged, {
+    root,
     user,
-    ...(typeof users === 'string'
+    security,
+    whyOneUser,
+  });
+  const own =
+    typeof users === 'string'
       ? withOneUser(image, user, parts, users)
-      : { users, feigned: [] }),
+      : { users, feigned: [], warnings: [] };
+  const closed = closedWorkingDir(image, user, workingDir, parts);
+  const mountRoot = [MOUNT_ROOT, folder, ...blocked.map(({ path }) => path), '--'];
+  return {
+    ...own,
+    wrapper: ['unshare', '--mount', '/bin/sh', '-c', ...mountRoot],
+    fileOptions: fileOptionsOf(
+      image,
+      parts,
+      workingDir,
+      whyOneUser === undefined || user.uid === 0 ? undefined : { user, entries },
+    ),
+    user,
+    warnings: [...(own.warnings ?? []), ...warnings, ...closed],
+    warningsOf,
     command: words,
     env,
-    workingDir,
+    workingDir: closed.length > 0 ? '/' : workingDir,
   };
+}
+
+function entriesOf(image: LoadedImage): ReadonlyMap<string, Ownership> {
+  const entries =
+    entriesByImage.get(image) ?? new Map(readOwners(image).map((each) => [each.path, each]));
+  entriesByImage.set(image, entries);
+  return entries;
+}
+
+/** Throws with the cause if the command is a `blocked` file. bubblewrap would not name it. */
+function checkProgram(
+  root: string,
+  { command: [name = ''], env, workingDir }: Pick<Recipe, 'command' | 'env' | 'workingDir'>,
+  blocked: readonly Ownership[],
+  { container: { security = {}, mounts } }: RecipeParts,
+): void {
+  const isMounted = (path: string): boolean => mounts.some(({ target }) => isWithin(path, target));
+  const program = (name.includes('/') ? [''] : (env['PATH'] ?? '').split(':'))
+    .map((each) => resolveInRoot(root, resolve(workingDir, each, name), isMounted))
+    .find((path) => isMounted(path) || statOf(root + path));
+  const file = blocked.find(({ path }) => path === program && !isMounted(path));
+  if (file === undefined) return;
+  throw new ContainerStartError(
+    `exec ${name}: operation not permitted. Its file capabilities need ` +
+      `${missingCapabilities(file, security).join(', ')} in securityContext.capabilities.add`,
+  );
+}
+
+/** A warning if the user may not enter the folder. runc enters it as root; bubblewrap cannot. */
+function closedWorkingDir(
+  image: LoadedImage,
+  user: User,
+  workingDir: string,
+  { container }: RecipeParts,
+): readonly string[] {
+  const targets = container.mounts.map(({ target }) => resolveInRoot(image.root, target));
+  for (let at = resolveInRoot(image.root, workingDir); at !== '/'; at = dirname(at)) {
+    const entry = targets.some((each) => isWithin(at, each)) ? undefined : entriesOf(image).get(at);
+    if (entry?.isFolder === true && (accessOf(user, entry) & 0o1) === 0)
+      return [`The container starts in /, because user ${user.uid} may not enter ${workingDir}`];
+  }
+  return [];
 }
 
 function usersFor({ uid, groups }: User, users: RecipeParts['users']): RecipeParts['users'] {
@@ -80,11 +151,12 @@ function usersFor({ uid, groups }: User, users: RecipeParts['users']): RecipePar
 }
 
 function withOneUser(
-  { root }: LoadedImage,
-  { uid, capabilities }: User,
+  image: LoadedImage,
+  user: User,
   { container }: RecipeParts,
   why: string,
-): Pick<Recipe, 'feigned' | 'warnings'> {
+): Pick<Recipe, 'feigned' | 'warnings' | 'deniedWrites'> {
+  const [{ root }, { uid, capabilities }] = [image, user];
   const switcher = USER_SWITCHERS.find((name) =>
     DEFAULT_PATH.split(':').some((each) => statOf(root + resolveInRoot(root, join(each, name)))),
   );
@@ -102,7 +174,10 @@ function withOneUser(
     );
   }
   const feigned = capabilities.filter((each) => each === 'CHOWN' || switcher === undefined);
-  return { feigned, warnings };
+  if (['DAC_OVERRIDE', 'FOWNER'].every((each) => capabilities.includes(each)))
+    return { feigned, warnings };
+  const subject = { folder: container.folder, entries: entriesOf(image), user };
+  return { feigned, warnings, deniedWrites: () => deniedWrites(subject, why) };
 }
 
 function variableOf(text: string): readonly (readonly [string, string])[] {
@@ -120,7 +195,8 @@ function prepareOverlay(folder: string, image: string, access: string): void {
 
 /**
  * The user owns every file here, so the owner's bits must deny what a cluster would deny. A file
- * that it may only not write stays writable: all would have to be copied.
+ * that it may only not write stays writable, as all would have to be copied.
+ * See `denied-writes.ts`.
  */
 function accessLayer(image: LoadedImage, user: User, serverFolder: string): string {
   const isUnchecked = user.capabilities.includes('DAC_OVERRIDE');
@@ -144,43 +220,4 @@ function accessLayer(image: LoadedImage, user: User, serverFolder: string): stri
     throw error;
   }
   return layer;
-}
-
-/** The file system options, with the image's links resolved: bubblewrap would use the host root. */
-function fileOptionsOf(
-  { root, config }: LoadedImage,
-  { container, bind }: RecipeParts,
-  workingDir: string,
-): readonly string[] {
-  const own = join(container.folder, 'root');
-  const linked = OF_KERNEL.find((path) => resolveInRoot(root, path) !== path);
-  if (linked !== undefined) throw new Error(`The image's ${linked} is a symbolic link.`);
-  const mounts: Mount[] = [];
-  const isCovered = (path: string): boolean =>
-    [...OF_KERNEL, ...mounts.map(({ target }) => target)].some((each) => isWithin(path, each));
-  const real = (path: string): string => {
-    const resolved = resolveInRoot(root, path, isCovered);
-    if (KERNEL_LINKS.test(resolved)) throw new Error(`Cannot create ${path}: it is ${resolved}.`);
-    return resolved;
-  };
-  // As mounts, they stay writable in a read-only root.
-  const volumes = config.volumes
-    .map(real)
-    .flatMap((path) => (statOf(root + path) ? ['--bind', own + path, path] : ['--tmpfs', path]));
-  for (const mount of container.mounts) mounts.push({ ...mount, target: real(mount.target) });
-  mounts.sort((a, b) => a.target.length - b.target.length);
-  return [
-    ['--bind', own, '/'],
-    ...volumes,
-    ['--proc', '/proc'],
-    ['--dev', '/dev'],
-    ['--ro-bind-try', '/sys', '/sys'],
-    ...mounts.flatMap((mount, index) => {
-      const kind = mount.isFile ? 'file' : 'folder';
-      if (createInVolume(mount.target, mounts.slice(0, index), kind)) return bind(mount);
-      // The folders that bubblewrap creates for a mount are closed to all but root.
-      return ['--dir', dirname(mount.target), ...bind(mount)];
-    }),
-    ...(createInVolume(real(workingDir), mounts) ? [] : ['--dir', real(workingDir)]),
-  ].flat();
 }

@@ -116,7 +116,7 @@ export class PodNamespaces {
 
   /** Mounts a tmpfs on a folder, once. Resolves with the path at which this process sees it. */
   async mountMemory(folder: string, bytesMax: number | undefined): Promise<string> {
-    const options = `mode=777${bytesMax === undefined ? '' : `,size=${bytesMax}`}`;
+    const options = `mode=1777${bytesMax === undefined ? '' : `,size=${bytesMax}`}`;
     const words = [...this.enter, 'mount', '-nt', 'tmpfs', '-o', options, 'tmpfs', folder];
     if (!this.#inMemory.has(folder)) this.#inMemory.set(folder, runWords(words, this.#programs));
     await this.#inMemory.get(folder)?.catch((error: unknown) => {

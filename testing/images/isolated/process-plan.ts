@@ -62,13 +62,13 @@ export class ProcessPlanner {
     const hasTerminal = container.console?.tty === true && hasScript(this.#programs);
     const readOnly = container.security?.isRootReadOnly === true ? ['--remount-ro', '/'] : [];
     const processOptions = [
-      ['--uid', String(uid)],
-      ['--gid', String(gid)],
+      ['--uid', String(uid), '--gid', String(gid)],
       '--die-with-parent',
       ['--cap-drop', 'ALL'],
       ...capabilities.flatMap((each) => ['--cap-add', `CAP_${each}`]),
       ...(filterPath === undefined ? [] : ['--seccomp', '5']),
       ...ENTER_ROOT,
+      container.security?.isPrivileged === true ? [] : ['--ro-bind', '/proc/sys', '/proc/sys'],
       ['--chdir', recipe.workingDir],
       ...(hasTerminal ? TERMINAL_OPTIONS : []),
       ...OF_SHELL.flatMap((name) => ['--unsetenv', name]),

@@ -75,6 +75,8 @@ export async function openRealUsers(): Promise<RealUsers> {
 export class RealUsers {
   /** The words before a command that runs as root of the subordinate ids. */
   readonly enter: readonly string[];
+  /** The same for the containers' namespace. */
+  readonly enterContainers: readonly string[];
   /** For bubblewrap's `--userns` and `--userns2`. */
   readonly descriptors: readonly [number, number];
   readonly #idMax: number;
@@ -83,6 +85,7 @@ export class RealUsers {
 
   constructor({ enter, idMax, ...first }: SubordinateIds, { launchers, containers }: Nested) {
     this.enter = enter;
+    this.enterContainers = containers.enter;
     this.#idMax = idMax;
     this.#first = first;
     this.descriptors = [launchers.descriptor, containers.descriptor];

@@ -28,6 +28,10 @@ export interface Recipe {
   /** Whether a real user needs the caller's groups, and has its power over files. */
   readonly actsAsCaller?: boolean;
   readonly warnings?: readonly string[];
+  /** Warnings about the programs that a command of the container runs. */
+  readonly warningsOf?: (command: readonly string[]) => readonly string[];
+  /** Warnings about what the container has written so far, and a cluster would have denied. */
+  readonly deniedWrites?: (() => readonly string[]) | undefined;
   /** The capabilities whose calls succeed without effect; see `root-calls.ts`. */
   readonly feigned: readonly string[];
   readonly command: readonly string[];

@@ -32,7 +32,11 @@ export function userOf(named: string, accounts: Accounts, security: ContainerSec
   return {
     uid,
     gid,
-    groups: [gid, ...groups, ...joined.map(([, , id]) => Number(id))],
+    groups: [
+      gid,
+      ...groups,
+      ...(security.hasStrictGroups ? [] : joined.map(([, , id]) => Number(id))),
+    ],
     home,
     capabilities: uid === 0 ? capabilities : [],
   };

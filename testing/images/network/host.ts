@@ -27,7 +27,7 @@ export class Host extends Holder {
 
   constructor(programs: Programs, attachment: Attachment) {
     const script = shell(scriptOf(attachment));
-    super(programs, [...inNetworkOf(attachment.routerPid), 'unshare', '--net', ...script]);
+    super(programs, [...programs.inNewHost(attachment.routerPid), ...script]);
     this.#programs = programs;
     this.#idleMsMax = IDLE_MS_MAX[attachment.ip === attachment.nodeIp ? 'node' : 'pod'];
   }

@@ -53,6 +53,7 @@ export class Programs {
   readonly missing: readonly string[];
   /** The words before a command that gets a network with only a loopback interface. */
   readonly inNewNetwork: readonly string[];
+  readonly #containerNamespace: readonly string[] | undefined;
 
   constructor(caller: Caller, systemFolders: readonly string[] = SYSTEM_FOLDERS) {
     const searchPath = [...systemFolders, ...caller.searchPath];
@@ -61,9 +62,27 @@ export class Programs {
     const bwrap = findOnPath('bwrap', caller) ?? 'bwrap';
     const asRoot = caller.userNamespace ? [...caller.userNamespace, bwrap] : [bwrap, ...AS_ROOT];
     this.inNewNetwork = [...asRoot, ...NEW_NETWORK_OPTIONS];
+    this.#containerNamespace = caller.containerNamespace;
     this.missing = Object.entries(PACKAGES)
       .filter(([program]) => findOnPath(program, { ...caller, searchPath }) === undefined)
       .map(([, name]) => name);
+  }
+
+  /**
+   * The words before a command that runs as the router's root, in a new network. With real users,
+   * the containers' user namespace owns that network, or their `NET_RAW` would not apply to it.
+   */
+  inNewHost(routerPid: number): readonly string[] {
+    const owner = this.#containerNamespace?.join(' ');
+    if (owner === undefined) return [...inNetworkOf(routerPid), 'unshare', '--net'];
+    const script = shell([
+      'exec 8<&0',
+      // `yes` holds the network until its pipe closes.
+      `${owner} unshare --net /bin/sh -c 'echo $$; exec yes' | {`,
+      'read -r pid; exec 9< /proc/$pid/ns/net',
+      'exec nsenter --target $0 --user --net=/proc/self/fd/9 --preserve-credentials "$@" <&8; }',
+    ]);
+    return [...script, String(routerPid)];
   }
 
   /** Runs a script in the network of process `pid`. Rejects with its first line of complaint. */

@@ -147,18 +147,19 @@ const CONTAINER: Verdicts = {
     readOnlyRootFilesystem: ISOLATED,
     privileged: reported(NO_PRIVILEGES),
     procMount: reported(NO_PRIVILEGES, (value) => value !== 'Default'),
-    allowPrivilegeEscalation: (value, { level }) => {
+    allowPrivilegeEscalation: (value, { level, isLoaded }) => {
       if (level === 'shared') return value === false ? SHARED : undefined;
-      return value === true ? 'no program is set-user-ID' : undefined;
+      // The runtime reports the programs of a loaded image, whether or not the field is set.
+      return value === true && !isLoaded ? 'no program is set-user-ID' : undefined;
     },
     capabilities: {
       drop: ISOLATED,
-      // The Pod's network lies outside the container's user namespace.
+      // Without real users, the Pod's network lies outside the container's user namespace.
       add: reported(
         NO_PRIVILEGES,
-        (value, { level }) =>
+        (value, { level, hasRealUsers }) =>
           level === 'shared' ||
-          value === 'NET_RAW' ||
+          (value === 'NET_RAW' && hasRealUsers !== true) ||
           !DEFAULT_CAPABILITIES.includes(value as string),
       ),
     },
@@ -258,8 +259,8 @@ export const POD_FIELDS: Verdicts = {
     ...all('fsGroup supplementalGroups', GROUP),
     ...irrelevant('fsGroupChangePolicy seLinuxChangePolicy'),
     supplementalGroupsPolicy: reported(
-      "the image's groups count too",
-      (value) => value === 'Strict',
+      'a mapped command keeps your groups',
+      (value, { isLoaded }) => value === 'Strict' && !isLoaded,
     ),
     sysctls: all('name value', ISOLATED),
   },

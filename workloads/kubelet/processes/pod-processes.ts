@@ -127,7 +127,12 @@ export class PodProcesses {
     const follows = first !== undefined && first !== standby && !runsToCompletion(container);
     try {
       if (follows && this.#rival !== undefined) throw this.#rival;
-      const started = await this.#launch(spec, log);
+      const warn = (text: string, isSkip: boolean): void =>
+        this.#recordOnce(
+          isSkip ? skippedCheck(text) : warning('ProcessLimitation', text),
+          container,
+        );
+      const started = await this.#launch(spec, log, warn);
       const userAgent = `kube-probe/${context.kubernetesVersion}`;
       run().attach(started, {
         podIp: this.pod.status.podIP ?? '',
@@ -136,9 +141,7 @@ export class PodProcesses {
         skipsReadinessDelay: this.#parts.runtime.skipsReadinessDelay,
       });
       for (const message of [...this.#omissionsOf(container, started), ...started.warnings]) {
-        const isSkip = started.skippedChecks?.includes(message) === true;
-        const notice = isSkip ? skippedCheck(message) : warning('ProcessLimitation', message);
-        this.#recordOnce(notice, container);
+        warn(message, started.skippedChecks?.includes(message) === true);
       }
     } catch (error) {
       const { message } = error as Error;
@@ -213,12 +216,16 @@ export class PodProcesses {
     return run;
   }
 
-  async #launch(spec: Container, log: RunLog): Promise<ContainerProcess> {
+  async #launch(
+    spec: Container,
+    log: RunLog,
+    onWarning: (text: string, isSkip: boolean) => void,
+  ): Promise<ContainerProcess> {
     const { sandbox, ...parts } = await this.#writeVolumes([spec]);
     const services = this.#parts.services.inNamespace(this.pod.metadata.namespace);
     const launch = launchOf(spec, { ...parts, services, apiAddress: await sandbox.apiAddress() });
     const mounts = launch.mounts.filter(({ volume }) => this.#hasHostPath(volume) !== false);
-    return sandbox.start({ ...launch, mounts, onOutput: (chunk) => log.write(chunk) });
+    return sandbox.start({ ...launch, mounts, onWarning, onOutput: (chunk) => log.write(chunk) });
   }
 
   /** k8s: a volume that cannot be updated keeps its files, also for a restart. */

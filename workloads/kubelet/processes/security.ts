@@ -20,6 +20,18 @@ export const DEFAULT_CAPABILITIES: readonly string[] = [
   'SYS_CHROOT',
 ];
 
+/** Linux's capabilities, in the order of their bits. */
+const CAPABILITIES = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP
+  LINUX_IMMUTABLE NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE
+  SYS_RAWIO SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME
+  SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG
+  WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE`.split(/\s+/);
+
+/** The names of the capabilities in a bit mask. */
+export function capabilitiesIn(mask: bigint): readonly string[] {
+  return CAPABILITIES.filter((_, bit) => ((mask >> BigInt(bit)) & 1n) === 1n);
+}
+
 /** The highest user or group that a Pod names. */
 export function highestIdOf(pod: Pod): number {
   const { initContainers = [], containers } = pod.spec;
@@ -36,17 +48,21 @@ export function securityOf(pod: Pod, container: Container): ContainerSecurity {
   const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups = [] } = context;
   const has = (list: 'add' | 'drop', name: string): boolean =>
     context.capabilities?.[list]?.some((each) => each.toUpperCase() === name) === true;
+  const isImplied = (name: string): boolean =>
+    !has('drop', 'ALL') && (has('add', 'ALL') || DEFAULT_CAPABILITIES.includes(name));
   const isKept = (name: string): boolean =>
-    !has('drop', name) && (has('add', name) || !has('drop', 'ALL'));
+    context.privileged === true || (!has('drop', name) && (has('add', name) || isImplied(name)));
   return {
     runAsUser,
     runAsGroup,
     runAsNonRoot,
     fsGroup,
     groups: [fsGroup ?? [], supplementalGroups].flat(),
-    capabilities: DEFAULT_CAPABILITIES.filter(
-      (name) => context.privileged === true || isKept(name),
-    ),
+    hasStrictGroups: context.supplementalGroupsPolicy === 'Strict',
+    capabilities: DEFAULT_CAPABILITIES.filter(isKept),
+    boundingSet: CAPABILITIES.filter(isKept),
+    isPrivileged: context.privileged,
+    allowPrivilegeEscalation: context.allowPrivilegeEscalation,
     isRootReadOnly: context.readOnlyRootFilesystem,
   };
 }
