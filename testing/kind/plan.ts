@@ -63,7 +63,11 @@ const NO_EFFECT = [
 ];
 
 /** Throws for an invalid file, and for a cluster that keelson cannot be. */
-export function planCluster(text: string, overrides: Overrides): ClusterPlan {
+export function planCluster(
+  text: string,
+  overrides: Overrides,
+  machineIps?: readonly string[],
+): ClusterPlan {
   const config = parseConfig(text);
   const warnings = new Set<string>();
   const warn: Warn = (message) => void warnings.add(message);
@@ -85,7 +89,7 @@ export function planCluster(text: string, overrides: Overrides): ClusterPlan {
     tlsSan: patches.takeList(`${API_SERVER}.certSANs`),
   };
   const needs = { nodeCount: nodes.length, serviceSubnets: server.serviceClusterIpRange ?? '' };
-  const podSubnet = podSubnetOf(config.section('networking'), needs, warn);
+  const podSubnet = podSubnetOf(config.section('networking'), { ...needs, machineIps }, warn);
   for (const section of [config, config.section('networking'), ...sections]) {
     const ignored = NO_EFFECT.filter((field) => Object.keys(section.value(field) ?? {}).length > 0);
     for (const field of ignored) warn(section.error(field, 'has no effect').message);

@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 import { RealClock } from '../../../base/node';
 import { createMemoryPki } from '../../../runtime/memory/credentials';
 import { restrictionRemedy } from '../../../testing/images/isolated/restrictions';
+import { DEFAULT_CONFIG } from '../../../testing/kind/config-file';
 import { renamedKubeconfig, UserKubeconfig } from '../../../testing/kind/kubeconfig';
 import { planCluster, type Overrides } from '../../../testing/kind/plan';
 import { nodesOf, systemObjects } from '../../../testing/kind/system-objects';
@@ -99,7 +100,11 @@ t.test('each Node has a /24 of podSubnet, or a warning says why not', (t) => {
   t.match(rangesOf('podSubnet: 10.0.0.0/8'), /^198.18.0.0.* overlaps 10.96.0.0/);
   t.match(rangesOf('podSubnet: 127.1.0.0/16'), /^198.18.0.0.* overlaps 127/);
   for (const wrong of ['10.1.0.0', '10.1.0.0/33', '10/8', 'fd00::/56'])
-    t.throws(() => rangesOf(`podSubnet: "${wrong}"`), /podSubnet must have an IPv4 range/);
+    t.match(rangesOf(`podSubnet: "${wrong}"`), /^198.18.0.0.* has no IPv4 range/);
+  for (const empty of ['""', 'null']) t.equal(rangesOf(`podSubnet: ${empty}`), rangesOf(''));
+  const planAt = (ip: string) => planCluster(DEFAULT_CONFIG, {}, ['::1', ip]);
+  t.match(planAt('10.244.0.7').warnings, [/this machine's address 10.244.0.7, so Pods are in 198/]);
+  t.strictSame(planAt('10.244.1.7').warnings, [], 'no Node has that part');
   t.end();
 });
 

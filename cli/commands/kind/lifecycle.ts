@@ -1,4 +1,5 @@
 /** `kind create` and `kind delete`. */
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { readFile } from 'node:fs/promises';
@@ -43,7 +44,10 @@ async function recordOf({ flags, settings, kubeconfig }: Call): Promise<ClusterR
   const read = async (file: string): Promise<string> =>
     decodeTextFile(await (file === '-' ? buffer(process.stdin) : readFile(file)));
   const text = config === undefined ? DEFAULT_CONFIG : await read(config);
-  const plan = planCluster(text, { ...settings, name, image });
+  const ips = Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.map((each) => each.address),
+  );
+  const plan = planCluster(text, { ...settings, name, image }, ips);
   const { cwd = '/' } = settings;
   const server = withPullVariable({ ...settings, ...plan.server });
   return { ...plan, server, cwd, kubeconfigs: kubeconfig.files };
