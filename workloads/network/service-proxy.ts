@@ -74,6 +74,9 @@ export function serviceProxyController(
       watchChanges(PODS, (before, after) =>
         isDeepStrictEqual(identityOf(before), identityOf(after)) ? [] : peers(),
       ),
+      watchChanges(PODS, (before, after) =>
+        takesApiPort(before) === takesApiPort(after) ? [] : routes(),
+      ),
     ],
     async reconcile() {
       await network.follow(view);
@@ -96,9 +99,12 @@ function withoutNetwork(context: ControllerContext): Controller {
 }
 
 /** Such a Pod keeps its port, or the API server would answer its probes and clients. */
-function takesApiPort(pod: Pod): boolean {
-  const ports = pod.spec.containers.flatMap((container) => container.ports ?? []);
-  return !isPodTerminal(pod) && ports.some(({ hostPort }) => hostPort === API_NODE_PORT);
+function takesApiPort(pod: Pod | undefined): boolean {
+  if (pod?.spec.nodeName === undefined || isPodTerminal(pod)) return false;
+  const { containers, initContainers = [], hostNetwork } = pod.spec;
+  return [...containers, ...(hostNetwork === true ? initContainers : [])]
+    .flatMap(({ ports = [] }) => ports)
+    .some(({ hostPort, protocol }) => hostPort === API_NODE_PORT && protocol === 'TCP');
 }
 
 /** k8s: policies do not see a Pod in the host network. */

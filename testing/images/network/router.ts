@@ -203,7 +203,9 @@ export class Router {
         ...route,
         targets: route.targets
           .map((to) =>
-            to.port === API_NODE_PORT && apiIps.includes(to.ip) ? { ...to, ...API } : to,
+            route.protocol === 'TCP' && to.port === API_NODE_PORT && apiIps.includes(to.ip)
+              ? { ...to, ...API }
+              : to,
           )
           .filter(({ ip }) => this.#members.has(ip) || ip === GATEWAY_IP),
       }));
