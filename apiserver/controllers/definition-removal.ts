@@ -61,6 +61,8 @@ export function definitionRemoval(context: ControllerContext): Controller {
       // Without a resource it was never established: there cannot be objects.
       if (resource !== undefined && !(await deleteObjects(client, resource))) return;
       held.delete(name);
+      // The informer ends with the CRD, and must first tell the garbage collector what is gone.
+      await context.relist(name);
       const finalizers = all.filter((each) => each !== DEFINITION_FINALIZER);
       await client.patch(DEFINITIONS, definition, { metadata: { resourceVersion, finalizers } });
     },

@@ -30,6 +30,8 @@ export interface ControllerContext {
     resourceVersion: string,
     isWanted: (resource: ResourceDefinition) => boolean,
   ) => Promise<readonly ResourceDefinition[]>;
+  /** Resolves once all observers have seen a new list of `plural.group`, if that is served. */
+  readonly relist: (resource: string) => Promise<void>;
   /** Records Events whose source is this component. */
   readonly recorder: (component: string) => EventRecorder;
   readonly queue: Pick<WorkQueue, 'add' | 'addAfter' | 'moveToLane'>;

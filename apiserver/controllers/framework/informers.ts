@@ -85,6 +85,14 @@ export class Informers {
     }
   }
 
+  /** Resolves once the observers have seen a new list of `plural.group`, if that is served. */
+  async relist(name: string): Promise<void> {
+    // A change of a CRD replaces its informer, and this loop then visits the new one too.
+    for (const [resource, { informer }] of this.#running) {
+      if (groupResourceName(resource) === name) await informer.relist();
+    }
+  }
+
   /** Starts the informers, and later those of resources that are added to the table. */
   start(signal: AbortSignal): void {
     const forget = this.#resources.onChange(() => this.#follow(signal));

@@ -85,6 +85,7 @@ function prepare(
     lister,
     catchUp: (resourceVersion, isWanted) =>
       informers.catchUp((each) => isNeeded(each) && isWanted(each), resourceVersion, signal),
+    relist: (resource) => informers.relist(resource),
     recorder,
     queue,
     flow,

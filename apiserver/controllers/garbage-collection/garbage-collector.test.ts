@@ -212,22 +212,63 @@ t.test('a restored dependent stays although it is seen before its restored owner
   }
 });
 
-t.test("a restored dependent stays while its owner's kind is not served", async (t) => {
-  const resource = { group: '', version: 'v1', isNamespaced: true } as ResourceDefinition;
-  const send = t.captureFn(() => undefined);
-  const queue = { add: () => undefined, moveToLane: () => undefined };
-  const context = { queue, client: { send }, resources: { ofKind: () => undefined } };
-  const collector = new GarbageCollector(context as never);
-  const see = (uid: string, resourceVersion: string): void =>
-    collector.changed(resource, {
-      metadata: { ...ownedByAbsent(uid).metadata, namespace: 'shop', uid, resourceVersion },
+t.test("a later dependent of an unserved kind stays only if the owner's CRD is back", async (t) => {
+  const resource = {
+    group: '',
+    kind: 'ConfigMap',
+    resource: 'maps',
+    custom: {},
+  } as ResourceDefinition;
+  for (const definition of [{}, undefined]) {
+    const send = t.captureFn(() => undefined);
+    const collector = new GarbageCollector({
+      queue: { add: () => undefined, moveToLane: () => undefined },
+      flow: { each: () => undefined },
+      client: { send, get: () => definition },
+      resources: { ofKind: () => undefined },
+    } as never);
+    await collector.listed(resource, new Set(), new AbortController().signal);
+    const { metadata } = ownedByAbsent('late');
+    collector.changed(resource, { metadata: { ...metadata, uid: 'late', resourceVersion: '10' } });
+    collector.deleted(resource, { metadata: { uid: 'gone', resourceVersion: '5' } });
+    await collector.reconcile('late');
+    t.equal(send.calls.length, definition ? 0 : 1);
+  }
+});
+
+t.test('the deletion of a CRD deletes the dependents of all its objects', async (t) => {
+  const api = await startTestApi(t, {
+    controllers: ['garbage-collection', 'definition-names', 'definition-removal'],
+  });
+  const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+  const sites = '/apis/example.com/v1/namespaces/default/sites';
+  const schema = { openAPIV3Schema: { type: 'object' } };
+  const type = { apiVersion: 'example.com/v1', kind: 'Site' };
+  for (const [owners, dependents] of [
+    [1, 1],
+    [1, 150],
+    [150, 1],
+  ] as const) {
+    await api.post(definitions, {
+      metadata: { name: 'sites.example.com' },
+      spec: {
+        group: 'example.com',
+        scope: 'Namespaced',
+        names: { plural: 'sites', kind: 'Site' },
+        versions: [{ name: 'v1', served: true, storage: true, schema }],
+      },
     });
-  see('updated', '4');
-  collector.deleted(resource, { metadata: { uid: 'gone', resourceVersion: '5' } });
-  see('updated', '6');
-  see('restored', '10');
-  await collector.reconcile('restored');
-  t.equal(send.calls.length, 0);
-  await collector.reconcile('updated');
-  t.equal(send.calls.length, 1, 'one that was only updated since is deleted');
+    await api.until(async () => (await api.get(sites)).status === 200);
+    for (let i = 0; i < owners; i++) {
+      const site = await api.post(sites, { ...type, metadata: { name: `site-${i}` } });
+      const { name, uid } = site.json.metadata;
+      const metadata = { generateName: 'page-', ownerReferences: [{ ...type, name, uid }] };
+      for (let j = 0; j < dependents; j++) await api.post(CONFIG_MAPS, { metadata });
+    }
+    const count = async () => (await api.get(CONFIG_MAPS)).json.items.length;
+    t.equal(await count(), owners * dependents);
+    await api.delete(`${definitions}/sites.example.com`);
+    await api.untilGone(`${definitions}/sites.example.com`);
+    await t.resolves(api.until(async () => (await count()) === 0));
+  }
 });

@@ -14,12 +14,14 @@
 import type { Eventual } from '../../../base/async/eventual';
 import { inParallel } from '../../../base/async/in-parallel';
 import {
+  groupResourceName,
   isEventResource,
   type Json,
   type KubernetesObject,
   type ObjectMeta,
 } from '../../machinery/object';
 import { type ResourceDefinition } from '../../registry';
+import { DEFINITIONS } from '../definitions';
 import type { Controller, ControllerContext, Observer } from '../framework';
 import {
   collectionPath,
@@ -50,6 +52,8 @@ export class GarbageCollector implements Controller, Observer {
   readonly #graph = new OwnerGraph();
   /** The kinds of owners that could not be checked, because they were not served. */
   readonly #unserved = new Set<string>();
+  /** The name of the CRD of each kind that has been served. */
+  readonly #definitions = new Map<string, string>();
   /** Owners in foreground deletion whose dependents are queued. `changed` queues later ones. */
   readonly #preceded = new WeakSet<GraphNode>();
 
@@ -64,9 +68,7 @@ export class GarbageCollector implements Controller, Observer {
   }
 
   changed(resource: ResourceDefinition, { metadata }: KubernetesObject): void {
-    const { firstRevision = Number(metadata.resourceVersion) } =
-      this.#graph.node(metadata.uid ?? '') ?? {};
-    const node = { ...nodeOf(resource, metadata), firstRevision };
+    const node = nodeOf(resource, metadata);
     const previous = this.#graph.update(node);
     if (this.#graph.node(node.uid) === undefined && previous === undefined) return;
     this.#wakeOwners(previous);
@@ -92,14 +94,24 @@ export class GarbageCollector implements Controller, Observer {
     const { resources, flow } = this.#context;
     // Compare key segments: a custom resource gets a new definition whenever its CRD changes.
     const { keySegment } = listed;
-    const wasUnserved = this.#unserved.delete(kindKey(listed.group, listed.kind));
+    const listedKind = kindKey(listed.group, listed.kind);
+    const wasUnserved = this.#unserved.delete(listedKind);
+    if (listed.custom) this.#definitions.set(listedKind, groupResourceName(listed));
     const mustCheck = ({ uid, apiVersion, kind }: OwnerReference): boolean =>
       kind === listed.kind &&
       (wasUnserved || !uids.has(uid)) &&
       resources.ofKind(apiVersion, kind)?.keySegment === keySegment;
     const visit = ({ uid, resource, metadata, owners }: GraphNode): void => {
       if (resource.keySegment === keySegment && !uids.has(uid)) this.#forget(metadata);
-      if (owners.some(mustCheck)) this.#queue.add(uid);
+      const namespace = listed.isNamespaced ? metadata.namespace : '';
+      for (const owner of owners.filter(mustCheck)) {
+        // The CRD may be gone before the check. Revision 0 leaves the proof to a read.
+        const isMissing = listed.custom && !uids.has(owner.uid) && namespace !== undefined;
+        if (isMissing && this.#graph.goneAt(owner.uid, namespace) === undefined) {
+          this.#graph.setGone(owner.uid, namespace, 0);
+        }
+        this.#queue.add(uid);
+      }
     };
     // The nodes of this resource do not change meanwhile, because its informer waits.
     return flow.each([...this.#graph.nodes()], visit, signal);
@@ -237,16 +249,17 @@ export class GarbageCollector implements Controller, Observer {
     const goneAt = this.#graph.goneAt(owner.uid, namespace);
     const resource = this.#context.resources.ofKind(owner.apiVersion, owner.kind);
     // A later dependent may be restored by `keelson undelete`, with an owner that is not yet seen.
-    // Without its kind the owner cannot be read, and a mere update must not save the dependent.
-    const revision = resource ? resourceVersion : dependent.firstRevision;
-    if (goneAt !== undefined && Number(revision) <= goneAt) return 'absent';
-    // An owner of a kind that is not served cannot be shown to be absent.
+    if (goneAt !== undefined && Number(resourceVersion) <= goneAt) return 'absent';
     if (resource === undefined) {
-      this.#unserved.add(kindKey(groupOf(owner.apiVersion), owner.kind));
-      return 'present';
+      const kind = kindKey(groupOf(owner.apiVersion), owner.kind);
+      this.#unserved.add(kind);
+      // An owner whose kind is not served cannot be read, but a deleted one returns after its CRD.
+      const name = this.#definitions.get(kind);
+      if (goneAt === undefined || name === undefined) return 'present';
+      return (await this.#context.client.get(DEFINITIONS, name)) ? 'present' : 'absent';
     }
     const reference = { dependent, owner, resource };
-    // Neither can a namespaced owner of a cluster-scoped dependent.
+    // A namespaced owner of a cluster-scoped dependent cannot be shown to be absent.
     if (resource.isNamespaced && namespace === '') {
       if (await reportMisplacedOwner(this.#context, reference)) this.#recheck(owner, namespace);
       return 'present';

@@ -22,8 +22,6 @@ export interface GraphNode {
   readonly uid: string;
   readonly metadata: ObjectMeta;
   readonly owners: readonly OwnerReference[];
-  /** The revision at which the object entered the graph. */
-  readonly firstRevision?: number;
 }
 
 /** The state of a referenced owner. */
