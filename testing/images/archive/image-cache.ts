@@ -38,6 +38,9 @@ const WITH_CAPABILITIES = '../with-capabilities';
 const KEPT_IMAGES = 20;
 const UNUSED_MS_MAX = 24 * 3600_000;
 
+/** The lists of owners that were read. An image's first container needs its list several times. */
+const ownersByImage = new WeakMap<object, readonly Ownership[]>();
+
 /** `source` is `[NAME=]FILE`; an OCI layout may also be a folder. Throws a `CommandError`. */
 export async function cacheArchive(
   source: string,
@@ -120,8 +123,12 @@ export function markUsed(root: string): boolean {
 }
 
 /** The owners and modes that the layers gave, parents first. */
-export function readOwners({ root }: Pick<LoadedImage, 'root'>): readonly Ownership[] {
-  return JSON.parse(fs.readFileSync(join(root, OWNERS), 'utf8')) as Ownership[];
+export function readOwners(image: Pick<LoadedImage, 'root'>): readonly Ownership[] {
+  const owners =
+    ownersByImage.get(image) ??
+    (JSON.parse(fs.readFileSync(join(image.root, OWNERS), 'utf8')) as Ownership[]);
+  ownersByImage.set(image, owners);
+  return owners;
 }
 
 function cacheOf({ env = process.env }: CallerOptions): string {
