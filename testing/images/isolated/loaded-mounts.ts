@@ -65,14 +65,11 @@ export function fileOptionsOf(
   const created = new Set(['/dev']);
   const create = (path: string, kind: 'file' | 'folder', folder: string, exists = false): void => {
     const outer = outerOf(path);
+    if (outer?.isFile === true && outer.target !== path)
+      throw new ContainerStartError(`Cannot create ${path}: ${outer.given} is not a directory.`);
     // A real Node may have a folder that a `hostPath` lacks here.
-    const isComplete = (outer?.files ?? outer?.ownVolume) !== undefined;
-    if (
-      outer?.isReadOnly === true &&
-      isComplete &&
-      !exists &&
-      fileTypeOf(fileOf(path)) === undefined
-    )
+    const isClosed = outer?.isReadOnly === true && (outer.files ?? outer.ownVolume) !== undefined;
+    if (isClosed && !exists && fileTypeOf(fileOf(path)) === undefined)
       throw new ContainerStartError(
         `Cannot create ${path}: the volume at ${outer.given} is read-only.`,
       );
@@ -85,6 +82,7 @@ export function fileOptionsOf(
     const { target: given, isFile, source } = mount;
     const hasFolder = hasKubeletFolder(mount, mounts);
     const target = real(given);
+    if (!OF_KERNEL.some((each) => isWithin(target, each))) checkType(mount, fileOf(target));
     create(target, isFile ? 'file' : 'folder', dirname(target), hasFolder);
     const isRoots =
       sole !== undefined && dirname(source) === container.folder && OF_POD.includes(given);
@@ -94,6 +92,14 @@ export function fileOptionsOf(
   create(real(workingDir), 'folder', real(workingDir));
   const closed = [...created].filter((path) => sole !== undefined && outerOf(path) === undefined);
   return [...options, ...closed.map((path) => ['--chmod', '0555', path])].flat();
+}
+
+/** Throws if a file would cover a folder, or the reverse. bubblewrap would name another path. */
+function checkType({ source, target }: Mount, covered: string): void {
+  const [isFolder, coversFolder] = [source, covered].map((each) => statOf(each)?.isDirectory());
+  if (isFolder === undefined || coversFolder !== !isFolder) return;
+  const what = isFolder ? 'a folder on the file' : 'a file on the folder';
+  throw new ContainerStartError(`Cannot mount ${what} ${target}: not a directory.`);
 }
 
 /** k8s: in a ConfigMap or the like, the kubelet makes a folder for each mount below its path. */
