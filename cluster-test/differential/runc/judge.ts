@@ -27,6 +27,8 @@ interface Difference {
   readonly keelson: string;
 }
 
+/** Why a start may fail: a mount point, or the program. */
+const CAUSES = [/read-only|not a directory/i, /exec .*not permitted/];
 const NET_ADMIN = 1 << 12;
 const OF_ONE_USER: Readonly<Record<string, string>> = {
   ping: 'ping gets no raw socket',
@@ -46,8 +48,8 @@ export function judge(
   hasRealUsers: boolean,
 ): Verdict {
   if (runc.failure !== undefined || keelson.failure !== undefined) {
-    const isSame = [runc, keelson].every(
-      ({ failure, output }) => failure !== undefined && output === '',
+    const isSame = CAUSES.some((cause) =>
+      [runc, keelson].every(({ failure = '', output }) => cause.test(failure) && output === ''),
     );
     const problem = `runc: ${runc.failure ?? 'starts'}; keelson: ${keelson.failure ?? 'starts'}`;
     return { compared: 1, explained: 0, problems: isSame && !given.isOrdinary ? [] : [problem] };
@@ -62,7 +64,7 @@ export function judge(
   });
   const unexplained = differences.filter((each) => {
     const patterns = [
-      ...ofPrivileges(each),
+      ...ofPrivileges(each, found.get('id')),
       ...(hasRealUsers ? [] : ofOneUser(each, given, expected)),
     ];
     return !patterns.some((pattern) =>
@@ -83,11 +85,16 @@ export function judge(
   return { compared: steps.length, explained: differences.length - unexplained.length, problems };
 }
 
-function ofPrivileges({ action, path, runc, keelson }: Difference): readonly string[] {
+/** `identity` is that of keelson's container, which a program without its privileges keeps. */
+function ofPrivileges(
+  { action, path, runc, keelson }: Difference,
+  identity = keelson,
+): readonly string[] {
   if (path === '.' || (action === 'pwd' && keelson === runc.replace(/\S+/, '/')))
     return ['The container starts in /,'];
   if (action === 'mknod' && keelson === 'no') return ['mknod cannot create devices'];
   if (!/^(id$|\/)/.test(action) || !runc.includes(':') || !keelson.includes(':')) return [];
+  if (keelson !== identity) return [];
   const [[uid, gid, set = ''], [ownUid, ownGid, ownSet = '']] = [
     runc.split(':'),
     keelson.split(':'),
@@ -109,17 +116,16 @@ function ofOneUser(
   if (runc !== 'no' || keelson === 'missing' || path === '') return [];
   const [workingDir = '/'] = expected.get('pwd')?.split(' ') ?? [];
   const file = withoutLinks(posix.resolve(workingDir, path));
-  const mounts = (spec.containers[0]?.volumeMounts ?? []).filter(({ mountPath }) =>
-    `${file}/`.startsWith(`${withoutLinks(mountPath)}/`),
-  );
-  if (mounts.length === 0)
+  // The last mount hides the others, so a finding about those is no excuse.
+  const mount = [...(spec.containers[0]?.volumeMounts ?? [])]
+    .sort((a, b) => a.mountPath.split('/').length - b.mountPath.split('/').length)
+    .findLast(({ mountPath }) => `${file}/`.startsWith(`${withoutLinks(mountPath)}/`));
+  if (mount === undefined)
     return /write|chmod/.test(action) ? [`^false-pass.*could not change (.* )?${file}[,.]`] : [];
-  return mounts.flatMap(({ name, mountPath, readOnly }) => {
-    const isOwn = spec.volumes?.find((each) => each.name === name)?.emptyDir !== undefined;
-    if (isOwn)
-      return readOnly === true && action !== 'read' ? [] : 'owns every file of its volumes';
-    return action === 'read' ? `^false-pass.*could not read key of the mount at ${mountPath}:` : [];
-  });
+  const { name, mountPath, readOnly } = mount;
+  if (spec.volumes?.find((each) => each.name === name)?.emptyDir !== undefined)
+    return readOnly === true && action !== 'read' ? [] : ['owns every file of its volumes'];
+  return action === 'read' ? [`^false-pass.*could not read key of the mount at ${mountPath}:`] : [];
 }
 
 function withoutLinks(path: string): string {

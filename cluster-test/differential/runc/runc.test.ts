@@ -122,9 +122,18 @@ void t.test('a container starts and acts as under runc, or has a finding', { ski
 });
 
 void t.test('only a finding about the same difference excuses it', (t) => {
+  const volumes = [
+    { name: 'a', emptyDir: {} },
+    { name: 'b', secret: { secretName: 'source' } },
+  ];
+  const volumeMounts = [
+    { name: 'b', mountPath: '/v/in' },
+    { name: 'a', mountPath: '/v' },
+  ];
+  const spec = { volumes, containers: [{ name: 'main', volumeMounts }] };
   const passes = (step: string, [runc, keelson]: string[], finding: string, isReal = false) =>
     judge(
-      FIXED_CASES.at(-1)!,
+      { ...FIXED_CASES.at(-1)!, spec },
       { output: `${step}=${runc}`, findings: [] },
       { output: `${step}=${keelson}`, findings: [finding] },
       isReal,
@@ -139,5 +148,9 @@ void t.test('only a finding about the same difference excuses it', (t) => {
   const lost = '/a runs without its set-user-ID bit';
   t.ok(passes('/a', ['0:0:0', '1:0:0'], lost));
   t.notOk(passes('/a', ['no', '1:0:0'], lost), 'a program that should not start');
+  t.notOk(passes('/a', ['1:0:0', '0:0:0\nid=1:0:0'], lost), 'a gained privilege');
+  const owns = 'User 1 owns every file of its volumes';
+  t.ok(passes('write /v/key', ['no', 'yes'], owns));
+  t.notOk(passes('write /v/in/key', ['no', 'yes'], owns), 'a Secret inside that volume');
   t.end();
 });
