@@ -22,7 +22,7 @@ export {
   type Route,
   type Target,
 } from './cluster-network';
-export { capabilitiesIn } from './kubelet/processes/security';
+export { capabilitiesIn } from './capabilities';
 export type { NamedNode } from './node-options';
 export type { WorkloadOptions } from './context';
 export { IMAGE_PATTERN, IMAGE_REFERENCE, matchesImage } from './patterns';

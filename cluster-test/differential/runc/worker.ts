@@ -29,7 +29,7 @@ async function run(k: Keelson, { name, spec: own }: Pick<Case, 'name' | 'spec'>)
   return { failure: failureOf(pod), output: log.ok ? output : '' };
 }
 
-/** Pods with the same difference share a finding, so this reads the Events that findings are from. */
+/** Pods with the same difference share a finding, so this reads the Events behind it. */
 async function findingsOf(k: Keelson, name: string): Promise<readonly string[]> {
   const selector = `reason=ProcessLimitation,involvedObject.name=${name}`;
   const response = await k.fetch(`${NAMESPACE}/events?fieldSelector=${selector}`);

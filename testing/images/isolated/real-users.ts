@@ -75,7 +75,7 @@ export async function openRealUsers(): Promise<RealUsers> {
 export class RealUsers {
   /** The words before a command that runs as root of the subordinate ids. */
   readonly enter: readonly string[];
-  /** The same for the containers' namespace. */
+  /** The words before a command that runs as root of the containers' namespace. */
   readonly enterContainers: readonly string[];
   /** For bubblewrap's `--userns` and `--userns2`. */
   readonly descriptors: readonly [number, number];
