@@ -13,6 +13,7 @@ export const MARK_NAMES = [
   'campaign waits for apply of a configuration change',
   'commit learnt in an election',
   'election timeout grown',
+  'leader nearly too late',
   'campaign after a disconnect',
   'quiet heartbeat',
   'leader without a quorum steps down',

@@ -10,6 +10,10 @@ function pacing(name: string, patch: Omit<Patch, 'file'>): Mutant {
   return { name: `timing: ${name}`, rule: 'R15', patches, killers: [PACING, DETECTION] };
 }
 
+function slowLeader(name: string, patch: Patch): Mutant {
+  return { name: `timing: ${name}`, rule: 'R11', patches: [patch], killers: [PACING] };
+}
+
 function disconnect(name: string, patch: Patch, killer: Killer): Mutant {
   return { name: `timing: ${name}`, rule: 'R14', patches: [patch], killers: [killer] };
 }
@@ -46,6 +50,21 @@ export const PACING_MUTANTS: readonly Mutant[] = [
   }),
   pacing('the extended timeout outlasts the idle period', {
     old: `  pacing.graceTicks = 0;\n`,
+    new: ``,
+  }),
+  slowLeader('a slow leader gets no more time', {
+    file: 'raft/core/election-backoff.ts',
+    old: `state.slowLeaderTicks > 0 ? 1 : 0`,
+    new: `0`,
+  }),
+  slowLeader('a leader stays slow forever', {
+    file: 'raft/core/election-backoff.ts',
+    old: `forgetFailure(state) || hasRecovered`,
+    new: `forgetFailure(state)`,
+  }),
+  slowLeader('the next leader counts as slow too', {
+    file: 'raft/core/roles.ts',
+    old: `  state.slowLeaderTicks = 0;\n`,
     new: ``,
   }),
   election('losing any peer starts a campaign', {

@@ -129,6 +129,55 @@ t.test('a follower that promised not to vote does not campaign after a disconnec
   t.end();
 });
 
+// A leader that is slow, but alive.
+
+/** Lets time pass for the followers alone, and then for all. */
+function stallLeader(network: CoreNetwork, ticks: number): void {
+  for (let i = 0; i < ticks; i++) for (const id of [TWO, THREE]) network.tick(id, 1);
+  network.tickAll(3);
+}
+
+t.test('a leader that was nearly too late survives a longer stall, but no hang (R11)', (t) => {
+  const network = elected(3);
+  stallLeader(network, 12);
+  for (let i = 0; i < 3; i++) {
+    network.tickAll(90 * ELECTION_TICKS);
+    stallLeader(network, 2 * ELECTION_TICKS - 4);
+  }
+  t.match(network.status(TWO), { leaderId: ONE, term: 1 });
+  stallLeader(network, 4 * ELECTION_TICKS);
+  t.not(network.leaderId, ONE);
+  t.end();
+});
+
+t.test('only the recent lateness of the current leader extends the timeout (R11)', (t) => {
+  const waitsLongerAfter = (ticks: number, next?: (network: CoreNetwork) => void): boolean => {
+    const network = elected(3);
+    stallLeader(network, ticks);
+    next?.(network);
+    network.propose(network.leaderId!, 'x');
+    network.tick(TWO, 2 * ELECTION_TICKS - 1);
+    return network.status(TWO).leaderId !== undefined;
+  };
+  t.same(
+    {
+      late: waitsLongerAfter(12),
+      onTime: waitsLongerAfter(6),
+      longAgo: waitsLongerAfter(12, (network) => network.tickAll(100 * ELECTION_TICKS)),
+      replaced: waitsLongerAfter(12, (network) => {
+        network.cut(ONE, TWO);
+        network.propose(ONE, 'x');
+        network.crash(ONE);
+        for (const id of [TWO, THREE]) network.member(id).node.reportDisconnected(ONE);
+        network.run();
+        t.equal(network.leaderId, THREE, 'a crash still needs no tick');
+      }),
+    },
+    { late: true, onTime: false, longAgo: false, replaced: false },
+  );
+  t.end();
+});
+
 // The first election after startup, which does not wait for an election timeout.
 
 t.test('a new or restarted cluster elects without waiting for a timeout', (t) => {

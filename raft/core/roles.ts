@@ -76,6 +76,7 @@ function enterRole(
   if (isNewTerm) {
     state.term = term;
     state.vote = undefined;
+    state.slowLeaderTicks = 0;
   }
   state.isSettled ||= isNewTerm || leaderId !== undefined;
   state.role = role;

@@ -206,6 +206,7 @@ export function createState(options: StateOptions): RaftState {
     failedElections: 0,
     hasHeardPeer: false,
     calmTicks: 0,
+    slowLeaderTicks: 0,
     searchedIndex: 0 as Index,
     uncommitted: new Inflights({ countMax: Infinity, bytesMax: Infinity }),
     transfer: undefined,

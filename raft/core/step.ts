@@ -28,7 +28,7 @@ import {
 } from './message';
 import { admitForwarded, maybeLeaveJoint } from './membership';
 import { beginInterval, endQuiet, heartbeatIntervalOf } from './pacing';
-import { electionTimeoutOf, noteElection, noteTick } from './election-backoff';
+import { electionTimeoutOf, noteElection, noteSilence, noteTick } from './election-backoff';
 import { isPlausible } from './plausible';
 import { handleReadIndex, handleReadIndexResponse } from './read-index';
 import {
@@ -265,6 +265,7 @@ function followLeader(
   if (state.role !== 'follower' || state.leaderId !== message.from) {
     becomeFollower(state, message.term, message.from);
   }
+  if (noteSilence(state, state.electionElapsed)) drawElectionTimeout(state);
   state.electionElapsed = 0;
   promiseNoVote(state);
   endQuiet(state);
