@@ -19,6 +19,14 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     killers: [WAL, DAMAGE, sim()],
   },
   {
+    name: 'a batch with a sector of zeros stays the last',
+    rule: 'R63',
+    patches: [
+      { file: 'raft/wal/record.ts', old: `#hasMasked ||= isMasked`, new: `#hasMasked = isMasked` },
+    ],
+    killers: [test('raft/wal/rot')],
+  },
+  {
     name: '18 a write goes on after a failed sync',
     rule: 'R61',
     patches: [

@@ -70,7 +70,10 @@ export function recordEntry(record: ScannedRecord): Entry {
   };
 }
 
-/** An upper bound of the bytes that a batch of these records takes. */
+/**
+ * An upper bound of the bytes that a batch of these records takes. If they fill a sector, the pad
+ * is that much shorter, so the bound also covers an empty batch after them.
+ */
 export function batchBytes(records: readonly ScannedRecord[]): number {
   let size = recordBytes(HARD_STATE_BYTES) + recordBytes(POSITION_PAYLOAD.length);
   for (const record of records) size += recordBytes(record.payload.length);

@@ -7,8 +7,8 @@
  *   a sector that must be written is zero .. torn       the sync of batch N never returned: cut
  *   otherwise .............................. suspect    may be an acknowledged batch: never cut
  *
- * This relies on two facts: a batch is written only after the previous sync has returned, and a
- * complete batch contains no all-zero sector (record.ts masks them).
+ * This relies on two facts: a batch is written only after the previous sync has returned, and an
+ * acknowledged last batch contains no all-zero sector (record.ts and log-writer.ts see to that).
  */
 import { viewOf } from '../../base/encoding/bytes';
 import {

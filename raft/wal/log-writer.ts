@@ -178,6 +178,10 @@ export class LogWriter {
     this.#chain = this.#buffer.chain;
     this.#written = hardState;
     this.#end = end;
+    // Damage to such a batch would pass for a torn write, unless a later one proves the sync (R63).
+    if (this.#buffer.hasZeroSector()) {
+      await this.write({ records: [], hardState, end, position: undefined });
+    }
   }
 
   async close(): Promise<void> {

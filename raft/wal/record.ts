@@ -19,7 +19,7 @@
  *
  * chain(record) = crc32(prevChain ‖ bytes 0..31 ‖ payloadCrc). A length is never used before its
  * headerCrc has been verified (R64). A payload that would leave an aligned sector all zero is
- * masked, so that a sector of zeros always means "never written" (R63).
+ * masked, so that a sector of zeros means "never written" (R63), but see `hasZeroSector`.
  */
 import { assert } from '../../base/assert';
 import { crc32 } from '../../base/encoding/crc32';
@@ -96,6 +96,7 @@ export class BatchBuffer {
   #salt = 0;
   #batch = 0;
   #chain = 0;
+  #hasMasked = false;
   readonly #header = new Uint8Array(RECORD_HEADER_BYTES);
   readonly #headerView = new DataView(this.#header.buffer);
   readonly #headerProven = this.#header.subarray(0, 44);
@@ -111,6 +112,7 @@ export class BatchBuffer {
     this.#salt = salt;
     this.#batch = batch;
     this.#chain = chain;
+    this.#hasMasked = false;
   }
 
   get recordCount(): number {
@@ -120,6 +122,15 @@ export class BatchBuffer {
   /** The chain value of the last record. */
   get chain(): number {
     return this.#chain;
+  }
+
+  /** Whether masking has turned a sector of the finished batch from the mask byte into zeros. */
+  hasZeroSector(): boolean {
+    if (!this.#hasMasked) return false;
+    for (let at = 0; at < this.#length; at += SECTOR_BYTES) {
+      if (isZero(this.#bytes, at, at + SECTOR_BYTES)) return true;
+    }
+    return false;
   }
 
   /** Appends one record. The payload is copied. */
@@ -152,6 +163,7 @@ export class BatchBuffer {
     if (payloadEnd < end) bytes.fill(0, payloadEnd, end);
     this.#length = end;
     this.#count += 1;
+    this.#hasMasked ||= isMasked;
   }
 
   /**

@@ -68,6 +68,26 @@ t.test(
   },
 );
 
+t.test('a value that the mask turns into zeros hides no flipped bit (R63)', async (t) => {
+  const machine = new Machine('mask', { segmentBytes: 16 * 1024 });
+  const wal = await machine.open();
+  // Sizes and votes vary the batch's place, up to one that needs a segment of its own.
+  for (let index = 1; index <= 40; index++) {
+    const term = Math.ceil(index / 2);
+    const data = new Uint8Array(1_600 + 450 * index).fill(0xa5, 1_024);
+    await machine.save(wal, [{ ...entry(index, term), data }], hardState(term, index - 1));
+    const bytes = Uint8Array.from(machine.disk.snapshot().get(machine.path(wal))!);
+    const header = decodeSegmentHeader(bytes);
+    if (!('salt' in header)) throw new Error('no header');
+    const scan = () => scanSegment(bytes, header, { limit: bytes.length, keepAbove: 0 });
+    const { start } = scan().batches.findLast(({ records }) => records.length > 0)!;
+    bytes[start + 600]! ^= 1;
+    t.equal(judgeTail(bytes, header, scan()).kind, 'rot', `${data.length} bytes`);
+  }
+  machine.powerCut();
+  t.equal((await machine.open()).log.lastIndex(), 40);
+});
+
 t.test('a flipped bit at every byte of a header is rejected (R64)', async (t) => {
   const { machine, path } = await smallLog('header');
   const bytes = machine.disk.snapshot().get(path)!;
