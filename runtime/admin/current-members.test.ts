@@ -58,7 +58,8 @@ t.test('a leader behind a tunnel is found among the endpoints', async (t) => {
   for (const atItsAddress of [undefined, { ...own, memberId: 'other', leaderId: 'other' }]) {
     const client = {
       memberList: () => Promise.resolve({ ...own, memberId: followers[0]!.memberId }),
-      memberListAt: (address: string) => Promise.resolve(address === 'tunnel' ? own : atItsAddress),
+      ownMemberListAt: (address: string) =>
+        Promise.resolve(address === 'tunnel' ? own : atItsAddress),
     };
     t.equal(await currentMembers(client, ['tunnel']), own);
   }

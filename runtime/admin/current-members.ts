@@ -2,9 +2,9 @@
 import { CommandError } from '../../base/failure';
 import type { MemberList } from '../../store';
 import { clientAddressOf } from '../../store/membership';
-import type { KvClient } from '../../store/wire';
+import type { AbortableKvClient } from '../../store/wire';
 
-type Client = Pick<KvClient, 'memberList' | 'memberListAt'>;
+type Client = Pick<AbortableKvClient, 'memberList' | 'ownMemberListAt'>;
 
 /**
  * Returns the leader's list, which alone has each member's progress. It needs no quorum: if no
@@ -19,7 +19,9 @@ export async function currentMembers(
   if (direct !== undefined) return direct;
   const tried = leaderAddress(first);
   const others = await Promise.all(
-    endpoints.filter((address) => address !== tried).map((address) => client.memberListAt(address)),
+    endpoints
+      .filter((address) => address !== tried)
+      .map((address) => client.ownMemberListAt(address)),
   );
   const list = mostRecent([first, ...others]);
   if (list === undefined) {
@@ -35,7 +37,7 @@ async function askLeader(client: Client, list: MemberList): Promise<MemberList |
   const address = leaderAddress(list);
   if (address === undefined) return undefined;
   if (list.memberId === list.leaderId) return list;
-  const response = await client.memberListAt(address);
+  const response = await client.ownMemberListAt(address);
   // Behind a tunnel, the leader's address may lead to another cluster.
   return response?.memberId === list.leaderId ? response : undefined;
 }

@@ -8,7 +8,7 @@ import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import { isStoreError, type MemberInfo, type MemberList } from '../../store';
-import { createKvClient, type KvClient } from '../../store/wire';
+import { createKvClient, type AbortableKvClient } from '../../store/wire';
 import { LOOPBACK } from '../cluster/options';
 import { redirectsOf } from '../data-dir/copies';
 import {
@@ -224,7 +224,7 @@ function isNotCaughtUp(error: unknown): error is Error {
 
 async function withClient<T>(
   options: StoreOptions,
-  run: (client: KvClient, endpoints: readonly string[]) => Promise<T>,
+  run: (client: AbortableKvClient, endpoints: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const { network, endpoints } = openStoreAccess(options);
   const { random } = systemRandom();

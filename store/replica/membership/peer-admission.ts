@@ -138,7 +138,11 @@ export class MemberAdmission implements PeerAdmission {
   async #ask(address: string): Promise<void> {
     this.#isAsking = true;
     const { config, network, clock } = this.#parts.options;
-    const edges = { network: withLogin(network, config.joinLogin ?? {}), clock };
+    const edges = {
+      network: withLogin(network, config.joinLogin ?? {}),
+      clock,
+      expectedClusterId: config.clusterId,
+    };
     const { ticket, denial } = await askTicket(edges, address, config.memberId, TICKET_TIMEOUT_MS);
     this.#isAsking = false;
     this.#granted = ticket ?? this.#granted;

@@ -82,6 +82,8 @@ export interface AbortableKvClient extends KvClient {
   get(key: Uint8Array, options?: ReadOptions): Promise<GetResult & { readonly isContended?: true }>;
   /** Queues for an advisory turn. Undefined unless a connected replica gives turns. */
   takeTurn(keys: TurnKeys): MemberTurn | undefined;
+  /** @internal `memberListAt` for an advertised address: another cluster gets no password. */
+  ownMemberListAt(address: string): Promise<MemberList | undefined>;
   /** With a `failure`, all requests and watches throw that, now and later. */
   close(failure?: StoreError): void;
 }
@@ -237,8 +239,12 @@ class WireClient implements AbortableKvClient {
   }
 
   memberListAt(address: string, timeoutMs = STATUS_TIMEOUT_MS): Promise<MemberList | undefined> {
+    return askMembers(this.#options, address, timeoutMs);
+  }
+
+  ownMemberListAt(address: string): Promise<MemberList | undefined> {
     const { expectedClusterId } = this.#channel.selector;
-    return askMembers({ ...this.#options, expectedClusterId }, address, timeoutMs);
+    return askMembers({ ...this.#options, expectedClusterId }, address, STATUS_TIMEOUT_MS);
   }
 
   memberAdd({ memberId, name, address }: MemberAddress): Promise<MemberList> {

@@ -44,7 +44,8 @@ t.test('another cluster at an advertised address does not get the password', asy
   const withheld = { link: true, password: false };
   const expecting = { ...edges, expectedClusterId: status.clusterId };
   t.same(await seenIn(kv.currentRevision()), withheld, 'a failover');
-  t.same(await seenIn(kv.memberListAt(address)), withheld, 'a question to one member');
+  t.same(await seenIn(kv.ownMemberListAt(address)), withheld, 'a question to one member');
+  t.ok((await seenIn(kv.memberListAt(address))).password, "the caller's own address gets it");
   kv.close();
   const pinned = createKvClient({ ...expecting, endpoints: [address] });
   t.same(await seenIn(pinned.currentRevision()), withheld, 'a first connection');

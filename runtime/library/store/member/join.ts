@@ -77,7 +77,7 @@ export async function join(
 
 /** Until it is added the member is an ordinary client, whose user must have the root role. */
 export async function addMember(
-  { memberId, name, address, peers, joinLogin }: ReplicaConfig,
+  { clusterId, memberId, name, address, peers, joinLogin }: ReplicaConfig,
   client: Omit<KvClientOptions, 'endpoints'>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -87,6 +87,7 @@ export async function addMember(
       ...client,
       network: withLogin(client.network, login),
       endpoints,
+      expectedClusterId: clusterId,
       followsMembers: true,
     });
   const [asMember, asUser] = [connect({ isMember: true }), connect(joinLogin ?? {})];

@@ -55,6 +55,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
       ...common,
       network,
       endpoints,
+      expectedClusterId: config.clusterId,
       followsMembers: 'members' in options,
     }),
     failed: thread.failed,
