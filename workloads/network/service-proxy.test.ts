@@ -26,6 +26,9 @@ void t.test('the API gives up port 6443 only while a Pod has it for TCP', async 
     initContainers: [{ ...server('TCP'), restartPolicy: 'Always' }],
   });
   t.same(apiIps, []);
+  const warnings = async (name: string) =>
+    (await sim.story(name)).filter((line) => line.includes('the API server has port 6443')).length;
+  t.same([await warnings('udp'), await warnings('sidecar')], [0, 1]);
   await sim.client.send({ method: 'DELETE', path: '/api/v1/namespaces/default/pods/sidecar' });
   await sim.idle();
   t.same(apiIps, ['198.19.0.1']);

@@ -19,7 +19,7 @@ import {
 } from '../../apiserver/controllers';
 import { API_NODE_PORT, type ClusterNetwork, type ClusterView } from '../cluster-network';
 import { nodeIp } from '../kubelet';
-import { announce, skippedCheck } from '../notices';
+import { announce, announceOnce, skippedCheck } from '../notices';
 import { hasFailed, isSimulated } from '../simulated-node';
 import { DNS_SERVICE_KEY } from '../system-pods';
 import { recordsOf, type Directory } from './dns-records';
@@ -31,6 +31,7 @@ import { SERVICE_NAME } from './slice-writer';
 const ROUTES_KEY = 'routes';
 const NOT_ENFORCED =
   'In a cluster, this policy would restrict traffic. Here that needs the level "isolated"';
+const API_PORT_TAKEN = `In a cluster, the API server has port ${API_NODE_PORT} of this Node. Here this Pod gets it`;
 
 /** The `service-proxy` controller, which takes the place of kube-proxy, CoreDNS and kindnet. */
 export function serviceProxyController(
@@ -45,10 +46,11 @@ export function serviceProxyController(
   const directory = directoryOf(context);
   const sources = policySourcesOf(context, directory, controlPlane.map(nodeIp));
   const pods = context.lister(PODS);
+  const events = context.recorder('service-proxy');
+  const rivalsOn = (name: string): readonly Pod[] => pods.onNode(name).filter(takesApiPort);
   const view: ClusterView = {
     apiIp: () => services.get('default/kubernetes')?.spec.clusterIP,
-    apiNodeIps: () =>
-      controlPlane.filter((name) => !pods.onNode(name).some(takesApiPort)).map(nodeIp),
+    apiNodeIps: () => controlPlane.filter((name) => rivalsOn(name).length === 0).map(nodeIp),
     nodeIps: () =>
       nodes
         .all()
@@ -80,6 +82,9 @@ export function serviceProxyController(
     ],
     async reconcile() {
       await network.follow(view);
+      for (const pod of controlPlane.flatMap(rivalsOn)) {
+        await announceOnce(context.client, events, pod, skippedCheck(API_PORT_TAKEN));
+      }
       return undefined;
     },
   };
