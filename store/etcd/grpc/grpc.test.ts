@@ -154,7 +154,7 @@ t.test('a partial message is a copy, with room in proportion to what has arrived
   t.end();
 });
 
-t.test('a watch stream buffers a burst only while the member holds little else', (t) => {
+t.test('a watch stream buffers a short burst only while the member holds little else', (t) => {
   const memory = new HeldMemory();
   const options = {
     clock: new ManualClock(),
@@ -166,6 +166,17 @@ t.test('a watch stream buffers a burst only while the member holds little else',
     return new ServerCall(stream, {}, Watch.watch, options).isCongested;
   };
   t.strictSame([1, 8, 9].map(isCongested), [false, false, true]);
+  const stream = { queuedBytes: 0, hasResponded: true, write: () => undefined };
+  const call = new ServerCall(stream as unknown as Http2Stream, {}, Watch.watch, options);
+  const burst = () => {
+    stream.queuedBytes = 0;
+    call.send({});
+    stream.queuedBytes = 2 * 2 ** 20;
+    let messages = 0;
+    for (; !call.isCongested && messages < 1_000; messages++) call.send({});
+    return messages;
+  };
+  t.strictSame([burst(), burst()], [64, 64]);
   memory.hold(32 * 2 ** 20);
   t.strictSame([1, 8, 9].map(isCongested), [false, true, true]);
   t.end();

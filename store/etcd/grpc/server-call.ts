@@ -27,6 +27,8 @@ const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as cons
 const CONGESTED_BYTES = 1024 * 1024;
 /** Watches may buffer this much while memory allows: a blocked one reads its events from disk. */
 const BURST_BYTES = 8 * 1024 * 1024;
+/** A burst of many small messages ends sooner, because blocked watches get fewer, larger ones. */
+const BURST_MESSAGES = 64;
 
 /** The server side of a gRPC call. */
 export class ServerCall implements Call<object> {
@@ -42,6 +44,8 @@ export class ServerCall implements Call<object> {
   #uploadMs = 0;
   #signal: CallSignal | undefined;
   #hasEnded = false;
+  /** Messages that were sent since the buffer last held at most `CONGESTED_BYTES`. */
+  #burstMessages = 0;
 
   constructor(
     stream: Http2Stream,
@@ -81,7 +85,8 @@ export class ServerCall implements Call<object> {
   get isCongested(): boolean {
     const { queuedBytes } = this.#stream;
     const { memory } = this.#options;
-    if (this.#method?.kind === 'duplex' && memory.isNearlyEmpty) return queuedBytes > BURST_BYTES;
+    const mayBurst = this.#method?.kind === 'duplex' && this.#burstMessages < BURST_MESSAGES;
+    if (mayBurst && memory.isNearlyEmpty) return queuedBytes > BURST_BYTES;
     return queuedBytes > (memory.isFull ? 0 : CONGESTED_BYTES);
   }
 
@@ -94,6 +99,7 @@ export class ServerCall implements Call<object> {
   send(message: object): void {
     if (this.#method === undefined || this.#hasEnded) return;
     if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
+    this.#burstMessages = this.#stream.queuedBytes > CONGESTED_BYTES ? this.#burstMessages + 1 : 0;
     const pieces = framePieces(this.#method.response, message);
     this.meter?.sent(pieces.reduce((sum, piece) => sum + piece.length, 0));
     if (this.#method.kind === 'unary') this.#end(pieces, undefined);

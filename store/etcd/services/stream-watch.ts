@@ -145,7 +145,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 
   #send(revision: Revision, events: readonly WatchEvent[]): void {
     const { member, call, watchId, request } = this.#options;
-    this.#trace?.streamed(events.reduce((sum, event) => sum + eventBytes(event), 0));
+    this.#trace?.streamed(bytesOf(events));
     const parts = request.fragment
       ? inParts(events, eventBytes, messageBytesMaxOf(member))
       : [events];
@@ -165,6 +165,10 @@ const commonOf = derivedOnce(
     header: headerOf(member, revision),
     events: events.map(toEvent),
   }),
+);
+
+const bytesOf = derivedOnce((events: readonly WatchEvent[]) =>
+  events.reduce((sum, event) => sum + eventBytes(event), 0),
 );
 
 function toEvent({ kind, keyValue, previous }: WatchEvent): Event {
