@@ -16,7 +16,7 @@ import type { EtcdPeer } from '../harness/etcd-peer';
 import { fillGroup, groupPrefix, VALUE } from '../harness/keys';
 import { sumUsage } from '../harness/process-usage';
 import { grpcDriver, nativeDriver, READ_KEY, type Driver } from './drivers';
-import { measureFanOut } from './fan-out';
+import { openFanOut } from './fan-out';
 import { runGrpcLoad, type Workload } from './load';
 import { benchUnderKubernetes } from './under-kubernetes';
 
@@ -59,6 +59,8 @@ const WARM_UP_SINGLES = { inFlight: 1, requests: 4_000 };
 const WARM_UP_RANGES = { inFlight: 1, requests: 15 };
 /** Each of the three members keeps a range after its second read. */
 const FILL_CACHES = { inFlight: 1, requests: 6 };
+/** One round's rate depends on how its puts happen to be batched. */
+const FAN_OUT_ROUNDS = 8;
 
 /** Runs the comparison and prints it; returns the exit code. */
 export async function benchEtcd(
@@ -149,13 +151,10 @@ async function benchList(context: Context): Promise<void> {
 }
 
 async function benchWatch({ peers }: Context): Promise<void> {
-  const results = [];
-  for (const peer of peers) {
-    const figures = await measureFanOut(peer);
-    results.push({ value: figures['events/s'] ?? 0, cpu: figures['server CPU s/10k'] });
-  }
-  const title = 'events to 1,000 watches of one prefix';
-  printComparison({ title, unit: '/s', better: 'higher', results });
+  const fanOuts = [];
+  for (const peer of peers) fanOuts.push(await openFanOut(peer));
+  const samples = await alternate(fanOuts, (deliver) => deliver(), FAN_OUT_ROUNDS);
+  printComparison(compareRates('events to 1,000 watches of one prefix', samples));
 }
 
 function benchKubeApiserver({ peers, seconds }: Context): Promise<void> {

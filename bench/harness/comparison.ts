@@ -44,9 +44,10 @@ export function runtimeOf(execPath: string): Runtime {
 export async function alternate<Side>(
   sides: readonly Side[],
   measure: (side: Side) => Promise<Sample>,
+  rounds: number = ROUNDS,
 ): Promise<readonly Sample[]> {
   const totals = sides.map((side) => ({ side, requests: 0, seconds: 0, cpuSeconds: 0 }));
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < rounds; round++) {
     for (const total of totals) {
       const { requests, seconds, cpuSeconds } = await measure(total.side);
       total.requests += requests;

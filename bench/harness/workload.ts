@@ -37,7 +37,7 @@ export async function runLoad(
 }
 
 /** What `work` costs, by the number of `unit` that it says it has done. */
-export async function measureCost(
+async function measureCost(
   peer: Pick<StorePeer, 'pids'>,
   unit: string,
   work: () => Promise<number>,
