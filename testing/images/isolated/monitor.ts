@@ -21,17 +21,13 @@ export function monitorOf(recipe: Recipe, { onWarning, onOutput }: Container): M
     recipe.warningsOf?.(command).forEach((each) => onWarning?.(each, false));
   const checkWrites = (): void =>
     recipe.deniedWrites?.().forEach((each) => onWarning?.(each, true));
-  let lastComplainer = '';
   return {
     onExec,
     afterExec: checkWrites,
     onOutput: (chunk) => {
       onOutput(chunk);
-      for (const [, name = ''] of Buffer.from(chunk).toString('latin1').matchAll(COMPLAINT)) {
-        // A check may read the program's file, and a script may fail in a loop.
-        if (name !== lastComplainer) onExec([name]);
-        lastComplainer = name;
-      }
+      for (const [, name = ''] of Buffer.from(chunk).toString('latin1').matchAll(COMPLAINT))
+        onExec([name]);
     },
     start: () => {
       onExec(recipe.command);

@@ -45,10 +45,13 @@ export function privilegeWarnings(
   subject: Subject,
 ): Required<Pick<Recipe, 'warnings' | 'warningsOf'>> {
   const added = files.filter(({ path }) => !OF_BASE_IMAGES.includes(basename(path)));
+  let hasIputils: boolean | undefined;
   const ofProgram = (name: string): readonly string[] => {
     // The ping of iputils needs no raw socket.
-    if (/^ping6?$/.test(name) && readInRoot(subject.root, 'bin/ping').includes('iputils'))
-      return [];
+    if (/^ping6?$/.test(name)) {
+      hasIputils ??= readInRoot(subject.root, 'bin/ping').includes('iputils');
+      if (hasIputils) return [];
+    }
     const named = files.filter(({ path }) => basename(path) === name);
     return [...named.flatMap((file) => lostByFile(file, subject)), ...lostByRoot(name, subject)];
   };
