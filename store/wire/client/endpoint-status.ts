@@ -54,12 +54,13 @@ export async function askTicket(
   memberId: string,
   timeoutMs: number,
 ): Promise<{ readonly ticket?: string | undefined; readonly denial?: string }> {
-  const { body } = await ask(
+  const { body, clusterId } = await ask(
     edges,
     address,
     { kind: 'memberList', ticketFor: memberId },
     timeoutMs,
   );
+  if (clusterId !== (edges.expectedClusterId ?? clusterId)) return {};
   if (body?.kind === 'members') return { ticket: body.ticket };
   const isDenied = body?.kind === 'failure' && body.failure.code === 'STORE_AUTH_REFUSED';
   return isDenied ? { denial: body.failure.message } : {};
