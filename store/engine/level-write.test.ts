@@ -1,0 +1,27 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Level } from 'level';
+import t from 'tap';
+import { writeChanges } from './level-write';
+import type { NativeGarbage } from './native-garbage';
+
+t.test('a very large batch is copied over many turns, and written whole', async (t) => {
+  const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
+  const database = new Level<Uint8Array, Uint8Array>(t.testdir(), encodings);
+  await database.put(Uint8Array.of(0), Uint8Array.of(1));
+  let copied = 0;
+  database.hooks.prewrite.add(() => void (copied += 1));
+  const value = new Uint8Array(2 ** 20);
+  const changes = Array.from({ length: 11 }, (_, i) => ({
+    key: Uint8Array.of(i),
+    value: i === 0 ? undefined : value,
+  }));
+  const options = { sync: true, garbage: { add: () => undefined } as unknown as NativeGarbage };
+  const written = writeChanges(database, { changes, bytes: 10 * value.length }, options);
+  await nextTurn();
+  t.equal(copied, 3);
+  const keys = async () => (await database.keys().all()).map(([byte]) => byte).join();
+  t.equal(await keys(), '0');
+  await written;
+  t.equal(await keys(), '1,2,3,4,5,6,7,8,9,10');
+  await database.close();
+});
