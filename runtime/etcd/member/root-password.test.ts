@@ -69,7 +69,13 @@ t.test('founders admit no stranger before or after their quorum', async (t) => {
   await using client = connectStore({ ...options, endpoints: [new URL(first.url).host] });
   await t.rejects(client.get('k', { serializable: true }));
   await using atPeerPort = connectStore({ ...options, endpoints: [first.address] });
-  await t.rejects(atPeerPort.memberRemove('00000000000000ee'), /not enabled yet/);
+  // The client retries this rejection, so its deadline can pass while it awaits a response.
+  const remove = (triesLeft: number): Promise<unknown> =>
+    atPeerPort.memberRemove('00000000000000ee').catch((error: { code: string }) => {
+      if (triesLeft === 0 || !/STORE_(TIMEOUT|UNREACHABLE)/.test(error.code)) throw error;
+      return remove(triesLeft - 1);
+    });
+  await t.rejects(remove(20), /not enabled yet/, 'the peer port rejects a member change');
   const { clusterId, memberId } = requireMemberFile(join(first.dataDir, 'keelson'));
   const hello = encodeHello({
     versionMin: 1,
