@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Level } from 'level';
 import t from 'tap';
 import { writeChanges } from './level-write';
-import type { NativeGarbage } from './native-garbage';
+import { NativeGarbage } from './native-garbage';
 
 t.test('a very large batch is copied over many turns, and written whole', async (t) => {
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
@@ -15,7 +15,7 @@ t.test('a very large batch is copied over many turns, and written whole', async 
     key: Uint8Array.of(i),
     value: i === 0 ? undefined : value,
   }));
-  const options = { sync: true, garbage: { add: () => undefined } as unknown as NativeGarbage };
+  const options = { sync: true, garbage: new NativeGarbage() };
   const written = writeChanges(database, { changes, bytes: 10 * value.length }, options);
   await nextTurn();
   t.equal(copied, 3);
@@ -23,5 +23,26 @@ t.test('a very large batch is copied over many turns, and written whole', async 
   t.equal(await keys(), '0');
   await written;
   t.equal(await keys(), '1,2,3,4,5,6,7,8,9,10');
+  await database.close();
+});
+
+t.test('a very large batch is synced on request, and lost whole at a close', async (t) => {
+  const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
+  const database = new Level<Uint8Array, Uint8Array>(t.testdir(), encodings);
+  await database.open();
+  const sample = database.batch();
+  const writes = t.capture(Object.getPrototypeOf(sample), 'write', sample.write);
+  const value = new Uint8Array(9 * 2 ** 20);
+  const write = (key: number, sync: boolean) => {
+    const changes = [{ key: Uint8Array.of(key), value }];
+    const garbage = new NativeGarbage();
+    return writeChanges(database, { changes, bytes: value.length }, { sync, garbage });
+  };
+  await write(1, true);
+  await write(2, false);
+  t.same(writes.args(), [[{ sync: true }], [{ sync: false }]]);
+  await Promise.all([t.rejects(write(3, true), { code: /NOT_OPEN/ }), database.close()]);
+  await database.open();
+  t.equal((await database.keys().all()).map(([byte]) => byte).join(), '1,2');
   await database.close();
 });

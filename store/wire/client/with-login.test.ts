@@ -1,6 +1,6 @@
 import t from 'tap';
 import { realCredentials } from '../../../base/node';
-import { askEndpoint, createKvClient, serveStatusOnly, withLogin } from '..';
+import { askEndpoint, askTicket, createKvClient, serveStatusOnly, withLogin } from '..';
 import { SimReplicas } from '../../test-support/sim-replicas';
 
 t.test('another cluster at an advertised address does not get the password', async (t) => {
@@ -50,6 +50,8 @@ t.test('another cluster at an advertised address does not get the password', asy
   const pinned = createKvClient({ ...expecting, endpoints: [address] });
   t.same(await seenIn(pinned.currentRevision()), withheld, 'a first connection');
   pinned.close();
+  const ticket = askTicket(expecting, address, '00000000000000ee', 1_000);
+  t.same(await seenIn(ticket), withheld, 'a request to join');
   const asked = askEndpoint(expecting, address, 1_000);
   t.same(await seenIn(asked), withheld, 'a status');
   t.match(await asked, { reachable: false, reason: 'another cluster' });
