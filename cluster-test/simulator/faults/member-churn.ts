@@ -185,6 +185,7 @@ export class MemberChurn {
     const info = list.members?.find((each) => each.memberId === memberId);
     if (!isListed || info?.logId === undefined) return;
     if (!(await this.#isKnownToAll(member)) || injuries.isFailed || this.#isStopped) return;
+    if (!this.#canSpare(member)) return;
     this.#cluster.wipe(member);
     this.#count('wiped');
     for (let i = 0; i < LISTENED_TIMES; i++) {
@@ -201,6 +202,12 @@ export class MemberChurn {
     // If it was not removed, a second loss could cost the quorum.
     if (isRemoved) this.#count('removed');
     else this.stop();
+  }
+
+  /** Whether a quorum outlasts the member's loss, even if abandoned removals still commit. */
+  #canSpare(member: ObservedMember): boolean {
+    const others = this.#cluster.voters().filter((each) => each !== member);
+    return others.filter(({ injuries }) => !injuries.isToLeave).length >= 2;
   }
 
   /** Whether every peer, running or not, holds the record of the member's log id durably. */
