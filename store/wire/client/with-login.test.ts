@@ -1,7 +1,11 @@
 import t from 'tap';
 import { realCredentials } from '../../../base/node';
 import { askEndpoint, askTicket, createKvClient, serveStatusOnly, withLogin } from '..';
+import { storeError } from '../../errors';
 import { SimReplicas } from '../../test-support/sim-replicas';
+import { writeServerMessage } from '../codec/server-codec';
+import { FrameCork } from '../frame-cork';
+import { toWireFailure } from '../wire-failure';
 
 t.test('another cluster at an advertised address does not get the password', async (t) => {
   const cluster = new SimReplicas('login', 3);
@@ -25,6 +29,8 @@ t.test('another cluster at an advertised address does not get the password', asy
   const { address } = cluster.members.find((each) => each !== leader)!;
   const seen = { link: false, password: false };
   const foreign = { ...status, clusterId: '00000000000000c2' };
+  let isDenying = false;
+  const failure = toWireFailure(storeError('STORE_AUTH_REFUSED', 'denied'));
   await run(
     plain.listen(address, (link) => {
       seen.link = true;
@@ -32,6 +38,10 @@ t.test('another cluster at an advertised address does not get the password', asy
       const onFrame = (frame: Uint8Array): void => {
         seen.password ||= Buffer.from(frame).includes('hunter2');
         handler.onFrame(frame);
+        if (!isDenying) return;
+        const cork = new FrameCork(link);
+        writeServerMessage(cork.writer, 1, { kind: 'failure', failure });
+        cork.touch();
       };
       return { ...handler, onFrame };
     }),
@@ -50,10 +60,15 @@ t.test('another cluster at an advertised address does not get the password', asy
   const pinned = createKvClient({ ...expecting, endpoints: [address] });
   t.same(await seenIn(pinned.currentRevision()), withheld, 'a first connection');
   pinned.close();
-  const ticket = askTicket(expecting, address, '00000000000000ee', 1_000);
-  t.same(await seenIn(ticket), withheld, 'a request to join');
   const asked = askEndpoint(expecting, address, 1_000);
   t.same(await seenIn(asked), withheld, 'a status');
   t.match(await asked, { reachable: false, reason: 'another cluster' });
   t.ok((await seenIn(askEndpoint(edges, address, 1_000))).password, 'a given endpoint gets it');
+
+  isDenying = true;
+  const ticket = askTicket(expecting, address, '00000000000000ee', 1_000);
+  t.same(await seenIn(ticket), withheld, 'a request to join');
+  t.strictSame(await ticket, {}, "another cluster's denial does not count");
+  const own = { ...edges, expectedClusterId: foreign.clusterId };
+  t.strictSame(await run(askTicket(own, address, '00000000000000ee', 1_000)), { denial: 'denied' });
 });
