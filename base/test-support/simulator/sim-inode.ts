@@ -1,5 +1,5 @@
 /** A simulated file's content: what readers see, and what survives a power cut. */
-import { copyBytes } from '../../encoding/bytes';
+import { copyBytes, equalBytes } from '../../encoding/bytes';
 
 /** The unit of atomic writes. */
 export const SECTOR_BYTES = 512;
@@ -44,6 +44,7 @@ export class Inode {
   readonly #dirty = new Set<number>();
   /** The range of the last write, which no later write proves to have been durable. */
   lastWrite: ByteSpan = { from: 0, to: 0 };
+  #lastDurableWrite = this.lastWrite;
 
   /** A file that holds `bytes` durably. */
   static of(bytes: Uint8Array): Inode {
@@ -81,6 +82,7 @@ export class Inode {
   sync(): void {
     for (const sector of this.#dirty) this.#keep(sector);
     this.#dirty.clear();
+    this.#lastDurableWrite = this.lastWrite;
     if (this.#durable.length > this.#current.length) this.#durable.resize(this.#current.length);
   }
 
@@ -95,6 +97,11 @@ export class Inode {
       if (isKept()) this.#keep(sector);
     }
     this.#dirty.clear();
+    const { from, to } = this.lastWrite;
+    if (equalBytes(this.current.subarray(from, to), this.#durable.view.subarray(from, to))) {
+      this.#lastDurableWrite = this.lastWrite;
+    }
+    this.lastWrite = this.#lastDurableWrite;
     this.#current.resize(0);
     this.#current.set(this.#durable.view, 0);
   }
