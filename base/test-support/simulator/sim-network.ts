@@ -316,7 +316,11 @@ export class SimLink implements Link {
 
   #deliver(peer: SimLink, frame: Uint8Array): void {
     const network = this.#network;
-    if (network.broken.has('cut', this.process, peer.process)) return;
+    if (network.broken.has('cut', this.process, peer.process)) {
+      // Raft repeats its messages, but a hello relies on TCP's retransmission.
+      if (this.framesSent === 0) this.#held.push(frame);
+      return;
+    }
     const isFirst = this.framesSent++ === 0;
     if (!this.isLossy || isFirst) {
       // Snapshot frames have checksums too, so they are also corrupted.
