@@ -1,5 +1,5 @@
 /** A simulated file's content: what readers see, and what survives a power cut. */
-import { copyBytes, equalBytes } from '../../encoding/bytes';
+import { copyBytes } from '../../encoding/bytes';
 
 /** The unit of atomic writes. */
 export const SECTOR_BYTES = 512;
@@ -44,7 +44,8 @@ export class Inode {
   readonly #dirty = new Set<number>();
   /** The range of the last write, which no later write proves to have been durable. */
   lastWrite: ByteSpan = { from: 0, to: 0 };
-  #lastDurableWrite = this.lastWrite;
+  /** The start of the last write whose first sector is durable. */
+  #durableFrom = 0;
 
   /** A file that holds `bytes` durably. */
   static of(bytes: Uint8Array): Inode {
@@ -82,7 +83,6 @@ export class Inode {
   sync(): void {
     for (const sector of this.#dirty) this.#keep(sector);
     this.#dirty.clear();
-    this.#lastDurableWrite = this.lastWrite;
     if (this.#durable.length > this.#current.length) this.#durable.resize(this.#current.length);
   }
 
@@ -97,11 +97,8 @@ export class Inode {
       if (isKept()) this.#keep(sector);
     }
     this.#dirty.clear();
-    const { from, to } = this.lastWrite;
-    if (equalBytes(this.current.subarray(from, to), this.#durable.view.subarray(from, to))) {
-      this.#lastDurableWrite = this.lastWrite;
-    }
-    this.lastWrite = this.#lastDurableWrite;
+    // A write that has lost its first sector may not prove that the one before was durable.
+    this.lastWrite = { ...this.lastWrite, from: this.#durableFrom };
     this.#current.resize(0);
     this.#current.set(this.#durable.view, 0);
   }
@@ -121,6 +118,7 @@ export class Inode {
 
   #keep(sector: number): void {
     const from = sector * SECTOR_BYTES;
+    if (from === this.lastWrite.from) this.#durableFrom = from;
     this.#durable.set(this.#current.view.subarray(from, from + SECTOR_BYTES), from);
   }
 }

@@ -58,7 +58,7 @@ export class SimNetwork {
     };
   }
 
-  /** Loses what `from` sends to `to`, by process name, until healed. */
+  /** Loses what `from` sends to `to`, by process name, until healed. A new link's frames wait. */
   cut(from: string, to: string): void {
     this.broken.add('cut', from, to);
     for (const end of this.ends) {
