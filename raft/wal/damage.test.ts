@@ -219,3 +219,15 @@ t.test(
     t.ok(cuts > 60, `${cuts} cuts`);
   },
 );
+
+t.test('one header of a torn batch proves that the batch before was synced (R63)', async (t) => {
+  for (const entries of [[entry(3, 1, 2000)], [entry(3, 1, 10), entry(4, 1, 2000)]]) {
+    const machine = new Machine('lost, then torn', { segmentBytes: 64 * 1024 });
+    const { path, before, old, now, sectors } = await lastBatch(machine, entries);
+    const start = sectors[0]!;
+    const bytes = new Uint8Array(old).fill(0, start - 512, start);
+    bytes.set(now.subarray(start, start + 512), start);
+    machine.disk.restore(new Map(before).set(path, bytes));
+    await t.rejects(machine.open(), { code: 'RAFT_LOG_DAMAGED', message: /later batch follows/ });
+  }
+});

@@ -3,7 +3,7 @@
  * that was never acknowledged from data that may have been:
  *
  *   all zero ............................... end        nothing was written
- *   a valid record of a later batch ........ rot        batch N was synced: never cut
+ *   a valid header of a later batch ........ rot        batch N was synced: never cut
  *   a sector that must be written is zero .. torn       the sync of batch N never returned: cut
  *   otherwise .............................. suspect    may be an acknowledged batch: never cut
  *
@@ -54,8 +54,7 @@ export function judgeTail(
   const lastNonZero = findLastNonZero(bytes, end);
   for (let at = badAt; at <= lastNonZero; at += 8) {
     const found = readHeader(bytes, view, at, header.salt);
-    if (found === undefined || found.batch <= batch) continue;
-    if (readPayload(bytes, at, found, false) !== undefined) {
+    if (found !== undefined && found.batch > batch) {
       return { kind: 'rot', at: badAt, laterAt: at };
     }
   }
