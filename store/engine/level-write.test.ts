@@ -30,8 +30,8 @@ t.test('a very large batch is synced on request, and lost whole at a close', asy
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
   const database = new Level<Uint8Array, Uint8Array>(t.testdir(), encodings);
   await database.open();
-  const sample = database.batch();
-  const writes = t.capture(Object.getPrototypeOf(sample), 'write', sample.write);
+  const batches = Object.getPrototypeOf(database.batch()) as { write: () => Promise<void> };
+  const writes = t.capture(batches, 'write', batches.write);
   const value = new Uint8Array(9 * 2 ** 20);
   const write = (key: number, sync: boolean) => {
     const changes = [{ key: Uint8Array.of(key), value }];

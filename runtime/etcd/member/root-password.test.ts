@@ -71,8 +71,9 @@ t.test('founders admit no stranger before or after their quorum', async (t) => {
   await using atPeerPort = connectStore({ ...options, endpoints: [first.address] });
   // The client retries this rejection, so its deadline can pass while it awaits a response.
   const remove = (triesLeft: number): Promise<unknown> =>
-    atPeerPort.memberRemove('00000000000000ee').catch((error: { code: string }) => {
-      if (triesLeft === 0 || !/STORE_(TIMEOUT|UNREACHABLE)/.test(error.code)) throw error;
+    atPeerPort.memberRemove('00000000000000ee').catch((error: unknown) => {
+      const { code } = error as { code: string };
+      if (triesLeft === 0 || !/STORE_(TIMEOUT|UNREACHABLE)/.test(code)) throw error;
       return remove(triesLeft - 1);
     });
   await t.rejects(remove(20), /not enabled yet/, 'the peer port rejects a member change');
