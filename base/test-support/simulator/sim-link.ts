@@ -1,14 +1,28 @@
 /** How frames travel over a link of the simulated network. */
 import { copyBytes } from '../../encoding/bytes';
 import type { CloseReason, Link, LinkHandler, Protocol } from '../../ports/network';
-import type { SimNetwork } from './sim-network';
-import type { SimProcess } from './simulator';
+import type { Random } from '../../ports/random';
+import type { BrokenLinks } from './broken-links';
+import type { SimNetworkConditions } from './network-conditions';
+import type { SimProcess, Simulator } from './simulator';
 
 /** The close code of a link that broke. */
 export const ABNORMAL = 1006;
 const DEAD_AFTER_MS = 4_000;
 const SLOW_LINK_MAX_MS = 600;
 const FULL_BYTES = 4 * 1024 * 1024;
+
+/** What a link needs of its network. */
+interface LinkNetwork {
+  readonly simulator: Simulator;
+  readonly random: Random;
+  readonly broken: BrokenLinks;
+  mayDouble(frame: Uint8Array): boolean;
+  conditionsOf(from: SimProcess, to: SimProcess): Readonly<SimNetworkConditions>;
+  delayMs(conditions: SimNetworkConditions): number;
+  successor(end: SimLink): SimLink | undefined;
+  track(end: SimLink, isOpen: boolean): void;
+}
 
 /** One end of a link. */
 export class SimLink implements Link {
@@ -21,7 +35,7 @@ export class SimLink implements Link {
   isClosed = false;
   framesReceived = 0;
   framesSent = 0;
-  readonly #network: SimNetwork;
+  readonly #network: LinkNetwork;
   readonly #isOfSnapshot: boolean;
   #peer: SimLink | undefined;
   #lastArrivalMs = 0;
@@ -32,7 +46,7 @@ export class SimLink implements Link {
   #unread: Uint8Array[] = [];
 
   constructor(
-    network: SimNetwork,
+    network: LinkNetwork,
     process: SimProcess,
     options: {
       readonly protocol: Protocol;
