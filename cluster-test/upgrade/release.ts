@@ -15,6 +15,7 @@ export const RELEASES = {
   '0.4.0': '64d42fb9',
   '0.5.0': '56e9469f',
   '0.6.0': '99814093',
+  '0.7.0': '98118f84',
 } as const;
 
 /** A released version. */
