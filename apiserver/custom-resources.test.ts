@@ -222,10 +222,8 @@ t.test('versions are added and removed while watches are open (K78, K89)', async
 
   const isStoredInBoth = async (): Promise<boolean> =>
     (await api.get(DEFINITION)).text.includes('"storedVersions":["v1","v2"]');
-  const [oldV1, newV2] = [
-    { ...V1, storage: false },
-    { ...v2, storage: true },
-  ];
+  const oldV1 = { ...V1, storage: false };
+  const newV2 = { ...v2, storage: true };
   await redefine(api, [oldV1, newV2], isStoredInBoth);
   t.ok(await watch.ended(), 'its clients read anew what is stored otherwise now');
   t.match((await api.get(`${inV2}/a`)).json, {

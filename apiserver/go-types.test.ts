@@ -93,7 +93,8 @@ t.test('another spelling of the same value is no change (K32, K44)', async (t) =
     ['divisor', { env: [cpuLimit()] }, { env: [cpuLimit({ divisor: '0' })] }],
     ['quantity', memory('1Gi'), memory('1073741824')],
   ];
-  const [pods, deployments] = [resourceOf('Pod').url, resourceOf('Deployment').url];
+  const pods = resourceOf('Pod').url;
+  const deployments = resourceOf('Deployment').url;
   for (const [name, before, after] of cases) {
     await api.post(pods, { metadata: { name }, spec: podSpec(before) });
     const pod = await api.put(`${pods}/${name}`, { metadata: { name }, spec: podSpec(after) });

@@ -17,7 +17,8 @@ export function parameterParts(
   resources: ResourceTable,
 ): Pick<AdmissionParts, 'isKindServed' | 'readParameters'> {
   const resourceOf = (kind: JsonObject): ResourceDefinition | undefined => {
-    const [apiVersion, name] = [textAt(kind, 'apiVersion'), textAt(kind, 'kind')];
+    const apiVersion = textAt(kind, 'apiVersion');
+    const name = textAt(kind, 'kind');
     return resources
       .served()
       .find((each) => each.kind === name && apiVersionOf(each) === apiVersion);

@@ -23,7 +23,8 @@ const CORE = '/api/v1/namespaces/default';
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
 const MUTATING = `${ADMISSION_API}/mutatingwebhookconfigurations`;
 const ANY = { metadata: { generateName: 'a-' } };
-const [PROCESS_IP, SIMULATED_IP] = ['198.18.0.5', '198.18.0.6'];
+const PROCESS_IP = '198.18.0.5';
+const SIMULATED_IP = '198.18.0.6';
 
 const podOf = (app: string) => ({
   metadata: { labels: { app } },
@@ -232,7 +233,8 @@ t.test('proxy', async (t) => {
   });
 
   await t.test('to a Service passes over Ready replicas that have no process', async (t) => {
-    const [name, podIP] = ['standby', '198.18.0.7'];
+    const name = 'standby';
+    const podIP = '198.18.0.7';
     const { json } = await api.post(`${CORE}/pods`, { ...podOf('real'), metadata: { name } });
     await api.put(`${CORE}/pods/${name}/status`, { ...json, status: { podIP } });
     const addresses = [

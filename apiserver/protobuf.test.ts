@@ -44,7 +44,8 @@ t.test('a client that accepts only protobuf gets the same content as in JSON', a
   const body = { metadata: { name: 'a' }, data: { k: 'v' } };
   t.match(parse((await api.send('POST', CONFIG_MAPS, { body, headers })).body), body);
   for (const url of [`${CONFIG_MAPS}/a`, CONFIG_MAPS, `${CONFIG_MAPS}/absent`, '/apis/apps/v1']) {
-    const [response, json] = [await api.send('GET', url, { headers }), await api.get(url)];
+    const response = await api.send('GET', url, { headers });
+    const json = await api.get(url);
     t.match(response, { status: json.status, headers: { 'content-type': PROTOBUF_TYPE } }, url);
     t.strictSame(parse(response.body), json.json, url);
   }

@@ -291,8 +291,10 @@ async function watches(withKv: WithKv): Promise<void> {
 
 async function progress(withKv: WithKv): Promise<void> {
   await withKv('progress comes behind all events up to its revision (S34)', async (t, kv) => {
-    const [busy, idle] = [kv.watch(ALL, { startRevision: 2 as Revision }), kv.watch(emptyRange())];
-    const [busyReader, idleReader] = [reader(busy), reader(idle)];
+    const busy = kv.watch(ALL, { startRevision: 2 as Revision });
+    const idle = kv.watch(emptyRange());
+    const busyReader = reader(busy);
+    const idleReader = reader(idle);
     await Promise.all(Array.from({ length: 20 }, (_, i) => put(kv, `k${i}`, '')));
     const [revision, other] = await Promise.all([busy.requestProgress(), idle.requestProgress()]);
     t.ok(revision >= 21 && other >= 21, 'the present of the call, or later');

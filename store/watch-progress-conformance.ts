@@ -9,7 +9,8 @@ const ALL = { start: new Uint8Array(0), end: undefined };
 /** Runs these subtests, each on a fresh store. */
 export async function watchProgressConformance(withKv: WithKv): Promise<void> {
   await withKv('a watch from a future revision gets no progress below it (S36)', async (t, kv) => {
-    const [future, present] = [kv.watch(IDLE, { startRevision: 4 as Revision }), kv.watch(IDLE)];
+    const future = kv.watch(IDLE, { startRevision: 4 as Revision });
+    const present = kv.watch(IDLE);
     const first = future[Symbol.asyncIterator]().next();
     const asked = future.requestProgress();
     let isEarly = true;

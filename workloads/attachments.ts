@@ -31,7 +31,8 @@ export interface Attachments {
 
 /** Builds the lookups on the shared listers. */
 export function attachmentsIn({ lister }: ControllerContext): Attachments {
-  const [claims, volumes] = [lister(PERSISTENT_VOLUME_CLAIMS), lister(PERSISTENT_VOLUMES)];
+  const claims = lister(PERSISTENT_VOLUME_CLAIMS);
+  const volumes = lister(PERSISTENT_VOLUMES);
   const drivers = lister(CSI_DRIVERS);
   const usersOf = usersOfClaims(lister(PODS));
   const claimsNaming = claims.index('volume', ({ spec }) => [spec.volumeName ?? '']);

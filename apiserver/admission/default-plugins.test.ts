@@ -135,7 +135,8 @@ t.test('resizing an init container needs a Node that declares the feature', asyn
 });
 
 t.test('deleted storage objects stay while they are in use', async (t) => {
-  const [claims, volumes] = [`${NS}/persistentvolumeclaims`, '/api/v1/persistentvolumes'];
+  const claims = `${NS}/persistentvolumeclaims`;
+  const volumes = '/api/v1/persistentvolumes';
   const classes = '/apis/storage.k8s.io/v1/volumeattributesclasses';
   const metadata = { name: 'used' };
   const size = { storage: '1Gi' };

@@ -15,7 +15,9 @@ export function replaceAttributes(
   html: string,
   replace: (attribute: HtmlAttribute) => string,
 ): string {
-  let [element, name, result] = ['', '', ''];
+  let element = '';
+  let name = '';
+  let result = '';
   let copiedTo = 0;
   // Without decoding, a value arrives in one piece.
   const tokenizer = new Tokenizer(

@@ -321,7 +321,8 @@ t.test('conflict-free configurations give the same object in any order (K55)', a
     );
   await fc.assert(
     fc.asyncProperty(both, async ([intents, order]) => {
-      const [one, other] = [new Story(), new Story()];
+      const one = new Story();
+      const other = new Story();
       for (const [story, indexes] of [
         [one, intents.keys()],
         [other, order],

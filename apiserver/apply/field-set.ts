@@ -94,7 +94,8 @@ function combineNodes(
 ): FieldSet | undefined {
   if (right === undefined) return rule.onlyLeft ? left : undefined;
   if (left === undefined) return rule.onlyRight ? right : undefined;
-  const [isLeft, isRight] = [isMember(left), isMember(right)];
+  const isLeft = isMember(left);
+  const isRight = isMember(right);
   const isIn = isLeft ? (isRight ? rule.both : rule.onlyLeft) : isRight && rule.onlyRight;
   return nodeOf(combineChildren(left, right, rule), isIn);
 }

@@ -103,7 +103,8 @@ export function writeManagedFields(
 
 function byAge(a: ManagedEntry, b: ManagedEntry): number {
   if (a.operation !== b.operation) return a.operation < b.operation ? -1 : 1;
-  const [timeA, timeB] = [secondsOf(a), secondsOf(b)];
+  const timeA = secondsOf(a);
+  const timeB = secondsOf(b);
   return timeA === timeB ? byName(a, b) : timeA - timeB;
 }
 
@@ -155,7 +156,8 @@ function asOne(group: readonly ManagedEntry[]): ManagedEntry {
 
 /** Whether two lists of entries differ only in their timestamps and the resulting order. */
 export function isSameButForTimes(a: Json | undefined, b: Json | undefined): boolean {
-  const [left, right] = [readManagedFields(a), readManagedFields(b)];
+  const left = readManagedFields(a);
+  const right = readManagedFields(b);
   if ('invalid' in left || 'invalid' in right || left.length !== right.length) return false;
   const known = new Map(right.map((entry) => [ownerId(entry), entry]));
   return left.every((entry) => {

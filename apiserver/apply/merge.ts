@@ -53,8 +53,10 @@ function mergeItems(
   live: readonly Json[],
   configuration: readonly Json[],
 ): readonly Json[] {
-  const [old, applied] = [namedItems(list, live), namedItems(list, configuration)];
-  const [oldByName, appliedNames] = [itemsByName(old), new Set(applied.map(({ name }) => name))];
+  const old = namedItems(list, live);
+  const applied = namedItems(list, configuration);
+  const oldByName = itemsByName(old);
+  const appliedNames = new Set(applied.map(({ name }) => name));
   const shared = applied.filter(({ name }) => oldByName.has(name)).map(({ name }) => name);
   let sharedNext = 0;
   const merged: Json[] = [];

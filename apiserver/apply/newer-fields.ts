@@ -91,7 +91,8 @@ function isReplacedSource(name: string, value: JsonObject, shown: JsonObject): b
 /** Pairs each item with a stored one that is equal or, failing that, has its key or position. */
 function restoredItems(list: ListType, items: readonly Json[], stored: readonly Json[]): Json {
   const shown = stored.map((item) => known(list.items, item));
-  const [keys, storedKeys] = [keysOf(list, items), keysOf(list, shown)];
+  const keys = keysOf(list, items);
+  const storedKeys = keysOf(list, shown);
   const free = new Set(stored.keys());
   const take = (isSame: (index: number) => boolean): Json | undefined => {
     const index = [...free].find(isSame) ?? -1;

@@ -105,7 +105,8 @@ t.test('an error in a token file names the line without quoting it', (t) => {
 });
 
 t.test('K68: tokens of an old key stay valid while its public key is listed', async (t) => {
-  const [ec, newer] = [createSigningKey(), createSigningKey()];
+  const ec = createSigningKey();
+  const newer = createSigningKey();
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
   const old = rsa.export({ format: 'pem', type: 'pkcs1' }).toString();
   const open = (signingKey: string, ...acceptedKeys: string[]): ServiceAccountTokens =>

@@ -37,7 +37,8 @@ export function hasCertificate(bundle: string): boolean {
 }
 
 function pemProblem(certificatePem: string, keyPem: string): string | undefined {
-  const [certificateBlocks, keyBlocks] = [blockTypes(certificatePem), blockTypes(keyPem)];
+  const certificateBlocks = blockTypes(certificatePem);
+  const keyBlocks = blockTypes(keyPem);
   if (certificateBlocks.length === 0) return 'failed to find any PEM data in certificate input';
   if (certificateBlocks.every((type) => type.endsWith('PRIVATE KEY'))) {
     return (

@@ -235,7 +235,9 @@ async function churning(t: { teardown(run: () => unknown): void }) {
   const changes: string[] = [];
   const churn = async (): Promise<void> => {
     const number = 995 - 5 * changes.length;
-    const [changed, deleted, added] = [pathOf(number), pathOf(number - 5), `${pathOf(number)}+`];
+    const changed = pathOf(number);
+    const deleted = pathOf(number - 5);
+    const added = `${pathOf(number)}+`;
     await replacePod(storage, changed, { labels: { group: 'none' } });
     await deletePod(storage, deleted);
     await storage.create(added, pod(added, { labels: { group: '0' } }));

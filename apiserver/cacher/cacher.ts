@@ -106,7 +106,9 @@ export class Cacher implements Storage {
     this.#loader = new HistoryLoader({ resource, cache: this.#cache, flow, clock, limits });
     const progress = new ProgressRequester(() => this.#reflector.requestProgress());
     this.#freshness = new FreshnessGate({ cache: this.#cache, progress, clock, limits });
-    const [cache, freshness, readiness] = [this.#cache, this.#freshness, this.#readiness];
+    const cache = this.#cache;
+    const freshness = this.#freshness;
+    const readiness = this.#readiness;
     this.#streams = new WatchStreams({ resource, cache, freshness, clock, limits, readiness });
   }
 

@@ -216,7 +216,8 @@ function nested(body: string): string {
 t.test('no expression runs longer than its budget allows', (t) => {
   const range = `[${Array.from({ length: 300 }, (_, i) => i).join(', ')}]`;
   const grown = 'cel.bind(x, x + x, '.repeat(60);
-  const [many, long] = ['lists.range(4000)', `'${'a'.repeat(12_000)}'`];
+  const many = 'lists.range(4000)';
+  const long = `'${'a'.repeat(12_000)}'`;
   const bombs = [
     `${range}.all(a, ${range}.all(b, ${range}.all(c, a + b + c >= 0)))`,
     `cel.bind(x, self.s, ${grown}x.size() > 0${')'.repeat(61)}`,

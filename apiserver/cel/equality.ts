@@ -105,7 +105,8 @@ function equalObjects(a: CelMap, schema: MapSchema, b: CelValue, spend: Spend): 
       if (!schema.hasNullEquality && b.get(key) === undefined) return false;
       return equalIfPresent(a.get(key), b.get(key), spend);
     }
-    const [ours, theirs] = [schema.plain(), b.schema?.plain() ?? null];
+    const ours = schema.plain();
+    const theirs = b.schema?.plain() ?? null;
     if (!isMap(ours) || !isMap(theirs)) return undefined;
     // k8s compares a preserved field only if both sides have it.
     const other = theirs.get(key);

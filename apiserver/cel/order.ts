@@ -19,7 +19,8 @@ export function isOrdered(value: CelValue): boolean {
 
 /** Negative if `a` comes before `b`; undefined for NaN, and for types without a common order. */
 export function compare(a: CelValue, b: CelValue): number | undefined {
-  const [left, right] = [numberOf(a), numberOf(b)];
+  const left = numberOf(a);
+  const right = numberOf(b);
   if (left !== undefined && right !== undefined) {
     // cel-go compares an integer with a double as a double, which above 2^53 is not exact.
     return typeof left === typeof right ? sign(left, right) : sign(Number(left), Number(right));

@@ -33,7 +33,8 @@ const API = 'flowcontrol.apiserver.k8s.io/v1';
 const SCHEMAS = kindOf<Stored>(API, 'FlowSchema', 'flowschemas');
 const LEVELS = kindOf<Stored>(API, 'PriorityLevelConfiguration', 'prioritylevelconfigurations');
 
-const [CHECK, RESTORE] = ['/check', '/restore'];
+const CHECK = '/check';
+const RESTORE = '/restore';
 /** Kubernetes restores once a minute, so a client can replace an object in two steps. */
 const RESTORE_AFTER_MS = 60_000;
 const STATUS_MANAGER = 'api-priority-and-fairness-config-consumer-v1';
@@ -42,7 +43,8 @@ export function flowControl(
   { client, lister, queue, clock }: ControllerContext,
   { types }: { readonly types: BuiltinTypes },
 ): Controller {
-  const [schemas, levels] = [lister(SCHEMAS), lister(LEVELS)];
+  const schemas = lister(SCHEMAS);
+  const levels = lister(LEVELS);
   const naming = schemas.index('level', (schema) => [levelNameOf(schema)]);
   const wanted = objectsFor(types.gates, BOOTSTRAP_FLOW_SCHEMAS);
   const corrections = (): readonly Write[] => [

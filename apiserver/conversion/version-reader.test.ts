@@ -44,7 +44,8 @@ t.test('a DELETED event does not share the cache entry of its revision', async (
 });
 
 t.test('watchers that share a call are cancelled independently', async (t) => {
-  const [caller, waiter] = [new AbortController(), new AbortController()];
+  const caller = new AbortController();
+  const waiter = new AbortController();
   const reader = readerWith(1e6, async (_, signal) => {
     if (signal === caller.signal) await once(signal, 'abort');
     signal?.throwIfAborted();

@@ -33,7 +33,8 @@ export function userMappingOf(
   const mappings = fields.claimMappings.fields('username', 'groups', 'uid', 'extra');
   const claimRules = fields.claimValidationRules.distinctItems('claim', 'expression').map(ruleOf);
   const username = usernameOf(mappings.username);
-  const [groups, uid] = [groupsOf(mappings.groups), uidOf(mappings.uid)];
+  const groups = groupsOf(mappings.groups);
+  const uid = uidOf(mappings.uid);
   const extras = mappings.extra.distinctItems('key').map(extraOf);
   const userRules = fields.userValidationRules
     .distinctItems('expression')
@@ -67,7 +68,8 @@ function ruleOf(field: ConfigField): Reader<void> {
     return conditionOf(rule, 'claims');
   }
   forbid(rule.message, 'claim');
-  const [claim, wanted] = [rule.claim.text(), rule.requiredValue.optionalText()];
+  const claim = rule.claim.text();
+  const wanted = rule.requiredValue.optionalText();
   const read: FromClaims<void> = (claims) => {
     if (textClaim(claims, claim) === wanted) return;
     throw new TokenError(`the claim "${claim}" does not have the required value "${wanted}"`);

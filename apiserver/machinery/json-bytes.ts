@@ -4,7 +4,9 @@ export const QUOTE = 0x22;
 export const BACKSLASH = 0x5c;
 const COMMA = 0x2c;
 /** Masking out bit 5 turns `{` and `}` into `[` and `]`, so one comparison finds both. */
-const [CASE_MASK, OPENING, CLOSING] = [~0x20, 0x5b, 0x5d];
+const CASE_MASK = ~0x20;
+const OPENING = 0x5b;
+const CLOSING = 0x5d;
 
 /** The offset after the value that begins at `start`. */
 export function endOfValue(json: Uint8Array, start: number): number {

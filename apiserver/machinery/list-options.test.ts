@@ -140,7 +140,8 @@ t.test('K5: what a list asks for, cell by cell', (t) => {
     limit,
     continueToken,
   });
-  const [consistent, any] = [{ kind: 'consistent' }, { kind: 'any' }];
+  const consistent = { kind: 'consistent' };
+  const any = { kind: 'any' };
   const newer = { kind: 'notOlderThan', resourceVersion: '7' };
   const exact = { kind: 'exact', resourceVersion: '7' };
   const cells: readonly (readonly [string, object])[] = [
@@ -175,7 +176,8 @@ t.test('K6: what a watch asks for, cell by cell', (t) => {
     bookmarks,
     initialEventsEnd,
   });
-  const [consistent, any] = [{ kind: 'consistent' }, { kind: 'any' }];
+  const consistent = { kind: 'consistent' };
+  const any = { kind: 'any' };
   const newer = { kind: 'notOlderThan', resourceVersion: '7' };
   const state = (freshness: object): object => ({ kind: 'initialState', freshness });
   const from = { kind: 'from', resourceVersion: '7' };

@@ -318,7 +318,10 @@ t.test('times are UTC in whole seconds, micro times have six digits', (t) => {
 });
 
 t.test('ages are formatted as kubectl users expect (K36)', (t) => {
-  const [second, minute, hour, day] = [1, 60, 3600, 86_400];
+  const second = 1;
+  const minute = 60;
+  const hour = 3600;
+  const day = 86_400;
   const cases: readonly (readonly [number, string])[] = [
     [-2, '<invalid>'],
     [-1, '0s'],

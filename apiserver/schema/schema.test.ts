@@ -205,11 +205,9 @@ function patchedSpec(spec: Json, patch: Json): Json | undefined {
   return result.object['spec'];
 }
 
-const [a, b, c] = [
-  { name: 'a', image: 'a:1' },
-  { name: 'b', image: 'b:1' },
-  { name: 'c', image: 'c:1' },
-];
+const a = { name: 'a', image: 'a:1' };
+const b = { name: 'b', image: 'b:1' };
+const c = { name: 'c', image: 'c:1' };
 
 t.test('strategic merge: lists by key, directives, order (K53)', (t) => {
   const cases: readonly (readonly [string, Json, Json, Json])[] = [
@@ -358,10 +356,8 @@ t.test('every strategic merge patch is applied or rejected, and changes no argum
   let patched = 0;
   fc.assert(
     fc.property(document, patch, (spec, change) => {
-      const [before, asked] = [
-        { metadata: spec, spec },
-        { metadata: change, spec: change },
-      ];
+      const before = { metadata: spec, spec };
+      const asked = { metadata: change, spec: change };
       const sent = JSON.stringify([before, asked]);
       const result = applyStrategicMergePatch(types, pod, before, asked);
       if (JSON.stringify([before, asked]) !== sent) throw new Error('An argument was changed');

@@ -88,7 +88,8 @@ export class EncodedObject implements StoredObject {
     const bytes = this.#bytes;
     const own = bytes instanceof Uint8Array ? bytes : bytes.own;
     this.#afterMetadata ||= own.length - endOfValue(own, this.#offset - 1);
-    const [start, end] = [this.#offset - 1, own.length - this.#afterMetadata];
+    const start = this.#offset - 1;
+    const end = own.length - this.#afterMetadata;
     // A template in the spec may have the longest `fieldsV1`.
     if (bytes instanceof Uint8Array || bytes.at >= end) return [own.subarray(start, end)];
     return [own.subarray(start, bytes.at), bytes.shared, own.subarray(bytes.at, end)];

@@ -66,7 +66,8 @@ function holdsOf({ metadata }: KubernetesObject): number {
 }
 
 function growsOnlyNotes(previous: KubernetesObject, next: KubernetesObject): boolean {
-  const [before, after] = [sizesOf(previous), sizesOf(next)];
+  const before = sizesOf(previous);
+  const after = sizesOf(next);
   return (
     after.content <= before.content &&
     after.notes.every((bytes, at) => bytes <= Math.max(before.notes[at] ?? 0, NOTE_BYTES_MAX))

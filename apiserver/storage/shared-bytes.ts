@@ -47,7 +47,8 @@ export class SharedParts {
   /** Splits the bytes of an object; undefined if there is nothing worth sharing. */
   split(json: Uint8Array): SplitBytes | undefined {
     const bytes = Buffer.from(json.buffer, json.byteOffset, json.length);
-    let [at, length] = [0, 0];
+    let at = 0;
+    let length = 0;
     for (let next = bytes.indexOf(start); next !== -1; next = bytes.indexOf(start, next + 1)) {
       const from = next + start.length;
       const to = bytes.indexOf(end, from);

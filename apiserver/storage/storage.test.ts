@@ -85,7 +85,8 @@ t.test('identical managed fields are stored once (K54)', (t) => {
         `"fieldsV1":{${fieldsV1}},"manager":"b"}],"name":"${name}"},"spec":{"é":1}}`,
     );
   const split = (json: Uint8Array): Uint8Array | undefined => parts.split(json)?.shared;
-  const [one, two] = [valueOf('one', fields('x', 80)), valueOf('two', fields('x', 80))];
+  const one = valueOf('one', fields('x', 80));
+  const two = valueOf('two', fields('x', 80));
   t.equal(split(one), split(two), 'the same bytes, not only equal ones');
   t.not(split(valueOf('one', fields('y', 80))), split(one));
   t.equal(split(valueOf('one', fields('x', 5))), undefined, 'too few to be worth it');

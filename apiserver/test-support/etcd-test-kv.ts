@@ -94,7 +94,8 @@ export class EtcdTestKv implements TestKv {
   async commit(writes: readonly ModelWrite[]): Promise<void> {
     for (let at = 0; at < writes.length; at += WRITES_MAX) {
       const success = writes.slice(at, at + WRITES_MAX).map((write) => {
-        const [key, withPrevious] = [this.#keyOf(write.key), false];
+        const key = this.#keyOf(write.key);
+        const withPrevious = false;
         if (write.value === undefined) {
           return { kind: 'deleteRange', range: { key }, withPrevious } as const;
         }

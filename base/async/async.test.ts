@@ -9,7 +9,8 @@ import { CommonDeadline } from './common-deadline';
 
 t.test('AbortSignal.any sees a child end, and its parent abort', (t) => {
   const parent = new AbortController();
-  const [first, second] = [childSignal(parent.signal), childSignal(parent.signal)];
+  const first = childSignal(parent.signal);
+  const second = childSignal(parent.signal);
   const combined = [AbortSignal.any([first.signal]), AbortSignal.any([second.signal])];
   const aborted = () => combined.map((signal) => signal.aborted);
   first.end();

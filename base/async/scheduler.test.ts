@@ -35,7 +35,8 @@ class Thread {
 
   /** The time of the longest turn until all have ended. */
   async longestTurnMs(start: () => unknown[]): Promise<number> {
-    let [longestMs, lastMs] = [0, this.nowMs];
+    let longestMs = 0;
+    let lastMs = this.nowMs;
     const state = { isDone: false };
     const all = Promise.all(start()).finally(() => (state.isDone = true));
     while (!state.isDone) {
@@ -153,7 +154,8 @@ t.test('shared slots fit into the turn, after sockets and after cheap steps', as
 
 t.test('a flow gets the same time however many pieces of work it has, of any size', async (t) => {
   const thread = new Thread();
-  const [many, one] = [thread.scheduler.flow(LEVEL, 'many'), thread.scheduler.flow(LEVEL, 'one')];
+  const many = thread.scheduler.flow(LEVEL, 'many');
+  const one = thread.scheduler.flow(LEVEL, 'one');
   const crowd = Array.from({ length: 50 }, async () => many.run(thread.work('many', 10, 4)));
   await Promise.all([...crowd, thread.chain(one, 'one', 1000)]);
   const share = thread.shareOf('one', 1000);
@@ -206,7 +208,8 @@ t.test('an abort or a failure ends its work only', async (t) => {
     flow.run(thread.work('other', 10)),
   ]);
   stop.abort(new Error('stopped'));
-  const [stopped, failed] = [{ reason: { message: 'stopped' } }, { reason: { message: 'failed' } }];
+  const stopped = { reason: { message: 'stopped' } };
+  const failed = { reason: { message: 'failed' } };
   t.match(await all, [stopped, stopped, failed, { value: 'other' }]);
   t.equal(cleanUp.calls.length, 1);
   t.throws(() => flow.turn(stop.signal), { message: 'stopped' });

@@ -12,12 +12,15 @@ const PREFIX = Buffer.from('impersonate-');
 /** The first 64 bits of the Huffman code of `PREFIX`. The 65th and last is a 0. */
 const HUFFMAN_PREFIX = Buffer.from('353596c41ea1a4ab', 'hex');
 const CONTINUATION_FRAME = 9;
-const [END_HEADERS, PADDED, PRIORITY] = [0x04, 0x08, 0x20];
+const END_HEADERS = 0x04;
+const PADDED = 0x08;
+const PRIORITY = 0x20;
 const STATIC_ENTRIES = 61;
 /** The dynamic table has 4,096 bytes, and an entry takes at least 32. */
 const DYNAMIC_ENTRIES_MAX = 128;
 /** Limits on a header block and on pending requests. nghttp2 ends the connection long before. */
-const [BLOCK_BYTES_MAX, PENDING_MAX] = [1024 * 1024, 65_536];
+const BLOCK_BYTES_MAX = 1024 * 1024;
+const PENDING_MAX = 65_536;
 const NO_BYTES = Buffer.alloc(0);
 
 /** Follows the frames of one client. */
@@ -88,7 +91,8 @@ export class ImpersonationCounter {
 
   /** Counts the prefixed fields of a header block. A malformed block ends the connection anyway. */
   #countIn(block: Buffer): number {
-    let [at, count] = [0, 0];
+    let at = 0;
+    let count = 0;
     const integer = (mask: number): number => {
       let value = (block[at++] ?? 0) & mask;
       for (let scale = 1, isLast = value < mask; !isLast; scale *= 128) {
@@ -110,7 +114,8 @@ export class ImpersonationCounter {
     while (at < block.length) {
       // The first bits give the representation (RFC 7541 6).
       const first = block.readUInt8(at);
-      const [isIndexed, isAdded] = [first >= 0x80, first >> 6 === 1];
+      const isIndexed = first >= 0x80;
+      const isAdded = first >> 6 === 1;
       if (first >> 5 === 1) {
         // A change of the table's size.
         integer(0x1f);

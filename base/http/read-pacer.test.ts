@@ -45,7 +45,8 @@ t.test('after a slice, connections wait for the next turn, in order', async (t) 
 
 t.test('only a connection with recent rejections pauses, and it loses no byte', async (t) => {
   const { clock, read, connect, runNext } = server();
-  const [flood, other] = [connect(1), connect(0)];
+  const flood = connect(1);
+  const other = connect(0);
   flood.gate.rejected(false);
   for (const text of ['1', '2', '3']) await flood.send(text);
   await other.send('x');

@@ -79,7 +79,8 @@ t.test('with TLS the certificate decides, and idle sockets make room', async (t)
     await once(socket, 'connect');
     return { closed: once(socket, 'close') };
   };
-  const [first, second] = [await idle(), await idle()];
+  const first = await idle();
+  const second = await idle();
   t.equal(await dial({ security: peer }, address, 'raft'), 'served');
   await first.closed;
   clock.advance(5_000);

@@ -42,8 +42,10 @@ export class ElapsedClock extends RealClock {
   }
 
   override monotonicMs(): number {
-    const [system, last] = [this.#system, this.#last];
-    const [awakeMs, wallMs] = [system.awakeMs(), system.wallMs()];
+    const system = this.#system;
+    const last = this.#last;
+    const awakeMs = system.awakeMs();
+    const wallMs = system.wallMs();
     if (Math.abs(wallMs - last.wallMs) < UPTIME_STEP_MS) return awakeMs + this.#sleptMs;
     const uptimeMs = system.uptimeMs();
     this.#last = { awakeMs, wallMs, uptimeMs };

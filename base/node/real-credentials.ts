@@ -23,7 +23,8 @@ export function realCredentials(cost = COST): Credentials {
     makeSecret: () => randomBytes(SECRET_BYTES).toString('hex'),
     sign,
     isSigned: (text, secret, signature) => {
-      const [expected, given] = [Buffer.from(sign(text, secret)), Buffer.from(signature)];
+      const expected = Buffer.from(sign(text, secret));
+      const given = Buffer.from(signature);
       return expected.length === given.length && timingSafeEqual(expected, given);
     },
     makeSigner,

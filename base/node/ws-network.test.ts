@@ -151,7 +151,8 @@ t.test('bytes are counted by protocol and peer, over all their links', async (t)
   const authority = await newAuthority();
   const network = async (name: string): Promise<WsNetwork> =>
     new WsNetwork({ security: mutualTls(await identity(authority, [name, PEER_NAME])) });
-  const [server, client] = [await network('r1'), await network('r2')];
+  const server = await network('r1');
+  const client = await network('r2');
   let received = 0;
   const onClose = (): void => undefined;
   const onFrame = (frame: Uint8Array): number => (received += frame.length);

@@ -102,7 +102,8 @@ function subjectsOf(
 
 async function* measure(subject: Subject, run: Run): AsyncGenerator<Figure> {
   const all = await planMembers(subject);
-  const [members, spare] = [all.slice(0, 3), all[3] as Member];
+  const members = all.slice(0, 3);
+  const spare = all[3] as Member;
   let updates: Updates | undefined;
   try {
     await Promise.all(members.map((member) => member.restore(run.backup, members)));

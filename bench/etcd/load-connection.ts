@@ -211,7 +211,8 @@ export class LoadConnection {
 
   #onSettings(settings: Buffer): void {
     for (let at = 0; at < settings.length; at += 6) {
-      const [id, value] = [settings.readUInt16BE(at), settings.readUInt32BE(at + 2)];
+      const id = settings.readUInt16BE(at);
+      const value = settings.readUInt32BE(at + 2);
       if (id === SETTING.streamsMax) this.#streamsMax = value;
       if (id !== SETTING.initialWindow) continue;
       for (const call of this.#sending) call.sendWindow += value - this.#streamWindow;

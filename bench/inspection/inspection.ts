@@ -116,7 +116,9 @@ async function probe(cluster: ApiCluster, endMs: number): Promise<readonly numbe
 }
 
 async function readChanges(control: ControlClient, endMs: number): Promise<string> {
-  let [shown, skipped, gaps] = [0, 0, 0];
+  let shown = 0;
+  let skipped = 0;
+  let gaps = 0;
   for await (const line of control.stream<ChangeLine>('changes')) {
     if (line.type === 'SKIPPED' && line.reason === 'expired') gaps += 1;
     else if (line.type === 'SKIPPED') skipped += line.count ?? 0;

@@ -37,7 +37,8 @@ export async function fill(client: EtcdClient, bytes: number): Promise<number> {
 /** Deletes the keys from number `first` up to `end`, in ranges that etcd can hold in memory. */
 export async function deleteKeys(client: EtcdClient, first: number, end: number): Promise<void> {
   for (let at = first; at < end; at += KEYS_PER_DELETE) {
-    const [[key], [rangeEnd]] = [pairOf(at), pairOf(at + KEYS_PER_DELETE)];
+    const [key] = pairOf(at);
+    const [rangeEnd] = pairOf(at + KEYS_PER_DELETE);
     await waitFor('the store accepts a deletion', () => client.deleteRange(key, rangeEnd));
   }
 }

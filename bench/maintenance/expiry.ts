@@ -104,7 +104,8 @@ async function measure(
 ): Promise<Figures> {
   const grants = Array.from({ length: HELD.count }, () => client.grant(HELD.ttlSeconds));
   const held = await Promise.all(grants);
-  let [gapMs, failedRenewals] = [0, 0];
+  let gapMs = 0;
+  let failedRenewals = 0;
   const renewing = setInterval(() => {
     for (const leaseId of held) client.renew(leaseId).catch(() => (failedRenewals += 1));
   }, HELD.everyMs);

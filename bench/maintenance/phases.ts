@@ -25,7 +25,8 @@ const SHRINK_SECONDS_MAX = 900;
 
 /** Runs the phases. */
 export async function* measure(side: Side, bytes: number, seconds: number): AsyncGenerator<Figure> {
-  const [member, client] = [side.members[0] as EtcdProcess, side.clients[0] as EtcdClient];
+  const member = side.members[0] as EtcdProcess;
+  const client = side.clients[0] as EtcdClient;
   const fillMs = performance.now();
   const keys = await fill(client, bytes);
   yield ['fill', secondsSince(fillMs), ' s'];

@@ -73,7 +73,8 @@ async function startStore(
   for (const each of clients) each.close();
   const load = await prepare(members.filter((_, i) => leads[i]).map(({ url }) => url));
   const pids = members.map(({ process }) => process.pid);
-  const [leader, follower] = [pids.filter((_, i) => leads[i]), pids.filter((_, i) => !leads[i])];
+  const leader = pids.filter((_, i) => leads[i]);
+  const follower = pids.filter((_, i) => !leads[i]);
   return {
     ...load,
     roles: count === 1 ? { 'sole member': leader } : { leader, follower },

@@ -29,7 +29,8 @@ export class Connection {
   async send(method: string, path: string, body?: object): Promise<Response> {
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const stream = this.open(method, path, { 'content-type': type });
-    let [text, retryAfterMs] = ['', 0];
+    let text = '';
+    let retryAfterMs = 0;
     stream.on('response', (headers) => (retryAfterMs = Number(headers['retry-after'] ?? 0) * 1000));
     stream.setEncoding('utf8').on('data', (chunk: string) => (text += chunk));
     if (body !== undefined) stream.end(JSON.stringify(body));

@@ -19,7 +19,9 @@ export function startEventFlood(
 ): () => Promise<FloodResult> {
   const connections = users.slice(0, inFlight).map((user) => new Connection(user));
   const startMs = performance.now();
-  let [created, failed, isOver] = [0, 0, false];
+  let created = 0;
+  let failed = 0;
+  let isOver = false;
   const write = async (writer: number): Promise<void> => {
     const connection = connections[writer % connections.length] as Connection;
     while (!isOver) {

@@ -134,7 +134,8 @@ async function runStages(
     onStep?.(name);
     const before = { ...load.watches };
     // The next stage does not wait for this one's slow renewals, or the load would pause.
-    const [phase, over] = [load.run(seconds), sleep(seconds * 1000)];
+    const phase = load.run(seconds);
+    const over = sleep(seconds * 1000);
     const undo = await inject?.(cluster);
     if (typeof undo === 'function') undos.push(undo);
     await over;

@@ -58,7 +58,8 @@ async function benchStart(): Promise<void> {
     without.push(await startMs({}));
     withWorkloads.push(await startMs({ workloads: true }));
   }
-  const [plain, full] = [median(without), median(withWorkloads)];
+  const plain = median(without);
+  const full = median(withWorkloads);
   printHead('', 'without workloads', 'with', 'share');
   printRow(
     '`startKeelson()`',

@@ -36,7 +36,8 @@ export function withProgress<T>(
 ): Promise<T> {
   // These commands stream a whole store through buffers.
   collectBuffersYoung();
-  const [line, clock] = [new ProgressLine(), new RealClock()];
+  const line = new ProgressLine();
+  const clock = new RealClock();
   const onProgress: OnProgress = process.stderr.isTTY
     ? (step, bytes) => line.showBytes(step, bytes)
     : loggedProgress(clock, (text) => process.stderr.write(`${text}\n`));

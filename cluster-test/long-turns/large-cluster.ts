@@ -22,7 +22,9 @@ export const OBJECTS = 50_000;
 export const NAMESPACE = 'crowd';
 export const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 /** In the object to copy, stands for the copy's number, and for that modulo 5,000 or 10. */
-const [NUMBER, FEW_SHARE, MANY_SHARE] = ['x-number', 'x-few', 'x-many'];
+const NUMBER = 'x-number';
+const FEW_SHARE = 'x-few';
+const MANY_SHARE = 'x-many';
 const WRITES_AT_ONCE = 500;
 
 /** The metadata of an object to copy: `object-7` has the labels `few=7` and `many=7`. */

@@ -24,7 +24,8 @@ import { testTurns } from './turn-test';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const CRD_COUNT = 200;
-const [JSON_TYPE, YAML] = ['application/json', 'application/yaml'];
+const JSON_TYPE = 'application/json';
+const YAML = 'application/yaml';
 const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 const MERGE_PATCH = 'application/merge-patch+json';
 const as = (type: string, kind: string) => `${type};as=${kind};g=meta.k8s.io;v=v1`;

@@ -96,9 +96,11 @@ export class TurnMonitor {
     await setTimeout(1);
     const turns: Turn[] = [];
     const firstCpuMs = this.#cpuMs();
-    let [startMs, startCpuMs] = [performance.now(), firstCpuMs];
+    let startMs = performance.now();
+    let startCpuMs = firstCpuMs;
     const timer = setInterval(() => {
-      const [endMs, endCpuMs] = [performance.now(), this.#cpuMs()];
+      const endMs = performance.now();
+      const endCpuMs = this.#cpuMs();
       turns.push({ startMs, endMs, cpuMs: Math.min(endCpuMs - startCpuMs, endMs - startMs) });
       [startMs, startCpuMs] = [endMs, endCpuMs];
     }, 1);
@@ -138,7 +140,8 @@ function threadCpuClock(): () => number {
     return (user + system) / 1000;
   };
   if (!existsSync(path)) return processMs;
-  const [file, bytes] = [openSync(path, 'r'), Buffer.alloc(64)];
+  const file = openSync(path, 'r');
+  const bytes = Buffer.alloc(64);
   return () => {
     // Makes the kernel bring the thread's time up to date, which it otherwise does at its ticks.
     processMs();

@@ -92,7 +92,8 @@ export class Workshop {
 function linkAll(from: string, to: string): void {
   mkdirSync(to, { recursive: true });
   for (const each of readdirSync(from, { withFileTypes: true })) {
-    const [source, target] = [join(from, each.name), join(to, each.name)];
+    const source = join(from, each.name);
+    const target = join(to, each.name);
     if (each.isDirectory()) linkAll(source, target);
     else linkSync(source, target);
   }

@@ -140,7 +140,8 @@ export class WorkloadClient {
   }
 
   #put(): Promise<void> {
-    const [key, value] = [this.#key(), this.#value()];
+    const key = this.#key();
+    const value = this.#value();
     return this.#write({ kind: 'put', key, value, expected: undefined }, async () => {
       const put = { kind: 'put', key: utf8(key), value: utf8(value) } as const;
       const success = [{ ...put, leaseId: NO_ID, withPrevious: false }];
@@ -152,7 +153,8 @@ export class WorkloadClient {
 
   /** The version of a key that only this client writes counts how often its puts were applied. */
   #increment(): Promise<void> {
-    const [key, value] = [`counter of ${this.#name}`, this.#value()];
+    const key = `counter of ${this.#name}`;
+    const value = this.#value();
     const count = this.#count;
     return this.#write({ kind: 'put', key, value, expected: undefined }, async () => {
       const put = { kind: 'put', key: utf8(key), value: utf8(value) } as const;

@@ -108,7 +108,8 @@ t.test(
       '../runtime/store-entry',
     ) as typeof current;
     const { members, start } = await plan(t, 1);
-    const [member, command] = [members[0]!, builtPath('bin/keelson.ts')];
+    const member = members[0]!;
+    const command = builtPath('bin/keelson.ts');
     let program = await start(command, member);
     await enable(member);
     for (const { connectStore } of [released, current]) {
@@ -133,7 +134,8 @@ for (const release of ['0.4.0', '0.5.0'] as const) {
     `members join during an upgrade from ${release}, and after it only as root`,
     { skip: whyUnavailable(release) },
     async (t) => {
-      const [released, command] = [releasedCommand(release), builtPath('bin/keelson.ts')];
+      const released = releasedCommand(release);
+      const command = builtPath('bin/keelson.ts');
       const { members, run } = await plan(t, 4);
       const [first, second, third, fourth] = members as [
         EtcdMember,
@@ -200,7 +202,8 @@ for (const release of ['0.5.0', '0.6.0'] as const) {
     `a member that has missed a new secret forms a quorum in every mix with ${release}`,
     { skip: whyUnavailable(release) },
     async (t) => {
-      const [released, command] = [releasedCommand(release), builtPath('bin/keelson.ts')];
+      const released = releasedCommand(release);
+      const command = builtPath('bin/keelson.ts');
       const { members, run } = await plan(t, 3);
       const [first, second, third] = members as [EtcdMember, EtcdMember, EtcdMember];
       const asRoot = async (member: EtcdMember, path: string, body: object) =>

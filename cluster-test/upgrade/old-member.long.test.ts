@@ -46,7 +46,8 @@ for (const release of ALL_RELEASES.slice(ALL_RELEASES.indexOf('0.4.0'))) {
 t.test('a sole store of 0.6.0 grows', { skip: whyUnavailable('0.6.0') }, async (t) => {
   const load = createRequire(join(releaseFolder('0.6.0'), 'package.json'));
   const released = load('keelson/store') as { openStore: typeof openStore };
-  const [root, members] = [t.testdir(), await freeMembers('local', 'b', 'c')];
+  const root = t.testdir();
+  const members = await freeMembers('local', 'b', 'c');
   const local = memberOptions(root, 'local', members);
   const joining = (id: string) => ({ ...memberOptions(root, id, members), join: true });
   const sole = await released.openStore({ directory: local.directory });

@@ -12,9 +12,12 @@ t.test(
   async (t) => {
     const released = releasedCommand('0.5.0');
     const { members } = await startPlaintext(t, released);
-    const [a, b, c] = [members[0]!, members[1]!, members[2]!];
+    const a = members[0]!;
+    const b = members[1]!;
+    const c = members[2]!;
     const admin = etcdctl(`--endpoints=${a.client[0]}`);
-    const [moved, secure] = [`http://${a.peer[1]}`, `https://${a.peer[1]}`];
+    const moved = `http://${a.peer[1]}`;
+    const secure = `https://${a.peer[1]}`;
     await a.restart({ 'peer-auto-tls': 'true' }, KEELSON);
     await t.rejects(admin.update(a, secure), /need storage format 4, but .* older release/);
     await admin.update(a, moved);

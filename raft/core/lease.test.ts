@@ -291,7 +291,8 @@ class TimedCluster {
 }
 
 t.test('no lease outlives its leadership, under clock drift and message delay (R84)', (t) => {
-  let [leases, elections] = [0, 0];
+  let leases = 0;
+  let elections = 0;
   for (let seed = 0; seed < 60; seed++) {
     const cluster = new TimedCluster(`lease ${seed}`);
     try {

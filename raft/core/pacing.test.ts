@@ -6,7 +6,9 @@ import { RAFT_UP } from './config';
 
 // Quiet heartbeats, and campaigns after a closed connection.
 
-const [ONE, TWO, THREE] = [memberId(1), memberId(2), memberId(3)];
+const ONE = memberId(1);
+const TWO = memberId(2);
+const THREE = memberId(3);
 const PACED = { quietHeartbeatTicks: 25 };
 
 /** Counts the heartbeats to one follower while `run` runs. */

@@ -45,7 +45,9 @@ function confState(random: Random): ConfState {
 }
 
 function result(random: Random): unknown {
-  const [first, second, third] = [number(random), number(random), number(random)];
+  const first = number(random);
+  const second = number(random);
+  const third = number(random);
   return random.pick([
     { kind: 'accepted', matchIndex: first },
     { kind: 'rejected', prevIndex: first, hintIndex: second, hintTerm: third },

@@ -121,7 +121,8 @@ t.test('members of one kind are compared once, and never without sharing', async
 });
 
 t.test('a member whose state cannot be digested serves, and both sides warn', async (t) => {
-  const [a, b] = [program(shared()), program(new Map())];
+  const a = program(shared());
+  const b = program(new Map());
   const cluster = await Cluster.start('map', { a, b });
   t.strictSame(await differencesAfter(cluster, 'other'), ['', '']);
   await cluster.run(delay(cluster.life('a').process.clock, 5_000));

@@ -39,7 +39,8 @@ export function isOutcomeReport(value: unknown): value is OutcomeReport {
 
 /** The position in `throws` of the first index above `index`. */
 export function positionAfter(throws: readonly number[], index: number): number {
-  let [low, high] = [0, throws.length];
+  let low = 0;
+  let high = throws.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((throws[middle] ?? Infinity) > index) high = middle;

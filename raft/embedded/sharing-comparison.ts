@@ -160,7 +160,8 @@ export class SharingComparison {
   }
 
   #askAgain(id: MemberId): void {
-    const [own, report] = [this.#own, this.#reports.get(id)];
+    const own = this.#own;
+    const report = this.#reports.get(id);
     if (own === undefined || report?.index === own.index) return;
     this.#send(id, true);
     if (report !== undefined || !this.#owner.hasApplied(id, own.index)) return;
@@ -172,13 +173,15 @@ export class SharingComparison {
   }
 
   #isAlike(id: MemberId): boolean {
-    const [own, report] = [this.#own, this.#reports.get(id)];
+    const own = this.#own;
+    const report = this.#reports.get(id);
     if (own === undefined || report?.index !== own.index) return false;
     return report.hash === own.hash && report.objects === own.objects;
   }
 
   #compare(id: MemberId): void {
-    const [own, report] = [this.#own, this.#reports.get(id)];
+    const own = this.#own;
+    const report = this.#reports.get(id);
     if (own === undefined || report?.index !== own.index) return;
     if (report.hash === own.hash) {
       this.#differing.delete(id);

@@ -84,7 +84,8 @@ const graph = fc
     const containers = makers.map((make) => make());
     const all = [...containers, ...leaves];
     for (const [from, name, to, other] of edges) {
-      const [parent, value] = [containers[from % containers.length]!, all[to % all.length]];
+      const parent = containers[from % containers.length]!;
+      const value = all[to % all.length];
       const plain = { value, writable: true, enumerable: true, configurable: true };
       if (parent instanceof Map) parent.set(all[other % all.length], value);
       else if (parent instanceof Set) parent.add(value);
@@ -236,7 +237,8 @@ t.test('what 0.3.0 saved as JSON is still saved, and the loss is reported', (t) 
 });
 
 t.test('a shared reference that can change is never lost', (t) => {
-  const [constant, job] = [Object.freeze({}), Object.freeze({ steps: [] })];
+  const constant = Object.freeze({});
+  const job = Object.freeze({ steps: [] });
   const state = { constants: [constant, constant], byId: { job }, queue: [job] };
   t.equal(observe(roundTrip(new Proxy(state, {}))), observe(state));
   t.throws(() => encodeState(state, 'it is held'), /queue\[0\] is a shared reference.*it is held/);

@@ -10,7 +10,8 @@ import { checkStart } from './start-rule';
 export async function applyWholeLog(member: Parameters<typeof checkStart>[0]): Promise<void> {
   const confState = checkStart(member);
   const { stateMachine, wal } = member;
-  const [appliedIndex, lastIndex] = [stateMachine.applied().index, wal.log.lastIndex()];
+  const appliedIndex = stateMachine.applied().index;
+  const lastIndex = wal.log.lastIndex();
   if (appliedIndex === lastIndex) return;
   await new Promise<void>((resolve, reject) => {
     const onApplied = (): void => {

@@ -154,7 +154,8 @@ async function withSlowMember(workMs: number, seconds: number) {
   leader.machine.workMs = other!.machine.workMs = 18;
   slow!.machine.workMs = workMs;
   keepWriting(leader, 1);
-  const [rates, lags] = [[] as number[], [] as number[]];
+  const rates = [] as number[];
+  const lags = [] as number[];
   for (let second = 0, before = 0; second < seconds; second++) {
     await cluster.simulator.runFor(1_000);
     const { commitIndex } = leader.node.status();
@@ -175,7 +176,8 @@ t.test('writers slow down for a member that is too slow, by half at most (R112)'
 t.test('proposals that wait in a pause go ahead of a transfer of leadership', async (t) => {
   const { cluster, leader } = await withSlowMember(28, 13);
   const lastIndex = (): number => leader.node.status().lastIndex;
-  let [seen, sinceMs] = [0, 0];
+  let seen = 0;
+  let sinceMs = 0;
   await cluster.simulator.runUntil('the writer waits', () => {
     if (lastIndex() > seen) [seen, sinceMs] = [lastIndex(), cluster.simulator.nowMs];
     return cluster.simulator.nowMs - sinceMs > 50;
@@ -193,7 +195,10 @@ t.test('a stuck or far slower member does not slow them', async (t) => {
 
 t.test('pauses that do not help are suspended', (t) => {
   const laggards = new Laggards();
-  let [commitIndex, match, pausedSamples, warnings] = [1, 1, 0, 0];
+  let commitIndex = 1;
+  let match = 1;
+  let pausedSamples = 0;
+  let warnings = 0;
   for (let sample = 0, isPaused = false; sample < 700; sample++) {
     commitIndex += isPaused ? 50 : 100;
     match += 40;

@@ -208,7 +208,8 @@ export class CatchUp {
       } catch {
         // A state that is being replaced or closed has no size, so the last one counts.
       }
-      const [budgetBytes, awaitedIndex] = [this.#budget(this.#stateBytes), this.#awaitedIndex()];
+      const budgetBytes = this.#budget(this.#stateBytes);
+      const awaitedIndex = this.#awaitedIndex();
       await wal.retained.trim({ budgetBytes, awaitedIndex, reservedBytes: this.#stateBytes });
     };
     trim().then(() => (this.#isTrimming = false), onFailure);

@@ -329,7 +329,8 @@ t.test('a backlog of synchronous applies lets timers run, however it is cut (R92
     machine.isSynchronous = true;
     for (let i = 0; i < count; i++) void node.propose(utf8('x'.repeat(bytes)));
     const { items } = cluster.list(node.status().id);
-    let [seen, mostAtOnce] = [0, 0];
+    let seen = 0;
+    let mostAtOnce = 0;
     await cluster.simulator.runUntil('all is applied', () => {
       [seen, mostAtOnce] = [items.length, Math.max(mostAtOnce, items.length - seen)];
       return seen === count;

@@ -105,7 +105,8 @@ export class RaftNode {
       feed: (input) => this.#feed(input),
       onResume: (index) => this.#inbox.applied(index),
     });
-    const [disk, catchUp] = [this.#disk, this.#catchUp];
+    const disk = this.#disk;
+    const catchUp = this.#catchUp;
     const holdTicksMax = 2 * settings.electionTimeoutTicks;
     this.#inbox = new Inbox({ ...parts, disk, catchUp, log: wal.log, holdTicksMax });
     // `run` reports the failure. Outside of `run` it must not be an unhandled rejection.

@@ -92,7 +92,8 @@ t.test(
   'the receiver may lose its power at any step of an installation (R43, R44, R46)',
   async (t) => {
     await withMarks(async (marks) => {
-      let [installedAgain, gotAnother] = [0, 0];
+      let installedAgain = 0;
+      let gotAnother = 0;
       for (let at = 0; at < 40; at++) {
         const cluster = await startCluster(`install ${at}`);
         const away = follower(cluster);

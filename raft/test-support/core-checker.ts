@@ -196,7 +196,8 @@ function checkMatching(a: CoreMember, b: CoreMember): void {
   let agreeAt = 0;
   const lastIndex = Math.min(a.node.status().lastIndex, b.node.status().lastIndex);
   for (let index = lastIndex as Index; index > 0; index = (index - 1) as Index) {
-    const [own, other] = [a.node.termAt(index), b.node.termAt(index)];
+    const own = a.node.termAt(index);
+    const other = b.node.termAt(index);
     // Below this one of the two has released its log.
     if (own === undefined || other === undefined) return;
     if (own === other && agreeAt === 0) agreeAt = index;

@@ -181,7 +181,8 @@ t.test('damaged and hostile frames throw only RangeError (R93, N4)', (t) => {
   const reseal = (frame: Uint8Array): void => {
     new DataView(frame.buffer, frame.byteOffset).setUint32(1, crc32(frame.subarray(5)), true);
   };
-  let [refused, taken] = [0, 0];
+  let refused = 0;
+  let taken = 0;
   const attempt = (frame: Uint8Array): void => {
     try {
       decodeBatch(frame);

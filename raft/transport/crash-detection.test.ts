@@ -10,7 +10,8 @@ import { encodeBatch, encodeHello } from './codec';
 import { CLOSE_CODES, helloTo, type OwnSide } from './hello';
 import { Peer } from './peer';
 
-const [OWN, OTHER] = [memberId(1), memberId(2)];
+const OWN = memberId(1);
+const OTHER = memberId(2);
 const RESET = 1006;
 
 function side(id: string, incarnation: number): OwnSide {

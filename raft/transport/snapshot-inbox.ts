@@ -192,7 +192,8 @@ export class SnapshotInbox {
     }
     const hash = crc32(payload, incoming.hash);
     if (hash !== chunk.hash) throw new RangeError('Snapshot chunk hash mismatch');
-    const [owned, bytes] = [copyBytes(payload), payload.length];
+    const owned = copyBytes(payload);
+    const bytes = payload.length;
     incoming.accepted += 1;
     incoming.hash = hash;
     this.#work(incoming, async () => {

@@ -218,7 +218,8 @@ t.test('a busy sink does not look like a dead link, and the rate limit holds (N7
 });
 
 t.test('a slow receiver is waited for, and a stuck one is given up (R45)', async (t) => {
-  const [slowMs, stuckMs] = [20_000, 1_000_000];
+  const slowMs = 20_000;
+  const stuckMs = 1_000_000;
   for (const [writeMs, finishMs, kind] of [
     [slowMs, slowMs, 'delivered'],
     [stuckMs, 0.1, 'failed'],

@@ -390,7 +390,8 @@ t.test('peers follow the member table, and newcomers are admitted (N6, N9)', asy
 
 t.test('a peer cannot send in the name of another member (R93)', async (t) => {
   const net = new Net('misrouted');
-  const [a, b] = [await net.start(A, B), await net.start(B, A)];
+  const a = await net.start(A, B);
+  const b = await net.start(B, A);
   await net.simulator.runUntil('connected', () => net.isConnected(a) && net.isConnected(b));
   b.transport.send([beat('00000000000000cc' as MemberId, A)]);
   await net.simulator.runUntil('the link closes', () => !net.isConnected(b));

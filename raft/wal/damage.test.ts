@@ -109,7 +109,8 @@ t.test(
     const want = contents(wal);
     const names = [...files.keys()].filter((name) => name.endsWith('.wal')).sort();
     t.ok(names.length >= 2);
-    let [refused, harmless] = [0, 0];
+    let refused = 0;
+    let harmless = 0;
     for (const name of names) {
       const bytes = files.get(name)!;
       for (let at = 0; at < bytes.length; at += 13) {

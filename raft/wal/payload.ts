@@ -116,7 +116,10 @@ export function decodeConfState(bytes: Uint8Array): ConfState {
     for (let i = 0; i < count; i++, at += 8) ids.push(hexIdFromBytes(bytes, at) as MemberId);
     return ids;
   };
-  const [voters, votersOutgoing, learners, learnersNext] = [list(), list(), list(), list()];
+  const voters = list();
+  const votersOutgoing = list();
+  const learners = list();
+  const learnersNext = list();
   const autoLeave = view.getUint32(0, true) === 1;
   return { voters, votersOutgoing, learners, learnersNext, autoLeave };
 }

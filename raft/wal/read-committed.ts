@@ -58,7 +58,8 @@ export async function readCommitted(index: Index, source: CommittedSource): Prom
   let chain: number | undefined;
   for (const [count, place] of segments.slice(Math.max(0, first)).entries()) {
     const { bytes, header } = await loadSegment(place, chain, source);
-    let [from, { firstBatch }] = [SEGMENT_HEADER_BYTES, header];
+    let from = SEGMENT_HEADER_BYTES;
+    let { firstBatch } = header;
     chain = header.prevChain;
     while (from < place.end && committed() < wanted) {
       const limit = Math.min(place.end, from + STEP_BYTES);

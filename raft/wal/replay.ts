@@ -91,7 +91,8 @@ export class Replay {
    * as the installation did (R41).
    */
   #applyMark(record: ScannedRecord, seal: Seal): string | undefined {
-    const [index, term] = [record.index as Index, record.term as Term];
+    const index = record.index as Index;
+    const term = record.term as Term;
     if (!isPositionMark(record)) {
       decodeConfState(record.payload);
       // If replay began in a tail that the snapshot discarded, its index precedes the log's start.

@@ -44,7 +44,8 @@ t.test('replaced entries are never read back, across truncations and power cuts'
     await machine.simulator.runUntilSettled((await machine.open()).close());
     let wal = await reopen(machine, 0);
     const log: Entry[] = [];
-    let [term, commit] = [1, 0];
+    let term = 1;
+    let commit = 0;
     for (let step = 0; step < 120; step++) {
       if (random.below(12) === 0) {
         term += 1;

@@ -124,7 +124,8 @@ t.test('a bad block that reads as zeros does not erase a vote (R65)', async (t) 
   await machine.save(wal, [entry(3, 1, 5_000)], hardState(7, 0, OTHER));
   const files = machine.disk.snapshot();
   const path = machine.path(wal);
-  const [old, now] = [before.get(path)!, files.get(path)!];
+  const old = before.get(path)!;
+  const now = files.get(path)!;
   const blocks = [];
   for (let at = 0; at < now.length; at += 4096) {
     if (Buffer.compare(old.subarray(at, at + 4096), now.subarray(at, at + 4096)) !== 0) {

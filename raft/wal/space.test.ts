@@ -328,7 +328,8 @@ t.test('starts that lack space to copy a large last batch lose nothing', async (
     const machine = new Machine(crashAt, OPTIONS);
     const wal = await machine.open();
     await machine.simulator.runFor(100);
-    const [large, vote] = [entry(1, 1, 0.75 * SEGMENT_BYTES), hardState(1, 0, MEMBER)];
+    const large = entry(1, 1, 0.75 * SEGMENT_BYTES);
+    const vote = hardState(1, 0, MEMBER);
     await machine.save(wal, [large], vote);
     machine.disk.conditions.capacityBytes = machine.disk.usedBytes();
     const faultPoint = (point: string): void => {

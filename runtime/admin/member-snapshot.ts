@@ -18,7 +18,8 @@ export async function withMemberSnapshot<T>(
   }: { readonly scratch: string; readonly onProgress?: OnProgress | undefined },
   use: (snapshot: Salvaged & { readonly path: string }) => Promise<T>,
 ): Promise<T> {
-  const [copy, path] = [join(scratch, 'copy'), join(scratch, 'snapshot')];
+  const copy = join(scratch, 'copy');
+  const path = join(scratch, 'snapshot');
   try {
     // Not the lock file: closing any descriptor of it may release the lock.
     for (const name of ['state', 'wal', 'never-started']) {

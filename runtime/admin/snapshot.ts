@@ -91,7 +91,8 @@ export async function inspectSnapshot(
   const origin = await checkOrigin(path, { onProgress });
   if (origin !== undefined) {
     const { revision, compactRevision, keys, madeMs, clusterId } = origin;
-    const [bytes, made] = [statSync(path).size, new Date(madeMs).toISOString()];
+    const bytes = statSync(path).size;
+    const made = new Date(madeMs).toISOString();
     return { file: path, revision, compactRevision, keys, bytes, made, clusterId };
   }
   const file = await openSnapshotFile(path);

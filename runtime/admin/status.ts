@@ -28,7 +28,8 @@ export interface ClusterStatus {
 
 /** Queries the replicas, or the external etcd if the cluster runs on one. */
 export async function clusterStatus(options: StoreOptions): Promise<ClusterStatus> {
-  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const clock = new RealClock();
+  const { random } = systemRandom();
   const { directory } = etcdPaths(options);
   if (options.endpoints === undefined && existsSync(join(directory, 'member.json'))) {
     const { askPeers } =
@@ -51,7 +52,8 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
 }
 
 async function replicaStatus(access: StoreAccess): Promise<ClusterStatus> {
-  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const clock = new RealClock();
+  const { random } = systemRandom();
   const { network, endpoints } = access;
   const client = createKvClient({ network, clock, random, endpoints });
   const responses = await client.endpointStatus();

@@ -31,7 +31,8 @@ const POLICY = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metad
 
 t.test('a full audit log gets the time into its name; the oldest go', async (t) => {
   const directory = temporaryDirectory(t);
-  const [auditLogPath, auditPolicyFile] = [join(directory, 'a.log'), join(directory, 'policy')];
+  const auditLogPath = join(directory, 'a.log');
+  const auditPolicyFile = join(directory, 'policy');
   writeFileSync(auditPolicyFile, POLICY);
   writeFileSync(auditLogPath, 'from before\n');
   const parts = { clock: new ManualClock(), logger: nullLogger };
@@ -138,7 +139,8 @@ t.test('keelson up gives each of several API servers an audit log of its own', (
 });
 
 t.test('flags of an etcd that do not go together are refused by name', (t) => {
-  const [plain, tls] = [['http://a:1'], ['https://a:1']];
+  const plain = ['http://a:1'];
+  const tls = ['https://a:1'];
   const cases: readonly (readonly [StorageOptions, RegExp])[] = [
     [{ storage: 'etcd' }, /--storage=etcd requires --etcd-servers/],
     [{ etcdServers: plain }, /--etcd-servers requires --storage=etcd/],

@@ -105,7 +105,8 @@ class AuditFile {
   /** What waits to be written still goes to the old file, under its new name. */
   #replace(): void {
     this.#bytes = 0;
-    const [fd, writer] = [this.#fd, this.#writer];
+    const fd = this.#fd;
+    const writer = this.#writer;
     try {
       const { stem, extension } = splitPath(this.#path);
       const time = new Date(this.#context.clock.wallMs()).toISOString().slice(0, -1);

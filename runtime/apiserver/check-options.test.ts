@@ -63,7 +63,8 @@ t.test('every accepted spelling of Secrets encrypts them', (t) => {
       group: '',
       resource: 'secrets',
     });
-  const [key, value] = [Buffer.from('key'), Buffer.from('{}')];
+  const key = Buffer.from('key');
+  const value = Buffer.from('{}');
   const texts = [
     encryption(['secrets.']),
     encryption(['"*."']),
@@ -192,7 +193,8 @@ t.test('the last version follows other writers, and is saved only by the owner',
   const paths = dataPaths(t.testdir());
   writeClusterFile(paths, { clusterId: 'a'.repeat(16), members: [], storage: 'etcd' });
   const open = () => lastVersionOf({ dataDir: paths.root, storage: 'etcd' }, nullLogger);
-  const [older, later] = [open(), open()];
+  const older = open();
+  const later = open();
   older?.save('1.32');
   later?.save('1.36');
   t.equal(open()?.version, '1.36');

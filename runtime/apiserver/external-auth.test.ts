@@ -100,7 +100,9 @@ t.test('a username has the issuer as its prefix, unless it is an email address',
 
 /** An authenticator whose calls are recorded, and fail. */
 function open(options: Partial<AccessOptions>) {
-  const [clock, closed, sent] = [new ManualClock(), new AbortController(), [] as HttpsRequest[]];
+  const clock = new ManualClock();
+  const closed = new AbortController();
+  const sent = [] as HttpsRequest[];
   const request = (each: HttpsRequest) => {
     sent.push(each);
     return Promise.reject(new HttpsError('transport', 'down'));

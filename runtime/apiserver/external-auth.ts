@@ -71,7 +71,8 @@ export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
     version,
     target: followWebhookTarget(file, parts),
   });
-  const [forTokens, forAccess] = [tokenWebhookOf(options), accessWebhookOf(options)];
+  const forTokens = tokenWebhookOf(options);
+  const forAccess = accessWebhookOf(options);
   const ttlMs = options.authenticationTokenWebhookCacheTtl ?? 120_000;
   const webhook = forTokens && new TokenWebhook(connect(forTokens), ttlMs);
   const authenticator = new ExternalAuthenticator({ ...parts, client, webhook });
@@ -101,7 +102,8 @@ export async function untrustedProviders(
   const { issuers: ofFlags, configOf } = readFlags(options);
   const file = options.authenticationConfig;
   const issuers = file === undefined ? ofFlags : loadConfigFile(WHAT, file, configOf).issuers;
-  const [clock, https] = [new RealClock(), new NodeHttpsClient()];
+  const clock = new RealClock();
+  const https = new NodeHttpsClient();
   const client = urlClient({ clock, https });
   const cancel = clock.after(PROBE_MS, () => client.close());
   const probes = issuers.map(async ({ source }) => {

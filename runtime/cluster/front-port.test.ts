@@ -83,7 +83,8 @@ t.test("the front port refuses connections beyond the clients' descriptors", asy
 
 t.test('a server that hangs loses its clients, and is used again when it recovers', async (t) => {
   const [one, two] = await Promise.all([greeter('one'), greeter('two')]);
-  const [clock, lines] = [new ManualClock(), new EventEmitter()];
+  const clock = new ManualClock();
+  const lines = new EventEmitter();
   const front = await openFrontPort({
     listen: { host: '127.0.0.1', port: 0 },
     backends: () => [one.at, two.at],
@@ -97,7 +98,8 @@ t.test('a server that hangs loses its clients, and is used again when it recover
     await once(socket, 'data');
     return socket;
   };
-  const [toTwo, toOne] = [await open(), await open()];
+  const toTwo = await open();
+  const toOne = await open();
   const closed = once(toOne, 'close');
   // As the kernel does for a paused process, it accepts connections and leaves them alone.
   const [greet] = one.server.listeners('connection') as [(socket: Socket) => void];

@@ -157,7 +157,9 @@ class SupervisedCluster implements Cluster {
     if (readClusterFile(this.#paths) === undefined) await checkPorts(this.#options);
     const cluster = await ensureClusterFile(this.#options, this.#paths, this.#log);
     ensureGitIgnore(this.#paths, cluster);
-    const [paths, log, hasReplicas] = [this.#paths, this.#log, this.#etcd === undefined];
+    const paths = this.#paths;
+    const log = this.#log;
+    const hasReplicas = this.#etcd === undefined;
     if (hasReplicas) this.#claims.push(await claimIdentity(paths, cluster, log));
     try {
       await awaitFormer(paths, { clock: this.#clock, say: log });

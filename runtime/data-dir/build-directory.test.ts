@@ -9,7 +9,8 @@ const restore = (root: string): Promise<void> =>
 
 t.test('an interrupted build is replaced by the next, and a running one is not', async (t) => {
   const parent = t.testdir();
-  const [running, interrupted] = [join(parent, 'running'), join(parent, 'interrupted')];
+  const running = join(parent, 'running');
+  const interrupted = join(parent, 'interrupted');
   await buildDirectory(running, 'restore', async ({ root, kubeconfig }) => {
     writeFileSync(kubeconfig, '');
     cpSync(root, buildingPath(interrupted, 'restore'), { recursive: true });

@@ -20,7 +20,8 @@ export function etcdStatus(
 
 async function ask(server: EtcdServers, timeoutMs: number): Promise<EndpointStatus> {
   const [address = ''] = server.etcdServers;
-  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const clock = new RealClock();
+  const { random } = systemRandom();
   const kv = openEtcd(server, { clock, random, logger: nullLogger });
   const answered = new AbortController();
   const silent = delay(clock, timeoutMs, answered.signal).then(() => 'no response');

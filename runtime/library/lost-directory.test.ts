@@ -31,7 +31,8 @@ async function failsOnceHeard(
 }
 
 async function setUp(t: Test) {
-  const [root, all] = [t.testdir(), await freeMembers('a', 'b', 'c')];
+  const root = t.testdir();
+  const all = await freeMembers('a', 'b', 'c');
   const only = (ids: string) =>
     Object.fromEntries(Object.entries(all).filter(([id]) => ids.includes(id)));
   const start = async (id: string, ids: string, extra: object = {}) => {

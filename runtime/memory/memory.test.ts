@@ -105,7 +105,8 @@ t.test('a watch takes turns to catch up, unless it missed only a few events', as
   const entry = { value: new Uint8Array(1), ttlSeconds: undefined };
   await store.write([], new Map(Array.from({ length: 900 }, (_, i) => [`/${i}`, entry])));
   const turnsToReplay = async (missed: number) => {
-    let [turns, received] = [0, 0];
+    let turns = 0;
+    let received = 0;
     store.flow = { ...AT_ONCE, turn: () => void (turns += 1) };
     const startRevision = (store.revision - missed + 1) as Revision;
     const range = { start: utf8('/'), end: undefined };

@@ -119,7 +119,8 @@ t.test('the API port trusts an intermediate, and not its siblings or its root', 
 });
 
 t.test('so do the replica port and its clients', async (t) => {
-  const [own, other] = [await leaf(ours), withChain(await leaf(sibling), sibling, root)];
+  const own = await leaf(ours);
+  const other = withChain(await leaf(sibling), sibling, root);
   const { address } = await replicaPort(t, own, ours.certificate);
   t.ok(await dial(network(own, ours.certificate), address).isOpen);
   t.notOk(await dial(network(other, ours.certificate), address).isOpen, 'client of a sibling');
@@ -212,7 +213,8 @@ t.test('on the replica port too, also mid-handshake or with a session ticket', a
 t.test('a dialled link is stale once either certificate is out of date', async (t) => {
   const both = pemOf(ours, sibling);
   const { address } = await replicaPort(t, await leaf(sibling), both);
-  const [first, second] = [await leaf(sibling), await leaf(ours)];
+  const first = await leaf(sibling);
+  const second = await leaf(ours);
   const client = network(first, sibling.certificate);
   const before = dial(client, address);
   await before.isOpen;
@@ -233,7 +235,8 @@ t.test('a dialled link is stale once either certificate is out of date', async (
 t.test('a CA that expires is no longer trusted, on new and on open connections', async (t) => {
   const notAfter = new Date(Date.now() + 3_600_000);
   const brief = await testCertificate('CN=brief', { isCa: true, issuer: root, notAfter });
-  const [old, own] = [withChain(await leaf(brief), brief), withChain(await leaf(ours), ours)];
+  const old = withChain(await leaf(brief), brief);
+  const own = withChain(await leaf(ours), ours);
   const authority = join(t.testdir(), 'ca.crt');
   const clock = new RealClock();
   const reloader = new CertificateReloader({ clock, logger: nullLogger });

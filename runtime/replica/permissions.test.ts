@@ -35,7 +35,9 @@ import {
 
 const directory = t.testdir();
 const OWN = { key: utf8('own/'), rangeEnd: utf8('own0') };
-const [key, secret, NO_MEMBER] = [utf8('own/a'), utf8('secret'), idOf(99)];
+const key = utf8('own/a');
+const secret = utf8('secret');
+const NO_MEMBER = idOf(99);
 const FUTURE = 1e6 as Revision;
 const DENIED = /permission denied|user name is empty|user (name )?not found|authentication failed/;
 
@@ -236,13 +238,15 @@ t.test('on a client port, a certificate counts only as configured', async (t) =>
 });
 
 t.test('open connections follow changes of users, and a login survives failover', async (t) => {
-  const [members, dataDir] = [await planMembers(3), join(directory, 'plain')];
+  const members = await planMembers(3);
+  const dataDir = join(directory, 'plain');
   const started = await Promise.all(
     members.map(({ name }) => startMember(t, { name, dataDir, members, insecurePlaintext: true })),
   );
   const at = members.map(({ address }) => ({ endpoints: [address], insecurePlaintext: true }));
   const asEve = { user: 'eve', password: 'eve' };
-  const [anonymous, eve] = [connect(t, at[0] ?? {}), connect(t, { ...at[0], ...asEve })];
+  const anonymous = connect(t, at[0] ?? {});
+  const eve = connect(t, { ...at[0], ...asEve });
   const { revision } = await anonymous.put('start', '');
   const [open, kept] = [anonymous, eve].map((client) =>
     client.watch(key, { startRevision: revision })[Symbol.asyncIterator](),
@@ -304,7 +308,8 @@ t.test('open connections follow changes of users, and a login survives failover'
 
 for (const hasTls of [true, false]) {
   t.test(`members of openStore restrict only other programs, with TLS: ${hasTls}`, async (t) => {
-    const [dataDir, cluster] = [join(directory, `opened-${hasTls}`), `peer.${CLUSTER_ID}`];
+    const dataDir = join(directory, `opened-${hasTls}`);
+    const cluster = `peer.${CLUSTER_ID}`;
     const issue = await newAuthority(directory, `opened-${hasTls}`);
     const planned = await planMembers(2);
     const members = Object.fromEntries(planned.map(({ name, address }) => [name, address]));

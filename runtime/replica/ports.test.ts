@@ -103,7 +103,8 @@ t.test('three members with separate ports and CAs, and ordinary certificates', a
 
 t.test('certificates are checked as etcd checks them, and reloaded', async (t) => {
   const issue = await newAuthority(directory, 'checks');
-  const [own, members] = [await issue('peer'), await planMembers(1)];
+  const own = await issue('peer');
+  const members = await planMembers(1);
   const address = members[0]?.address ?? '';
   const reasons: unknown[] = [];
   const warn = (_message: string, fields?: LogFields): unknown => reasons.push(fields?.['reason']);
@@ -135,7 +136,8 @@ t.test('certificates are checked as etcd checks them, and reloaded', async (t) =
     t.equal(await statusOf(url, { ca: own.ca }), undefined, 'a CA file demands a certificate');
   }
   const next = await newAuthority(directory, 'next');
-  const [renewed, nextApp] = [await next('peer'), await next('app', { dnsNames: ['app.test'] })];
+  const renewed = await next('peer');
+  const nextApp = await next('app', { dnsNames: ['app.test'] });
   for (const file of ['ca', 'cert', 'key'] as const) copyFileSync(renewed[file], own[file]);
   member.renewCertificates();
   t.ok(await isServed(address, 'raft', renewed));
@@ -144,7 +146,8 @@ t.test('certificates are checked as etcd checks them, and reloaded', async (t) =
 
 t.test("with one CA for both sides, a client's certificate is no peer's", async (t) => {
   const issue = await newAuthority(directory, 'both');
-  const [tls, members] = [await issue('peer'), await planMembers(1)];
+  const tls = await issue('peer');
+  const members = await planMembers(1);
   const address = members[0]?.address ?? '';
   const warnings: string[] = [];
   const ports: ReplicaPorts = {

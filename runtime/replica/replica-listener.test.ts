@@ -291,7 +291,9 @@ t.test('the process metrics follow the process', { skip: process.platform !== 'l
   const read = (name: string): number =>
     Number(new RegExp(`^process_${name} (.*)`, 'm').exec(registry.expose())?.[1]);
   const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
-  const [before, shown, after] = [cpuSeconds(), read('cpu_seconds_total'), cpuSeconds()];
+  const before = cpuSeconds();
+  const shown = read('cpu_seconds_total');
+  const after = cpuSeconds();
   t.ok(before - 0.01 <= shown && shown <= after + 0.01, `${before} <= ${shown} <= ${after}`);
   const open = read('open_fds');
   const files = Array.from({ length: 5 }, () => openSync('/dev/null', 'r'));

@@ -100,7 +100,8 @@ export interface Place {
 }
 
 export function placeOf(scope: Scope, pair: Pair): Place & { readonly uid?: string } {
-  const [object, path] = [metadataOf(scope, pair), pathOf(scope, pair)];
+  const object = metadataOf(scope, pair);
+  const path = pathOf(scope, pair);
   if (object === undefined) return { stage: STAGES.plain, ownerUids: [] };
   if (path.startsWith('namespaces/')) return { ...object, stage: STAGES.namespace };
   if (path.startsWith('apiextensions.k8s.io/')) return { ...object, stage: STAGES.definition };

@@ -128,7 +128,8 @@ async function judge(history: History, old: Version, options: PlanOptions): Prom
 }
 
 function encode(write: Write, createRevision: number, count: number): [Buffer, Buffer] {
-  const [order, head] = [Buffer.allocUnsafe(12), Buffer.allocUnsafe(HEAD_BYTES)];
+  const order = Buffer.allocUnsafe(12);
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
   order.writeDoubleBE(createRevision);
   order.writeUInt32BE(count, 8);
   head.writeDoubleBE(write.modRevision);

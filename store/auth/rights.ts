@@ -70,7 +70,8 @@ function makeRights(auth: AuthTable, user: User): Rights {
         .filter((each) => each.kind === kind || each.kind === 'readWrite')
         .map(({ range }) => asRange(range)),
     );
-  const [readable, writable] = [keysFor('read'), keysFor('write')];
+  const readable = keysFor('read');
+  const writable = keysFor('write');
   return {
     user,
     isRoot,

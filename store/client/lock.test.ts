@@ -167,7 +167,9 @@ t.test('a lock is acquired and released although responses are lost', async (t) 
 
 t.test('disposing of a client releases its locks, and close lets them expire', async (t) => {
   const { simulator, connect, run } = await startReplicas('dispose');
-  const [disposed, closed, { store }] = [connect(), connect(), connect()];
+  const disposed = connect();
+  const closed = connect();
+  const { store } = connect();
   const locks = await run(Promise.all([disposed.store.lock('a'), closed.store.lock('b')]));
   const waiter = t.rejects(disposed.store.lock('b'), { code: 'STORE_STOPPED' });
   await simulator.runFor(500);
@@ -183,7 +185,9 @@ t.test('disposing of a client releases its locks, and close lets them expire', a
 
 t.test('an observer sees each leader and value once, across leader kills', async (t) => {
   const { simulator, connect, run, killLeader } = await startReplicas('election');
-  const [one, two, { store }] = [connect(), connect(), connect()];
+  const one = connect();
+  const two = connect();
+  const { store } = connect();
   const seen: (string | undefined)[] = [];
   const observing = (async () => {
     for await (const leader of store.election('boss').observe())
@@ -228,7 +232,8 @@ const LOST = { code: 'STORE_TIMEOUT', message: /is lost/ };
 t.test('every check of a signal sees a deadline that no timer has reported', async (t) => {
   const { store, clock, run } = await startStalling('checks');
   const lease = await run(store.lease(15));
-  const [lock, released] = [await run(store.lock('a')), await run(store.lock('b'))];
+  const lock = await run(store.lock('a'));
+  const released = await run(store.lock('b'));
   const tried = (await run(store.tryLock('c')))!;
   const leadership = await run(store.election('d').campaign(''));
   const combined = AbortSignal.any([lease.signal]);
@@ -273,7 +278,8 @@ t.test('a renewal that is read late counts from when it was sent', async (t) => 
 t.test('a client that is disposed of keeps a lock while its callback finishes', async (t) => {
   const { simulator, connect, run } = await startReplicas('drain');
   for (const method of ['withLock', 'request']) {
-    const [{ store, process }, other] = [connect(), connect().store];
+    const { store, process } = connect();
+    const other = connect().store;
     const call = (client: StoreClient, work: (lock: WebLock | Lock) => unknown) =>
       method === 'request'
         ? client.locks.request('job', { ttlSeconds: 2 }, work)
@@ -308,7 +314,8 @@ t.test('disposal waits 5 s for a callback, whose call then reports the loss', as
 
 t.test('withLock rejects if another client ends its lock, but not if it does so', async (t) => {
   const { connect, run } = await startReplicas('own act');
-  const [{ store }, other] = [connect(), connect().store];
+  const { store } = connect();
+  const other = connect().store;
   const ends: readonly ((client: StoreClient, lock: Lock) => Promise<unknown>)[] = [
     (client, { key }) => client.delete(key),
     (client, { key, fencingRevision }) => client.optimisticDelete(key, fencingRevision),

@@ -332,7 +332,8 @@ withStore(
 );
 
 withStore('a caller may reuse its buffers as soon as a call has returned', async (t, store) => {
-  const [key, value] = [Buffer.from('a'), Buffer.from('1')];
+  const key = Buffer.from('a');
+  const value = Buffer.from('1');
   const first = store.put(key, value);
   key.write('b');
   value.write('2');

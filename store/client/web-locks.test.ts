@@ -43,7 +43,8 @@ const isGranted = (lock: WebLock | null) => lock !== null;
 
 t.test('shared locks overlap, and no request overtakes an earlier one', async (t) => {
   const { simulator, connect, run } = await startReplicas('order');
-  const [a, b] = [connect(), connect()];
+  const a = connect();
+  const b = connect();
   const modes = ['shared', 'shared', 'exclusive', 'shared', 'shared', 'exclusive'] as const;
   const requests = modes.map((mode) => hold(a, 'name', { mode }));
   const { held, pending } = await run(a.locks.query());
@@ -64,7 +65,8 @@ t.test('shared locks overlap, and no request overtakes an earlier one', async (t
 
 t.test('ifAvailable never waits, and a refused request blocks no other', async (t) => {
   const { connect, run } = await startReplicas('available');
-  const [a, b] = [connect(), connect()];
+  const a = connect();
+  const b = connect();
   const attempt = (mode: 'shared' | 'exclusive') =>
     b.locks.request('name', { mode, ifAvailable: true }, isGranted);
   const reader = hold(a, 'name', { mode: 'shared' });
@@ -100,7 +102,8 @@ t.test('a signal cancels a wait, but not a lock that is held', async (t) => {
 
 t.test('a holder that is cut off learns of its loss first, and its request rejects', async (t) => {
   const { simulator, connect, run } = await startReplicas('loss');
-  const [a, b] = [connect(), connect()];
+  const a = connect();
+  const b = connect();
   const holder = hold(a, 'name', { ttlSeconds: 5 });
   await simulator.runFor(1_000);
   a.isolate();

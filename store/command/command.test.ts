@@ -108,7 +108,9 @@ const bodies: CommandBody[] = [
 ];
 
 function authChanges(): readonly AuthChange[] {
-  const [user, role, passwordHash] = ['\u{feff}é', 'role', '$2b$10$hash'];
+  const user = '\u{feff}é';
+  const role = 'role';
+  const passwordHash = '$2b$10$hash';
   return [
     { kind: 'enable', tokenSecret: 'secret' },
     { kind: 'disable' },

@@ -153,7 +153,8 @@ export class LevelEngineSet implements EngineSet {
 
   /** Moves an engine to a new generation with the same files. A crash leaves either one, whole. */
   async #reopen(failed: OpenedLevel): Promise<OpenedLevel> {
-    const [from, to] = [generationAt(failed), this.#nextGeneration()];
+    const from = generationAt(failed);
+    const to = this.#nextGeneration();
     const engine = this.#engines.get(from);
     assert(engine !== undefined, 'an engine that is written to is open');
     this.#origins.set(to, this.#originOf(from));

@@ -36,7 +36,8 @@ export function splitAtTables(
 ): EngineRange[] {
   const pieces: EngineRange[] = [];
   const end = range.end && bytesId(range.end);
-  let [start, size] = [range.start, 0];
+  let start = range.start;
+  let size = 0;
   for (const table of [...tables].sort((a, b) => (a.smallest < b.smallest ? -1 : 1))) {
     if (table.smallest <= bytesId(start)) continue;
     if (end !== undefined && table.smallest >= end) break;

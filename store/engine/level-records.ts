@@ -44,7 +44,8 @@ export class LevelRecordReader {
 
   /** Returns the records that end in `bytes`, up to the first invalid or incomplete fragment. */
   read(bytes: Uint8Array): LevelRecord[] {
-    const [start, view] = [this.#offset, viewOf(bytes)];
+    const start = this.#offset;
+    const view = viewOf(bytes);
     const records: LevelRecord[] = [];
     for (;;) {
       const room = BLOCK_BYTES - (this.#offset % BLOCK_BYTES);
@@ -57,7 +58,8 @@ export class LevelRecordReader {
       this.#isInvalid = levelChecksum(checked) !== view.getUint32(at, true);
       if (this.#isInvalid) return records;
       this.#offset = start + at + length;
-      const [kind, part] = [checked[0], checked.subarray(1)];
+      const kind = checked[0];
+      const part = checked.subarray(1);
       if (kind === KIND.whole || kind === KIND.first) this.#parts = [];
       this.#parts.push(part);
       if (kind !== KIND.whole && kind !== KIND.last) continue;

@@ -99,7 +99,8 @@ async function flushed() {
   const oldLog = newest(before, '.log');
   before = { ...before, [oldLog]: fs.readFileSync(kept) };
   fs.rmSync(kept);
-  const [log, table] = [newest(done, '.log'), newest(done, '.ldb')];
+  const log = newest(done, '.log');
+  const table = newest(done, '.ldb');
   return { before, done, oldLog, log, table, manifest: newest(done, 'MANIFEST') };
 }
 
@@ -137,7 +138,8 @@ t.test('a newer log counts only if the older one is complete', async (t) => {
 
 t.test('an unsynced change of the manifest may be torn, or name lost files', async (t) => {
   const { before, done, log, table, manifest } = await flushed();
-  const [whole, at] = [done[manifest]!, before[manifest]!.length];
+  const whole = done[manifest]!;
+  const at = before[manifest]!.length;
   for (const files of combinations(before, {
     [manifest]: [whole, whole.subarray(0, -5), zeroed(whole, at, at + 9), zeroed(whole, at + 9)],
     [table]: [done[table], EMPTY, undefined],
@@ -149,7 +151,8 @@ t.test('an unsynced change of the manifest may be torn, or name lost files', asy
 
 t.test('the same damage to a synced change is corruption, and changes no file', async (t) => {
   const { before, done, table, manifest } = await flushed();
-  const [whole, at] = [done[manifest]!, before[manifest]!.length];
+  const whole = done[manifest]!;
+  const at = before[manifest]!.length;
   for (const bytes of [whole.subarray(0, at), whole.subarray(0, -5), zeroed(whole, at), EMPTY]) {
     const files = { ...done, [manifest]: bytes };
     await t.rejects(recovered(files), { code: 'STORE_CORRUPT' });
@@ -163,7 +166,8 @@ t.test('the same damage to a synced change is corruption, and changes no file', 
 t.test("LevelDB's own recovery may be cut before or after it renames CURRENT", async (t) => {
   const { done: before, log, manifest } = await flushed();
   const done = await after(before, (engine) => write(engine, 9, 12));
-  const [next, table] = [newest(done, 'MANIFEST'), newest(done, '.ldb')];
+  const next = newest(done, 'MANIFEST');
+  const table = newest(done, '.ldb');
   for (const files of combinations(before, {
     [next]: [done[next], zeroed(done[next]!, 0, 9), done[next]!.subarray(0, -5)],
     [table]: [done[table], EMPTY, undefined],

@@ -77,7 +77,8 @@ export async function checksumOfFile(readAt: ReadAt, size: number, pause: Pause)
 
 function readFooter(bytes: Uint8Array, at: number): { metaindex: Block; index: Block } {
   const handles = new VarintReader(bytes);
-  const [metaindex, index] = [readHandle(handles), readHandle(handles)];
+  const metaindex = readHandle(handles);
+  const index = readHandle(handles);
   const isWhole =
     bytes.length === FOOTER_BYTES &&
     viewOf(bytes).getBigUint64(MAGIC_AT, true) === MAGIC &&

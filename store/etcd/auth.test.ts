@@ -42,7 +42,8 @@ async function addUsers(caller: EtcdCaller): Promise<void> {
   await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
   await caller.ask(Auth.userAdd, { name: 'eve', password: 'apple' });
   await caller.ask(Auth.roleAdd, { name: 'own' });
-  const [key, rangeEnd] = [utf8('own/'), utf8('own0')];
+  const key = utf8('own/');
+  const rangeEnd = utf8('own0');
   const perm = { permType: PERMISSION_TYPES.READWRITE, key, rangeEnd };
   await caller.ask(Auth.roleGrantPermission, { name: 'own', perm });
   await caller.ask(Auth.userGrantRole, { user: 'eve', role: 'own' });
@@ -167,14 +168,16 @@ t.test('a bcrypt hash can replace a password, and an invalid hash is rejected', 
 t.test('a watch ends when its permission is revoked, and others continue (S51)', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
-  const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
+  const eve = await logIn(caller, 'eve', 'apple');
+  const root = await logIn(caller, 'root', 'secret');
   const open = (headers: { readonly token: string }): [Events, () => void] => {
     const call = caller.open(Watch.watch, headers);
     call.on('error', () => undefined);
     call.write({ createRequest: { key } });
     return [call[Symbol.asyncIterator]() as Events, () => call.cancel()];
   };
-  const [[ours, close], [theirs, closeTheirs]] = [open(eve), open(root)];
+  const [ours, close] = open(eve);
+  const [theirs, closeTheirs] = open(root);
   for (const watch of [ours, theirs]) t.match((await watch.next()).value, { created: true });
   await caller.ask(Auth.userAdd, { name: 'adam', password: 'x' }, root);
   await caller.ask(KV.put, { key, value: utf8('1') }, root);
@@ -196,7 +199,8 @@ t.test('a watch ends when its permission is revoked, and others continue (S51)',
 t.test('a write that races with an auth change is reauthorized, not rejected (S51)', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
-  const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
+  const eve = await logIn(caller, 'eve', 'apple');
+  const root = await logIn(caller, 'root', 'secret');
   const both = Array.from({ length: 30 }, (_, i) => [
     caller.ask(Auth.roleAdd, { name: `role ${i}` }, root),
     caller.ask(KV.put, { key }, eve),
@@ -208,7 +212,8 @@ t.test('a write that races with an auth change is reauthorized, not rejected (S5
 t.test('lease and maintenance calls are authorized', async (t) => {
   const { caller } = await withEtcd(t);
   await addUsers(caller);
-  const [eve, root] = [await logIn(caller, 'eve', 'apple'), await logIn(caller, 'root', 'secret')];
+  const eve = await logIn(caller, 'eve', 'apple');
+  const root = await logIn(caller, 'root', 'secret');
   const denied = { code: 7, details: 'etcdserver: permission denied' };
   const { leaseId } = await caller.ask(Lease.grant, { ttl: 100 }, eve);
   await caller.ask(KV.put, { key, leaseId }, eve);
@@ -247,10 +252,8 @@ t.test(
     const { caller } = await withEtcd(t, { store });
     t.teardown(() => local.close());
     await addUsers(caller);
-    const [eve, root] = [
-      await logIn(caller, 'eve', 'apple'),
-      await logIn(caller, 'root', 'secret'),
-    ];
+    const eve = await logIn(caller, 'eve', 'apple');
+    const root = await logIn(caller, 'root', 'secret');
     const { leaseId } = await caller.ask(Lease.grant, { ttl: 100 }, root);
     await caller.ask(KV.put, { key: utf8('x'), leaseId }, root);
     await t.rejects(caller.ask(Lease.revoke, { leaseId }, eve), { code: 7 });
@@ -304,7 +307,9 @@ async function withCertificates(t: Test): Promise<(name: string) => Promise<Etcd
   });
   return async (name) => {
     const pair = await issue(name);
-    const [root, own, certificate] = [authority.certificate, pair.key, pair.certificate];
+    const root = authority.certificate;
+    const own = pair.key;
+    const certificate = pair.certificate;
     const files = [root, own, certificate].map((text) => Buffer.from(text));
     const caller = new EtcdCaller(member.address, credentials.createSsl(...files));
     callers.push(caller);
@@ -314,7 +319,9 @@ async function withCertificates(t: Test): Promise<(name: string) => Promise<Etcd
 
 t.test('a certificate names its user; the store’s own client may do everything', async (t) => {
   const as = await withCertificates(t);
-  const [own, eve, adam] = [await as('own client'), await as('eve'), await as('adam')];
+  const own = await as('own client');
+  const eve = await as('eve');
+  const adam = await as('adam');
   await addUsers(own);
   await own.ask(KV.put, { key: utf8('x') });
   await own.ask(Auth.userList, {});

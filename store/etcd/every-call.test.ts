@@ -72,7 +72,8 @@ async function serve(
   origin: LinkOrigin = ANY_ORIGIN,
   tokens: Pick<ServedMember, 'jwt'> = {},
 ) {
-  const [engine, random] = [new MemoryEngine(), new SeededRandom('calls')];
+  const engine = new MemoryEngine();
+  const random = new SeededRandom('calls');
   const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
   const { kv } = local;
   const passwordHash = await credentials.hashPassword('old');

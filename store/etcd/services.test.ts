@@ -243,7 +243,8 @@ t.test('a lock goes to waiters in order, and skips one that has left (S47)', asy
 });
 
 t.test('a failed wait for a lock removes the waiter from the queue (S47)', async (t) => {
-  const [clock, random] = [new RealClock(), new SeededRandom('turn')];
+  const clock = new RealClock();
+  const random = new SeededRandom('turn');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   const store = local.kv;

@@ -46,14 +46,17 @@ export function mergeLoad(
   reports: readonly MemberLoad<LoadReport>[],
   showTime: (ms: number) => string,
 ): ClusterLoad {
-  const [clients, prefixes] = [new LoadTable(parentClient), new LoadTable(parentPrefix)];
+  const clients = new LoadTable(parentClient);
+  const prefixes = new LoadTable(parentPrefix);
   // A client may repeat a write on another member, which then reports the same revision.
   const deletes = new Map<number, ClusterLoad['deletes'][number]>();
   const members = reports.map((report): MemberLoad => {
-    const [name, address] = [escapeControls(report.name), escapeControls(report.address)];
+    const name = escapeControls(report.name);
+    const address = escapeControls(report.address);
     if (report.state !== 'ok')
       return { name, address, state: report.state, reason: escapeControls(report.reason) };
-    const [total, seconds] = [new LoadTable(), report.windowMs / 1_000];
+    const total = new LoadTable();
+    const seconds = report.windowMs / 1_000;
     const add = (table: LoadTable, key: string, row: LoadRow): void =>
       table.add(key, { ...row, watches: row.watches * seconds }, 1 / seconds);
     for (const row of report.clients) add(total, '', row);

@@ -112,7 +112,8 @@ export class LoadMonitor implements TraceSink {
 
   deleted(trace: RequestTrace, keys: number, revision: number, what: RangeOrKey | string): void {
     if (keys < LARGE_DELETE_KEYS) return;
-    const [{ address: client, user }, { method }] = [trace.client, trace];
+    const { address: client, user } = trace.client;
+    const { method } = trace;
     const range = typeof what === 'string' ? what : showRange(what);
     const fields = { client, user: user.slice(0, 200), method, range, keys, revision };
     this.#lines?.deletes.offer(keys, () => fields);
@@ -191,7 +192,8 @@ export function parentClient(name: string): string {
 type Period = Record<'clients' | 'prefixes', LoadTable> & Record<'endMs' | 'samples', number>;
 
 function newPeriod(endMs: number): Period {
-  const [clients, prefixes] = [new LoadTable(parentClient), new LoadTable(parentPrefix)];
+  const clients = new LoadTable(parentClient);
+  const prefixes = new LoadTable(parentPrefix);
   return { endMs, samples: 0, clients, prefixes };
 }
 

@@ -82,7 +82,8 @@ export function snapshotOf(keyValues: readonly KeyValue[]): WebLockSnapshot {
   for (const { key, value } of keyValues.toSorted((a, b) => a.createRevision - b.createRevision)) {
     const [, escaped, found] = KEY.exec(Buffer.from(key).toString()) ?? [];
     if (escaped === undefined) continue;
-    const [name, mode] = [nameOf(escaped), found as WebLockMode];
+    const name = nameOf(escaped);
+    const mode = found as WebLockMode;
     const staysShared = mode === 'shared' && isShared.get(name) !== false;
     const list = staysShared || !isShared.has(name) ? snapshot.held : snapshot.pending;
     list.push({ name, mode, clientId: Buffer.from(value).toString() });

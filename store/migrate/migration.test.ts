@@ -13,7 +13,8 @@ import { migrate, type Migrated, type MigrationStep } from './migration';
 const NEW = 0 as Revision;
 
 async function openStore(t: Test, name: string): Promise<TxnKv> {
-  const [clock, random] = [new RealClock(), new SeededRandom(name)];
+  const clock = new RealClock();
+  const random = new SeededRandom(name);
   const store = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => store.close());
   return store.kv;
@@ -44,7 +45,8 @@ function run(
 }
 
 t.test('a copy has all objects, at revisions above all that clients have seen', async (t) => {
-  const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+  const source = await openStore(t, 'source');
+  const target = await openStore(t, 'target');
   await fill(source);
   const steps = new Set<string>();
   const done = await run(source, target, { onStep: ({ name }) => steps.add(name) });
@@ -65,7 +67,8 @@ t.test('a copy has all objects, at revisions above all that clients have seen', 
 t.test(
   'a non-empty target is rejected; an interrupted copy is restarted only on request',
   async (t) => {
-    const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+    const source = await openStore(t, 'source');
+    const target = await openStore(t, 'target');
     await fill(source);
     const interrupt = ({ name, done }: MigrationStep): void => {
       if (name === 'copying' && done > 0) throw new Error('interrupted');
@@ -84,7 +87,8 @@ t.test(
 );
 
 t.test('a write to the source fails the migration, but a lease expiry does not', async (t) => {
-  const [source, target] = [await openStore(t, 'source'), await openStore(t, 'target')];
+  const source = await openStore(t, 'source');
+  const target = await openStore(t, 'target');
   const leaseId = await fill(source);
   let change: (() => Promise<unknown>) | undefined = () => source.revokeLease(leaseId);
   const onStep = ({ name, done }: MigrationStep): void => {

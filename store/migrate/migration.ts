@@ -88,7 +88,8 @@ export async function migrate(options: MigrationOptions): Promise<Migrated> {
 }
 
 async function claim({ target, discardsPartial }: MigrationOptions): Promise<void> {
-  const [{ count }, { keyValue }] = [await target.count(REGISTRY), await target.get(MARK)];
+  const { count } = await target.count(REGISTRY);
+  const { keyValue } = await target.get(MARK);
   if (count > 0 && keyValue === undefined) {
     throw new CommandError(
       `The migration target has ${count} keys under /registry: it must be empty.`,

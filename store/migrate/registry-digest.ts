@@ -67,7 +67,8 @@ export function differences(
 ): readonly string[] {
   const resources = [...new Set([...source.keys(), ...target.keys()])];
   return resources.flatMap((resource) => {
-    const [ours, theirs] = [source.get(resource), target.get(resource)];
+    const ours = source.get(resource);
+    const theirs = target.get(resource);
     if (ours?.count === theirs?.count && ours?.hash === theirs?.hash) return [];
     return `${resource} (${ours?.count ?? 0} keys in the source, ${theirs?.count ?? 0} in the target)`;
   });

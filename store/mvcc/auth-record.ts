@@ -34,11 +34,13 @@ export function* authDifferences(
   const isNew = before.revision === EMPTY_AUTH_TABLE.revision;
   yield { old: isNew ? undefined : metaRecord(writer, before), new: metaRecord(writer, after) };
   for (const name of new Set([...before.users.keys(), ...after.users.keys()])) {
-    const [old, user] = [before.users.get(name), after.users.get(name)];
+    const old = before.users.get(name);
+    const user = after.users.get(name);
     if (old !== user) yield { old: userRecord(writer, old), new: userRecord(writer, user) };
   }
   for (const name of new Set([...before.roles.keys(), ...after.roles.keys()])) {
-    const [old, role] = [before.roles.get(name), after.roles.get(name)];
+    const old = before.roles.get(name);
+    const role = after.roles.get(name);
     if (old !== role) yield { old: roleRecord(writer, old), new: roleRecord(writer, role) };
   }
 }

@@ -134,7 +134,8 @@ export class CountIndex {
   /** Plans a count of the range at the current revision. */
   plan({ start, end }: KeyRange): CountPlan {
     const unread: KeyRange[] = [];
-    const [from, to] = [bytesId(start), end === undefined ? undefined : bytesId(end)];
+    const from = bytesId(start);
+    const to = end === undefined ? undefined : bytesId(end);
     if (to !== undefined && from >= to) return { counted: 0, unread };
     let counted = 0;
     for (let at = this.#find(from); at < this.#blocks.length; at++) {
@@ -161,7 +162,8 @@ export class CountIndex {
 
   /** The current keys of a range, as far as it begins with hot blocks. */
   knownKeys(range: KeyRange): KnownKeys {
-    const [from, to] = [bytesId(range.start), range.end && bytesId(range.end)];
+    const from = bytesId(range.start);
+    const to = range.end && bytesId(range.end);
     const ids: string[] = [];
     for (let at = this.#find(from); at < this.#blocks.length; at++) {
       const block = this.#blocks[at] as Block;
@@ -246,7 +248,8 @@ export class CountIndex {
 
   /** The index of the block that contains `id`. */
   #find(id: string): number {
-    let [low, high] = [0, this.#blocks.length - 1];
+    let low = 0;
+    let high = this.#blocks.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
       if ((this.#blocks[middle] as Block).start <= id) low = middle;
@@ -257,7 +260,8 @@ export class CountIndex {
 
   /** Merges a block with its successor if both are small. */
   #merge(at: number): void {
-    const [left, right] = [this.#blocks[at], this.#blocks[at + 1]];
+    const left = this.#blocks[at];
+    const right = this.#blocks[at + 1];
     if (left?.count === undefined || right?.count === undefined) return;
     if (left.count + right.count > MERGED_KEYS_MAX) return;
     left.count += right.count;

@@ -84,7 +84,8 @@ function expected(pairs: readonly KeyValue[], wanted: ReturnType<typeof drawWant
       return isIn(pair.createRevision, bounds.minCreateRevision, bounds.maxCreateRevision);
     })
     .sort((a, b) => {
-      const [x, y] = [a[sortBy], b[sortBy]];
+      const x = a[sortBy];
+      const y = b[sortBy];
       const upwards =
         typeof x === 'number' ? x - Number(y) : Buffer.compare(x, y as unknown as Uint8Array);
       return order === 'descending' ? -upwards : upwards;

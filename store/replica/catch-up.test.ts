@@ -8,7 +8,8 @@ import type { Revision } from '../kv';
 import { openLocalStore } from '.';
 
 t.test('a watch reads only its own values, and one that joins a read misses none', async (t) => {
-  const [engine, clock] = [new MemoryEngine(), new RealClock()];
+  const engine = new MemoryEngine();
+  const clock = new RealClock();
   const local = await openLocalStore({ engine, clock, random: new SeededRandom('catch up') });
   t.teardown(() => local.close());
   const keys = [...Array.from({ length: 1_500 }, (_, i) => `event/${i}`), 'lock'];

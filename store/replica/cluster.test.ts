@@ -85,7 +85,8 @@ function checkHistory(t: Test, events: readonly WatchEvent[], logs: readonly Wri
   let complaints = 0;
   for (const event of events) {
     const { key, value, modRevision } = event.keyValue;
-    const [keyText, valueText] = [fromUtf8(key), fromUtf8(value)];
+    const keyText = fromUtf8(key);
+    const valueText = fromUtf8(value);
     const before = state.get(keyText);
     const previous = event.previous;
     // Each revision once and without a gap, the previous value never missing (S31, S32).

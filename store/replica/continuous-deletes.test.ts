@@ -73,7 +73,8 @@ async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {})
 t.test('a member whose state differs is found (S9, S52)', async (t) => {
   const { cluster, follower, run, write, deleteUntil } = await setUp(t, 3);
   slowDown(follower, 50);
-  const [engine, key] = [follower.engines.current, currentKey(utf8('other'))];
+  const engine = follower.engines.current;
+  const key = currentKey(utf8('other'));
   const { keyValue } = decodeCurrent('', key, engine.getSync(key)!);
   const batch = engine.batch();
   batch.put(key, new CurrentRecordMaker().make({ ...keyValue, value: utf8('x') }, 0).engineValue);

@@ -69,10 +69,8 @@ t.test('every kind of watch gets all events of a large delete, in order (S9, S32
   const whole = [readWatch(open(kv, 'a')), readWatch(open(local, 'a'))];
   const inParts = [kv, local].map((store) => open(store, 'a', { fragments: true }));
   const bare = readWatch(open(kv, 'a15', { noPrevious: true }));
-  const [beside, onlyPuts] = [
-    readWatch(open(kv, 'b')),
-    readWatch(open(kv, '', { noDeletes: true })),
-  ];
+  const beside = readWatch(open(kv, 'b'));
+  const onlyPuts = readWatch(open(kv, '', { noDeletes: true }));
   await run(kv.currentRevision());
   await run(write(kv, deletion('a'), put('b')));
   await run(write(kv, put('a100')));
@@ -98,8 +96,10 @@ t.test('a transaction on many large keys lets the event loop take turns (S9)', a
   const value = new Uint8Array(200_000);
   await fill(100, value);
   const engine = first.engines.current;
-  const [getSync, getMany] = [engine.getSync.bind(engine), engine.getMany.bind(engine)];
-  let [bytes, bytesMax] = [0, 0];
+  const getSync = engine.getSync.bind(engine);
+  const getMany = engine.getMany.bind(engine);
+  let bytes = 0;
+  let bytesMax = 0;
   engine.getSync = (...read) => {
     const found = getSync(...read);
     if (bytes === 0) first.process!.clock.after(0, () => (bytes = 0));

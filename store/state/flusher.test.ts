@@ -22,7 +22,9 @@ t.test('writes go on however many flushes fall due during one merge (S4)', async
     return Promise.all([compactRange.apply(this, keys), merge]);
   };
   const root = t.testdir();
-  const [directory, clock, flushBytes] = [`${root}/state`, new RealClock(), 128 * 1024];
+  const directory = `${root}/state`;
+  const clock = new RealClock();
+  const flushBytes = 128 * 1024;
   const files = new LevelFiles({ disk: new RealDisk(root), directory: 'state', location: root });
   const open = async () => {
     const writeBufferBytes = 2 * flushBytes;

@@ -253,7 +253,8 @@ t.test('each flipped byte of each stored value is detected', async (t) => {
 t.test('stale records with valid checksums are detected at open (S5)', async (t) => {
   const bench = await Bench.open();
   await bench.apply(put('a', '1'));
-  const [early, other] = [bench.engine.fork(), await Bench.open()];
+  const early = bench.engine.fork();
+  const other = await Bench.open();
   await bench.apply(put('a', '2'));
   await bench.store.flush();
   await bench.apply(put('a', '3'));

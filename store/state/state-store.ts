@@ -108,7 +108,8 @@ export class StateStore {
       const { revision, compactRevision } = this.#applied;
       return { revision, compactRevision, sweeps: sweeps() };
     });
-    const [applied, isClosed] = [() => this.#applied, () => this.#isClosed];
+    const applied = () => this.#applied;
+    const isClosed = () => this.#isClosed;
     const common = { engine, serial: this.#serial, views: this.#views, faults, applied, isClosed };
     const flusher = (this.flusher = new Flusher({ ...common, due: this.#options }, opened.flushed));
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));

@@ -82,7 +82,8 @@ const compare = (start: string, end: string): Txn['compare'] => [
 
 t.test('apply authorizes every range that a command uses (S51)', async (t) => {
   const bench = await withUsers();
-  const [yes, no] = ['done', 'permissionDenied'];
+  const yes = 'done';
+  const no = 'permissionDenied';
   const cases: readonly (readonly [what: string, outcome: string, command: CommandBody])[] = [
     ['a key that may be written', yes, bare(put('c', '1'))],
     ['one that may only be read', no, bare(put('a', '1'))],
@@ -116,7 +117,8 @@ t.test('apply authorizes every range that a command uses (S51)', async (t) => {
 
 t.test('a revoked permission takes effect for the next command of the batch (S51)', async (t) => {
   const bench = await withUsers();
-  const [eve, root] = [callerOf(bench, 'eve'), callerOf(bench, 'root')];
+  const eve = callerOf(bench, 'eve');
+  const root = callerOf(bench, 'root');
   const revoke = auth({ kind: 'userRevokeRole', user: 'eve', role: 'some' });
   const entries = bench.entries([bare(put('b', '1')), revoke, bare(put('b', '2'))]);
   const callers = [eve, root, eve];
@@ -138,7 +140,8 @@ t.test('an anonymous command applied after authentication is enabled is rejected
 });
 
 t.test('users are in the state hash and survive a restart', async (t) => {
-  const [bench, same] = [await withUsers(), await withUsers()];
+  const bench = await withUsers();
+  const same = await withUsers();
   t.equal(bench.store.stateHash(), same.store.stateHash());
   await bench.one(auth({ kind: 'userDelete', user: 'eve' }));
   await same.one(auth({ kind: 'roleDelete', role: 'some' }));

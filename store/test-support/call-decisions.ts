@@ -21,8 +21,11 @@ export const STORED = { key: utf8('a/b'), leaseId: idOf(7) };
 
 const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch } = etcd;
 const { key, leaseId } = STORED;
-const [name, memberId, revision] = [utf8('a'), idOf(99), 0 as Revision];
-const [leader, peerUrls] = [{ name, key, leaseId }, ['http://127.0.0.1:1']];
+const name = utf8('a');
+const memberId = idOf(99);
+const revision = 0 as Revision;
+const leader = { name, key, leaseId };
+const peerUrls = ['http://127.0.0.1:1'];
 const alarm = { alarm: etcd.ALARM_TYPES.NOSPACE, memberId };
 
 /** The calls of the etcd API, over gRPC and as JSON. */

@@ -202,7 +202,8 @@ t.test('S34 progress reaches idle watchers, through the queue, and is offered ag
 
 t.test('S34 periodic progress goes only to idle watchers', (t) => {
   const bench = new Bench();
-  const [idle, busy] = [bench.watch(prefix('a'), 0), bench.watch(prefix('b'), 0)];
+  const idle = bench.watch(prefix('a'), 0);
+  const busy = bench.watch(prefix('b'), 0);
   const slow = bench.watch(prefix('b'), 0, new TestSink(0));
   bench.write(['b']);
   bench.hub.progressToIdle();

@@ -100,7 +100,8 @@ export class WatchHub {
     const cursor = startRevision === 0 ? next : startRevision;
     const state = cursor >= next ? 'synced' : 'catchingUp';
     this.#lastId += 1;
-    const [id, hub] = [this.#lastId, this];
+    const id = this.#lastId;
+    const hub = this;
     const watcher = new WatcherState({ id, range, filter, sink, cursor, state, hub });
     this.#watchers.add(watcher);
     if (state === 'synced') this.#synced.add(watcher);

@@ -10,7 +10,8 @@ import type { Txn } from '../kv';
 /** A turn or a claim lapses after this time, since its client may be paused or gone. */
 export const LAPSE_MS = 500;
 
-const [HELD, RELEASED] = [utf8('keelson: claim'), utf8('keelson: end of claim')];
+const HELD = utf8('keelson: claim');
+const RELEASED = utf8('keelson: end of claim');
 
 /** Makes or renews a claim, or ends it. */
 export function claimTxn(key: Uint8Array, isHeld: boolean): Txn {

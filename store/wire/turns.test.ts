@@ -19,7 +19,9 @@ async function setUp(t: Test) {
 
 t.test('a turn that ends early leaves its queue', async (t) => {
   const turns = new Turns();
-  const [first, second, third] = [turns.join('k'), turns.join('k'), turns.join('k')];
+  const first = turns.join('k');
+  const second = turns.join('k');
+  const third = turns.join('k');
   void second.started.promise.then(() => t.fail('it has started'));
   second.ended.resolve();
   first.ended.resolve();

@@ -175,7 +175,8 @@ t.test('the memory that a replica holds for slow readers is bounded (S38)', asyn
   const world = new World('bytes held');
   const { kv } = await world.store();
   const links = await serveWithLinks(world, kv);
-  const [stuck, idle] = [world.client(['a']), world.client(['a'])];
+  const stuck = world.client(['a']);
+  const idle = world.client(['a']);
   // One reads nothing from its socket, one nothing from its watches.
   // Each has a range of its own, which holds all the keys: what they get is not shared.
   const ranges = Array.from({ length: 20 }, (_, i) => ({ ...ALL, start: new Uint8Array(i) }));

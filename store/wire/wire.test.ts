@@ -86,7 +86,8 @@ t.test('a silent replica is left even if it reports no elections', async (t) => 
   await world.run(client.currentRevision());
   world.network.clog('a', 'client1');
   const startMs = world.simulator.nowMs;
-  const [read, write] = [client.get(utf8('k')), client.optimisticPut(utf8('k'), utf8(''), NONE)];
+  const read = client.get(utf8('k'));
+  const write = client.optimisticPut(utf8('k'), utf8(''), NONE);
   t.match(await world.run(write), { succeeded: true, revision: 2 });
   await world.run(read);
   t.ok(world.simulator.nowMs - startMs < 2_000);
@@ -123,7 +124,9 @@ t.test('the client leaves a replica whose requests time out', async (t) => {
 t.test('replicas that reject quickly are not retried in a tight loop', async (t) => {
   const world = new World('tight loop');
   const { kv } = await world.store();
-  let [refusals, dials, isServing] = [0, 0, false];
+  let refusals = 0;
+  let dials = 0;
+  let isServing = false;
   const list = {
     memberId: '00000000000000a1',
     leaderId: undefined,
@@ -267,7 +270,8 @@ t.test('a slow watch delays neither other watches nor responses, and loses nothi
   await world.serve('a', kv);
   let bytes = 0;
   const client = world.client(['a'], (own) => tap(own, (frame) => (bytes += frame.length)));
-  const [slow, quick] = [client.watch(ALL), client.watch(ALL)];
+  const slow = client.watch(ALL);
+  const quick = client.watch(ALL);
   const value = new Uint8Array(64 * 1024);
   const quickReader = readWatch(quick);
   await world.run(client.currentRevision());
@@ -313,7 +317,8 @@ t.test('a link that is full is not written to, and other clients do not notice',
   const world = new World('full link');
   const { kv } = await world.store();
   await world.serve('a', kv);
-  const [stuck, other] = [world.client(['a']), world.client(['a'])];
+  const stuck = world.client(['a']);
+  const other = world.client(['a']);
   const watches = Array.from({ length: 20 }, () => stuck.watch(ALL));
   await world.run(watches[0]!.requestProgress());
   world.network.clog('a', 'client1');

@@ -49,7 +49,8 @@ async function openSubordinateIds(): Promise<SubordinateIds> {
     if (range[1] >= IDS_MIN) return range;
     throw new Error(`the user ${username} has no range of 65,536 ids in ${file}`);
   };
-  const [[firstUid, uids], [firstGid, gids]] = [rangeIn('/etc/subuid'), rangeIn('/etc/subgid')];
+  const [firstUid, uids] = rangeIn('/etc/subuid');
+  const [firstGid, gids] = rangeIn('/etc/subgid');
   const idMax = Math.min(uids, gids);
   const namespace = await openUserNamespace([], async (pid) => {
     await runProgram(['newuidmap', ...[pid, 0, uid, 1, 1, firstUid, idMax].map(String)]);

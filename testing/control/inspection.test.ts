@@ -83,7 +83,8 @@ t.test(
 );
 
 t.test('history has every revision and its writer, across deletion and compaction', async (t) => {
-  const [target, path] = [{ resource: 'cm', name: 'story' }, `${CONFIG_MAPS}/story`];
+  const target = { resource: 'cm', name: 'story' };
+  const path = `${CONFIG_MAPS}/story`;
   await create('story', { labels: { app: 'web' } });
   await create('story-2');
   await patch(path, 'ann', { data: { a: '1' } });

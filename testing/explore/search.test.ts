@@ -50,7 +50,8 @@ function recordingOf(word: string, { plan, isReplay = false }: RunRequest): Reco
 
 /** Tries one plan. A disturbed run takes the next of `runs`, which must all be used. */
 async function outcomeOf(runs: string, cleanRuns = '', earlier: readonly string[] = []) {
-  const [words, cleanWords] = [runs.split(' '), cleanRuns.split(' ')];
+  const words = runs.split(' ');
+  const cleanWords = cleanRuns.split(' ');
   const run = (request: RunRequest) => {
     const word = request.plan ? words.shift()! : cleanWords.shift() || '0';
     t.equal(word.endsWith('!'), request.isReplay === true, `${runs}: only replays wait long`);

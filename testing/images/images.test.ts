@@ -66,7 +66,8 @@ void t.test('a command is split as by a shell, and its paths become absolute', (
 void t.test("the image's command replaces the program of a container's command", (t) => {
   const argumentsOf = (own: string, command: string, args = '') => {
     const [program = '', ...rest] = own.split(' ');
-    const [mounts, split] = [[mount('v', '/scripts')], (text: string) => text.match(/\S+/g) ?? []];
+    const mounts = [mount('v', '/scripts')];
+    const split = (text: string) => text.match(/\S+/g) ?? [];
     const launch = { image: 'i', command: split(command), args: split(args), mounts };
     return podArguments({ image: 'i', words: [program, ...rest], paths: [] }, launch).join(' ');
   };

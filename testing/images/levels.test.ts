@@ -287,9 +287,11 @@ testAt(t, 'isolated', "a registry's login is hidden, but not the folder that has
 testAt(t, 'shared', 'one replica runs, and a port in use is refused', async (t) => {
   const { openPod } = await openRuntime(t, 'shared');
   const replicaOf = 'Deployment/web';
-  const [a, b] = [await openPod('a', { replicaOf }), await openPod('b', { replicaOf })];
+  const a = await openPod('a', { replicaOf });
+  const b = await openPod('b', { replicaOf });
   const sleeper = { args: ['-c', 'sleep 60'] };
-  const [first, second] = [start(a, sleeper), start(b, sleeper).catch((error: unknown) => error)];
+  const first = start(a, sleeper);
+  const second = start(b, sleeper).catch((error: unknown) => error);
   t.type(await second, ReplicaRunningError);
   t.match(await second, { holder: { name: 'a' } });
   for (const name of ['job-1', 'job-2']) await start(await openPod(name), sleeper);

@@ -269,7 +269,8 @@ testAt(t, 'isolated', 'no process or file outlives a server that is killed', asy
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   await once(server.stdout, 'readable');
-  const [all, family] = [listProcesses(), [server.pid!]];
+  const all = listProcesses();
+  const family = [server.pid!];
   for (const pid of family) for (const each of all) if (each.parent === pid) family.push(each.pid);
   t.ok(family.length > 10);
   t.notMatch(fs.readFileSync('/proc/mounts', 'utf8'), 'keelson-pods-');

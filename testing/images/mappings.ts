@@ -117,7 +117,8 @@ function checkFormat(program: string): void {
 /** Empty for a program that may be run but not read. */
 function headOf(program: string): string {
   try {
-    const [head, file] = [Buffer.alloc(256), openSync(program, 'r')];
+    const head = Buffer.alloc(256);
+    const file = openSync(program, 'r');
     const length = readSync(file, head);
     closeSync(file);
     return head.toString('latin1', 0, length);

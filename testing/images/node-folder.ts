@@ -147,7 +147,8 @@ export class NodeVolume {
     const path = resolveInRoot(this.#folder, given, (each) => mountAt(each) !== undefined);
     const mount = mountAt(path);
     if (mount === undefined) return { path, root: this.#folder, inner: path.slice(1), mount };
-    const [root, inner] = [mount.hostPath, relative(mount.containerPath, path)];
+    const root = mount.hostPath;
+    const inner = relative(mount.containerPath, path);
     if (!isWithin(realPathOf(join(root, inner)), root))
       throw new Error(`${path} is a link that leads out of the Node's mount of ${root}`);
     // As with Docker, a missing source becomes a folder.

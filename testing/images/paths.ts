@@ -152,7 +152,8 @@ export function resolveInRoot(
   isCovered: (path: string) => boolean = () => false,
 ): string {
   const names = path.split('/');
-  let [at, links] = ['/', 0];
+  let at = '/';
+  let links = 0;
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const next = join(at, name);
     const target = isCovered(next)

@@ -147,10 +147,8 @@ testAt(t, 'isolated', 'clients enter a container', async (t) => {
 
   const { k8s, config } = await loadClient(k.kubeconfigPath);
   await t.test('a terminal has a size, and Ctrl-C reaches the command', async (t) => {
-    const [input, screen] = [
-      new PassThrough(),
-      Object.assign(new PassThrough(), { rows: 11, columns: 22 }),
-    ];
+    const input = new PassThrough();
+    const screen = Object.assign(new PassThrough(), { rows: 11, columns: 22 });
     const words = sh('trap "exit 7" INT; while :; do stty size; sleep 0.1; done');
     const ended = once(input, 'status');
     await new k8s.Exec(config).exec(
@@ -270,7 +268,8 @@ for (const level of LEVELS) {
       t.match(await text(forwarder.stderr), 'error forwarding port 1 to pod');
     }
     const { k8s, config } = await loadClient(k.kubeconfigPath);
-    const [input, output] = [new PassThrough(), new PassThrough()];
+    const input = new PassThrough();
+    const output = new PassThrough();
     await new k8s.PortForward(config).portForward('default', 'echo', [port], output, null, input);
     input.write('ping');
     t.equal(await printed(output, /.*g/s), 'ping');

@@ -220,7 +220,8 @@ async function testMapped(t: Test) {
   });
 
   await t.test('a subPath that has become a link gives no folder away', async (t) => {
-    const [ownVolume, outside] = [join(folder, 'volume'), join(folder, 'outside')];
+    const ownVolume = join(folder, 'volume');
+    const outside = join(folder, 'outside');
     const folders = [join(ownVolume, 'own'), join(outside, 'open')];
     for (const each of folders) {
       fs.mkdirSync(each, { recursive: true });
@@ -322,7 +323,8 @@ async function testServers(t: Test) {
 t.teardown(() => discardFolder(folder));
 if (process.getuid?.() === 0 && fs.existsSync('/usr/bin/newuidmap')) {
   fs.chmodSync(folder, 0o755);
-  const [code, node] = [packageRoot(), dirname(dirname(process.execPath))];
+  const code = packageRoot();
+  const node = dirname(dirname(process.execPath));
   const again = [
     join(folder, 'node', relative(node, process.execPath)),
     join(folder, 'code', relative(code, process.argv[1]!)),

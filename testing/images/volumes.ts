@@ -168,7 +168,8 @@ export function imageMount(
   root: string,
   { volume, mountPath, subPath = '' }: ContainerMount,
 ): Mount {
-  const [target, source] = [resolve('/', mountPath), root + resolveInRoot(root, subPath)];
+  const target = resolve('/', mountPath);
+  const source = root + resolveInRoot(root, subPath);
   if (target === '/') throw new Error(`The volume ${volume} cannot be mounted at /.`);
   if (statOf(source)?.isDirectory() !== true) {
     throw new Error(`The image of the volume ${volume} has no folder /${subPath}.`);

@@ -21,7 +21,8 @@ export class KubeadmPatches {
       .filter((each) => each.text('apiVersion') === current)
       .map((each) => each.text('kind'));
     for (const patch of patches) {
-      const [kind, apiVersion] = [patch.text('kind'), patch.text('apiVersion')];
+      const kind = patch.text('kind');
+      const apiVersion = patch.text('apiVersion');
       if (!apiVersion.startsWith('kubeadm.') || apiVersion === current) this.#add(kind, patch);
       // A file for several versions has each patch twice.
       else if (!kinds.includes(kind))
@@ -54,7 +55,8 @@ export class KubeadmPatches {
 
   #add(parent: string, section: Section): void {
     for (const name of section.names) {
-      const [path, value] = [`${parent}.${name}`, section.value(name)];
+      const path = `${parent}.${name}`;
+      const value = section.value(name);
       if (value === undefined) this.#values.delete(path);
       else if (isJsonObject(value)) this.#add(path, section.section(name));
       else if (!/extraArgs$/i.test(name)) this.#values.set(path, value);

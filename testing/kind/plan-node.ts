@@ -51,7 +51,8 @@ export function planNode(entry: NodeEntry): NamedNode {
 
 /** Links are followed now, before a container could put one in the way. */
 function mountOf(section: Section): readonly NodeMount[] {
-  const [hostPath, containerPath] = [section.text('hostPath'), section.text('containerPath')];
+  const hostPath = section.text('hostPath');
+  const containerPath = section.text('containerPath');
   // An empty path must not stand for the working directory.
   if (hostPath === '' || containerPath === '') return [];
   const readOnly = booleanAt(section, 'readOnly');

@@ -16,10 +16,12 @@ export function isReadableAs(
   visited.add(pair);
   // A stored integer has been defaulted, so it may become a pointer that is set.
   if (beta === 'int32' && stable === '*int32') return true;
-  const [from, to] = [expand(table, beta), expand(table, stable)];
+  const from = expand(table, beta);
+  const to = expand(table, stable);
   if (from.prefix !== to.prefix) return false;
   if (from.name === to.name) return true;
-  const [betaType, stableType] = [table.types.get(from.name), table.types.get(to.name)];
+  const betaType = table.types.get(from.name);
+  const stableType = table.types.get(to.name);
   if (betaType?.underlying !== 'struct' || stableType?.underlying !== 'struct') return false;
   return betaType.fields.every(({ number, name, type }) => {
     const twin = stableType.fields.find((each) => each.number === number && each.name === name);

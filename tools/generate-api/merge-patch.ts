@@ -6,7 +6,8 @@ import type { Json, JsonObject } from '../../apiserver/machinery/object';
 export function mergePatchOf(from: JsonObject, to: JsonObject): JsonObject {
   const patch: Record<string, Json> = {};
   for (const name of Object.keys({ ...from, ...to })) {
-    const [old, now] = [from[name], to[name]];
+    const old = from[name];
+    const now = to[name];
     if (sameJson(old, now)) continue;
     patch[name] = isJsonObject(old) && isJsonObject(now) ? mergePatchOf(old, now) : (now ?? null);
   }

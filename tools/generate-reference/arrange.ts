@@ -95,6 +95,7 @@ function sectionsOf(
 
 /** Orders by name. `localeCompare` is avoided, since its order depends on the machine. */
 function byName(a: DeclarationReflection, b: DeclarationReflection): number {
-  const [left, right] = [a.name.toLowerCase(), b.name.toLowerCase()];
+  const left = a.name.toLowerCase();
+  const right = b.name.toLowerCase();
   return Number(left > right) - Number(left < right);
 }

@@ -9,7 +9,8 @@ async function main(): Promise<void> {
   const pages = await generatePages();
   mkdirSync(REFERENCE_FOLDER, { recursive: true });
   for (const name of staleFiles(pages, REFERENCE_FOLDER)) {
-    const [path, text] = [join(REFERENCE_FOLDER, name), pages.get(name)];
+    const path = join(REFERENCE_FOLDER, name);
+    const text = pages.get(name);
     if (text === undefined) rmSync(path);
     else writeFileSync(path, text);
     process.stdout.write(`${text === undefined ? 'removed' : 'wrote'} ${path}\n`);

@@ -74,8 +74,10 @@ export function topFolderOf(path: string): string {
 
 /** Why `from` may not import `to`, or undefined if it may. */
 export function importViolation(from: string, to: string): string | undefined {
-  const [fromLayer, toLayer] = [layerOf(from), layerOf(to)];
-  const [fromFolder, toFolder] = [topFolderOf(from), topFolderOf(to)];
+  const fromLayer = layerOf(from);
+  const toLayer = layerOf(to);
+  const fromFolder = topFolderOf(from);
+  const toFolder = topFolderOf(to);
   if (toLayer > fromLayer) {
     return `goes up from layer ${String(fromLayer)} to ${String(toLayer)}`;
   }

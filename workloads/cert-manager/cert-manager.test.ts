@@ -83,7 +83,8 @@ t.test('the stand-in for cert-manager', async (t) => {
     const root = { isCA: true, issuerRef: { ...issuerRef, name: 'self' } };
     await addCertificate('root', root, `${GROUP}/namespaces/cert-manager/certificates`);
     t.match(await ready(`${GROUP}/clusterissuers/root`), { status: 'True' });
-    const [leaf, middle] = [await parsed('leaf'), await parsed('middle')];
+    const leaf = await parsed('leaf');
+    const middle = await parsed('middle');
     t.ok(leaf.checkIssued(middle) && leaf.verify(middle.publicKey));
     t.ok(middle.verify((await parsed('leaf', 'ca.crt')).publicKey));
     t.ok((await file('leaf')).endsWith(await file('middle')));
@@ -97,11 +98,9 @@ t.test('the stand-in for cert-manager', async (t) => {
   await t.test(
     'tls.crt has every intermediate and no root, however the CA is stored',
     async (t) => {
-      const [middle, root, other] = [
-        await file('middle'),
-        await file('middle', 'ca.crt'),
-        await file('web'),
-      ];
+      const middle = await file('middle');
+      const root = await file('middle', 'ca.crt');
+      const other = await file('web');
       const cases = [
         [middle + root, '', root],
         [middle + root, root, root],
@@ -189,7 +188,8 @@ t.test('the stand-in for cert-manager', async (t) => {
   await t.test('keeps the certificate and the key for as long as it can', async (t) => {
     const change = (spec: JsonObject) => send('PATCH', `${CERTIFICATES}/kept`, { spec });
     await addCertificate('kept');
-    const [certificate, key] = [await file('kept'), await file('kept', 'tls.key')];
+    const certificate = await file('kept');
+    const key = await file('kept', 'tls.key');
     await change({
       secretTemplate: { labels: { chart: 'v2' } },
       duration: '2160h0m0s',

@@ -12,7 +12,8 @@ const podOn = (nodeName: string, index = 0) =>
 void t.test("a Node's podCIDR holds its Pods", async (t) => {
   const sim = await startPodSimulation(t);
   for (const index of [0, 1, 2]) {
-    const [nodeName, podCIDR] = [`keelson-node-${index + 1}`, `198.18.${index}.0/24`];
+    const nodeName = `keelson-node-${index + 1}`;
+    const podCIDR = `198.18.${index}.0/24`;
     t.same((await sim.client.get(NODES, nodeName))?.spec, { podCIDR, podCIDRs: [podCIDR] });
     t.match((await sim.run(`p${index}`, { nodeName })).status.podIP, `198.18.${index}.`);
   }

@@ -64,7 +64,8 @@ export function shortageOf(pod: Pod, { node, used }: Occupancy): Refusal | undef
     // know may belong to the whole cluster.
     const isKnown = allocatable.has(name) || name.startsWith('hugepages-');
     if (requested === undefined || !isKnown) continue;
-    const [taken, capacity] = [used(name), allocatable.get(name)?.nanos ?? 0n];
+    const taken = used(name);
+    const capacity = allocatable.get(name)?.nanos ?? 0n;
     if (requested + taken <= capacity) continue;
     const amounts = `requested: ${inUnits(name, requested)}, used: ${inUnits(name, taken)}, capacity: ${inUnits(name, capacity)}`;
     return {

@@ -59,7 +59,8 @@ export function restartsToResize(spec: Container, status: ContainerStatus): bool
 
 /** `Infeasible` if the Node is too small for the Pod's spec, `Deferred` if it is too full. */
 export function resizeRefusal(pod: Pod, allocated: Pod, occupancy: Occupancy): Refusal | undefined {
-  const [wanted, granted] = [requestsOf(pod), requestsOf(allocated)];
+  const wanted = requestsOf(pod);
+  const granted = requestsOf(allocated);
   const grown = RESIZABLE.filter((name) => (wanted.get(name) ?? 0n) > (granted.get(name) ?? 0n));
   if (grown.length === 0) return undefined;
   const allocatable = amountsAt(occupancy.node.status, 'allocatable');

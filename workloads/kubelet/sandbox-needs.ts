@@ -57,8 +57,10 @@ export interface SandboxNeeds {
 
 /** Builds the check on the shared listers. */
 export function sandboxNeeds(context: SimulationContext): SandboxNeeds {
-  const [nodes, drivers] = [context.lister(NODES), context.lister(CSI_DRIVERS)];
-  const [classes, claims] = [context.lister(RUNTIME_CLASSES), context.lister(RESOURCE_CLAIMS)];
+  const nodes = context.lister(NODES);
+  const drivers = context.lister(CSI_DRIVERS);
+  const classes = context.lister(RUNTIME_CLASSES);
+  const claims = context.lister(RESOURCE_CLAIMS);
   const hasGitRepo = context.gates.isEnabled('GitRepoVolumeDriver');
   const removed = hasGitRepo ? REMOVED_TYPES : [...REMOVED_TYPES, 'gitRepo' as const];
   const blocked = context.lister(PODS).index('without-sandbox', (pod) => {

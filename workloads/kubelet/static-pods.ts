@@ -33,7 +33,8 @@ export function staticPodsController(context: SimulationContext): Controller | u
     ),
   );
   if (wanted.size === 0) return undefined;
-  const [nodes, pods] = [context.lister(NODES), context.lister(PODS)];
+  const nodes = context.lister(NODES);
+  const pods = context.lister(PODS);
   const configMaps = context.lister(CONFIG_MAPS);
   const events = context.recorder('kubelet');
   return {

@@ -39,9 +39,12 @@ export interface VolumeAccess {
 
 /** Builds the check on the shared listers. */
 export function volumeAccess(context: SimulationContext): VolumeAccess {
-  const [pods, claims] = [context.lister(PODS), context.lister(CLAIMS)];
-  const [nodes, volumes] = [context.lister(NODES), context.lister(VOLUMES)];
-  const [attachments, usersOf] = [attachmentsIn(context), usersOfClaims(pods)];
+  const pods = context.lister(PODS);
+  const claims = context.lister(CLAIMS);
+  const nodes = context.lister(NODES);
+  const volumes = context.lister(VOLUMES);
+  const attachments = attachmentsIn(context);
+  const usersOf = usersOfClaims(pods);
   const hasController = context.workloads.controllers?.includes('attach-detach') !== false;
   const exclusiveClaims = (pod: Pod): readonly string[] =>
     mountedClaimKeysOf(pod).filter((key) =>

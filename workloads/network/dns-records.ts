@@ -55,7 +55,8 @@ function serviceRecords(
   const { type, externalName = '' } = service.spec;
   if (type === 'ExternalName')
     return labels.length === 0 ? [{ type: 'CNAME', data: externalName.replace(/\.$/, '') }] : [];
-  const [own, endpoints] = [clusterHosts(service), endpointHosts(service, directory)];
+  const own = clusterHosts(service);
+  const endpoints = endpointHosts(service, directory);
   if (labels.length === 1)
     return hostRecords(endpoints.filter(({ name }) => name.startsWith(`${labels[0]}.`)));
   const hosts = own.length > 0 ? own : endpoints;

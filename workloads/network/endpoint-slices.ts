@@ -86,7 +86,8 @@ function endpointOf({ spec }: Service, backend: Backend, node: Node | undefined)
   const serving = isPodReady(pod);
   const terminating = pod.metadata.deletionTimestamp !== undefined;
   const ready = spec.publishNotReadyAddresses === true || (serving && !terminating);
-  const [zone, nodeName] = [zoneOf(node), pod.spec.nodeName];
+  const zone = zoneOf(node);
+  const nodeName = pod.spec.nodeName;
   const prefersNode = spec.trafficDistribution === 'PreferSameNode';
   const forZones = zone === undefined ? undefined : [{ name: zone }];
   const forNodes = prefersNode && nodeName !== undefined ? [{ name: nodeName }] : undefined;

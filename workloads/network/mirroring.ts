@@ -28,7 +28,8 @@ export function mirroringController(context: SimulationContext): Controller {
     for: ENDPOINTS,
     watches: [writer.watch, watch(SERVICES, (service) => [keyOf(service)])],
     async reconcile(key) {
-      const [endpoints, service] = [allEndpoints.get(key), services.get(key)];
+      const endpoints = allEndpoints.get(key);
+      const service = services.get(key);
       if (!endpoints || !service || service.spec.selector !== undefined || optsOut(endpoints)) {
         await writer.clear(key);
         return undefined;

@@ -41,7 +41,8 @@ export function ruleRoutes(loopback: Loopback): readonly ControlRoute[] {
       status: 201,
       handle: async (request): Promise<AddedPodRule> => {
         const spec = parsePodRule(request.body);
-        const [rule, client] = [new PodRules([spec]), clientOf(request)];
+        const rule = new PodRules([spec]);
+        const client = clientOf(request);
         const matched = await client.list(
           PODS,
           {},

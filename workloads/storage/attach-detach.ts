@@ -41,7 +41,8 @@ type PodsByNode = ReadonlyMap<string, readonly Pod[]>;
 
 export function attachDetachController(context: SimulationContext): Controller {
   const attachments = attachmentsIn(context);
-  const [pods, volumes] = [context.lister(PODS), context.lister(VOLUMES)];
+  const pods = context.lister(PODS);
+  const volumes = context.lister(VOLUMES);
   const stored = context.lister(VOLUME_ATTACHMENTS);
   const reconciler = new AttachDetach(context, attachments);
   const volumesOf = (pod: Pod): string[] => attachments.neededBy(pod).map(keyOf);

@@ -17,7 +17,8 @@ import { isSimulated } from '../simulated-node';
  * PersistentVolume, a CSIDriver or the attachment's inline volume names.
  */
 export function volumeAttacherController({ client, lister }: SimulationContext): Controller {
-  const [attachments, nodes] = [lister(VOLUME_ATTACHMENTS), lister(NODES)];
+  const attachments = lister(VOLUME_ATTACHMENTS);
+  const nodes = lister(NODES);
   const drivers = lister(CSI_DRIVERS);
   const volumesOf = lister(PERSISTENT_VOLUMES).index('driver', ({ spec }) => [
     spec.csi?.driver ?? '',

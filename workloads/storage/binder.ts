@@ -25,7 +25,8 @@ import { stepRunner, type Step } from './steps';
 
 export function volumeBinderController(context: SimulationContext): Controller {
   const { client } = context;
-  const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];
+  const claims = context.lister(CLAIMS);
+  const volumes = context.lister(VOLUMES);
   const classes = context.lister(STORAGE_CLASSES);
   const usersOf = usersOfClaims(context.lister(PODS));
   const volumesFor = volumes.index('claim', (volume) => [claimKeyOf(volume)]);
@@ -42,7 +43,8 @@ export function volumeBinderController(context: SimulationContext): Controller {
         .map(({ metadata }) => metadata.name),
     });
   const volumeStep = async (volume: PersistentVolume): Promise<Step> => {
-    const [key, uid] = [claimKeyOf(volume), volume.spec.claimRef?.uid];
+    const key = claimKeyOf(volume);
+    const uid = volume.spec.claimRef?.uid;
     let claim = claims.get(key);
     // Reclaiming cannot be undone, so a lister that lags is no proof that the claim is gone.
     const isNamed = uid !== undefined && key.includes('/');
@@ -63,7 +65,8 @@ export function volumeBinderController(context: SimulationContext): Controller {
       watch(STORAGE_CLASSES, () => claimsNaming('').map(keyOf)),
     ],
     async reconcile(key) {
-      const [claim, volume] = [claims.get(key), volumes.get(key)];
+      const claim = claims.get(key);
+      const volume = volumes.get(key);
       if (volume !== undefined) await take(volume, await volumeStep(volume));
       if (claim === undefined) return undefined;
       // A provisioner can be faster than the lister of volumes, and Lost must not be a guess.

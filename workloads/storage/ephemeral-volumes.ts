@@ -17,7 +17,8 @@ import { ownershipProblem } from '../scheduler';
 
 export function ephemeralVolumeController(context: SimulationContext): Controller {
   const { client } = context;
-  const [pods, claims] = [context.lister(PODS), context.lister(CLAIMS)];
+  const pods = context.lister(PODS);
+  const claims = context.lister(CLAIMS);
   const podsUsing = pods.index('ephemeral-claim', (pod) => [...claimsOf(pod).values()].map(keyOf));
   const events = context.recorder('ephemeral_volume');
   return {

@@ -53,8 +53,10 @@ import { nodeAffinityFor } from './topology';
 const SNAPSHOTS = kindOf(`${SNAPSHOT_GROUP}/v1`, 'VolumeSnapshot', 'volumesnapshots');
 
 export function volumeProvisionerController(context: SimulationContext): Controller {
-  const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];
-  const [provision, resize] = [provisioning(context), resizing(context)];
+  const claims = context.lister(CLAIMS);
+  const volumes = context.lister(VOLUMES);
+  const provision = provisioning(context);
+  const resize = resizing(context);
   const hasDisks = context.workloads.nodes?.named?.some(({ disk }) => disk !== undefined) === true;
   const serves = (name?: string): boolean =>
     name === PROVISIONER || (hasDisks && name === LOCAL_PATH);
@@ -86,7 +88,8 @@ export function volumeProvisionerController(context: SimulationContext): Control
         waiting(keyOf(snapshot)).forEach((claim) => context.queue.add(keyOf(claim))),
     },
     async reconcile(key) {
-      const [claim, volume] = [claims.get(key), volumes.get(key)];
+      const claim = claims.get(key);
+      const volume = volumes.get(key);
       if (claim !== undefined && wantsVolume(claim)) await provision(claim);
       else if (claim !== undefined && awaitsResize(claim)) await resize(claim);
       else if (volume !== undefined && isDiscarded(volume)) {
@@ -101,10 +104,13 @@ export function volumeProvisionerController(context: SimulationContext): Control
 
 function provisioning(context: SimulationContext): (claim: PersistentVolumeClaim) => Promise<void> {
   const { client } = context;
-  const [claims, volumes] = [context.lister(CLAIMS), context.lister(VOLUMES)];
-  const [classes, nodes] = [context.lister(STORAGE_CLASSES), context.lister(NODES)];
+  const claims = context.lister(CLAIMS);
+  const volumes = context.lister(VOLUMES);
+  const classes = context.lister(STORAGE_CLASSES);
+  const nodes = context.lister(NODES);
   const attributesClasses = context.lister(VOLUME_ATTRIBUTES_CLASSES);
-  const [csiEvents, localEvents] = [context.recorder(PROVISIONER), context.recorder(LOCAL_PATH)];
+  const csiEvents = context.recorder(PROVISIONER);
+  const localEvents = context.recorder(LOCAL_PATH);
   const csiObstacle = async (claim: PersistentVolumeClaim, storageClass: StorageClass) => {
     const original = claims.get(sourceKeyOf(claim));
     const isServed = context.resources.ofKind(SNAPSHOTS.apiVersion, SNAPSHOTS.kind) !== undefined;
@@ -142,7 +148,8 @@ function provisioning(context: SimulationContext): (claim: PersistentVolumeClaim
 }
 
 function resizing(context: SimulationContext): (claim: PersistentVolumeClaim) => Promise<void> {
-  const [volumes, nodes] = [context.lister(VOLUMES), context.lister(NODES)];
+  const volumes = context.lister(VOLUMES);
+  const nodes = context.lister(NODES);
   const classes = context.lister(STORAGE_CLASSES);
   const attributesClasses = context.lister(VOLUME_ATTRIBUTES_CLASSES);
   const usersOf = usersOfClaims(context.lister(PODS));

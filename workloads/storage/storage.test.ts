@@ -55,7 +55,8 @@ t.test('the default class provisions, expands and deletes a volume', async (t) =
   await sim.run('user', using('data'));
   for (const storage of ['5Gi', '6Gi']) {
     await change('data', sized(storage));
-    const [capacity, allocatedResources] = [{ storage }, { storage }];
+    const capacity = { storage };
+    const allocatedResources = { storage };
     const status = { phase: 'Bound', accessModes, capacity, allocatedResources };
     t.same((await claimOf('data'))?.status, status, 'a mounted file system grows');
   }

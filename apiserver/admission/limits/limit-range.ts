@@ -122,7 +122,8 @@ function faults(limit: JsonObject, asked: Asked, old: Asked | undefined): readon
     [...amountsAt(limit, name)]
       .filter(([resource]) => old === undefined || !isSame(resource, asked, old))
       .map(([resource, bound]) => {
-        const [request, most] = [asked.requests.get(resource), asked.limits.get(resource)];
+        const request = asked.requests.get(resource);
+        const most = asked.limits.get(resource);
         return judge({
           about: `${resource} ${WORDS[name] ?? ''} per ${type}`,
           bound,
@@ -185,7 +186,8 @@ const claimAboveMaximum: Judge = ({ about, bound, request }) => {
 
 const aboveRatio: Judge = ({ about, bound, request, most }) => {
   const rule = `${about} is ${formatQuantity(bound)}`;
-  const [asked, limited] = [request?.nanos ?? 0n, most?.nanos ?? 0n];
+  const asked = request?.nanos ?? 0n;
+  const limited = most?.nanos ?? 0n;
   if (asked === 0n) return `${rule}, but no request is specified or request is 0`;
   if (limited === 0n) return `${rule}, but no limit is specified or limit is 0`;
   if (limited * 1_000_000_000n <= asked * bound.nanos) return undefined;

@@ -32,6 +32,7 @@ export const defaultTolerationSeconds: AdmissionPlugin = {
 
 /** An empty key or effect matches every taint. */
 function tolerates(toleration: JsonObject, taint: string): boolean {
-  const [key, effect] = [textAt(toleration, 'key'), textAt(toleration, 'effect')];
+  const key = textAt(toleration, 'key');
+  const effect = textAt(toleration, 'effect');
   return (key === '' || key === taint) && (effect === '' || effect === EFFECT);
 }

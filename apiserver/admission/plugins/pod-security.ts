@@ -82,7 +82,8 @@ export class PodSecurity implements AdmissionPlugin {
       const which = JSON.stringify(standardName(standard));
       return `would violate PodSecurity ${which}: ${violationsText(violations)}`;
     };
-    const [warning, note] = [told(policy.warn), told(policy.audit)];
+    const warning = told(policy.warn);
+    const note = told(policy.audit);
     if (warning !== undefined) attributes.warn(warning);
     if (note !== undefined)
       attributes.annotate('pod-security.kubernetes.io/audit-violations', note);
@@ -103,7 +104,8 @@ export class PodSecurity implements AdmissionPlugin {
         name,
         errors.map((each) => ({ ...each })),
       );
-    const [now, before] = [policy.enforce, old.policy.enforce];
+    const now = policy.enforce;
+    const before = old.policy.enforce;
     const isStricter = LEVELS.indexOf(now.level) > LEVELS.indexOf(before.level);
     const isOtherVersion = now.level !== 'privileged' && now.version !== before.version;
     if (oldObject === undefined || !(isStricter || isOtherVersion)) return;
@@ -165,7 +167,8 @@ function* warningsAbout(
     const more = `${String(others)} other ${others === 1 ? 'pod' : 'pods'}`;
     return `${first}${others === 0 ? '' : ` (and ${more})`}: ${reasons}`;
   });
-  const [most, all] = [String(PODS_MAX), String(pods.length)];
+  const most = String(PODS_MAX);
+  const all = String(pods.length);
   return [
     ...(pods.length > PODS_MAX
       ? [`new ${which} only checked against the first ${most} of ${all} existing pods`]

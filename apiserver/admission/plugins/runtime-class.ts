@@ -57,7 +57,8 @@ function placement(
   const own = objectAt(pod, 'spec', 'nodeSelector');
   for (const [key, value] of Object.entries(wanted)) {
     if (own[key] === undefined || own[key] === value) continue;
-    const [theirs, ours] = [textAt(wanted, key), textAt(own, key)];
+    const theirs = textAt(wanted, key);
+    const ours = textAt(own, key);
     const why =
       `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${theirs}; ` +
       `pod.spec.nodeSelector[${key}] = ${ours}`;

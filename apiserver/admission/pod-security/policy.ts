@@ -44,7 +44,8 @@ export function policyOf(labels: Readonly<Record<string, string>> = {}): ReadPol
   }
   const errors: FieldError[] = [];
   const read = (mode: keyof Policy): Standard => {
-    const [level, version] = [labels[PREFIX + mode], labels[`${PREFIX}${mode}-version`]];
+    const level = labels[PREFIX + mode];
+    const version = labels[`${PREFIX}${mode}-version`];
     const isLevel = level === undefined || isKnown(level);
     const isVersion = version === undefined || /^(latest|v1\.(\d|[1-9]\d+))$/.test(version);
     const refuse = (name: string, value: string, detail: string): void => {
@@ -58,7 +59,9 @@ export function policyOf(labels: Readonly<Record<string, string>> = {}): ReadPol
       version: isVersion ? (version ?? LATEST) : LATEST,
     };
   };
-  const [enforce, audit, given] = [read('enforce'), read('audit'), read('warn')];
+  const enforce = read('enforce');
+  const audit = read('audit');
+  const given = read('warn');
   const isEnforced = isKnown(labels[`${PREFIX}enforce`] ?? '') && enforce.level !== 'privileged';
   // `warn` defaults to the enforced level, so workloads whose pods would be rejected get a warning.
   const warn =

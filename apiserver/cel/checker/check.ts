@@ -110,7 +110,8 @@ class Checker {
       case 'list':
         return typeNamed('list', this.#commonType(node.args, names));
       case 'map': {
-        const [keys, values] = [node.args.map(([key]) => key), node.args.map(([, item]) => item)];
+        const keys = node.args.map(([key]) => key);
+        const values = node.args.map(([, item]) => item);
         return typeNamed('map', this.#commonType(keys, names), this.#commonType(values, names));
       }
       case 'struct':

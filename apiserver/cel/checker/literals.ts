@@ -65,7 +65,8 @@ function argumentProblems(node: Node): readonly Problem[] {
 function formatProblems(node: Node, typeOf: TypeOf): readonly Problem[] {
   const [text, list] = callOf(node)?.args ?? [];
   if (text?.op !== 'value' || typeof text.args !== 'string' || list?.op !== 'list') return [];
-  let [used, at] = [0, node.start];
+  let used = 0;
+  let at = node.start;
   const checkArgument = (clause: Clause, argument: Node): void => {
     const { name, id } = typeOf(argument.op === '?_' ? argument.args : argument);
     if (name !== dyn.name && !clause.kinds.includes(name)) {

@@ -62,7 +62,8 @@ function ipv6Text(bits: bigint): string {
   const longest = runs.reduce((best, each) => (each.length > best.length ? each : best), '');
   if (longest === '') return text;
   const at = text.search(new RegExp(`(?<![^:])${longest}(?![^:])`));
-  const [head, tail] = [text.slice(0, at), text.slice(at + longest.length)];
+  const head = text.slice(0, at);
+  const tail = text.slice(at + longest.length);
   return `${head.replace(/:$/, '')}::${tail.replace(/^:/, '')}`;
 }
 

@@ -110,7 +110,8 @@ const join: Metered = {
 /** Go's white space includes U+0085 and excludes U+FEFF, unlike JavaScript's. */
 function trim(text: string): string {
   const isSpace = (at: number): boolean => /\p{White_Space}/u.test(text.charAt(at));
-  let [start, end] = [0, text.length];
+  let start = 0;
+  let end = text.length;
   while (start < end && isSpace(start)) start++;
   while (start < end && isSpace(end - 1)) end--;
   return text.slice(start, end);

@@ -15,7 +15,8 @@ export function doubleText(value: number): string {
 
 /** A finite double with so many decimals. Unlike `toFixed` it rounds a tie to even, as Go does. */
 export function fixedText(value: number, precision: number): string {
-  let [scaled, places] = [Math.abs(value), 0];
+  let scaled = Math.abs(value);
+  let places = 0;
   for (; !Number.isInteger(scaled); places += 32) scaled *= 2 ** 32;
   const shift = BigInt(places);
   const exact = BigInt(scaled) * 10n ** BigInt(precision);

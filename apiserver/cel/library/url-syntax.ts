@@ -52,7 +52,8 @@ function parseParts(text: string, form: 'request' | 'reference'): Url {
 
 function hostOf(authority: string): string {
   const at = authority.lastIndexOf('@');
-  const [user, host] = [authority.slice(0, Math.max(0, at)), authority.slice(at + 1)];
+  const user = authority.slice(0, Math.max(0, at));
+  const host = authority.slice(at + 1);
   const isLiteral = host.startsWith('[');
   const end = isLiteral ? host.lastIndexOf(']') + 1 : host.lastIndexOf(':');
   if (isLiteral && end === 0) throw new UrlError("missing ']' in host");

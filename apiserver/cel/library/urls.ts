@@ -22,7 +22,8 @@ function queryOf({ query }: Url): CelMap {
   for (const pair of query.replaceAll('+', ' ').split('&')) {
     if (pair === '' || pair.includes(';') || !hasValidEscapes(pair)) continue;
     const end = pair.includes('=') ? pair.indexOf('=') : pair.length;
-    const [name, value] = [unescaped(pair.slice(0, end)), unescaped(pair.slice(end + 1))];
+    const name = unescaped(pair.slice(0, end));
+    const value = unescaped(pair.slice(end + 1));
     const others = values.get(name);
     if (others === undefined) values.set(name, [value]);
     else others.push(value);

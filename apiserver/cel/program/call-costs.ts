@@ -37,7 +37,8 @@ const read: RunCost = ([text]) => scan(sizeOf(text));
 const readTwice: RunCost = ([text]) => scan(2 * sizeOf(text));
 const compared: RunCost = ([a, b], _, spend) => {
   // Counting characters scans the longer string too.
-  const [left, right] = [sizeOf(a), sizeOf(b)];
+  const left = sizeOf(a);
+  const right = sizeOf(b);
   if (typeof a === 'string' || typeof b === 'string') spend((left + right) / 1000);
   return scan(Math.min(left, right));
 };

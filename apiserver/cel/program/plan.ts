@@ -256,7 +256,8 @@ function elementOf({ op }: Node, value: CelValue): CelValue | undefined {
 
 function choice(condition: Plan, whenTrue: Plan, whenFalse: Plan): Plan {
   const branch = (plan: Plan): Step => plan.resolve ?? ((frame) => rewrapped(plan.run(frame)));
-  const [yes, no] = [branch(whenTrue), branch(whenFalse)];
+  const yes = branch(whenTrue);
+  const no = branch(whenFalse);
   const run: Step = (frame) => (truthOf(condition.run, frame) ? yes : no)(frame);
   return { run, resolve: run };
 }

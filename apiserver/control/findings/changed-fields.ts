@@ -25,7 +25,8 @@ export function changedFields(before: JsonObject, after: JsonObject): readonly F
 }
 
 function compare(changes: FieldChange[], { path, before, after }: FieldChange): void {
-  const [old, now] = [before ?? emptyLike(after), after ?? emptyLike(before)];
+  const old = before ?? emptyLike(after);
+  const now = after ?? emptyLike(before);
   if (isJsonObject(old) && isJsonObject(now)) {
     compareObjects(changes, path, old, now);
     return;
@@ -48,7 +49,8 @@ function compareObjects(
 ): void {
   for (const name of new Set([...Object.keys(old), ...Object.keys(now)])) {
     if (path === 'metadata' && BOOKKEEPING.includes(name)) continue;
-    const [before, after] = [ownField(old, name), ownField(now, name)];
+    const before = ownField(old, name);
+    const after = ownField(now, name);
     // Comparing the whole metadata first would walk through managedFields.
     const isMetadata = path === '' && name === 'metadata';
     if (!isMetadata && sameJson(before, after)) continue;
@@ -72,7 +74,8 @@ function pairItems(
   now: readonly Json[],
 ): readonly FieldChange[] | undefined {
   for (const key of LIST_KEYS) {
-    const [before, after] = [itemsBy(key, old), itemsBy(key, now)];
+    const before = itemsBy(key, old);
+    const after = itemsBy(key, now);
     if (before === undefined || after === undefined) continue;
     const kept = [...before.keys()].filter((id) => after.has(id));
     if (

@@ -254,7 +254,8 @@ t.test('too many findings of one kind leave room for the others', async (t) => {
 t.test('changed fields are named by list keys, and a reordered list as a whole', (t) => {
   const paths = (before: object, after: object) =>
     changedFields(before as never, after as never).map(({ path }) => path);
-  const [a, b] = [{ name: 'a', value: 1 }, { name: 'b' }];
+  const a = { name: 'a', value: 1 };
+  const b = { name: 'b' };
   t.same(paths({ env: [a, b] }, { env: [{ ...a, value: 2 }, b] }), ['env[name=a].value']);
   t.same(paths({ env: [a, b] }, { env: [b, a] }), ['env']);
   t.same(paths({ to: [{ port: 1 }] }, { to: [{ port: 2 }] }), ['to[0].port']);

@@ -63,7 +63,8 @@ export class StuckFinalizers implements Detector {
     });
     const first = this.#terminating.get(key)?.first ?? sighting;
     const graceMs = 1000 * (numberAt(metadata, 'deletionGracePeriodSeconds') ?? 0);
-    const [graceEndMs, changedMs] = [first.timeMs + graceMs, sighting.timeMs];
+    const graceEndMs = first.timeMs + graceMs;
+    const changedMs = sighting.timeMs;
     const entry = { resource, path, revision, first, finalizers, graceEndMs, changedMs };
     this.#terminating.set(key, entry);
   }

@@ -36,7 +36,8 @@ async function findOwner(
   reference: JsonObject,
   namespace: string,
 ): Promise<Omit<Owner, 'controller'>> {
-  const [kind, name] = [textAt(reference, 'kind'), textAt(reference, 'name')];
+  const kind = textAt(reference, 'kind');
+  const name = textAt(reference, 'name');
   const definition = resources.ofKind(textAt(reference, 'apiVersion'), kind);
   const resource = catalog.ofSegment(definition?.keySegment);
   if (resource === undefined) return { resource: '', kind, namespace, name, state: 'unknown' };

@@ -11,7 +11,8 @@ const CHANGED_LINES_MAX = 400;
 
 /** Unified hunks, without the two fields that change on every write; empty if nothing else did. */
 export function yamlDiff({ previous, object }: ObjectPair): string {
-  const [before, after] = [yamlOf(previous), yamlOf(object)];
+  const before = yamlOf(previous);
+  const after = yamlOf(object);
   const options = { context: 3, maxEditLength: CHANGED_LINES_MAX };
   const patch = structuredPatch('', '', before, after, '', '', options);
   return (patch?.hunks ?? [replacement(before, after)]).map(formatHunk).join('\n');

@@ -25,7 +25,8 @@ const SCALED: ReadonlySet<string> = new Set([
   'statefulsets.apps',
 ]);
 /** In a cluster with many pods, changes are batched, since a reconcile scans a whole namespace. */
-const [BATCH_MS, BATCH_PODS_MIN] = [100, 500];
+const BATCH_MS = 100;
+const BATCH_PODS_MIN = 500;
 /** Clients can write any eviction time, and one far ahead would overflow a timer. */
 const RECHECK_MS_MAX = 2 * 60_000;
 

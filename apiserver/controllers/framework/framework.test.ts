@@ -50,7 +50,9 @@ const resources = new ResourceTable(
 );
 
 const replicas: ControllerFactory = ({ client, lister, recorder }) => {
-  const [sets, pods, events] = [lister(REPLICA_SETS), lister(PODS), recorder('replicas')];
+  const sets = lister(REPLICA_SETS);
+  const pods = lister(PODS);
+  const events = recorder('replicas');
   return {
     for: REPLICA_SETS,
     owns: [PODS],

@@ -256,7 +256,8 @@ export class Informer {
     const releaseWrites = this.#expectations.beforeList();
     try {
       // An object that was written straight to the store may lack a uid.
-      const [uids, missing] = [new Set<string>(), new Set<string>()];
+      const uids = new Set<string>();
+      const missing = new Set<string>();
       await this.#flow.each(this.#cached?.cache.keys() ?? [], (key) => missing.add(key), signal);
       const resourceVersion = await this.#readPages(signal, (object) => {
         uids.add(object.metadata.uid ?? '');

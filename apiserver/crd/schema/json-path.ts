@@ -136,7 +136,8 @@ function filterStep(text: string): Step {
   }
   const compare = comparisons[operator];
   if (compare === undefined) throw new PathMistake(text);
-  const [leftSide, rightSide] = [sideOf(left), sideOf(right)];
+  const leftSide = sideOf(left);
+  const rightSide = sideOf(right);
   return (value) => {
     if (!isJsonArray(value)) return [];
     return value.filter((item) => {

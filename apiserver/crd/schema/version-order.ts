@@ -7,7 +7,8 @@ const stages = ['', 'beta', 'alpha'];
 
 /** Negative if `a` comes before `b`. */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [rankOf(a), rankOf(b)];
+  const left = rankOf(a);
+  const right = rankOf(b);
   const difference = left.findIndex((part, i) => part !== right[i]);
   if (difference !== -1) return (left[difference] ?? 0) - (right[difference] ?? 0);
   if (a === b) return 0;

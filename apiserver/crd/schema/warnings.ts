@@ -40,7 +40,8 @@ function schemasOf(definition: KubernetesObject): readonly Json[] {
 function unknownFormats(schemas: readonly Json[], gates: FeatureGates): readonly string[] {
   const ignored = laterFormats(gates);
   return schemas.flatMap((schema) => {
-    const [type, format] = [textAt(schema, 'type'), textAt(schema, 'format')];
+    const type = textAt(schema, 'type');
+    const format = textAt(schema, 'format');
     const isChecked = format !== '' && (type === 'string' || gates.isEnabled('CrdNumberFormats'));
     return isChecked && usedFormat({ type, format }, ignored) === '' ? [format] : [];
   });

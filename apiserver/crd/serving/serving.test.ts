@@ -65,7 +65,8 @@ t.test('ratcheting compares map lists by their keys', async (t) => {
     open: { ...OPEN, maxProperties: 0 },
   };
   const api = await start(t, widgetDefinition([versionWithSpec({ type: 'object', properties })]));
-  const [x, y] = [{ id: 'x' }, { id: 'y' }];
+  const x = { id: 'x' };
+  const y = { id: 'y' };
   const cases: [old: object, patch: object, status: number][] = [
     [{ map: [x, y] }, { map: [y, x] }, 200],
     [{ map: [x, y] }, { map: [y, { ...x, note: 'new' }] }, 422],
@@ -160,7 +161,8 @@ t.test('a CRD in a group of Kubernetes has a condition about its approval', asyn
   const approval = (value: string) => ({ annotations: { 'api-approved.kubernetes.io': value } });
   const metadata = { name: 'widgets.x.k8s.io', ...approval('unapproved, a test') };
   await api.post(CRDS, { ...widgetDefinition([{}], { group: 'x.k8s.io' }), metadata });
-  const [url, type] = [`${CRDS}/widgets.x.k8s.io`, 'KubernetesAPIApprovalPolicyConformant'];
+  const url = `${CRDS}/widgets.x.k8s.io`;
+  const type = 'KubernetesAPIApprovalPolicyConformant';
   await untilCondition(api, url, type, 'UnapprovedAnnotation');
   t.match(await conditionOf(api, url, type), { status: 'False' });
   await api.patch(url, 'merge', { metadata: approval('https://example.com/1') });

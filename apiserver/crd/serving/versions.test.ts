@@ -151,7 +151,8 @@ t.test(
   'an older server runs what a newer one stored, and keeps what it has the library for',
   async (t) => {
     const newer = await startTestApi(t, { controllers: ['definition-names'] });
-    const [kept, later] = ["isSemver('a')", '[2, 1].sort()[0] == 2'];
+    const kept = "isSemver('a')";
+    const later = '[2, 1].sort()[0] == 2';
     await newer.post(CRDS, crdOf(objectOf({}, kept)));
     await newer.post(POLICIES, policyOf(kept));
     await newer.until(async () => (await newer.get(WIDGETS)).status === 200);

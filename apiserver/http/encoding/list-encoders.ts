@@ -87,7 +87,8 @@ export function* protobufList(list: ListDocument, types: BuiltinTypes): Work<Enc
     writer.item(itemValue(list, item) as JsonObject);
   const sizes = metadataJson && metadataSizes;
   const buffered: Uint8Array[] = [];
-  let [bufferedBytes, itemsBytes] = [0, 0];
+  let bufferedBytes = 0;
+  let itemsBytes = 0;
   for (const item of list.items) {
     yield;
     const knownBytes = itemsBytes > PROTOBUF_BUFFER_BYTES ? sizes?.get(item) : undefined;

@@ -61,7 +61,9 @@ function* encode(
 }
 
 function* sizesOf(items: readonly StoredObject[]): Work<{ total: number; largest: number }> {
-  let [total, largest, count] = [0, 0, 0];
+  let total = 0;
+  let largest = 0;
+  let count = 0;
   for (const item of items) {
     const bytes = jsonLengthOf(item);
     total += bytes;

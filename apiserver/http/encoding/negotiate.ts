@@ -146,7 +146,9 @@ function representationOf(clause: Clause, servable: Servable): Representation | 
 
 /** The form that a clause's `as`, `g` and `v` ask for; undefined if it cannot be served. */
 function formOf({ parameters }: Clause, servable: Servable): Form | undefined {
-  const [as, group, version] = [parameters.get('as'), parameters.get('g'), parameters.get('v')];
+  const as = parameters.get('as');
+  const group = parameters.get('g');
+  const version = parameters.get('v');
   if ((as ?? group ?? version) === undefined) return { kind: 'object' };
   if (group !== 'meta.k8s.io' || (version !== 'v1' && version !== 'v1beta1')) return undefined;
   if (as === 'Table' && servable.table) return { kind: 'table', version };

@@ -20,7 +20,8 @@ export function inBodyOrder(errors: readonly string[], body: Uint8Array): readon
       if (path.length > skippedBelow || pathsLength > PATHS_LENGTH_MAX) return;
       const name = goQuote(fieldPath(path));
       pathsLength += name.length + path.length;
-      const [unknown, duplicate] = [`unknown field ${name}`, `duplicate field ${name}`];
+      const unknown = `unknown field ${name}`;
+      const duplicate = `duplicate field ${name}`;
       skippedBelow = known.has(unknown) ? path.length : Infinity;
       if (known.has(unknown)) ordered.add(unknown);
       else if (isDuplicate && known.has(duplicate)) ordered.add(duplicate);

@@ -51,7 +51,8 @@ t.test("a Lease renewal overtakes another flow's 300 requests", async (t) => {
 
 t.test('bodies that arrive together wait for their turns', async (t) => {
   const api = await startTestApi(t);
-  let [arrived, ended] = [0, 0];
+  let arrived = 0;
+  let ended = 0;
   let send = (): void => undefined;
   const body = Buffer.from('{"metadata":{"generateName":"a"}}');
   const sent = new Promise<Uint8Array>((resolve) => (send = () => resolve(body)));
@@ -98,10 +99,8 @@ t.test('a flood of writes is rejected, except on a test server or if exempt', as
     const api = await startTestApi(t, options);
     await settle();
     const flood = times(1_300, () => api.call('DELETE', `${CM}/a`, { headers: as(user) }));
-    const [probe, watch] = [
-      api.get('/livez', as(user)),
-      api.watch(`${CM}?watch=1&resourceVersion=1`, { headers: as(user) }),
-    ];
+    const probe = api.get('/livez', as(user));
+    const watch = api.watch(`${CM}?watch=1&resourceVersion=1`, { headers: as(user) });
     const answers = await Promise.all(flood);
     const title = `${user} with ${JSON.stringify(options)}`;
     t.equal(countOf(answers, 429) > 0, isRejected, title);

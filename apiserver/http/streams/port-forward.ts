@@ -56,7 +56,8 @@ async function forwardChannels(
 ): Promise<void> {
   const open = webSocketChannels(connection, protocol);
   const forwards = ports.map((port, index) => {
-    const [data, error] = [open(index * 2), open(index * 2 + 1).resume()];
+    const data = open(index * 2);
+    const error = open(index * 2 + 1).resume();
     for (const each of [data, error]) each.write(Uint8Array.of(port, port >> 8));
     return forward({ port, data, error }, target, signal);
   });

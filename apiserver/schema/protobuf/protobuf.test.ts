@@ -361,7 +361,8 @@ t.test('metadata is transcoded to the bytes that are written from its parsed for
     const writer = protobufListWriter(types, { kind: 'PartialObjectMetadataList', apiVersion });
     const isSame = (value: object): boolean => {
       const json = Buffer.from(canonicalJson(value as JsonObject));
-      const [from, to] = [json.indexOf('"fieldsV1":{') + 12, json.lastIndexOf('},"manager":')];
+      const from = json.indexOf('"fieldsV1":{') + 12;
+      const to = json.lastIndexOf('},"manager":');
       const isSplit = from >= 12 && to > from;
       const pieces = isSplit
         ? [json.subarray(0, from), json.subarray(from, to), json.subarray(to)]

@@ -11,8 +11,11 @@ import { escapeLikeGo } from '../go-json';
 import type { GoType, StructType } from '../go-types';
 import { writeMessage } from './write-message';
 
-const [VARINT, DELIMITED] = [0, 2];
-const [OPENING_BRACE, CLOSING_BRACE, OPENING_BRACKET] = [0x7b, 0x7d, 0x5b];
+const VARINT = 0;
+const DELIMITED = 2;
+const OPENING_BRACE = 0x7b;
+const CLOSING_BRACE = 0x7d;
+const OPENING_BRACKET = 0x5b;
 /** What Go escapes. The byte 0xe2 begins the line and paragraph separators. */
 const ESCAPED = /[<>&\xe2]/;
 /** A time in whole seconds, which are not negative. */

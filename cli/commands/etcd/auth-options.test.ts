@@ -133,7 +133,8 @@ for (const start of [keelson, etcd]) {
     ]) {
       t.equal(await put(token), INVALID, token);
     }
-    const [root, eve] = [await logIn(caller, 'root'), await logIn(caller, 'eve')];
+    const root = await logIn(caller, 'root');
+    const eve = await logIn(caller, 'eve');
     await caller.ask(Auth.roleAdd, { name: 'other' }, root);
     t.same([await put(root.token), await put(eve.token)], [OUTDATED, OUTDATED]);
     t.equal(await outcome(caller.ask(KV.range, { key }, eve)), OUTDATED);

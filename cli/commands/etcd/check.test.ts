@@ -120,7 +120,8 @@ t.test(
   { skip: whyUnusable('etcd') ?? false },
   async (t) => {
     const etcdctl = (...args: string[]) => execFileSync('etcdctl', args, { stdio: 'pipe' });
-    const [first, second] = [join(directory, 'first.db'), join(directory, 'second.db')];
+    const first = join(directory, 'first.db');
+    const second = join(directory, 'second.db');
     const former = await startEtcd('etcd');
     t.teardown(() => former.close());
     etcdctl('--endpoints', former.url, 'snapshot', 'save', first);
@@ -160,7 +161,8 @@ async function peerWith(t: Test, { cert, key }: Files): Promise<string> {
 t.test('certificates are checked against the names of the members', async (t) => {
   const pki = join(directory, 'pki');
   mkdirSync(pki);
-  const [issue, issueOther] = [await newAuthority(pki, 'ca'), await newAuthority(pki, 'other')];
+  const issue = await newAuthority(pki, 'ca');
+  const issueOther = await newAuthority(pki, 'other');
   const tls = { ...(await issue('member')), allowedCommonNames: ['member'] };
   const own = (side: 'peer' | 'client', url: string) => [
     ...checkOwnCertificate(side, tls, [url], Date.now()),

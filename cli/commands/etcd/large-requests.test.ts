@@ -16,7 +16,8 @@ const root = t.testdir();
 const { requestBytesMax: BYTES, operationsPerTxnMax: OPERATIONS } = HIGHEST_LIMITS;
 const RAISED = { 'max-request-bytes': String(BYTES), 'max-txn-ops': String(OPERATIONS) };
 const KEY = utf8('big');
-const [FIRST, SECOND] = [randomBytes(BYTES - KEY.length), randomBytes(BYTES - KEY.length)];
+const FIRST = randomBytes(BYTES - KEY.length);
+const SECOND = randomBytes(BYTES - KEY.length);
 
 t.setTimeout(280_000);
 
@@ -63,7 +64,8 @@ t.test('members with different limits carry the largest requests, and agree', as
   // At least one of the two is a follower.
   const { header } = await a.etcd.ask(KV.put, { key: KEY, value: FIRST });
   const replaced = await b.etcd.ask(KV.put, { key: KEY, value: SECOND, prevKv: true });
-  const [revision, next] = [header!.revision, replaced.header!.revision];
+  const revision = header!.revision;
+  const next = replaced.header!.revision;
   t.ok(FIRST.equals(replaced.prevKv!.value));
   t.ok(SECOND.equals(await plain.read()));
   t.match(await native.status(), { format: { version: 4 } });

@@ -35,7 +35,8 @@ async function plan(t: Test, count: number, urlsOf: (at: string[], index: number
   const root = join(directory, String(clusters++));
   const members = Array.from({ length: count }, (_, index) => {
     const [client = '', ...at] = free.slice(4 * index, 4 * index + 4);
-    const [name, urls] = [`m${index}`, urlsOf(at, index)];
+    const name = `m${index}`;
+    const urls = urlsOf(at, index);
     let running: Member | undefined;
     let flags: Flags = {
       name,
@@ -85,7 +86,9 @@ t.test(
   'a member that was down during its own update, or that of others, finds them (N12)',
   async (t) => {
     const members = await plan(t, 3, plain);
-    const [a, b, c] = [members[0]!, members[1]!, members[2]!];
+    const a = members[0]!;
+    const b = members[1]!;
+    const c = members[2]!;
     await Promise.all(members.map((each) => each.start()));
     await c.stop();
     await t.rejects(a.update('m1', `https://${b.at[0]}`), /format 4, but m2 is not connected/);
@@ -112,7 +115,8 @@ t.test(
 
 t.test('a member listens with TLS too, before its peers know', async (t) => {
   const members = await plan(t, 2, plain);
-  const [a, b] = [members[0]!, members[1]!];
+  const a = members[0]!;
+  const b = members[1]!;
   await Promise.all(members.map((each) => each.start()));
   const { leaseId } = await a.etcd().ask(Lease.grant, { ttl: 600 });
   await a.update('m1', `http://${b.at[1]}`);
@@ -142,7 +146,9 @@ t.test('first and added members may have several URLs, and different schemes', a
   const members = await plan(t, 3, (at, index) =>
     index === 0 ? plain(at) : [`https://${at[0]}`, `https://${at[1]}`].sort(),
   );
-  const [a, b, c] = [members[0]!, members[1]!, members[2]!];
+  const a = members[0]!;
+  const b = members[1]!;
+  const c = members[2]!;
   const founders = { 'initial-cluster': `m0=${a.urls[0]},m1=${b.urls[0]},m1=${b.urls[1]}` };
   await Promise.all([a.start(founders), b.start({ ...founders, 'listen-peer-urls': b.urls[1]! })]);
   t.same(await a.listed(), [a.urls, b.urls]);
@@ -202,7 +208,8 @@ t.test('one client port serves both schemes', async (t) => {
 t.test('each endpoint is dialled with its own scheme', async (t) => {
   const { ca, cert, key } = await issued;
   const members = await plan(t, 2, plain);
-  const [a, b] = [members[0]!, members[1]!];
+  const a = members[0]!;
+  const b = members[1]!;
   const urls = [`http://${a.client}`, `https://${b.client}`];
   const tls = { 'cert-file': cert, 'key-file': key, 'trusted-ca-file': ca };
   const secure = { ...tls, 'listen-client-urls': urls[1]!, 'advertise-client-urls': urls[1]! };

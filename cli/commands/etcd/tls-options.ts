@@ -41,7 +41,8 @@ export function tlsOf(flags: GoFlags, side: Side, urls: readonly string[]): Port
   const secure = urls.find((url) => /^(https|unixs):/.test(url));
   if (secure === undefined) return undefined;
   const names = TLS_FLAGS[side];
-  const [cert, key] = [flags.text(names.cert), flags.text(names.key)];
+  const cert = flags.text(names.cert);
+  const key = flags.text(names.key);
   if (isSet(flags, names.auto) && (cert ?? key) === undefined) {
     return { ...selfSignedOf(flags, side), ...protocolOf(flags) };
   }
@@ -119,7 +120,8 @@ function checksOf(flags: GoFlags, side: Side): Partial<PortTls> {
 
 function dialPairOf(flags: GoFlags): PortTls['dialWith'] {
   const { dialCert, dialKey } = TLS_FLAGS.peer;
-  const [cert, key] = [flags.text(dialCert), flags.text(dialKey)];
+  const cert = flags.text(dialCert);
+  const key = flags.text(dialKey);
   if (cert !== undefined && key !== undefined) return { cert, key };
   if ((cert ?? key) === undefined) return undefined;
   throw new CommandError(`Set both --${dialCert} and --${dialKey}, or neither.`);

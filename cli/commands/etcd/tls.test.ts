@@ -87,7 +87,9 @@ t.test('cipher-suites restricts TLS 1.2 on every port', async (t) => {
 t.test('a revocation list applies from the next handshake', needsOpenssl, async (t) => {
   const ca = newRoot();
   const middle = pki.issue(ca, { extensions: CA });
-  const [kept, lost, below] = [pki.issue(ca), pki.issue(ca, { serial: 'F001' }), pki.issue(middle)];
+  const kept = pki.issue(ca);
+  const lost = pki.issue(ca, { serial: 'F001' });
+  const below = pki.issue(middle);
   const crl = pki.revoke(ca, []);
   const flags = { ...filesOf('', kept, ca), 'client-crl-file': crl };
   const member = await startOne(t, flags);
@@ -118,7 +120,8 @@ t.test('a revocation list applies from the next handshake', needsOpenssl, async 
 
 t.test('a revoked member is neither admitted nor dialled', needsOpenssl, async (t) => {
   const ca = newRoot();
-  const [kept, lost] = [pki.issue(ca), pki.issue(ca)];
+  const kept = pki.issue(ca);
+  const lost = pki.issue(ca);
   const strict = { ...filesOf('peer-', kept, ca), 'peer-crl-file': pki.revoke(ca, [lost.serial]) };
   const [first, second] = await startAll(t, strict, filesOf('peer-', lost, ca));
   await t.resolves(first!.logged(/peer port .* revokes the certificate/));
@@ -129,7 +132,8 @@ t.test('a revoked member is neither admitted nor dialled', needsOpenssl, async (
 t.test('members dial with a separate certificate, and reload it', needsOpenssl, async (t) => {
   const ca = newRoot();
   const recipe = { extensions: 'extendedKeyUsage=clientAuth', hasNoHost: true };
-  const [dialling, renewed] = [pki.issue(ca, recipe), pki.issue(ca, recipe)];
+  const dialling = pki.issue(ca, recipe);
+  const renewed = pki.issue(ca, recipe);
   const flags = {
     ...filesOf('peer-', pki.issue(ca, { extensions: 'extendedKeyUsage=serverAuth' }), ca),
     ...filesOf('peer-client-', dialling),
@@ -160,7 +164,8 @@ t.test("peers without a CA file use the system's", needsOpenssl, async (t) => {
   const before = process.env;
   process.env = { SSL_CERT_FILE: ca.cert, SSL_CERT_DIR: 'none', PATH: before['PATH'] };
   t.teardown(() => void (process.env = before));
-  const [flags, foreign] = [filesOf('peer-', pki.issue(ca)), pki.issue(newRoot('other'))];
+  const flags = filesOf('peer-', pki.issue(ca));
+  const foreign = pki.issue(newRoot('other'));
   const strict = { ...flags, 'peer-client-cert-auth': true };
   const members = await startAll(t, flags, strict, filesOf('peer-', foreign));
   await members[1]!.logged(SERVING);

@@ -50,7 +50,8 @@ function openStore(
   flag: string,
   files: Omit<EtcdServers, 'etcdServers'>,
 ): OpenStore {
-  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const clock = new RealClock();
+  const { random } = systemRandom();
   if (store.startsWith('keelson:')) {
     const dataDir = store.slice('keelson:'.length);
     checkRunsAlone(dataDir);

@@ -136,7 +136,8 @@ t.test('a transfer that breaks leaves nothing that looks whole', async (t) => {
 
 t.test('a backup removes what a killed backup to the same file left', async (t) => {
   const { root, path } = await snapshotFile(t);
-  const [killed, other] = ['again.0123456789abcdef.partial', 'other.0123456789abcdef.partial'];
+  const killed = 'again.0123456789abcdef.partial';
+  const other = 'other.0123456789abcdef.partial';
   for (const name of [killed, other]) {
     writeFileSync(join(root, name), 'secrets');
     utimesSync(join(root, name), 1, 1);
@@ -204,7 +205,8 @@ t.test(
     const { root } = await snapshotFile(t);
     const directory = join(root, 'member');
     const memberId = '00000000000000aa';
-    const [disk, clusterId] = [new RealDisk(directory), CLUSTER];
+    const disk = new RealDisk(directory);
+    const clusterId = CLUSTER;
     makePrivateDirectory(directory);
     writeMemberFile(directory, { clusterId, memberId, name: 'member' });
     const bench = await Bench.open();

@@ -77,7 +77,8 @@ t.test('each protocol is logged and counted with its user, and only root sees it
   const logIn = async (name: string) => ({
     authorization: (await caller.ask(Auth.authenticate, { name, password: SECRET })).token,
   });
-  const [root, eve] = [await logIn('root'), await logIn('eve')];
+  const root = await logIn('root');
+  const eve = await logIn('eve');
   // Rates age, so each is read at once.
   const access = openStoreAccess({ ...native, dataDir: '', user: `root:${SECRET}` });
   const row = async (prefix: string) =>

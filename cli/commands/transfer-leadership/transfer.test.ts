@@ -25,7 +25,8 @@ function memberAnswer(name: string, role: MemberStatus['role'], term = 3): Endpo
 }
 
 t.test('a transfer is asked of the leader, or refused in a sentence (R12)', async (t) => {
-  const [r1, r2] = [memberAnswer('r1', 'leader', 2), memberAnswer('r2', 'leader', 3)];
+  const r1 = memberAnswer('r1', 'leader', 2);
+  const r2 = memberAnswer('r2', 'leader', 3);
   const r3: EndpointStatus = { address: 'r3:1', reachable: false, reason: 'refused' };
   const nameAt = (address: string): string | undefined => (address === 'r3:1' ? 'r3' : undefined);
   const all = [r1, r2, r3];

@@ -31,7 +31,8 @@ const browser = () => (launched ??= launchChromium(t));
 /** Rejects with the command's error output if it prints no link. */
 async function openUi(t: Test, ...flags: string[]) {
   const child = spawn(process.execPath, [KEELSON, 'ui', '--port', '0', ...flags]);
-  const [exited, errors] = [once(child, 'exit'), text(child.stderr)];
+  const exited = once(child, 'exit');
+  const errors = text(child.stderr);
   t.teardown(() => child.kill());
   const line = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
   if (line.done === true) throw new Error(await errors);
@@ -103,7 +104,8 @@ async function startMembers(t: Test) {
 
 t.test('keelson etcd with TLS and users', { skip: missingChromium }, async (t) => {
   const { members, plans, start, connect, flags } = await startMembers(t);
-  const [admin, app] = [connect('root'), connect(MARKUP)];
+  const admin = connect('root');
+  const app = connect(MARKUP);
   await t.rejects(openUi(t, ...flags, '--user', 'root:wrong'), /Check --user/);
   const { page, routes, shows, click, submit, stop } = await openUi(
     t,

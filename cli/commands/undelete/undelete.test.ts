@@ -242,7 +242,8 @@ t.test("a start within a namespace's termination gets a warning", async (t) => {
   await s.put(key, 'k8s:enc:intact');
   const marked = await s.put(NAMESPACE, terminating('n'));
   await s.put(key, 'k8s:enc:terminating');
-  const [from, to] = [await s.remove(key), await s.remove(NAMESPACE)];
+  const from = await s.remove(key);
+  const to = await s.remove(NAMESPACE);
   const warningsOf = async (flags: object) =>
     String((await s.run({ ...SHOP, ...flags }, () => false))['warnings']);
   t.equal(await warningsOf({}), 'undefined');

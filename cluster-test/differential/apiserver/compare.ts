@@ -65,7 +65,8 @@ export function compareEncodings(
   ours: NormalResponse,
   theirs: NormalResponse,
 ): readonly Difference[] {
-  const [keelson, reference] = [ours.encoding, theirs.encoding];
+  const keelson = ours.encoding;
+  const reference = theirs.encoding;
   if (ours.code !== theirs.code || keelson === reference) return [];
   return [
     { aspect: 'encoding', at: `${ours.code} ${keelson} for ${reference}`, keelson, reference },

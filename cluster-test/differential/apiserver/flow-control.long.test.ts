@@ -11,7 +11,8 @@ import type { Response, Server } from './servers/server';
 t.setTimeout(600_000);
 
 const FLOW = '/apis/flowcontrol.apiserver.k8s.io/v1';
-const [SCHEMAS, LEVELS] = [`${FLOW}/flowschemas`, `${FLOW}/prioritylevelconfigurations`];
+const SCHEMAS = `${FLOW}/flowschemas`;
+const LEVELS = `${FLOW}/prioritylevelconfigurations`;
 
 const account = (name: string): string => `system:serviceaccount:${name}`;
 const impersonating = (user: string, group = ''): Record<string, string> => ({

@@ -37,7 +37,8 @@ export async function runSuites(
       const actual = pooled(suite, normalise(ours[index] ?? [], sent));
       const expected = pooled(suite, normalise(theirs[index] ?? [], sent));
       const findings = steps.flatMap(({ setup = false, ignoreCalls = false }, step) => {
-        const [our, their] = [actual[step], expected[step]];
+        const our = actual[step];
+        const their = expected[step];
         if (!our || !their) throw new Error(`${name}: no response to step ${step}`);
         const calls = ignoreCalls ? [] : compareCalls(our, their, suite.normaliseCalls);
         const encodings = suite.comparesEncoding === true ? compareEncodings(our, their) : [];

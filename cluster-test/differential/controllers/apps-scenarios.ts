@@ -50,7 +50,9 @@ export function* rollingDeployment(random: Random): Iterable<Step> {
     ['50%', 0],
     [0, '40%'],
   ]);
-  let [replicas, image, paused] = [2 + random.below(5), 'app:1', false];
+  let replicas = 2 + random.below(5);
+  let image = 'app:1';
+  let paused = false;
   const limits = (): readonly Invariant[] => {
     const of = (value: number | string): number =>
       typeof value === 'number' ? value : (parseInt(value) * replicas) / 100;
@@ -106,7 +108,9 @@ export function* statefulSet(random: Random): Iterable<Step> {
   const podManagementPolicy = random.pick(['OrderedReady', 'OrderedReady', 'Parallel']);
   const inOrder = podManagementPolicy === 'Parallel' ? [] : [createdInOrder, deletedInReverse];
   const retention = (): string => random.pick(['Retain', 'Delete']);
-  let [replicas, image, partition] = [2 + random.below(2), 'app:1', 0];
+  let replicas = 2 + random.below(2);
+  let image = 'app:1';
+  let partition = 0;
   const spec = {
     replicas,
     podManagementPolicy,

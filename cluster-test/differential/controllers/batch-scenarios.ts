@@ -14,7 +14,8 @@ import { create, NAME, patch, remove, SELECTOR, task, template, type Step } from
 /** A Job that is resumed and completes. */
 export function* completingJob(random: Random): Iterable<Step> {
   for (;;) {
-    const [parallelism, completions] = [2 + random.below(2), 1 + random.below(3)];
+    const parallelism = 2 + random.below(2);
+    const completions = 1 + random.below(3);
     const completionMode = random.pick(['Indexed', 'NonIndexed']);
     const spec = { parallelism, completions, completionMode, template: task('task:1') };
     yield create(JOBS, { ...spec, suspend: true });

@@ -83,7 +83,8 @@ export const deletedInReverse: Invariant = () => {
       return false;
     }
     seen.add(object.metadata.uid);
-    const [previous, ordinal] = [last, ordinalOf(object as Pod)];
+    const previous = last;
+    const ordinal = ordinalOf(object as Pod);
     last = ordinal;
     if (ordinal >= previous) return `Pod ${ordinal} was deleted after Pod ${previous}`;
     return now.of(PODS).filter(isDeleted).length > 1 && 'two Pods terminate at once';

@@ -44,7 +44,8 @@ export function passwordOf(name: string): string {
 
 /** Draws a user or role request; some are invalid. */
 export function drawAuth(random: Random): AuthStep {
-  const [user, role] = [random.pick(USERS), random.pick([...ROLES, 'none'])];
+  const user = random.pick(USERS);
+  const role = random.pick([...ROLES, 'none']);
   const keys = random.pick(RANGES);
   return random.pick<() => AuthStep>([
     () => grant(role, random.pick(KINDS), keys),

@@ -95,7 +95,9 @@ async function useUsers(address: string): Promise<readonly unknown[]> {
   await client.auth.authEnable();
   const as = (username: string, password: string): Etcd3 =>
     new Etcd3({ hosts, auth: { username, password } });
-  const [admin, user, stranger] = [as('root', 'secret'), as('eve', 'apple'), as('eve', 'pear')];
+  const admin = as('root', 'secret');
+  const user = as('eve', 'apple');
+  const stranger = as('eve', 'pear');
   const asked: readonly (() => Promise<unknown>)[] = [
     () => user.put('own/a').value('1').exec(),
     () => user.getAll().prefix('own/').strings(),

@@ -22,7 +22,8 @@ const VOLATILE = new Set(
     .concat(['dbSize', 'dbSizeInUse', 'dbSizeQuota', 'downgradeInfo', 'blob', 'remaining_bytes']),
 );
 /** gRPC's status of a method that an older etcd lacks, and of a timeout. */
-const [UNIMPLEMENTED, UNAVAILABLE] = ['12 ', '14 '];
+const UNIMPLEMENTED = '12 ';
+const UNAVAILABLE = '14 ';
 
 const key = utf8('key');
 const leaseId = idOf(7);

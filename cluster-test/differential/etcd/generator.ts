@@ -75,7 +75,8 @@ function drawAs(random: Random): Step {
 
 /** A transaction small enough that a user's permissions may cover it. */
 function drawSmallTxn(random: Random): TxnStep {
-  const [success, failure] = [[drawPut(random)], [drawRange(random)]];
+  const success = [drawPut(random)];
+  const failure = [drawRange(random)];
   const compare = isRare(random, 2) ? [] : [drawCompare(random)];
   return isRare(random, 6) ? drawTxn(random, 0) : { do: 'txn', compare, success, failure };
 }

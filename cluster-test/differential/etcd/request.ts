@@ -36,7 +36,8 @@ export async function toOperation(present: Present, step: OperationStep): Promis
   switch (step.do) {
     case 'put': {
       const { do: kind, lease, ...options } = step;
-      const [key, value] = [toBytes(step.key), toBytes(step.value)];
+      const key = toBytes(step.key);
+      const value = toBytes(step.value);
       return { ...options, kind, key, value, leaseId: toLeaseId(present, lease) };
     }
     case 'deleteRange':

@@ -148,7 +148,8 @@ t.test(
       await keelson.close();
       await etcd.close();
     });
-    const [ours, theirs] = [await answersOf(keelson.address), await answersOf(etcd.address)];
+    const ours = await answersOf(keelson.address);
+    const theirs = await answersOf(etcd.address);
     for (const [who, refusals] of Object.entries(REFUSALS)) {
       for (const [admitted, questions] of Object.entries(QUESTIONS)) {
         const refusal = refusals[admitted as keyof typeof QUESTIONS];

@@ -37,7 +37,10 @@ export const USERS = [
 ];
 /** Loading an image takes longer than running a Pod. */
 const SEEDS_PER_IMAGE = 3;
-const [NET_BIND_SERVICE, NET_ADMIN, NET_RAW, SETFCAP] = [10, 12, 13, 31];
+const NET_BIND_SERVICE = 10;
+const NET_ADMIN = 12;
+const NET_RAW = 13;
+const SETFCAP = 31;
 const TOOLS: readonly Program[] = [
   {},
   { mode: 0o4755 },

@@ -54,7 +54,8 @@ export function judge(
     const problem = `runc: ${runc.failure ?? 'starts'}; keelson: ${keelson.failure ?? 'starts'}`;
     return { compared: 1, explained: 0, problems: isSame && !given.isOrdinary ? [] : [problem] };
   }
-  const [expected, found] = [resultsOf(runc), resultsOf(keelson)];
+  const expected = resultsOf(runc);
+  const found = resultsOf(keelson);
   // One user sees itself as the owner of everything. What it may do is still compared.
   const steps = [...expected.keys()].filter((step) => hasRealUsers || !/^(stat|groups)/.test(step));
   const differences = steps.flatMap((step) => {
@@ -95,13 +96,12 @@ function ofPrivileges(
   if (action === 'mknod' && keelson === 'no') return ['mknod cannot create devices'];
   if (!/^(id$|\/)/.test(action) || !runc.includes(':') || !keelson.includes(':')) return [];
   if (keelson !== identity) return [];
-  const [[uid, gid, set = ''], [ownUid, ownGid, ownSet = '']] = [
-    runc.split(':'),
-    keelson.split(':'),
-  ];
+  const [uid, gid, set = ''] = runc.split(':');
+  const [ownUid, ownGid, ownSet = ''] = keelson.split(':');
   if (uid !== ownUid) return [`${action} runs without .*set-user-ID`];
   if (gid !== ownGid) return [`${action} runs without .*set-group-ID`];
-  const [wanted, held] = [parseInt(set, 16), parseInt(ownSet, 16)];
+  const wanted = parseInt(set, 16);
+  const held = parseInt(ownSet, 16);
   if ((held & ~wanted) !== 0) return [];
   if (uid !== '0') return [`${action} runs without its file capability`];
   return (wanted ^ held) === NET_ADMIN ? ['securityContext.capabilities.add'] : [];

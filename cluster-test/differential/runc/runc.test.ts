@@ -49,7 +49,8 @@ function writeArchive(cases: readonly Case[], probe: Buffer, file: string): void
 async function underKeelson(folder: string, user: string, ids: number) {
   const own = join(folder, `${user}-${ids}`);
   fs.mkdirSync(own);
-  const [code, node] = [packageRoot(), dirname(dirname(process.execPath))];
+  const code = packageRoot();
+  const node = dirname(dirname(process.execPath));
   const command = [
     join(own, 'node', relative(node, process.execPath)),
     join(own, 'code', relative(code, builtPath(`${HERE}/worker.ts`))),

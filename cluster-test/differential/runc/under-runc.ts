@@ -101,7 +101,8 @@ function sourceOf({ name, subPath = '' }: VolumeMount, folder: string): string {
 }
 
 function processOf({ image, spec }: Case, container: Container): object {
-  const [pod, own] = [spec.securityContext ?? {}, container.securityContext ?? {}];
+  const pod = spec.securityContext ?? {};
+  const own = container.securityContext ?? {};
   // k8s: the kubelet passes on the image's user without its group.
   const [named] = String(own.runAsUser ?? pod.runAsUser ?? (image.user || 0)).split(':');
   const account = USERS.find(({ name, uid }) => named === name || named === String(uid));

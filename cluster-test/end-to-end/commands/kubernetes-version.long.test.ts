@@ -25,7 +25,9 @@ async function startOnce(dataDir: string, options: ClusterOptions = {}): Promise
 
 t.test('a cluster keeps its version, also when restored, and moves only up', async (t) => {
   const folder = t.testdir();
-  const [dataDir, restored, backup] = [join(folder, 'a'), join(folder, 'b'), join(folder, 'c')];
+  const dataDir = join(folder, 'a');
+  const restored = join(folder, 'b');
+  const backup = join(folder, 'c');
   {
     await using cluster = await startCluster({ replicas: 1, dataDir, kubernetesVersion: '1.33' });
     t.has(await keelson(['snapshot', 'save', backup, '--data-dir', cluster.dataDir]), {

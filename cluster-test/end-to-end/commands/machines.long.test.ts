@@ -12,7 +12,10 @@ import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-di
 import { ManualHosts } from './manual-hosts';
 import { eventually } from '../../launch/process-cluster';
 
-const [A, B, C, D] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
+const A = '10.0.0.1';
+const B = '10.0.0.2';
+const C = '10.0.0.3';
+const D = '10.0.0.4';
 const SERVE = 'keelson serve --data-dir keelson';
 const READY = /ready .*process=serve/;
 const KUBECTL = 'kubectl --kubeconfig prod/kubeconfig';

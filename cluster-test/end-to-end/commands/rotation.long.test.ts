@@ -17,7 +17,9 @@ import { connectStore } from '../../../runtime/library/store/connect-store';
 import { ManualHosts } from './manual-hosts';
 import { eventually, keelson, ProcessCluster } from '../../launch/process-cluster';
 
-const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const A = '10.0.0.1';
+const B = '10.0.0.2';
+const C = '10.0.0.3';
 const CONFIGMAPS = '/api/v1/namespaces/default/configmaps';
 const onLinux = { skip: process.platform !== 'linux' && 'needs 127.0.0.0/8', timeout: 600_000 };
 

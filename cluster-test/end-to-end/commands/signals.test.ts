@@ -17,7 +17,8 @@ const SIGNALS = ['USR1', 'USR2', 'ALRM', 'VTALRM', 'XCPU', 'XFSZ', 'IO', 'PWR', 
   .filter((name) => name in constants.signals);
 
 t.test('a member outlives them', async (t) => {
-  const [client, peer] = [`http://${await reserveAddress()}`, `http://${await reserveAddress()}`];
+  const client = `http://${await reserveAddress()}`;
+  const peer = `http://${await reserveAddress()}`;
   const flags = [
     `--data-dir=${t.testdir()}`,
     `--listen-peer-urls=${peer}`,

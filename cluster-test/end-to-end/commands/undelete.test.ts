@@ -88,7 +88,9 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
 
 t.test("backups of etcd and keelson, into a library's open store", { skip }, async (t) => {
   const root = t.testdir();
-  const [directory, ofEtcd, own] = [join(root, 'data'), join(root, 'etcd'), join(root, 'own')];
+  const directory = join(root, 'data');
+  const ofEtcd = join(root, 'etcd');
+  const own = join(root, 'own');
   const etcd = await startEtcd('etcd');
   t.teardown(() => etcd.close());
   for (const line of [

@@ -51,7 +51,8 @@ function clientOf(t: Test, server: EtcdProcess) {
 
 async function restoreInEtcd(t: Test, file: string) {
   const cluster = await planEtcdCluster(1);
-  const [flags, url] = [[`--data-dir=${newPath()}`], cluster[0]!.peerUrl];
+  const flags = [`--data-dir=${newPath()}`];
+  const url = cluster[0]!.peerUrl;
   const status = outputOf(ETCDUTL, ['snapshot', 'status', file, '--write-out=json']);
   const peers = [`--initial-cluster=m0=${url}`, `--initial-advertise-peer-urls=${url}`];
   outputOf(ETCDUTL, ['snapshot', 'restore', file, '--name=m0', ...peers, ...flags]);
@@ -77,7 +78,8 @@ async function historyOf(caller: EtcdCaller, compacted: number, last: number): P
 }
 
 t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async (t) => {
-  const [command, secret] = [newPath(), newPath()];
+  const command = newPath();
+  const secret = newPath();
   writeFileSync(secret, 'k'.repeat(32));
   // A snapshot is the first use of etcdctl's token, at which a JWT has yet to be verified.
   const tokens = `--auth-token=jwt,sign-method=HS256,priv-key=${secret}`;
@@ -124,7 +126,9 @@ t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async 
   });
 
   await t.test('are the same from keelson snapshot save and convert', async (t) => {
-    const [file, native, converted] = [save(), newPath(), newPath()];
+    const file = save();
+    const native = newPath();
+    const converted = newPath();
     const trees = (path: string) => readFileSync(path).subarray(4096, -32);
     const expected = trees(file);
     const store = [`--endpoints=127.0.0.1:${survivor.port}`, '--insecure-plaintext'];

@@ -35,12 +35,12 @@ t.test(
   { skip: missingPrograms('kube-apiserver', 'etcdctl') },
   async (t) => {
     const { members, directory } = await startPlaintext(t);
-    const [oldCa, newCa] = [
-      await newAuthority(directory, 'old'),
-      await newAuthority(directory, 'new'),
-    ];
-    const [oldClient, newClient] = [await oldCa('client'), await newCa('client')];
-    const [trusted, both] = [join(directory, 'trusted.crt'), join(directory, 'both.crt')];
+    const oldCa = await newAuthority(directory, 'old');
+    const newCa = await newAuthority(directory, 'new');
+    const oldClient = await oldCa('client');
+    const newClient = await newCa('client');
+    const trusted = join(directory, 'trusted.crt');
+    const both = join(directory, 'both.crt');
     copyFileSync(oldClient.ca, trusted);
     writeFileSync(both, [oldClient, newClient].map(({ ca }) => readFileSync(ca)).join(''));
     const plain = members.map(({ client }) => `http://${client[0]}`);

@@ -39,7 +39,8 @@ async function setUp(t: Test, settings: Record<string, string> = {}) {
     ports.slice(from, from + 4).map((port) => `https://127.0.0.1:${port}`),
   ) as [string[], string[]];
   const addHost = async (index: number, initial: Record<string, string>) => {
-    const [peer, server] = [await peerOf(`host${index}`), await clientOf(`host${index}`)];
+    const peer = await peerOf(`host${index}`);
+    const server = await clientOf(`host${index}`);
     return new SystemdHost(workspace, `10.0.0.${index + 1}`, {
       ETCD_DATA_DIR: '/var/lib/etcd/default',
       ETCD_LISTEN_PEER_URLS: peerUrls[index]!,

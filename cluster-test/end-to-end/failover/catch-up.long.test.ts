@@ -41,7 +41,8 @@ t.setTimeout(1_800_000);
 
 async function writeBatch(kv: KvClient, batch: number): Promise<number> {
   const success = Array.from({ length: KEYS_PER_TXN }, (_, i) => {
-    const [key, value] = [utf8(`/big/${batch}/${i}`), noise(VALUE_BYTES)];
+    const key = utf8(`/big/${batch}/${i}`);
+    const value = noise(VALUE_BYTES);
     return { kind: 'put', key, value, leaseId: NO_ID, withPrevious: false } as const;
   });
   const { revision } = await kv.txn({ compare: [], success, failure: [] });
@@ -78,7 +79,8 @@ t.test('a member catches up under writes', { skip }, async (t) => {
   /** The snapshots and rebuilds that it takes until all members have caught up. */
   const snapshotsAfter = async (what: string, bringBack: () => unknown): Promise<number> => {
     const sum = (): number => cluster.replicas.reduce((n, x) => n + snapshotsOf(cluster, x), 0);
-    const [before, startMs] = [sum(), performance.now()];
+    const before = sum();
+    const startMs = performance.now();
     await catchUp({ cluster, observer }, WITHIN_MS, bringBack);
     const { anonymous } = memory.take();
     const seconds = Math.round((performance.now() - startMs) / 1_000);

@@ -29,7 +29,8 @@ t.test('a restored store is emptied through leader kills', options, async (t) =>
     }
   });
   const { dataDir } = source.processes;
-  const [file, restored] = [join(dataDir, 'backup'), join(dataDir, 'restored')];
+  const file = join(dataDir, 'backup');
+  const restored = join(dataDir, 'restored');
   const { endpoints, ca, cert, key } = source.processes.upFile().etcd!;
   const flags = ['--endpoints', endpoints, '--cacert', ca, '--cert', cert, '--key', key];
   const save = ['--dial-timeout=60s', ...flags, 'snapshot', 'save', file];

@@ -141,7 +141,8 @@ export class UserCluster {
 function nativeClient(address: string, user: string): StoreClient {
   const plain = new WsNetwork({ security: { kind: 'plaintext' } });
   const network = withLogin(plain, { user, password: user });
-  const [clock, { random }] = [new RealClock(), systemRandom()];
+  const clock = new RealClock();
+  const { random } = systemRandom();
   const options = { network, clock, random, endpoints: [address], requestTimeoutMs: 60_000 };
   return new StoreClient(createKvClient(options), clock);
 }

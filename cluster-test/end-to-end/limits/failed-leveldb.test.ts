@@ -42,7 +42,8 @@ async function openEngines(t: Test) {
   const root = mkdtempSync(join(tmpdir(), 'keelson-failed-'));
   moveToSmallDisk(root);
   const options = { disk: new OptimisticDisk(root), root, clock: new RealClock() };
-  const [engines, next] = [new LevelEngineSet(options), new LevelEngineSet(options)];
+  const engines = new LevelEngineSet(options);
+  const next = new LevelEngineSet(options);
   const stop = new AbortController();
   t.teardown(async () => {
     stop.abort();

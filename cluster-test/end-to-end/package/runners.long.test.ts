@@ -118,7 +118,8 @@ const BUNDLES: Record<string, BuildOptions> = {
 for (const [name, options] of Object.entries(BUNDLES)) {
   t.test(`keelson/store in the bundle ${name}`, async (t) => {
     const beside = project(app, { 'main.mjs': BUNDLED });
-    const [entry, outfile] = [join(beside, 'main.mjs'), join(beside, name)];
+    const entry = join(beside, 'main.mjs');
+    const outfile = join(beside, name);
     const files = { entryPoints: [entry], outfile };
     t.strictSame(buildSync({ ...files, bundle: true, platform: 'node', ...options }).warnings, []);
     const alone = project(root, { [name]: fs.readFileSync(outfile, 'utf8') });

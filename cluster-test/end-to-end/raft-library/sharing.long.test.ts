@@ -10,7 +10,8 @@ import { MemberProcesses } from './member-processes';
 
 type Version = Release | 'today';
 
-const [COPIED, KEPT] = ['5,0,0', '5,5,5'];
+const COPIED = '5,0,0';
+const KEPT = '5,5,5';
 const IDS = ['a', 'b', 'c'];
 const skip = whyUnavailable('0.3.0') || whyUnavailable('0.4.0');
 

@@ -41,7 +41,8 @@ function pulses(fromMs: number, toMs: number, term = 1, everyMs = 100): PulseRec
 }
 
 function broken(facts: readonly Fact[], bounds: Partial<LeaseBounds> = {}): string[] {
-  const [timeline, breaches] = [new Timeline(), new Breaches()];
+  const timeline = new Timeline();
+  const breaches = new Breaches();
   const check = new LeaseCheck(timeline, breaches, { ...BOUNDS, ...bounds });
   for (const fact of [...facts, ['last', 100_000, 'last'] as const]) {
     if ('kind' in fact) check.see(fact);

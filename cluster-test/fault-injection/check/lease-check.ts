@@ -59,7 +59,8 @@ export class LeaseCheck {
   finish(): void {
     for (const [key, records] of this.#grants) {
       const [grant] = records;
-      const [put, end] = [this.#timeline.after(key, 0), this.#endOf(key)];
+      const put = this.#timeline.after(key, 0);
+      const end = this.#endOf(key);
       if (end !== undefined) end.isExplained = true;
       // A pipelined put that overtook its grant belongs to an earlier lease.
       if (!grant?.ttlMs || put === undefined || put.revision <= grant.revision) continue;
@@ -130,7 +131,8 @@ export class LeaseCheck {
     const last = records.at(-1) ?? grant;
     const lastsMs = electionMs + (grant.action === 'set' ? this.#valuesTtlMs : grant.ttlMs);
     const endRevision = end?.revision ?? this.#timeline.revision + 1;
-    let [term, dueMs] = [0, 0];
+    let term = 0;
+    let dueMs = 0;
     let overdue: PulseRecord[] = [];
     for (const pulse of this.#pulses) {
       if (pulse.revision >= endRevision) return;
@@ -166,7 +168,8 @@ export class LeaseCheck {
     for (const put of this.#timeline.steps) {
       if (!put.key.startsWith(SCATTERED) || put.value === '') continue;
       const [key = ''] = put.value.split(' ');
-      const [end, own] = [this.#endOf(key), this.#endOf(put.key)];
+      const end = this.#endOf(key);
+      const own = this.#endOf(put.key);
       if (end?.revision === own?.revision) continue;
       const what = `${put.key} and ${key} had one lease, and were not deleted in one revision`;
       this.#breaches.add('the keys of a lease end with it', what, [put, end, own].map(eventOf));

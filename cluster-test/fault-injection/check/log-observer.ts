@@ -191,7 +191,8 @@ export class LogObserver {
   /** Total and largest size, in bytes, of a log's entries of `term` above `commitIndex`. */
   uncommittedBytes(id: string, term: number, commitIndex: number): { sum: number; max: number } {
     const disk = this.#disk(id);
-    let [sum, max] = [0, 0];
+    let sum = 0;
+    let max = 0;
     for (let index = disk.lastIndex; index > Math.max(commitIndex, disk.base); index--) {
       const entry = disk.at(index);
       if (entry?.term !== term) break;

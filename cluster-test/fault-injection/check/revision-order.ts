@@ -84,7 +84,8 @@ export function judgeRevisionOrder(history: History): readonly string[] {
       if (state !== undefined) wanted.set(key, state);
     }
     for (const key of new Set([...wanted.keys(), ...found.keys()])) {
-      const [is, ought] = [show(found.get(key)), show(wanted.get(key))];
+      const is = show(found.get(key));
+      const ought = show(wanted.get(key));
       if (is !== ought) problems.push(`final state ${member}: ${key} is ${is}, watched: ${ought}`);
     }
   });

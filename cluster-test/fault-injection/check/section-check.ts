@@ -8,7 +8,8 @@ export function checkSections(records: readonly SectionRecord[], breaches: Breac
   const later = new Map<string, SectionRecord>();
   for (const record of records.toSorted((a, b) => b.fencingRevision - a.fencingRevision)) {
     const { lock, isShared, client, startMs, endMs } = record;
-    const [any, exclusive] = [`any ${lock}`, `exclusive ${lock}`];
+    const any = `any ${lock}`;
+    const exclusive = `exclusive ${lock}`;
     const next = later.get(isShared ? exclusive : any);
     for (const name of isShared ? [any] : [any, exclusive]) {
       if (startMs < (later.get(name)?.startMs ?? Infinity)) later.set(name, record);

@@ -35,7 +35,8 @@ t.test('a member holds what it has applied, apart from what it has released', (t
 
 t.test('every write is on a quorum, whatever each member has applied', (t) => {
   const check = (...wals: WalContent[]) => checkQuorumWals(wals, 2, EVIDENCE);
-  const [a, c] = [wal('a', [5, 6], 40), wal('c', [1, 2])];
+  const a = wal('a', [5, 6], 40);
+  const c = wal('c', [1, 2]);
   t.strictSame(check(a, wal('b', [3, 4, 5, 6], 20), c), { required: 4, breaches: [] });
   const { breaches } = check(a, wal('b', [3, 4, 5], 20), c);
   t.match(breaches[0]?.what, /1 acknowledged changes are not in the WALs of a quorum.*"v6"/);

@@ -53,7 +53,8 @@ export async function startAndStall(
   name: string,
   writes: SteadyWrites,
 ): Promise<void> {
-  const [victim, before] = [cluster.process(name), snapshotsOf(cluster, name)];
+  const victim = cluster.process(name);
+  const before = snapshotsOf(cluster, name);
   const endMs = performance.now() + STALL_MS_MAX;
   victim.start();
   while (snapshotsOf(cluster, name) === before) {
@@ -71,7 +72,8 @@ async function leaveBehind(scene: Scene, missedBytes: number): Promise<Omit<Ongo
   const name = followerOf(scene);
   await cluster.process(name).kill();
   const heal = async (): Promise<void> => {
-    const [kv, txn] = [cluster.storeClient(), filler()];
+    const kv = cluster.storeClient();
+    const txn = filler();
     const writes = new SteadyWrites(() => kv.txn(txn).then(() => FILLER_BYTES));
     try {
       await writes.advance(missedBytes, OUTAGE_MS_MAX);

@@ -140,7 +140,8 @@ const PARTITIONS: readonly Fault[] = [
     begin: (scene) => {
       const [middle = '', ...rest] = shuffled(scene.cluster.replicas, scene.random);
       const half = Math.floor(rest.length / 2);
-      const [left, right] = [rest.slice(0, half), rest.slice(half)];
+      const left = rest.slice(0, half);
+      const right = rest.slice(half);
       const what = `${left.join(', ')} and ${right.join(', ')} connected only through ${middle}`;
       return cut(scene, bothWays(left, right), { what, targets: rest });
     },

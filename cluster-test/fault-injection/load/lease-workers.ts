@@ -59,7 +59,8 @@ function pulses({ client, leader, nowMs, notebook }: Client): Worker {
   const next = async (): Promise<void> => {
     const found = await leader();
     if (found === undefined) return;
-    const [{ kv, term }, startMs] = [found, nowMs()];
+    const { kv, term } = found;
+    const startMs = nowMs();
     const revision = await put(kv, NO_ID, [['/load/pulse', `at ${startMs}`]]);
     if (revision === 0 || (await termLedBy(kv)) !== term) return;
     notebook.add({ kind: 'pulse', client, startMs, endMs: nowMs(), error: '', term, revision });
@@ -71,7 +72,8 @@ function pulses({ client, leader, nowMs, notebook }: Client): Worker {
 function values({ connect, clock, random, hold }: Client): Worker {
   const view = new StoreClient(connect(), clock).values('/load/');
   const next = async (): Promise<void> => {
-    const [holder, ttlSeconds] = [hold(), random.pick(TTLS_SECONDS)];
+    const holder = hold();
+    const ttlSeconds = random.pick(TTLS_SECONDS);
     await holder.ask('set', async () => {
       await view.set(holder.key.slice(view.prefix.length), holder.key, { ttlSeconds });
       return { revision: 0, ttlSeconds };
@@ -131,7 +133,10 @@ function aligned(own: Client, { alignedMax, keysMax }: LeaseScale): Worker {
   const { random, nowMs } = own;
   const ttlMs = TTL_SECONDS_MAX * 1_000;
   let holders: LeaseHolder[] = [];
-  let [leasesLeft, keysLeft, written, renewedMs] = [0, 0, 0, 0];
+  let leasesLeft = 0;
+  let keysLeft = 0;
+  let written = 0;
+  let renewedMs = 0;
   const next = async (): Promise<void> => {
     if (leasesLeft + keysLeft === 0) leasesLeft = Math.ceil(alignedMax * random.pick([0.2, 1, 1]));
     const holder = keysLeft > 0 ? holders.at(-1) : await start(own, own.hold(), TTL_SECONDS_MAX);

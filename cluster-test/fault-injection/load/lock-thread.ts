@@ -17,7 +17,8 @@ export interface LockThreadOptions {
 
 const { dataDir, seed } = workerData as LockThreadOptions;
 const { network, endpoints } = openStoreAccess({ dataDir });
-const [clock, { random }] = [new RealClock(), systemRandom()];
+const clock = new RealClock();
+const { random } = systemRandom();
 const records: HistoryRecord[] = [];
 const stage: Stage = {
   random: new SeededRandom(seed),

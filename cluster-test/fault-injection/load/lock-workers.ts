@@ -63,7 +63,8 @@ async function runSection(
   // A signal handler would call `close()`, so the call comes from outside the callback.
   void new Promise<void>((resolve) => (close = resolve)).then(() => store[Symbol.asyncDispose]());
   const work = async (held: Held): Promise<void> => {
-    const [startMs, { signal, fencingRevision }] = [nowMs(), held];
+    const startMs = nowMs();
+    const { signal, fencingRevision } = held;
     if (isClosing) {
       keptUntilMs = Math.min(keptUntilMs, startMs + (hasCallback ? CLOSE_MS : 0));
       close();

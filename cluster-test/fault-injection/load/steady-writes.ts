@@ -22,7 +22,8 @@ export class SteadyWrites {
 
   /** Resolves when this many further bytes are acknowledged, or after `timeoutMs`. */
   async advance(bytes: number, timeoutMs = Infinity): Promise<void> {
-    const [goal, endMs] = [this.#bytes + bytes, performance.now() + timeoutMs];
+    const goal = this.#bytes + bytes;
+    const endMs = performance.now() + timeoutMs;
     while (this.#isRunning && this.#bytes < goal && performance.now() < endMs) await pause(LOOK_MS);
   }
 

@@ -89,7 +89,8 @@ function drawing(records: readonly HistoryRecord[]): Html {
   moments.sort((a, b) => a - b);
   const clients = [...new Set(records.map(({ client }) => client))];
   const bars = records.map((record, i) => {
-    const [from, to] = [moments.indexOf(beginOf(record)), moments.indexOf(timeOf(record))];
+    const from = moments.indexOf(beginOf(record));
+    const to = moments.indexOf(timeOf(record));
     const row = clients.indexOf(record.client) + 1;
     const place = `grid-row:${row};grid-column:${from + 2}/${to + 3}`;
     return html`<div class="bar ${record.kind}" style="${place}" title="${wordsFor(record)}">

@@ -71,7 +71,8 @@ export function loadFigures(history: History, startMs: number, endMs: number): L
   const intervals = Array.from(failed, (count, at): Interval => {
     const own = steps.subarray(at * STEPS, (at + 1) * STEPS);
     const answered = own.reduce((sum, each) => sum + each, 0);
-    const [medianMs, slowestMs] = [quantile(own, answered, 0.5), quantile(own, answered, SLOWEST)];
+    const medianMs = quantile(own, answered, 0.5);
+    const slowestMs = quantile(own, answered, SLOWEST);
     return { answered, failed: count, medianMs, slowestMs };
   });
   const sorted = [...errors].sort((a, b) => b[1] - a[1]);

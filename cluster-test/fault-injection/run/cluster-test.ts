@@ -42,7 +42,8 @@ export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir'> 
 export async function runClusterTest(options: ClusterTestOptions): Promise<boolean> {
   const { seed, minutes, faults, out } = options;
   const place = makePlace(options.directory, seed);
-  const [dataDir, historyPath] = [join(place, 'cluster'), join(place, 'history')];
+  const dataDir = join(place, 'cluster');
+  const historyPath = join(place, 'history');
   const schedule = drawSchedule({ seed, totalMs: minutes * 60_000, faults });
   out.write(`${heading(options)}\n${schedule.map(describePlanned).join('\n')}\n\n`);
   const cluster = await TestCluster.start({

@@ -64,7 +64,8 @@ async function injectFaults(directory: string, processes: SharingProcess[], rand
 
 t.test('the history of a shared directory is legal, under kills and pauses', async (t) => {
   const root = t.testdir();
-  const [directory, historyPath] = [join(root, 'data'), join(root, 'history')];
+  const directory = join(root, 'data');
+  const historyPath = join(root, 'history');
   const { random } = systemRandom();
   const processes = several(3, () => startSharing({ directory, requestTimeoutMs: 30_000 }));
   const writer = new HistoryWriter(historyPath);

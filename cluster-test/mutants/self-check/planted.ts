@@ -306,7 +306,8 @@ const WATCHES: readonly Planted[] = [
     name: 'progress is below the start of a watch from a future revision',
     rule: 'watch progress never goes backwards',
     plant: changeEvent('watch-1', (record) => {
-      const [future, { revision }] = [{ client: 'future', atMs: record.atMs }, record];
+      const future = { client: 'future', atMs: record.atMs };
+      const { revision } = record;
       const watch = { kind: 'watch', ...future, range: '', label: '' } as const;
       return [record, { ...watch, after: revision + 1 }, { kind: 'progress', ...future, revision }];
     }),

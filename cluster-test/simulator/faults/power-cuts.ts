@@ -53,7 +53,8 @@ export async function cutPowerEverywhere(
   every: number,
   say: (line: string) => void,
 ): Promise<PowerCuts> {
-  let [cuts, answered] = [0, 0];
+  let cuts = 0;
+  let answered = 0;
   const failures: string[] = [];
   for (const member of MEMBERS) {
     let after = 1;

@@ -72,7 +72,8 @@ export async function tally(
     limit,
     (a, b) => a.historyVersions - b.historyVersions || a.writes - b.writes,
   );
-  const [total, others] = [{ ...NONE }, { ...NONE, prefixes: 0 }];
+  const total = { ...NONE };
+  const others = { ...NONE, prefixes: 0 };
   let compactableBytes = 0;
   let group: Sum | undefined;
   let open: KeySum | undefined;
@@ -96,7 +97,8 @@ export async function tally(
   };
   for await (const chunk of chunks) {
     for (const { key: keyBytes, valueBytes, version, endRevision } of chunk) {
-      const [key, bytes] = [bytesId(keyBytes), keyBytes.length + valueBytes];
+      const key = bytesId(keyBytes);
+      const bytes = keyBytes.length + valueBytes;
       if (open?.key !== key) {
         endKey();
         open = { key, ...NONE, writes: version };
@@ -127,7 +129,8 @@ function grouping({
   depth = 1,
   separator = '/',
 }: UsageQuery): (key: string) => string {
-  const [start, mark] = [Buffer.from(prefix).length, bytesId(Buffer.from(separator))];
+  const start = Buffer.from(prefix).length;
+  const mark = bytesId(Buffer.from(separator));
   return (key) => {
     const resourceEnd = registryResourceOf(key)?.prefix.length ?? 0;
     // A stray key lies between resources, so its prefix would get several rows.

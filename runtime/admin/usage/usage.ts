@@ -91,7 +91,8 @@ async function scanMember(
   options: ScanOptions,
 ): Promise<UsageReport> {
   const { start, end } = rangeOf(options);
-  let [compactRevision, bytes] = [0, 0];
+  let compactRevision = 0;
+  let bytes = 0;
   async function* sizes(isHistory: boolean): Chunks<VersionSize> {
     for (let next: SizesPage['next'] = { start, startRevision: 0 }; next !== undefined;) {
       options.signal?.throwIfAborted();

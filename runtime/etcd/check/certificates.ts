@@ -56,7 +56,8 @@ export async function* checkPeerCertificates(
   );
   const { authority: ca, certificate: cert, key } = dialIdentity;
   for (const url of urls.filter(isSecure)) {
-    const [host, port] = [hostOf(url), Number(new URL(url).port || 443)];
+    const host = hostOf(url);
+    const port = Number(new URL(url).port || 443);
     const name = isIP(host) === 0 && { servername: host };
     const { ciphers, minVersion } = rules;
     // The verdict is in `authorized`, which tells a bad certificate from a peer that is down.

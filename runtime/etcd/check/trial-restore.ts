@@ -35,7 +35,8 @@ export async function* tryRestore(
     yield { level: 'fail', text };
     return;
   }
-  let [peakBytes, sampled] = [0, ''];
+  let peakBytes = 0;
+  let sampled = '';
   const sample: OnProgress = (step, bytes) => {
     onProgress?.(step, bytes);
     const position = `${step} ${Math.floor(bytes / SAMPLE_BYTES)}`;

@@ -135,7 +135,8 @@ function checkOwnEntry(
 }
 
 function mayMatch(a: PortUrl, b: PortUrl): boolean {
-  const [first, second] = [parseAddress(a.address), parseAddress(b.address)];
+  const first = parseAddress(a.address);
+  const second = parseAddress(b.address);
   if (a.scheme !== b.scheme || first?.port !== second?.port) return false;
   return first?.host === second?.host || [first, second].some((at) => isIP(at?.host ?? '') === 0);
 }

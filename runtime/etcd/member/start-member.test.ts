@@ -310,7 +310,8 @@ t.test('any start finishes a recovery that has begun to rename', async (t) => {
 
 t.test("a restore of a member's directory has the writes that are only in its WAL", async (t) => {
   const { urls, dataDir, directory } = await stoppedMember(t, 'applied');
-  const [state, wal] = [join(directory, 'state'), join(directory, 'wal')];
+  const state = join(directory, 'state');
+  const wal = join(directory, 'wal');
   cpSync(state, `${dataDir}-state`, { recursive: true });
   const running = await start(t, urls, 0);
   await running.serving;
@@ -323,7 +324,8 @@ t.test("a restore of a member's directory has the writes that are only in its WA
   renameSync(`${dataDir}-state`, state);
 
   const files = readdirSync(directory, { recursive: true });
-  const [a, b] = [await restore('a'), await restore('b')];
+  const a = await restore('a');
+  const b = await restore('b');
   t.equal(a.identity.clusterId, b.identity.clusterId);
   t.same(readdirSync(directory, { recursive: true }), files);
   t.equal(await (await start(t, urls, 0, { dataDir: a.identity.dataDir })).get(), 'logged');
@@ -356,7 +358,8 @@ t.test("etcd's data from before the move is kept, but not used (S63)", async (t)
 
 t.test('a member starts from a restore with --data-dir alone, unless that has run', async (t) => {
   const { urls, dataDir: source, directory } = await stoppedMember(t, 'kept');
-  const [dataDir, used] = [join(root, 'alone'), join(root, 'used')];
+  const dataDir = join(root, 'alone');
+  const used = join(root, 'used');
   await restoreCluster(source, { dataDir, replicas: 1, bumpRevision: 10 });
   cpSync(directory, join(used, 'replica-1'), { recursive: true });
   cpSync(join(dataDir, 'cluster.json'), join(used, 'cluster.json'));

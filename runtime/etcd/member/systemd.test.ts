@@ -29,7 +29,8 @@ t.test('the timeout is extended only while the process works', async (t) => {
 });
 
 t.test('a log gets progress every 5 s', (t) => {
-  const [clock, lines] = [new ManualClock(), new Array<string>()];
+  const clock = new ManualClock();
+  const lines = new Array<string>();
   const onProgress = loggedProgress(clock, (line) => lines.push(line));
   for (let second = 0; second <= 12; second++) {
     onProgress('converting', second * 2 ** 20);

@@ -81,7 +81,8 @@ export class Bbolt {
     if (page.length < HEADER_BYTES) throw new RangeError('an inline bucket is too short');
     const invalid = (what: string): RangeError =>
       new RangeError(`page ${readU64(page, 0)} has ${what}`);
-    const [type, count] = [page.readUInt16LE(8), page.readUInt16LE(10)];
+    const type = page.readUInt16LE(8);
+    const count = page.readUInt16LE(10);
     if (type !== LEAF && type !== BRANCH) throw invalid(`the unexpected type ${type}`);
     if (depth > DEPTH_MAX) throw invalid('too many ancestors');
     // The data follows the elements without gaps, which reveals a wrong count or length.
@@ -100,14 +101,16 @@ export class Bbolt {
         yield* this.#descend(this.#readPage(readU64(page, at + 8)), flags, depth + 1);
       } else if (page.readUInt32LE(at) !== flags) throw invalid('an element of the wrong kind');
       else {
-        const [key, value] = [page.subarray(start, keyEnd), page.subarray(keyEnd, valueEnd)];
+        const key = page.subarray(start, keyEnd);
+        const value = page.subarray(keyEnd, valueEnd);
         yield { key, value, offset: offset + keyEnd };
       }
     }
   }
 
   #readPage(id: number): Part {
-    const [size, visited] = [this.#pageSize, this.#visited];
+    const size = this.#pageSize;
+    const visited = this.#visited;
     if (id < 2 || id >= visited.length) throw new RangeError(`page ${id} is out of range`);
     const page = this.#file.read(id * size, size);
     if (readU64(page, 0) !== id) throw new RangeError(`page ${id} has a wrong header`);
@@ -134,7 +137,8 @@ interface Meta {
 function readMeta(file: BboltFile, id: number, offset: number): Meta {
   if (offset + HEADER_BYTES + META_BYTES > file.size) throw new RangeError('it is truncated');
   const meta = file.read(offset + HEADER_BYTES, META_BYTES);
-  const [version, pageSize] = [meta.readUInt32LE(4), meta.readUInt32LE(8)];
+  const version = meta.readUInt32LE(4);
+  const pageSize = meta.readUInt32LE(8);
   const isIntact =
     meta.readUInt32LE(0) === MAGIC && meta.readBigUInt64LE(56) === fnv1a(meta.subarray(0, 56));
   if (!isIntact || pageSize < HEADER_BYTES + META_BYTES || pageSize > PAGE_BYTES_MAX) {

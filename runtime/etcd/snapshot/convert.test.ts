@@ -193,7 +193,8 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
         source.close();
         return { backup, state: [state.stateHash(), [...state.members().members.keys()]] };
       });
-    const [a, b] = [await member('a', 1, file), await member('b', 2, file)];
+    const a = await member('a', 1, file);
+    const b = await member('b', 2, file);
     t.match(a.stdout, /History is kept from revision 8.*keelson etcd --data-dir/s, a.stderr);
     t.equal(a.clusterId, b.clusterId);
     const first = await checkHistory(a.directory);
@@ -259,7 +260,8 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     // Below the compact revision, no gap reveals a lost element.
     const shortened = Buffer.from(database);
     for (let at = 0; at < database.length; at += size) {
-      const [type, count] = [database.readUInt16LE(at + 8), database.readUInt16LE(at + 10)];
+      const type = database.readUInt16LE(at + 8);
+      const count = database.readUInt16LE(at + 10);
       if (type === 2 && count > 20) shortened.writeUInt16LE(count - 1, at + 10);
     }
     for (const [bytes, skipHashCheck, error] of [
@@ -348,7 +350,8 @@ function emptyDatabase(pageSize: number): Buffer {
 }
 
 t.test('a full etcd with 64 KiB pages', { skip: whyUnusable('etcd') ?? false }, async (t) => {
-  const [directory, file] = [newPath(), newPath()];
+  const directory = newPath();
+  const file = newPath();
   mkdirSync(join(directory, 'member/snap'), { recursive: true, mode: 0o700 });
   writeFileSync(join(directory, 'member/snap/db'), emptyDatabase(65_536));
   const etcd = await startEtcd('etcd', [

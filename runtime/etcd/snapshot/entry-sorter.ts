@@ -125,7 +125,8 @@ export class EntrySorter {
 
   #sortPending(): SortedRun {
     const middle = this.#pending.reduce((sum, { order }) => sum + HEAD_BYTES + order.length, 0);
-    let [headAt, valueAt] = [0, middle];
+    let headAt = 0;
+    let valueAt = middle;
     for (const { order, start, end } of this.#pending.toSorted(byOrder)) {
       const keyEnd = start + HEAD_BYTES + order.length;
       headAt += this.#unsorted.copy(this.#sorted, headAt, start, keyEnd);

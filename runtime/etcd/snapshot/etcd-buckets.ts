@@ -112,7 +112,8 @@ function authBuckets(records: readonly EngineEntry[]): Record<string, BucketSour
   const revision = Buffer.alloc(8);
   revision.writeBigUInt64BE(BigInt(auth.revision));
   const users = [...auth.users.values()].map(({ name, passwordHash, roles }): Pair => {
-    const [password, options] = [Buffer.from(passwordHash), { noPassword: passwordHash === '' }];
+    const password = Buffer.from(passwordHash);
+    const options = { noPassword: passwordHash === '' };
     return [name, User.encode({ name: Buffer.from(name), password, roles, options })];
   });
   const roles = [...auth.roles.values()].map(({ name, permissions }): Pair => {

@@ -50,7 +50,8 @@ async function bytesOf(pieces: AsyncIterable<SnapshotPiece>): Promise<Buffer> {
 
 /** A member's downloads, on a disk that counts its open files. */
 function memberOf(t: Test, store: StateStore) {
-  const [directory, clock] = [t.testdir(), new ManualClock()];
+  const directory = t.testdir();
+  const clock = new ManualClock();
   const real = new RealDisk(directory);
   const seen = { openFiles: 0, freeBytes: Infinity, warning: '', onSpill: (): void => undefined };
   const disk: ScratchDisk = {
@@ -75,7 +76,8 @@ function memberOf(t: Test, store: StateStore) {
   const download = (signal = new AbortController().signal) =>
     downloads.file({ open: () => readings.open(), signal, mayBeStale: false });
   const save = async () => {
-    const [path, bytes] = [join(directory, 'backup'), await bytesOf(download())];
+    const path = join(directory, 'backup');
+    const bytes = await bytesOf(download());
     writeFileSync(path, bytes);
     return { path, bytes };
   };
@@ -86,7 +88,8 @@ function restore(source: string, skipHashCheck = false): Promise<StateStore> {
   const settings = { skipHashCheck, keepsHistory: true, tokenSeed: '' };
   const options = { ...settings, scratch: `${source}.scratch`, onProgress: undefined };
   return withKeelsonSnapshot(source, options, async ({ path }) => {
-    const [file, engine] = [await openSnapshotFile(path), new MemoryEngine()];
+    const file = await openSnapshotFile(path);
+    const engine = new MemoryEngine();
     const { header } = file;
     const { revision } = new SnapshotCheck(header).header.applied;
     const members = [{ memberId: CLUSTER, name: 'a', address: 'a:1' }];
@@ -206,7 +209,8 @@ t.test('trees of any height have their entries, and no branch with one child', a
 });
 
 t.test('a store that is sorted on disk', async (t) => {
-  const [bench, random] = [await Bench.open(), new SeededRandom('large')];
+  const bench = await Bench.open();
+  const random = new SeededRandom('large');
   const values = Array.from({ length: 480 }, (_, i) =>
     String(i % 10).repeat(i % 20 === 0 ? 1_500_000 : random.below(9000)),
   );

@@ -67,7 +67,8 @@ function* readChanges(
   let last = { main: Math.max(1, compactRevision), sub: 0 };
   for (const entry of database.entries('key')) {
     const { key: revision, value } = entry;
-    const [main, sub] = [mainOf(revision), counterAt(revision, 9)];
+    const main = mainOf(revision);
+    const sub = counterAt(revision, 9);
     // etcdutl's --bump-revision and keelson leave an empty record at the compact revision.
     if (value.length === 0 && main <= compactRevision) continue;
     if (main > compactRevision) {
@@ -125,7 +126,8 @@ function readAuth(database: Bbolt, isStrict: boolean, tokenSeed: string): AuthTa
     return { name, permissions: known.map(fromMessage) };
   });
   const settings = readSettings(database, 'auth');
-  const [flag, stored] = [settings.get('authEnabled'), settings.get('authRevision')];
+  const flag = settings.get('authEnabled');
+  const stored = settings.get('authRevision');
   const isKnown = settings.size === [flag, stored].filter(Boolean).length;
   if (isStrict && !(isKnown && /^(0[01])?$/.test(flag?.toString('hex') ?? ''))) {
     throw new RangeError('the authentication settings are invalid');

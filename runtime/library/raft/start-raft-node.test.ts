@@ -65,7 +65,8 @@ async function issuer() {
 
 t.test('over TLS, a member joins by snapshot and a foreign CA stays out', async (t) => {
   const { members, start } = await setUp(t, ['a', 'b', 'c']);
-  const [issue, issueForeign] = [await issuer(), await issuer()];
+  const issue = await issuer();
+  const issueForeign = await issuer();
   const a = await start('a', { members: { a: members['a'] }, tls: await issue('a', 'raft') });
   t.equal(await a.propose(5), 5);
   const lines = new Map<string, object>();

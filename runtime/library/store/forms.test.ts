@@ -50,7 +50,8 @@ const GUARANTEES: Record<string, (t: Test, clients: Clients) => Promise<void>> =
   },
 
   'a read sees every acknowledged write, and no update is lost': async (t, [a, b]) => {
-    const [first, second] = [a.values<number>('/count/'), b.values<number>('/count/')];
+    const first = a.values<number>('/count/');
+    const second = b.values<number>('/count/');
     for (let i = 1; i <= 5; i++) {
       await first.set('n', i);
       t.equal(await second.get('n'), i);

@@ -81,7 +81,8 @@ t.test('a directory opens no port, and its writes survive SIGKILL', async (t) =>
 t.test(
   'a blocked leader keeps its term but not its lock, and a killed one is replaced',
   async (t) => {
-    const [root, members] = [t.testdir(), await freeMembers('a', 'b', 'c')];
+    const root = t.testdir();
+    const members = await freeMembers('a', 'b', 'c');
     const start = (id: string) => ({ id, ...startService(t, memberOptions(root, id, members)) });
     const services = Object.keys(members).map(start);
     const statuses = () =>
@@ -183,7 +184,8 @@ t.test('over TLS, a member joins, and a snapshot is saved, restored and opened',
 
 t.test('a client saves a snapshot during writes, which restores to a directory', async (t) => {
   const root = t.testdir({ 'notes.txt': 'my notes' });
-  const [directory, file] = [join(root, 'data'), join(root, 'snapshot')];
+  const directory = join(root, 'data');
+  const file = join(root, 'snapshot');
   await using host = await openStore({ directory, shared: true });
   await using guest = await openStore({ directory, shared: true });
   await using memory = await openStore();
@@ -210,7 +212,8 @@ t.test('a client saves a snapshot during writes, which restores to a directory',
 });
 
 t.test('a killed store grows with its deadlines, and without the locks of the dead', async (t) => {
-  const [root, members] = [t.testdir(), await freeMembers('local', 'b', 'c')];
+  const root = t.testdir();
+  const members = await freeMembers('local', 'b', 'c');
   const options = (id: string) => ({ ...memberOptions(root, id, members), bootstrap: false });
   const { directory } = options('local');
   const service = startService(t, { directory, shared: true });

@@ -274,8 +274,10 @@ t.test('three members share a store, and one that lost its disk is replaced', as
 });
 
 t.test('a longer list of members founds no second cluster, and needs a join', async (t) => {
-  const [root, members] = [t.testdir(), await freeMembers('a', 'b', 'c')];
-  const [a, b] = [memberOptions(root, 'a', members), memberOptions(root, 'b', members)];
+  const root = t.testdir();
+  const members = await freeMembers('a', 'b', 'c');
+  const a = memberOptions(root, 'a', members);
+  const b = memberOptions(root, 'b', members);
   await using sole = await openStore({ ...a, members: { a: members['a'] ?? '' } });
   await sole.put('key', 'kept');
   const different = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /belong to different clusters/ };
@@ -295,7 +297,8 @@ t.test('a longer list of members founds no second cluster, and needs a join', as
 });
 
 t.test('an opening that is aborted leaves the directory free', async (t) => {
-  const [directory, controller] = [t.testdir(), new AbortController()];
+  const directory = t.testdir();
+  const controller = new AbortController();
   process.once('worker', () => controller.abort());
   await t.rejects(openStore({ directory, signal: controller.signal }), { name: 'AbortError' });
   await using store = await openStore({ directory });

@@ -35,7 +35,8 @@ const stampsIn = (directory: string): string[] =>
 
 t.test('keelson verify changes nothing, also after a crash', async (t) => {
   const root = t.testdir({ tmp: {} });
-  const [data, temporary] = [join(root, 'data'), join(root, 'tmp')];
+  const data = join(root, 'data');
+  const temporary = join(root, 'tmp');
   const env = { ...process.env, TMPDIR: temporary };
   const verify = () =>
     run(process.execPath, [builtPath('bin/keelson.ts'), 'verify', data], { env });
@@ -65,7 +66,8 @@ const keelson = async (...args: string[]) =>
 
 t.test('commands take a shared or a closed directory, and keep its format', async (t) => {
   const root = t.testdir();
-  const [directory, file] = [join(root, 'data'), join(root, 'snapshot')];
+  const directory = join(root, 'data');
+  const file = join(root, 'snapshot');
   const flag = `--data-dir=${directory}`;
   const store = await openStore({ directory, shared: true, holdFormat: true, logger: nullLogger });
   await store.put('key', 'open');
@@ -78,8 +80,10 @@ t.test('commands take a shared or a closed directory, and keep its format', asyn
 
 t.test("a read of a replica's directory replays the WAL in a private copy", async (t) => {
   const root = t.testdir({ tmp: {} });
-  const [directory, temporary] = [join(root, 'data'), join(root, 'tmp')];
-  const [state, older] = [join(directory, 'state'), join(root, 'older')];
+  const directory = join(root, 'data');
+  const temporary = join(root, 'tmp');
+  const state = join(directory, 'state');
+  const older = join(root, 'older');
   await (await openStore({ directory })).close();
   await copyToScratch(state, older);
   const store = await openStore({ directory });
@@ -109,7 +113,8 @@ const skip = process.geteuid?.() !== 0 && 'needs root';
 
 t.test("root gives its files to the store's owner, but none behind a link", { skip }, async (t) => {
   const root = t.testdir({ system: { soft: '', hard: '' } });
-  const [data, system] = [join(root, 'data'), join(root, 'system')];
+  const data = join(root, 'data');
+  const system = join(root, 'system');
   await (await openStore({ directory: data })).close();
   for (const path of pathsIn(data)) chownSync(path, 1234, 1234);
   const ofRoot = (directory: string) => pathsIn(directory).filter((at) => lstatSync(at).uid === 0);
@@ -127,7 +132,8 @@ t.test("root gives its files to the store's owner, but none behind a link", { sk
 
 t.test('root keeps its older files, and those of a replaced directory', { skip }, async (t) => {
   const root = t.testdir({ service: {}, system: { data: { state: '' } } });
-  const [service, system] = [join(root, 'service'), join(root, 'system')];
+  const service = join(root, 'service');
+  const system = join(root, 'system');
   const data = join(service, 'data');
   await (await openStore({ directory: data })).close();
   for (const path of pathsIn(data)) chownSync(path, 1234, 1234);
@@ -149,7 +155,8 @@ t.test('root keeps its older files, and those of a replaced directory', { skip }
 
 t.test("root's commands leave no file in another user's directory", { skip }, async (t) => {
   const root = t.testdir();
-  const [directory, file] = [join(root, 'data'), join(root, 'snapshot')];
+  const directory = join(root, 'data');
+  const file = join(root, 'snapshot');
   const flag = `--data-dir=${directory}`;
   const store = await openStore({ directory, shared: true });
   for (const path of pathsIn(directory)) chownSync(path, 1234, 1234);
@@ -166,7 +173,8 @@ t.test("root's commands leave no file in another user's directory", { skip }, as
 
 t.test("root's commands follow no user's link to root's files", { skip }, async (t) => {
   const root = t.testdir({ system: {} });
-  const [directory, system] = [join(root, 'data'), join(root, 'system')];
+  const directory = join(root, 'data');
+  const system = join(root, 'system');
   await (await openStore({ directory })).close();
   rmSync(join(directory, 'shared'), { recursive: true });
   symlinkSync(system, join(directory, 'shared'));

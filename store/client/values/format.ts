@@ -162,7 +162,8 @@ function checkRestored(written: unknown, read: unknown, name: string): void {
   if (written === read || (hasToJson(written) && hasToJson(read))) return;
   const isSameKind = [Array.isArray, isOptions].some((is) => is(written) && is(read));
   if (!isSameKind) throw notJson(written, name);
-  const [before, after] = [written as object, read as object];
+  const before = written as object;
+  const after = read as object;
   try {
     for (const key of Object.keys({ ...before, ...after })) {
       checkRestored(Reflect.get(before, key), Reflect.get(after, key), key);

@@ -59,8 +59,10 @@ function increment(store: StoreClient, during: () => unknown = () => undefined):
 
 t.test('a user needs permission only for its own keys', async (t) => {
   const { follower, run, connect } = await setUp(t);
-  const [root, eve] = [connect('root'), connect('eve', [follower.address])];
-  const [own, foreign] = [eve.values<number>('/own/'), eve.values<number>('/foreign/')];
+  const root = connect('root');
+  const eve = connect('eve', [follower.address]);
+  const own = eve.values<number>('/own/');
+  const foreign = eve.values<number>('/foreign/');
   const all = root.values<number>('/');
   const ttl = { ttlSeconds: 1e6 };
   await run(Promise.all([all.set('own/n', 1, ttl), all.set('foreign/n', 1, ttl)]));
@@ -257,7 +259,8 @@ t.test('a client that stops in its turn, or under its claim, delays others brief
 
 t.test('a closed client stops renewing its claim', async (t) => {
   const { simulator, run, connect } = await setUp(t);
-  const [holder, other] = [connect('eve'), connect('eve')];
+  const holder = connect('eve');
+  const other = connect('eve');
   const stuck = deferred();
   let attempts = 0;
   void increment(holder, async () => {

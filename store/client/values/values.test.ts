@@ -217,7 +217,8 @@ withClients('an unknown outcome is not retried', async (t, { store, overrides, s
 });
 
 withClients('a transaction reads one revision, and repeats', async (t, { store, other }) => {
-  const [view, outside] = [store.values<number>('/'), other.values<number>('/')];
+  const view = store.values<number>('/');
+  const outside = other.values<number>('/');
   const seen: unknown[] = [];
   const interferences = [
     () => outside.set('b', 1),
@@ -327,7 +328,8 @@ withClients(
 
 withClients('a watch yields each change, and fails if one is lost', async (t, { store }) => {
   const view = store.values<number>('/v/');
-  const [all, one] = [readerOf(view.watch()), readerOf(view.watch({ key: 'a' }))];
+  const all = readerOf(view.watch());
+  const one = readerOf(view.watch({ key: 'a' }));
   await view.set('ab', 1);
   await view.set('a', 2);
   await view.delete('a');
@@ -375,7 +377,8 @@ withClients('a feed ends when it, its signal or its client does', async (t, { st
   ];
   for (const [i, end] of ends.entries()) {
     const options = i === 1 ? { signal } : {};
-    const [live, watch] = [view.live(options), view.watch(options)];
+    const live = view.live(options);
+    const watch = view.watch(options);
     const next = readerOf(live);
     t.equal((await next())?.entries.size, 0);
     const pending = Promise.all([next(), readerOf(watch)()]);

@@ -231,7 +231,8 @@ export class OverlayEngine implements KvEngine {
   }
 
   async #drainOpenLayer(): Promise<void> {
-    const [layer, sync] = [this.#open, this.#isSyncDue];
+    const layer = this.#open;
+    const sync = this.#isSyncDue;
     if (layer.isEmpty && !sync) return;
     this.#isSyncDue = false;
     this.#draining = layer;

@@ -164,7 +164,8 @@ t.test('an engine set drains an engine before it closes it', async (t) => {
   const base = new MemoryEngineSet();
   const engines = new OverlayEngineSet(base, { clock });
   await put(await engines.open(), 'old', '1');
-  const [discarded, next] = [await engines.create(), await engines.create()];
+  const discarded = await engines.create();
+  const next = await engines.create();
   await put(discarded, 'discarded', '1');
   await engines.discard(discarded);
   await engines.switchTo(next);

@@ -78,7 +78,8 @@ t.test('the same port serves JSON over HTTP/1.1 and HTTP/2', async (t) => {
 
 t.test('a 64-bit number keeps all its digits', async (t) => {
   const post = await withGateway(t);
-  const [even, odd] = ['9007199254740992', '9007199254740993'];
+  const even = '9007199254740992';
+  const odd = '9007199254740993';
   for (const id of [even, odd, '-9223372036854775807', '9223372036854775807']) {
     t.equal(
       await post('/v3/lease/grant', `{"TTL":60,"ID":${id}}`),

@@ -36,7 +36,8 @@ function countLists(store: ServedStore): () => number {
 }
 
 async function openStore(t: Test): Promise<ServedStore> {
-  const [clock, random] = [new RealClock(), new SeededRandom('hot')];
+  const clock = new RealClock();
+  const random = new SeededRandom('hot');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   for (const key of ['r/a', 'r/b', 'r/c']) await put(local.kv, key);
@@ -166,7 +167,8 @@ async function readUnderFaults(seed: string) {
     const read = readerOf(replica!.kv, new HotRanges(replica!.kv, process!.clock));
     for (;;) {
       const serializable = random.below(2) === 0;
-      const [atLeast, before] = [serializable ? 0 : writes.at(-1)!.revision, lists()];
+      const atLeast = serializable ? 0 : writes.at(-1)!.revision;
+      const before = lists();
       const found = await read(0, serializable).catch(() => undefined);
       if (found !== undefined) {
         const versions = (found.encoded?.pairs.decode() ?? found.keyValues).map(

@@ -37,7 +37,8 @@ t.test('leases: ordered renewals, remaining TTL, and unknown IDs', async (t) => 
 });
 
 t.test('a renewal that waits does not hold back the responses for other leases', async (t) => {
-  const [clock, random] = [new RealClock(), new SeededRandom('renewals')];
+  const clock = new RealClock();
+  const random = new SeededRandom('renewals');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   const renewal = { revision: 1 as Revision, ttlSeconds: 60 };
@@ -56,7 +57,8 @@ t.test('a renewal that waits does not hold back the responses for other leases',
 });
 
 t.test('renewals on one stream run concurrently, and respond in order', async (t) => {
-  const [clock, random] = [new RealClock(), new SeededRandom('renewals')];
+  const clock = new RealClock();
+  const random = new SeededRandom('renewals');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   const asked: ((renewal: LeaseRenewal | Promise<never>) => void)[] = [];

@@ -24,7 +24,8 @@ function summaryOf({ key, value }: Pick<KeyValue, 'key' | 'value'>): string {
 
 /** A member with one key for each size, whose values all differ. */
 async function withPairs(t: Test, sizes: readonly number[]) {
-  const [clock, random] = [new RealClock(), new SeededRandom('pairs')];
+  const clock = new RealClock();
+  const random = new SeededRandom('pairs');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   const store = local.kv;
@@ -140,7 +141,8 @@ t.test('a long read is whole although its caller lost access for a moment', asyn
 
 t.test('a long read frees its slot before it ends', async (t) => {
   const { store } = await withPairs(t, Array<number>(25).fill(200_000));
-  const [memory, call] = [new HeldMemory(), new AbortController()];
+  const memory = new HeldMemory();
+  const call = new AbortController();
   for (let i = 0; i < 31; i++) void memory.inTurn(call, () => new Promise(() => undefined));
   const list = store.list.bind(store);
   store.list = (...asked) =>
@@ -151,7 +153,8 @@ t.test('a long read frees its slot before it ends', async (t) => {
 });
 
 t.test('a read at the latest revision completes despite concurrent compactions', async (t) => {
-  const [clock, random] = [new RealClock(), new SeededRandom('compacted')];
+  const clock = new RealClock();
+  const random = new SeededRandom('compacted');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   const store = local.kv;
@@ -178,13 +181,15 @@ t.test('a read at the latest revision completes despite concurrent compactions',
 });
 
 t.test('reads that wait for a leader do not block serializable lists', async (t) => {
-  const [clock, random] = [new RealClock(), new SeededRandom('no leader')];
+  const clock = new RealClock();
+  const random = new SeededRandom('no leader');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random });
   t.teardown(() => local.close());
   let elect = (): void => undefined;
   const leader = new Promise<void>((resolve) => (elect = resolve));
   const store = local.kv;
-  const [get, list] = [store.get.bind(store), store.list.bind(store)];
+  const get = store.get.bind(store);
+  const list = store.list.bind(store);
   store.get = (...asked) => leader.then(() => get(...asked));
   store.list = async (range, options) => {
     if (options?.serializable !== true) await leader;

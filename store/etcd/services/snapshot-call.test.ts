@@ -11,7 +11,8 @@ import { double } from '../../test-support/wire-world';
 import { Auth, Maintenance } from '../proto';
 
 t.test('without a quorum, only root gets a snapshot, and only from a voter', async (t) => {
-  const [engine, random] = [new MemoryEngine(), new SeededRandom('survivor')];
+  const engine = new MemoryEngine();
+  const random = new SeededRandom('survivor');
   const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
   t.teardown(() => local.close());
   const member = {
@@ -45,7 +46,8 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
   await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
   await caller.ask(Auth.authEnable, {});
   const logIn = (name: string) => caller.ask(Auth.authenticate, { name, password: name });
-  const [root, eve] = [await logIn('root'), await logIn('eve')];
+  const root = await logIn('root');
+  const eve = await logIn('eve');
   const save = (token?: string) =>
     once(
       caller

@@ -102,7 +102,8 @@ export class LeaseExpirer {
   async #countFitting(due: readonly string[]): Promise<number> {
     const { state, signal } = this.#options;
     const countMax = Math.min(due.length, Math.max(1, SWEEPS_MAX - state.current.sweeper.count));
-    let [count, total] = [0, 0];
+    let count = 0;
+    let total = 0;
     while (count < countMax && total < STEP_COST && !signal.aborted) {
       const next = due.slice(count, Math.min(2 * count + 1, countMax));
       for (const cost of await Promise.all(next.map((leaseId) => this.#costOf(leaseId)))) {

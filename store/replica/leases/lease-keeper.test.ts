@@ -78,7 +78,9 @@ function startLeader(...leases: readonly Lease[]) {
 t.test(
   'timers run only on a leader that has applied an entry of its term (S41, S46)',
   async (t) => {
-    const [early, running, deposed] = [newLeader(LEASE), startLeader(LEASE), startLeader(LEASE)];
+    const early = newLeader(LEASE);
+    const running = startLeader(LEASE);
+    const deposed = startLeader(LEASE);
     deposed.proposer.change({ term: 2, isLeader: false, leaderId: 'other' });
     for (const { simulator } of [early, running, deposed]) await simulator.runFor(10_000);
     t.strictSame(running.appended, [{ kind: 'leaseExpire', leaseIds: [leaseId], term: 1 }]);
@@ -133,7 +135,8 @@ t.test('a renewal waits until the journal can record it', async (t) => {
 });
 
 t.test('a term records no deadline for a lease that is being revoked', (t) => {
-  const [revoked, kept] = [newLeader(LEASE), newLeader(LEASE)];
+  const revoked = newLeader(LEASE);
+  const kept = newLeader(LEASE);
   revoked.keeper.revoking(leaseId);
   for (const { keeper } of [revoked, kept]) keeper.termApplied(1);
   t.strictSame([revoked.recordedMs(), kept.recordedMs()], [undefined, 6_000]);
@@ -142,7 +145,8 @@ t.test('a term records no deadline for a lease that is being revoked', (t) => {
 
 t.test('no deadline is recorded while a revoke may free the id (S40)', async (t) => {
   const { keeper, applyGrant, applyRevoke, recordedMs } = startLeader();
-  const [first, second] = [keeper.revoking(leaseId), keeper.revoking(leaseId)];
+  const first = keeper.revoking(leaseId);
+  const second = keeper.revoking(leaseId);
   applyGrant(1);
   t.equal(recordedMs(), undefined, 'by a grant that was proposed before it');
   t.equal((await keeper.renew(leaseId)).ttlSeconds, 1);

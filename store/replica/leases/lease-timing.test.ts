@@ -18,7 +18,8 @@ async function setUp(t: Test, size = 3, config: Partial<ReplicaConfig> = {}) {
   const leader = await cluster.leader();
   const follower = cluster.members.find((each) => each !== leader) ?? leader;
   const run = <T>(promise: Promise<T>) => simulator.runUntilSettled(promise, 60_000);
-  const [near, far] = [leader.replica!.kv, follower.replica!.kv];
+  const near = leader.replica!.kv;
+  const far = follower.replica!.kv;
   await run(far.currentRevision());
   /** Holds the next apply of these members for `ms`, and makes a write that meets it. */
   const stall = (ms: number, members: readonly SimMember[] = cluster.members) => {
@@ -76,7 +77,8 @@ t.test('an expiry spares the next grant at every moment around the deadline (S40
   const { simulator, near, far, run } = await setUp(t);
   const { clock } = simulator.process('client');
   const replace = async (i: number): Promise<number> => {
-    const [kv, id] = [i % 2 === 0 ? near : far, (i + 1).toString(16).padStart(16, '0')];
+    const kv = i % 2 === 0 ? near : far;
+    const id = (i + 1).toString(16).padStart(16, '0');
     await kv.grantLease(2, { leaseId: id });
     await delay(clock, 2_080 + i / 4);
     const calls = [kv.revokeLease(id), kv.grantLease(3_600, { leaseId: id }), attach(kv, id, id)];

@@ -35,7 +35,8 @@ export class AlarmCompactor implements Job {
 
   async step(): Promise<void> {
     const { state, alarms, isLeader } = this.#options;
-    const [now, compacted] = [state.current.revision(), state.current.compactRevision()];
+    const now = state.current.revision();
+    const compacted = state.current.compactRevision();
     const revision = this.#seen[KEPT_STEPS - 1];
     this.#seen = [now, ...this.#seen].slice(0, KEPT_STEPS);
     // Under the alarm, compacting the current revision moves the compact revision one above it.

@@ -162,7 +162,8 @@ t.test('a corrupt table in use ends the member within seconds (S7)', async (t) =
 t.test('a corrupt member that started alone exits once it has a peer (S7)', async (t) => {
   const cluster = new SimReplicas('grown', 2, {}, { initial: 1 });
   const { simulator } = cluster;
-  const [first, joiner] = [cluster.members[0]!, cluster.members[1]!];
+  const first = cluster.members[0]!;
+  const joiner = cluster.members[1]!;
   const { memberId, name, address } = joiner;
   await cluster.start(first);
   const { kv } = cluster.client([first.address]);

@@ -101,7 +101,8 @@ for (const name of NAMES) {
   t.test(`${name} waits for ${waitsFor ?? 'no other job'} (S65)`, async (t) => {
     for (const other of NAMES.filter((each) => each !== name)) {
       const { start } = setUp();
-      const [running, job] = [start(other), start(name)];
+      const running = start(other);
+      const job = start(name);
       t.equal(job.steps, other === waitsFor ? 0 : 1, `beside ${other}`);
       const aborts = other === 'scrub' && (name === 'quotaReclaim' || name === 'sweepReclaim');
       t.equal(running.control.signal.aborted, aborts);

@@ -61,7 +61,9 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
 t.test('a state that was filled since its start is rewritten only for waste', async (t) => {
   const MB = 1_000_000;
   const clock = new ManualClock();
-  let [diskBytes, removedBytes, passes] = [0, 0, 0];
+  let diskBytes = 0;
+  let removedBytes = 0;
+  let passes = 0;
   const state = {
     current: {
       grownBytes: 0,
@@ -112,7 +114,8 @@ t.test('space that an earlier run did not reclaim is found by the first scrub', 
   const engine = cluster.members[0]!.engines.current;
   engine.sizeBytes = engine.checkFiles = () => Promise.resolve(100 * 1_000_000);
   const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
-  const [key, value] = [utf8('k'), utf8('v')];
+  const key = utf8('k');
+  const value = utf8('v');
   const success = [{ kind: 'put', key, value, leaseId: NO_ID, withPrevious: false }] as const;
   const compactAndRun = async (ms: number): Promise<void> => {
     const written = await simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));

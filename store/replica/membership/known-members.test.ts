@@ -28,7 +28,8 @@ t.test('a new key reaches a member that has no link to its owner', async (t) => 
 t.test('members tell each other of an older release, and forget unlisted members', (t) => {
   const keysOf = (memberId: string) =>
     new MemberKeys(credentials, { memberId, incarnation: 1 }, () => ['old']);
-  const [a, b] = [keysOf('a'), keysOf('b')];
+  const a = keysOf('a');
+  const b = keysOf('b');
   a.learn('old', [], 1);
   b.merge(a.announce());
   t.ok(b.hasKeylessPeer);

@@ -118,7 +118,8 @@ t.test('a member that has seen authentication stays closed until it has caught u
 });
 
 t.test('an old leader that this member does not list needs a peer that vouches', (t) => {
-  const [{ admission, keys }, witness] = [member('x', 'secret'), member('a', 'secret')];
+  const { admission, keys } = member('x', 'secret');
+  const witness = member('a', 'secret');
   // The witness lists b, which stands for the leader.
   t.equal(admission.judge(ofOldRelease('b'), false), 'undialled');
   witness.admission.onAccepted(ofOldRelease('b'));
@@ -145,7 +146,8 @@ t.test("neither this member's log ID nor a peer's admits a stranger", (t) => {
 });
 
 t.test('a peer that only the settings list is trusted at its address', (t) => {
-  const [{ admission, config }, { hello }] = [member('a', 'former'), member('new', 'secret')];
+  const { admission, config } = member('a', 'former');
+  const { hello } = member('new', 'secret');
   t.equal(admission.judge(hello, true), 'unproven');
   Object.assign(config, { peers: [peerOf('new')] });
   t.same([admission.judge(hello, false), admission.judge(hello, true)], ['undialled', 'admitted']);
@@ -153,7 +155,8 @@ t.test('a peer that only the settings list is trusted at its address', (t) => {
 });
 
 t.test('a peer with another secret is recognized by the refusal from its address', (t) => {
-  const [{ admission }, peer] = [member('a', 'secret'), member('b', 'former')];
+  const { admission } = member('a', 'secret');
+  const peer = member('b', 'former');
   t.equal(admission.judge(peer.hello, false, true), 'undialled');
   admission.onUndialled('b', `rejected by key ${peer.admission.fingerprint}`);
   t.equal(admission.judge(peer.hello, false, true), 'admitted');

@@ -223,7 +223,9 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
 t.test('the compactor honors its retention, and only the leader proposes', async (t) => {
   const simulator = new Simulator('compactor');
   const { clock } = simulator.process('member');
-  let [revision, compacted, isLeader] = [1 as Revision, 0 as Revision, false];
+  let revision = 1 as Revision;
+  let compacted = 0 as Revision;
+  let isLeader = false;
   const proposed: number[] = [];
   const compactor = new AutoCompactor({
     clock,

@@ -6,7 +6,8 @@ import type { Revision } from '../../kv';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 
 /** The sender has an estimate after 16 MiB. */
-const [KEYS, VALUE_BYTES] = [50, 500_000];
+const KEYS = 50;
+const VALUE_BYTES = 500_000;
 
 function recordProgress(member: SimMember): readonly LogFields[] {
   const lines: LogFields[] = [];
@@ -17,7 +18,8 @@ function recordProgress(member: SimMember): readonly LogFields[] {
 }
 
 function checkProgress(t: Test, lines: readonly LogFields[]): void {
-  const [first, last] = [lines[0]!, lines.at(-1)!];
+  const first = lines[0]!;
+  const last = lines.at(-1)!;
   t.same(Object.keys(first), ['bytes', 'bytesPerSecond'], 'no estimate yet');
   t.ok(lines.length < 10, 'not for each chunk');
   t.ok(Number(last['bytes']) > Number(first['bytes']));

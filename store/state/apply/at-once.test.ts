@@ -10,7 +10,8 @@ import { StateStore } from '../state-store';
 import { ALL, Bench, CLUSTER, CONF, put, remove } from '../test-support';
 
 async function open(options: Partial<StateStoreOptions> = {}) {
-  const [base, clock] = [new MemoryEngine(), new RealClock()];
+  const base = new MemoryEngine();
+  const clock = new RealClock();
   // No lookup counts as slow.
   clock.monotonicMs = () => 0;
   const engine = new OverlayEngine(base, { clock: options.clock ?? clock });

@@ -21,7 +21,8 @@ async function runSeed(seed: number): Promise<void> {
   const alone = await Bench.open(undefined, { batchLimits: { keysMax: 2_000, bytesMax: 256 } });
   for (const bench of [together, alone]) await bench.apply(...commands.setUp());
   for (let step = 0; step < 25; step++) {
-    const [bodies, results] = [[] as CommandBody[], [] as unknown[]];
+    const bodies = [] as CommandBody[];
+    const results = [] as unknown[];
     while (bodies.length < 8) {
       const body = seed % 2 === 0 ? commands.body() : commands.next(alone.store.auth().revision);
       bodies.push(body);

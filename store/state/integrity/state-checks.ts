@@ -31,7 +31,8 @@ export class StateChecks {
   /** Whether a scrub is reading an earlier state. */
   get pinsRemoved(): boolean {
     if (this.#scrubbed === undefined) return false;
-    const [seen, now] = [this.#scrubbed.view, this.#options.applied()];
+    const seen = this.#scrubbed.view;
+    const now = this.#options.applied();
     return seen.revision !== now.revision || seen.compactRevision !== now.compactRevision;
   }
 

@@ -163,7 +163,11 @@ export class EventReader {
     const end = sweep?.main ?? view.revision + 1;
     const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
     const values = new EventValues(this.#engine, view);
-    let [count, bytes, revisionBytes, nextSub, changeCount] = [0, 0, 0, -1, 0];
+    let count = 0;
+    let bytes = 0;
+    let revisionBytes = 0;
+    let nextSub = -1;
+    let changeCount = 0;
     for await (const group of this.#groups(view, bounds, values)) {
       const events = await values.neededEvents(group, needs);
       for (const [at, { main, sub, head }] of group.entries()) {

@@ -84,7 +84,9 @@ async function readLog(read: PastRange, budget: number): Promise<LogResult> {
   const bounds = revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1);
   const iterator = engine.iterate(bounds, { snapshot: view.snapshot });
   const keys: Uint8Array[] = [];
-  let [cost, revisionsLeft, changesLeft] = [0, view.revision - revision, 0];
+  let cost = 0;
+  let revisionsLeft = view.revision - revision;
+  let changesLeft = 0;
   for await (const chunk of chunksOf(iterator, CHUNK.max, CHUNK.first)) {
     for (const entry of chunk) {
       const change = decodeRevisionLog(engine.location, entry.key, entry.value);
@@ -132,7 +134,8 @@ class HistoryScan {
     this.#iterator ??= engine.iterate({ start: this.position, end: this.#end }, { snapshot });
     const chunk = await this.#iterator.next(this.#chunkSize);
     const records: HistoryRecord[] = [];
-    let [keyCount, hasLongRun] = [0, false];
+    let keyCount = 0;
+    let hasLongRun = false;
     for (const { key, value } of chunk) {
       const record = decodeHistory(engine.location, key, value);
       if (this.#lastKey && compareBytes(this.#lastKey, record.keyValue.key) !== 0) {

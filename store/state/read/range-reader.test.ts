@@ -57,9 +57,11 @@ function drawChange(random: SeededRandom, model: Model): CommandBody {
 async function compare(store: StateStore, model: Model, random: SeededRandom): Promise<void> {
   const back = random.below(random.pick([2, 10, 100, 1000]));
   const revision = at(Math.max(store.revision() - back, store.compactRevision(), 1));
-  const [from, to] = [random.below(4), random.below(2 * KEYS)];
+  const from = random.below(4);
+  const to = random.below(2 * KEYS);
   const range = { start: utf8(keyOf(from)), end: utf8(keyOf(to)) };
-  const [limit, keysOnly] = [random.pick([1, 5, 99]), random.below(4) === 0];
+  const limit = random.pick([1, 5, 99]);
+  const keysOnly = random.below(4) === 0;
   const pairs = (model[revision] ?? []).flatMap((value, i) =>
     value === undefined || i < from || i >= to ? [] : [[keyOf(i), keysOnly ? '' : value.trim()]],
   );
@@ -74,7 +76,8 @@ async function compare(store: StateStore, model: Model, random: SeededRandom): P
 async function runModel(engine: KvEngine, seed: string): Promise<void> {
   const batchLimits = { keysMax: 6, bytesMax: 1e6 };
   const store = await StateStore.open({ engine, clusterId: CLUSTER, batchLimits });
-  const [bench, random] = [new Bench(engine, store), new SeededRandom(seed)];
+  const bench = new Bench(engine, store);
+  const random = new SeededRandom(seed);
   const model: Model = [[], []];
   for (let step = 0; step < 30; step++) {
     const reads = times(8, () => compare(store, model, random));
@@ -122,7 +125,8 @@ async function counted(commands: readonly CommandBody[]) {
 t.test('ten times the versions cost a read no more records', async (t) => {
   for (const versions of [100, 1000]) {
     const { store, costOf, listCost } = await counted(times(versions, () => putAll(KEYS)));
-    const [near, far] = [at(versions + 1), at(versions / 2)];
+    const near = at(versions + 1);
+    const far = at(versions / 2);
     t.equal(await listCost(near), KEYS + 2, 'the keys, a change and its previous version');
     t.equal(await listCost(near, 3), 6);
     t.equal(await costOf(() => store.ranges.count(ALL, near)), KEYS + 1);

@@ -11,7 +11,9 @@ t.test('a replay of large values awaits writes, so that timers can run', async (
   const engine = new MemoryEngine();
   const bulk = new BulkWriter(engine);
   const writes = t.capture(bulk, 'write', bulk.write.bind(bulk));
-  const [key, value, createRevision] = [utf8('a'), new Uint8Array(8 * 2 ** 20), 2 as Revision];
+  const key = utf8('a');
+  const value = new Uint8Array(8 * 2 ** 20);
+  const createRevision = 2 as Revision;
   const counts: number[] = [];
   function* changes(): Generator<ForeignChange> {
     for (let version = 1; version <= 4; version++) {

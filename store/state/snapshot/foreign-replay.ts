@@ -53,14 +53,18 @@ export async function replayChanges(
   engine: KvEngine,
   bulk: BulkWriter,
 ): Promise<Replayed> {
-  const [writer, maker] = [new RecordWriter(), new CurrentRecordMaker()];
+  const writer = new RecordWriter();
+  const maker = new CurrentRecordMaker();
   const unwritten = new Map<string, CurrentRecord | undefined>();
   const find = (key: Uint8Array): CurrentRecord | undefined => {
     if (unwritten.has(bytesId(key))) return unwritten.get(bytesId(key));
     const value = engine.getSync(currentKey(key));
     return value && decodeCurrent(engine.location, currentKey(key), value);
   };
-  let [firstLogged, lastRevision, count, readBytes] = [0, 0, 0, 0];
+  let firstLogged = 0;
+  let lastRevision = 0;
+  let count = 0;
+  let readBytes = 0;
   /** The first change of a revision is written last, since it holds their count. */
   let head: ReturnType<typeof loggedChange> | undefined;
   for (const { main, key, pair, address } of changes) {

@@ -11,7 +11,8 @@ import { SnapshotCheck } from './snapshot-check';
 
 /** A store without leases, in which `values` were put under one key. Each is its own address. */
 function stateOf(leaseId: string, ...values: readonly string[]): ForeignState {
-  const [key, createRevision] = [utf8('a'), 2 as Revision];
+  const key = utf8('a');
+  const createRevision = 2 as Revision;
   const changes = values.map(utf8).map((value, i) => {
     const main = (createRevision + i) as Revision;
     const pair = { key, value, createRevision, modRevision: main, version: 1 + i, leaseId };

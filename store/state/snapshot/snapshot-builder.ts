@@ -73,7 +73,8 @@ export async function buildSnapshot(
   keepsHistory: boolean,
   requestBytesMax: number = STORE_LIMITS.requestBytesMax,
 ): Promise<BuiltSnapshot> {
-  const [writer, bulk] = [new RecordWriter(), new BulkWriter(engine)];
+  const writer = new RecordWriter();
+  const bulk = new BulkWriter(engine);
   const logFrom = keepsHistory ? state.compactRevision : Infinity;
   const replayed = await replayChanges(state.changes, logFrom, engine, bulk);
   // If the last changes were deletions and are compacted, they have no records.
@@ -128,7 +129,9 @@ async function indexKeys(
 }> {
   let keys = 0;
   const largeKeys: string[] = [];
-  const [writer, stateHash, leaseIds] = [new RecordWriter(), emptyHash128(), new Set<string>()];
+  const writer = new RecordWriter();
+  const stateHash = emptyHash128();
+  const leaseIds = new Set<string>();
   for await (const chunk of chunksOf(engine.iterate(namespaceBounds(NAMESPACE.current)))) {
     keys += chunk.length;
     for (const entry of chunk) {

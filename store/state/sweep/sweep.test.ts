@@ -59,7 +59,8 @@ async function compareReads(commands: Commands, random: SeededRandom, stores: St
     const [found, wanted] = await Promise.all(stores.map((s) => read(s).catch((e: unknown) => e)));
     expectSame(what, found, wanted);
   };
-  const [range, key] = [commands.range(), keyOf(random.below(KEYS))];
+  const range = commands.range();
+  const key = keyOf(random.below(KEYS));
   for (const revision of [at(0), commands.past()]) {
     await both('list', (s) => s.ranges.list(range, { revision, limit: 3, withCount: true }));
     await both('whole list', (s) => s.ranges.list(ALL, { revision }));
@@ -112,7 +113,8 @@ async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
       entries.map(({ index }) => results.get(index)),
       wanted.results,
     );
-    const [[body], [result]] = [bodies, wanted.results];
+    const [body] = bodies;
+    const [result] = wanted.results;
     const isReadable = bodies.length === 1 && before >= wanted.compactRevision;
     if (body?.kind === 'txn' && result?.kind === 'txn' && isReadable) {
       expectSame('reevaluate', await evaluateTxnAt(body.txn, before, sliced.store), result.result);
@@ -270,11 +272,13 @@ t.test('a state is in the latest layout only while it sweeps (S9)', async (t) =>
 });
 
 t.test('hashes, compaction and scrubs advance although a sweep is always due (S9)', async (t) => {
-  const [bench, whole] = [await Bench.open(undefined, { batchLimits: LIMITS }), await Bench.open()];
+  const bench = await Bench.open(undefined, { batchLimits: LIMITS });
+  const whole = await Bench.open();
   const { store } = bench;
   const fill = txnOf(Array.from({ length: 20 }, (_, i) => put(`k${i}`, 'v')));
   for (let round = 0; round < 4; round++) {
-    const [revision, point] = [whole.store.revision(), whole.store.hashes.newest().at(-1)!];
+    const revision = whole.store.revision();
+    const point = whole.store.hashes.newest().at(-1)!;
     for (const each of [bench, whole]) {
       await each.apply({ kind: 'compact', revision }, fill, DELETE_ALL);
     }

@@ -109,7 +109,8 @@ export class Commands {
   /** Neighbouring or scattered keys on one lease, or on none. */
   #fill(): Txn {
     const random = this.#random;
-    const [first, stride] = [random.below(KEYS), random.pick([1, 1, 3])];
+    const first = random.below(KEYS);
+    const stride = random.pick([1, 1, 3]);
     const leaseId = random.pick([NO_ID, ...LEASES]);
     const success = Array.from({ length: 1 + random.below(12) }, (_, i) =>
       this.#put(keyOf((first + i * stride) % KEYS), leaseId),
@@ -171,7 +172,8 @@ export function expectSame(what: string, found: unknown, wanted: unknown): void 
 
 /** The state that a receiver makes of an export, which it verifies. */
 export async function exported(store: StateStore): Promise<Bench> {
-  const [source, engine] = [store.export(), new MemoryEngine()];
+  const source = store.export();
+  const engine = new MemoryEngine();
   const sink = new StateImport({ engine, clusterId: CLUSTER, ...(await source.meta()) });
   for (let piece; (piece = await source.next(4_000));) await sink.write(piece);
   source.close();

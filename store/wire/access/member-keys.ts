@@ -107,7 +107,8 @@ export class MemberKeys {
   }
 
   isSigned(text: string, signature: string): boolean {
-    const [keyId, proper] = [signature.slice(0, KEY_ID_LENGTH), signature.slice(KEY_ID_LENGTH)];
+    const keyId = signature.slice(0, KEY_ID_LENGTH);
+    const proper = signature.slice(KEY_ID_LENGTH);
     const key = [...this.#keys.values()].flat().find((each) => each.publicKey.startsWith(keyId));
     return key !== undefined && this.#credentials.isSignedBy(text, key.publicKey, proper);
   }

@@ -23,7 +23,8 @@ async function setUp(t: Test) {
   const run = <T>(promise: Promise<T>) => cluster.simulator.runUntilSettled(promise);
   const leader = await cluster.leader();
   const follower = cluster.members.find((each) => each !== leader)!;
-  const [root, local] = [leader.replica!.kv, follower.replica!.kv];
+  const root = leader.replica!.kv;
+  const local = follower.replica!.kv;
   const change = async (...changes: AuthChange[]) => {
     for (const each of changes) await run(root.changeAuth(each));
   };

@@ -31,7 +31,8 @@ export function reasonToMove(
 ): 'stale' | 'silent' | undefined {
   if (!knowsLeader(other)) return undefined;
   if (!current.hasLeader) return 'stale';
-  const [here, there] = [current.leaderView, other.leaderView];
+  const here = current.leaderView;
+  const there = other.leaderView;
   const isCurrentLeading = there?.leaderId === current.memberId;
   if (here !== undefined && there !== undefined && !isCurrentLeading) {
     if (there.term > here.term) return 'stale';

@@ -16,7 +16,8 @@ t.test('another cluster at an advertised address does not get the password', asy
   const run = <T>(work: Promise<T>): Promise<T> => simulator.runUntilSettled(work);
   const status = await run(leader.replica!.status());
   const process = simulator.process('client');
-  const [{ clock }, plain] = [process, cluster.network.of(process)];
+  const { clock } = process;
+  const plain = cluster.network.of(process);
   const edges = {
     clock,
     random: simulator.random,

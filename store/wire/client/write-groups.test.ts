@@ -14,7 +14,8 @@ class Recorder {
   made = 0;
 
   write(): Promise<void> {
-    const [id, madeMs] = [this.made++, this.clock.monotonicMs()];
+    const id = this.made++;
+    const madeMs = this.clock.monotonicMs();
     return this.#groups.send(() => {
       const atMs = this.clock.monotonicMs();
       this.sent.push({ id, atMs, heldMs: atMs - madeMs });
@@ -75,7 +76,8 @@ t.test("a busy caller's groups stay open for 40 ms, or until it is idle", async 
 });
 
 t.test('a slow stream and a single caller are never held', async (t) => {
-  const [slow, single] = [new Recorder(), new Recorder()];
+  const slow = new Recorder();
+  const single = new Recorder();
   slow.isBusy = single.isBusy = true;
   await slow.run(500, 10);
   single.loop(1);

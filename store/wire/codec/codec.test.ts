@@ -67,7 +67,8 @@ t.test('every server message has the bytes of kv-wire.proto, and reads back equa
 });
 
 t.test('a malformed frame throws only a RangeError (R93)', (t) => {
-  let [read, refused] = [0, 0];
+  let read = 0;
+  let refused = 0;
   const attempt = (run: () => void): void => {
     try {
       run();
@@ -121,7 +122,8 @@ t.test(
 );
 
 t.test('a frame does not grow again after a large value', (t) => {
-  const [key, value] = [Buffer.from('a'), Buffer.alloc(1_000_000)];
+  const key = Buffer.from('a');
+  const value = Buffer.alloc(1_000_000);
   const keyValue = { key, value, createRevision: 2, modRevision: 2, version: 1, leaseId: NO_ID };
   for (const body of [
     { kind: 'get', keyValue },

@@ -89,7 +89,8 @@ function compareCounts(
 ): readonly Symptom[] {
   return (['creates', 'deletes'] as const).flatMap((type) => {
     const counts = expected.map((group) => group[type]);
-    const [min, max] = [maySkip ? 0 : Math.min(...counts), Math.max(...counts)];
+    const min = maySkip ? 0 : Math.min(...counts);
+    const max = Math.max(...counts);
     if (actual[type] >= min && actual[type] <= max) return [];
     const isMore = actual[type] > max;
     const verb = type === 'creates' ? 'created' : 'deleted';

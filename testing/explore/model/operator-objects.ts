@@ -96,7 +96,8 @@ function nameOf(object: KubernetesObject, kind = object.kind ?? ''): string {
 function ownersOf(object: KubernetesObject): readonly string[] {
   const suffix = `-${textAt(object.metadata, 'labels', 'pod-template-hash')}`;
   return objectsAt(object.metadata, 'ownerReferences').map((owner) => {
-    const [kind, name] = [textAt(owner, 'kind'), textAt(owner, 'name')];
+    const kind = textAt(owner, 'kind');
+    const name = textAt(owner, 'name');
     return kind === 'ReplicaSet' && name.endsWith(suffix)
       ? `Deployment ${namespaceOf(object)}/${name.slice(0, -suffix.length)}`
       : `${kind} ${namespaceOf(object)}/${name}`;

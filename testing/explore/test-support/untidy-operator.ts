@@ -41,7 +41,8 @@ function enqueue(name: string): void {
 }
 
 async function reconcile(name: string): Promise<void> {
-  const [site, map] = [await get(`${SITES}/${name}`), await get(`${MAPS}/${name}`)];
+  const site = await get(`${SITES}/${name}`);
+  const map = await get(`${MAPS}/${name}`);
   if (site === undefined) return;
   const startMs = performance.now();
   if (map === undefined) await call('POST', MAPS, { metadata: { name }, data });

@@ -121,7 +121,8 @@ export class FileTree {
   /** Makes room for an entry, and returns its path. Undefined if there is nothing to create. */
   #place({ path: given, type }: TarEntry): string | undefined {
     const path = this.#resolve(given);
-    const [parent, name] = [dirname(path), basename(path)];
+    const parent = dirname(path);
+    const name = basename(path);
     // As in containerd: an archive of a private folder must not lock the image's user out.
     if (path === '/') return undefined;
     const isWhiteout = name.startsWith(WHITEOUT);

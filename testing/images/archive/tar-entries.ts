@@ -159,7 +159,8 @@ async function withHoles(entry: TarEntry, at: Position): Promise<TarEntry> {
     /^GNU\.sparse\.(real)?size$/,
   );
   if (size === undefined) return entry;
-  let [map, mapBytes] = [values(/^GNU\.sparse\.(map|offset|numbytes)$/).map(countOf), 0];
+  let map = values(/^GNU\.sparse\.(map|offset|numbytes)$/).map(countOf);
+  let mapBytes = 0;
   if (at.flag === 'S') map = await readHeaderMap(at);
   else if (values(/^GNU\.sparse\.major$/)[0] === '1') [map, mapBytes] = await readTextMap(at.input);
   const extents = map.flatMap((offset, index): Extent[] =>

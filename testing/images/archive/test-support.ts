@@ -18,7 +18,8 @@ export function tarOf(entries: Entries): Buffer {
   const blocks = Object.entries(entries).flatMap(([path, given]) => {
     const isContent = typeof given === 'string' || Buffer.isBuffer(given);
     const { content = '', ...more } = isContent ? { content: given } : given;
-    const [block, body] = [Buffer.alloc(512), Buffer.from(content)];
+    const block = Buffer.alloc(512);
+    const body = Buffer.from(content);
     const type = path.endsWith('/') ? 'Directory' : 'File';
     new Header({ path, type, mode: 0o755, size: body.length, ...more }).encode(block);
     return [block, body, Buffer.alloc(-body.length & 511)];

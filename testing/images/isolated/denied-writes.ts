@@ -30,7 +30,8 @@ function deniedBelow(path: string, subject: Subject, isReplaceable = false): rea
   const entry = entries.get(path);
   if (entry === undefined) return [];
   const statIn = (layer: string): Stats | undefined => lstatOf(`${folder}/${layer}${path}`);
-  const [upper, lower] = [statIn('upper'), statIn('access') ?? statIn('image')];
+  const upper = statIn('upper');
+  const lower = statIn('access') ?? statIn('image');
   if (upper === undefined || lower === undefined) return [];
   const isOwner = entry.uid === user.uid || user.capabilities.includes('FOWNER');
   const mayWrite = entry.uid === user.uid || (accessOf(user, entry) & 0o2) !== 0;

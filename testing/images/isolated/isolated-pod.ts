@@ -40,7 +40,8 @@ export async function findBubblewrap(
   paths: readonly string[] = [],
 ): Promise<Bubblewrap> {
   if (process.platform !== 'linux') throw new Error('bubblewrap needs Linux');
-  const [bwrap, nsenter] = [findOnPath('bwrap', caller), findOnPath('nsenter', caller)];
+  const bwrap = findOnPath('bwrap', caller);
+  const nsenter = findOnPath('nsenter', caller);
   if (bwrap === undefined) throw new Error('bubblewrap is not installed');
   if (nsenter === undefined) throw new Error('nsenter, of util-linux, is not installed');
   const env = { PATH: ['/usr/bin', '/bin', ...caller.searchPath].join(delimiter) };

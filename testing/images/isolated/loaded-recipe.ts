@@ -156,7 +156,8 @@ function withOneUser(
   { container }: RecipeParts,
   why: string,
 ): Pick<Recipe, 'feigned' | 'warnings' | 'deniedWrites'> {
-  const [{ root }, { uid, capabilities }] = [image, user];
+  const { root } = image;
+  const { uid, capabilities } = user;
   const switcher = USER_SWITCHERS.find((name) =>
     DEFAULT_PATH.split(':').some((each) => statOf(root + resolveInRoot(root, join(each, name)))),
   );

@@ -22,13 +22,15 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
   const { container, serverFolder, bind } = parts;
   const { env, folder, security = {} } = container;
   const users = typeof parts.users === 'string' ? undefined : parts.users;
-  const [uid, gid] = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
+  const uid = process.getuid?.() ?? 0;
+  const gid = process.getgid?.() ?? 0;
   const passwd = readInRoot('', PASSWD);
   const isUnfit =
     (security.runAsNonRoot === true && uid === 0) ||
     users?.lackOf(Math.max(uid, gid)) !== undefined;
   const user = userOf(isUnfit ? NON_ROOT : `${uid}:${gid}`, { passwd, group: '' }, security);
-  const [HOME, workingDir] = [homeOf(env), resolve('/', container.workingDir ?? '')];
+  const HOME = homeOf(env);
+  const workingDir = resolve('/', container.workingDir ?? '');
   const mounts = [...container.mounts];
   // The image may well have an entry for its user, and some programs fail without one.
   if (user.home === undefined && !mounts.some(({ target }) => isWithin(PASSWD, target))) {

@@ -22,9 +22,13 @@ const CALLS: Readonly<Record<string, Calls>> = {
   },
 };
 
-const [LOAD, JUMP_IF_EQUAL, RETURN] = [0x20, 0x15, 0x06];
-const [NUMBER_OFFSET, ARCHITECTURE_OFFSET] = [0, 4];
-const [ALLOW, ERRNO_ZERO] = [0x7fff0000, 0x00050000];
+const LOAD = 0x20;
+const JUMP_IF_EQUAL = 0x15;
+const RETURN = 0x06;
+const NUMBER_OFFSET = 0;
+const ARCHITECTURE_OFFSET = 4;
+const ALLOW = 0x7fff0000;
+const ERRNO_ZERO = 0x00050000;
 
 /** In classic BPF. Undefined if no call is affected. */
 export function rootCallFilter(capabilities: readonly string[], arch: string): Buffer | undefined {

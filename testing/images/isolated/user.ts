@@ -24,7 +24,8 @@ export type Accounts = Readonly<Record<'passwd' | 'group', string>>;
 export function userOf(named: string, accounts: Accounts, security: ContainerSecurity): User {
   const { runAsUser, runAsGroup, groups = [], capabilities = [] } = security;
   const [user = '', group = ''] = String(runAsUser ?? named).split(':');
-  const [users, allGroups] = [rowsOf(accounts.passwd), rowsOf(accounts.group)];
+  const users = rowsOf(accounts.passwd);
+  const allGroups = rowsOf(accounts.group);
   const uid = idOf(user || '0', users, 'passwd');
   const [name, , , ownGroup = '0', , home] = users.find(([, , id]) => id === String(uid)) ?? [];
   const gid = runAsGroup ?? idOf(group || ownGroup, allGroups, 'group');

@@ -82,7 +82,8 @@ function agent(k: Keelson, pod: string) {
 test('a cluster', async (t) => {
   const k = await startKeelson({ images: { node: [process.execPath] }, nodes: 2 });
   t.teardown(() => k.stop());
-  const [one, two] = ['keelson-node-1', 'keelson-node-2'];
+  const one = 'keelson-node-1';
+  const two = 'keelson-node-2';
   const web = await addService(k, 'web', { type: 'LoadBalancer' });
   const ports = [
     { containerPort: 80, hostPort: 90 },
@@ -96,7 +97,9 @@ test('a cluster', async (t) => {
     addPod(k, 'node', { nodeName: one, hostNetwork: true }),
   ]);
   await settle(k);
-  const [a, b, node] = [agent(k, 'a'), agent(k, 'b'), agent(k, 'node')];
+  const a = agent(k, 'a');
+  const b = agent(k, 'b');
+  const node = agent(k, 'node');
 
   await t.test('Pods reach Pods, Services and the API server', async (t) => {
     t.same([await a(`tcp('${ofB.podIP}')`), await a(`udp('${ofB.podIP}')`)], ['b', 'b']);
@@ -198,7 +201,8 @@ test('a cluster', async (t) => {
   });
 
   await t.test('a fork has its own network, and a reset restores the routes', async (t) => {
-    const [snapshot, fork] = [await k.snapshot(), await k.fork()];
+    const snapshot = await k.snapshot();
+    const fork = await k.fork();
     t.teardown(() => fork.stop());
     await k.pods.add({ action: 'never-ready', match: { name: 'a' } });
     await k.waitFor({ resource: 'pods', name: 'a' }, (pod: Pod) => !isPodReady(pod), WAIT);

@@ -128,7 +128,8 @@ interface Attempt {
 async function startModel() {
   const k = await startKeelson({ images: { node: [process.execPath] }, nodes: 2 });
   t.teardown(() => k.stop());
-  const [podIps, serviceIps] = [new Map<string, string>(), new Map<string, string>()];
+  const podIps = new Map<string, string>();
+  const serviceIps = new Map<string, string>();
   for (const name of ['x', 'y', 'z'])
     await k.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   const container = {

@@ -83,7 +83,8 @@ export class Router {
 
   /** Rejects with the complaint of the step that this system forbids. */
   async start(apiAddress: () => string): Promise<void> {
-    const [maker, connections] = [this.#maker, this.#connections];
+    const maker = this.#maker;
+    const connections = this.#connections;
     const lookup: ClusterView['recordsOf'] = (name) => this.#view().recordsOf(name);
     await this.#programs.run(await maker.pid, SETUP, LINKS);
     await this.#table.update();

@@ -39,7 +39,8 @@ export class RuleTable {
 
   async #apply(): Promise<void> {
     this.#waiting = undefined;
-    const [before, after] = [this.#applied, this.#wanted()];
+    const before = this.#applied;
+    const after = this.#wanted();
     this.#applied = undefined;
     const all = [...transactions(before ?? new Map(), after)];
     if (before === undefined) all[0] = BASE_RULES + (all[0] ?? '');

@@ -177,7 +177,8 @@ function chainOf({ direction, ip }: Isolation): string {
  */
 function isolationCommandsOf(isolation: Isolation): Record<'add' | 'remove', readonly string[]> {
   const { ip, direction, allowed } = isolation;
-  const [chain, map] = [chainOf(isolation), `${TABLE} ${direction}_pods`];
+  const chain = chainOf(isolation);
+  const map = `${TABLE} ${direction}_pods`;
   const peersByMatch = new Map<string, Set<string>>();
   for (const peer of allowed) {
     for (const match of peer.ports.map(matchOf))

@@ -89,7 +89,8 @@ function counters(
       uids: [...remaining, ...added.map((pod) => pod.metadata.uid)],
     };
   };
-  const [succeeded, failed] = [counter('succeeded'), counter('failed')];
+  const succeeded = counter('succeeded');
+  const failed = counter('failed');
   const hasLimitPerIndex = job.spec.backoffLimitPerIndex !== undefined;
   return {
     succeeded: isIndexed ? succeededIndexes.size : succeeded.count,

@@ -136,7 +136,8 @@ export class ProcessRunner {
   readonly viewOf = (
     container: SimulatedContainer,
   ): Pick<SimulatedContainer, 'process' | 'image'> => {
-    const [view, image] = [this.#processOf(container), this.#imageOf(container)];
+    const view = this.#processOf(container);
+    const image = this.#imageOf(container);
     const pulls = this.#pulls?.viewOf(container, image);
     return { process: view && { ...view, pulls }, image };
   };

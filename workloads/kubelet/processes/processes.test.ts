@@ -116,7 +116,8 @@ t.test('volumes follow their sources, and tokens the clock', async (t) => {
   t.same(runtime.files('op/cert'), { 'tls.crt': '440 NEW' });
 
   const account = () => runtime.files(`op/${given.at(-1)!.volume}`);
-  const [before, first] = [account(), claimsOf(runtime.files('op/both')['t'])];
+  const before = account();
+  const first = claimsOf(runtime.files('op/both')['t']);
   t.has(before, { 'ca.crt': '644 the CA', namespace: '644 default' });
   t.has(first, { aud: ['vault'], 'kubernetes.io': { pod: { name: 'op' } } });
   sim.clusterClock.advance(86_400_000);

@@ -95,10 +95,8 @@ t.test('rules can compare with the old value, and unchanged values are ratcheted
   } as const;
   const merged = [{ rule: '(self.old + self.ports).map(p, p.n) == [1, 5, 3]' }];
   const schema = withRules(merged, { properties: { old: ports, ports } });
-  const [a, b] = [
-    { name: 'a', n: 1 },
-    { name: 'b', n: 2 },
-  ];
+  const a = { name: 'a', n: 1 };
+  const b = { name: 'b', n: 2 };
   const spec = {
     old: [a, b],
     ports: [

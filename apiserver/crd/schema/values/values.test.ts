@@ -287,13 +287,12 @@ t.test('existing errors in unchanged values do not block an update', (t) => {
   t.same(errors({ a: 'xx', b: 1 }, { a: 'xx' }), [], 'the field is the same');
   t.same(errors({ a: 'xy' }, { a: 'xx' }), ['spec.a'], 'another wrong value is not forgiven');
   t.same(errors({ list: ['xx', 'y'] }, { list: ['xx'] }), ['spec.list[0]'], 'a list is one value');
-  const [old, now] = [{ k: 'y' }, { k: 'y', v: 1 }];
+  const old = { k: 'y' };
+  const now = { k: 'y', v: 1 };
   t.same(errors({ not: now }, { not: old }), [], 'a field that was right is no fault of `not`');
   t.match(errors({ any: now }, { any: old }), ['<nil>', /k/], 'alternatives forgive nothing');
-  const [first, second] = [
-    { k: '1', v: 'xx' },
-    { k: '2', v: 'yy' },
-  ];
+  const first = { k: '1', v: 'xx' };
+  const second = { k: '2', v: 'yy' };
   t.same(
     errors({ map: [second, first] }, { map: [first] }),
     ['spec.map[0].v'],

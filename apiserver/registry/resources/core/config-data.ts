@@ -35,7 +35,8 @@ function sumOf(map: JsonObject, bytesOf: (text: string) => number): number {
 }
 
 const configMap = object((map) => {
-  const [texts, binaries] = [objectAt(map, 'data'), objectAt(map, 'binaryData')];
+  const texts = objectAt(map, 'data');
+  const binaries = objectAt(map, 'binaryData');
   const twice = Object.keys(texts).filter((key) => Object.hasOwn(binaries, key));
   const bytes = sumOf(texts, (text) => Buffer.byteLength(text)) + sumOf(binaries, decodedBytes);
   return [

@@ -66,7 +66,8 @@ const names = object((limit, at) => {
 const ordered = object((limit, at) =>
   ORDER.flatMap(({ low, high, blamed, nouns }) =>
     Object.keys(objectAt(limit, low)).flatMap((name) => {
-      const [lower, upper] = [textAt(limit, low, name), textAt(limit, high, name)];
+      const lower = textAt(limit, low, name);
+      const upper = textAt(limit, high, name);
       if (upper === '' || amountOf(lower) <= amountOf(upper)) return [];
       const detail = `${nouns[0]} value ${lower} is greater than ${nouns[1]} value ${upper}`;
       return [invalidField(`${at}.${blamed}[${name}]`, valueAt(limit, blamed, name), detail)];
@@ -85,7 +86,8 @@ const ratios = object((limit, at) =>
     ];
     const value = Number(amountOf(ratio)) / 1e9;
     if (value < 1) return reject('less than 1');
-    const [min, max] = [valueAt(limit, 'min', name), valueAt(limit, 'max', name)];
+    const min = valueAt(limit, 'min', name);
+    const max = valueAt(limit, 'max', name);
     if (min === undefined || max === undefined) return [];
     const bound = Number(amountOf(max)) / Number(amountOf(min));
     return value > bound ? reject(`greater than max/min = ${bound.toFixed(6)}`) : [];
@@ -97,10 +99,8 @@ const noOvercommit = object((limit, at) =>
   Object.keys(objectAt(limit, 'default'))
     .filter((name) => isHugePages(name) || !isNative(name))
     .flatMap((name) => {
-      const [most, request] = [
-        textAt(limit, 'default', name),
-        textAt(limit, 'defaultRequest', name),
-      ];
+      const most = textAt(limit, 'default', name);
+      const request = textAt(limit, 'defaultRequest', name);
       if (request === '' || amountOf(request) === amountOf(most)) return [];
       const detail = `default value ${most} must equal to defaultRequest value ${request}`;
       return [invalidField(`${at}.defaultRequest[${name}]`, request, `${detail} in ${name}`)];

@@ -58,10 +58,8 @@ const backendOf = (serviceName: Check): Check =>
     if (resource !== undefined) return objectReference(resource, `${at}.resource`);
     if (service === undefined)
       return [invalidField(at, '', 'resource or service backend is required')];
-    const [name, number] = [
-      textAt(service, 'port', 'name'),
-      numberAt(service, 'port', 'number') ?? 0,
-    ];
+    const name = textAt(service, 'port', 'name');
+    const number = numberAt(service, 'port', 'number') ?? 0;
     const errors = [...required(serviceName)(valueAt(service, 'name'), `${at}.service.name`)];
     if (name !== '' && number !== 0) {
       return [...errors, invalidField(at, '', 'cannot set both port name & port number')];

@@ -64,7 +64,8 @@ const cidrs = untilError(
 
 /** The only allowed change is to add a CIDR of the second family. */
 const cidrsChange: ChangeCheck = (found, old) => {
-  const [ranges, before] = [listAt(found, 'spec', 'cidrs'), listAt(old, 'spec', 'cidrs')];
+  const ranges = listAt(found, 'spec', 'cidrs');
+  const before = listAt(old, 'spec', 'cidrs');
   const isUpgrade = before.length === 1 && ranges.length === 2;
   if (ranges.length !== before.length && !isUpgrade) return immutableValue(ranges, 'spec.cidrs');
   const errors = before.flatMap((range, i) =>

@@ -79,7 +79,8 @@ export function since(time: Json | undefined, nowMs: number): string {
 
 /** The duration between two timestamps, or `<unknown>`. */
 export function between(start: string, end: string): string {
-  const [from, to] = [parseTime(start), parseTime(end)];
+  const from = parseTime(start);
+  const to = parseTime(end);
   return from === undefined || to === undefined ? unknown : humanDuration(to - from);
 }
 

@@ -204,7 +204,8 @@ function volumeWarnings(volume: KubernetesObject): readonly string[] {
 
 /** A new phase is stamped with the time, unless the client sends a time of its own. */
 const stampPhase: Strategy['prepareForStatusUpdate'] = (volume, old, { now }) => {
-  const [status, before] = [objectAt(volume, 'status'), objectAt(old, 'status')];
+  const status = objectAt(volume, 'status');
+  const before = objectAt(old, 'status');
   const time = status['lastPhaseTransitionTime'] ?? before['lastPhaseTransitionTime'];
   const isStale = status['phase'] !== before['phase'] && time === before['lastPhaseTransitionTime'];
   return {

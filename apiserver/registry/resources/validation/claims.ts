@@ -62,7 +62,8 @@ function storageErrors(spec: JsonObject, at: string): FieldErrors {
 const dataSource = all(
   fields({ name: required(), kind: required() }),
   object((source, at) => {
-    const [group, kind] = [textAt(source, 'apiGroup'), textAt(source, 'kind')];
+    const group = textAt(source, 'apiGroup');
+    const kind = textAt(source, 'kind');
     const detail = "must be 'PersistentVolumeClaim' when referencing the default apiGroup";
     const isKnown = group !== '' || kind === 'PersistentVolumeClaim';
     return isKnown ? [] : [invalidField(at, kind, detail)];

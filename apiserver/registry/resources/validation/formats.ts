@@ -139,7 +139,8 @@ export const pathInVolume = all(
 export const domainPrefixedPath: Check = present((value, at) => {
   const whole = textAt(value);
   const slash = whole.indexOf('/');
-  const [host, path] = [whole.slice(0, slash), whole.slice(slash + 1)];
+  const host = whole.slice(0, slash);
+  const path = whole.slice(slash + 1);
   if (slash < 1 || path === '') {
     return [invalidField(at, whole, 'must be a domain-prefixed path (such as "acme.io/foo")')];
   }

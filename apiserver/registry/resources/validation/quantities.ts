@@ -137,7 +137,8 @@ function requestErrors(resources: JsonObject, at: string): FieldErrors {
       const detail = 'Limit must be set for non overcommitable resources';
       return mayOvercommit ? [] : [requiredField(`${at}.limits`, detail)];
     }
-    const [asked, most] = [amountOf(request), amountOf(limit)];
+    const asked = amountOf(request);
+    const most = amountOf(limit);
     if (asked === most || (mayOvercommit && asked < most)) return [];
     const relation = mayOvercommit ? 'less than or equal to' : 'equal to';
     const detail = `must be ${relation} ${name} limit of ${canonical(limit)}`;

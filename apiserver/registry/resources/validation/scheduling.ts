@@ -198,8 +198,10 @@ const effect = present(oneOf('NoSchedule', 'PreferNoSchedule', 'NoExecute'));
 /** `spec.tolerations` */
 export const tolerations = each(
   object((toleration, at) => {
-    const [key, operator] = [textAt(toleration, 'key'), textAt(toleration, 'operator')];
-    const [value, found] = [textAt(toleration, 'value'), textAt(toleration, 'effect')];
+    const key = textAt(toleration, 'key');
+    const operator = textAt(toleration, 'operator');
+    const value = textAt(toleration, 'value');
+    const found = textAt(toleration, 'effect');
     const errors = key === '' ? [] : [...qualifiedName(key, `${at}.key`)];
     if (key === '' && operator !== 'Exists') {
       const detail =

@@ -138,7 +138,8 @@ export function differenceOf(
   theirs: Evaluations,
 ): Difference | undefined {
   const differences = Object.keys(theirs).flatMap((operation): Difference[] => {
-    const [keelson, reference] = [ours[operation] ?? Object.values(ours)[0], theirs[operation]];
+    const keelson = ours[operation] ?? Object.values(ours)[0];
+    const reference = theirs[operation];
     const isSameKind = keelson?.kind === reference?.kind && reference?.kind !== 'failure';
     if (isSameKind && comparable(keelson) === comparable(reference)) return [];
     const isWording = isSameKind && reference?.kind !== 'value';

@@ -29,10 +29,8 @@ export function costSender(client: Client, { schema }: Subject): Sender {
     async run(expressions) {
       const factors = new Map<number, Evaluation>();
       for (const cause of await causesFor(expressions)) {
-        const [index, text] = [
-          /\[(\d+)\]\.rule$/.exec(textAt(cause, 'field'))?.[1],
-          factorOf(cause),
-        ];
+        const index = /\[(\d+)\]\.rule$/.exec(textAt(cause, 'field'))?.[1];
+        const text = factorOf(cause);
         if (text !== undefined) factors.set(Number(index), { kind: 'value', text });
       }
       return expressions.map((_, i) => {

@@ -111,7 +111,8 @@ export function policySender(
   kind: Definition,
 ): Sender {
   const form = FORMS[site];
-  const [policies, bindings] = [`${API}/${form.resource}ies`, `${API}/${form.resource}ybindings`];
+  const policies = `${API}/${form.resource}ies`;
+  const bindings = `${API}/${form.resource}ybindings`;
   const policyOf = (
     name: string,
     expressions: readonly string[],

@@ -84,7 +84,8 @@ export function ruleSender(client: Client, { schema, created, updated }: Subject
         ),
       ]);
       const update = await client.request('PATCH', `${path}/old?dryRun=All`, patch);
-      const [creates, updates] = [outcomesOf(create), outcomesOf(update)];
+      const creates = outcomesOf(create);
+      const updates = outcomesOf(update);
       return expressions.map((_, i) => ({
         CREATE: creates.get(i) ?? TRUE,
         UPDATE: updates.get(i) ?? TRUE,

@@ -23,10 +23,8 @@ const map = (values: JsonObject): JsonObject => ({
   additionalProperties: values,
 });
 const record = { type: 'object', required: ['name'], properties: { name: text(), n: integer } };
-const [a, b] = [
-  { name: 'a', n: 1 },
-  { name: 'b', n: 2 },
-];
+const a = { name: 'a', n: 1 };
+const b = { name: 'b', n: 2 };
 
 const field = (type: string, schema: JsonObject, ...values: [Json, Json]): Field => ({
   type,

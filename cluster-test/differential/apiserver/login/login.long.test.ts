@@ -114,8 +114,10 @@ async function startWebhook(): Promise<WebhookServer> {
 
 t.test('logins', { skip }, async (t) => {
   const workspace = new Workspace('login');
-  const [provider, late] = [await IdentityProvider.start(), await IdentityProvider.start()];
-  const [webhook, etcd] = [await startWebhook(), await startEtcd('etcd')];
+  const provider = await IdentityProvider.start();
+  const late = await IdentityProvider.start();
+  const webhook = await startWebhook();
+  const etcd = await startEtcd('etcd');
   t.teardown(() => Promise.all([webhook.close(), etcd.close(), workspace.close()]));
   t.teardown(() => [provider, late].forEach((each) => each.close()));
   provider.publish(provider.keys[0], newKey('ec'));
@@ -180,7 +182,8 @@ t.test('logins', { skip }, async (t) => {
     (await Promise.all(all.map((each) => whoami(each, token)))).map(
       (user) => user['code'] ?? 'accepted',
     );
-  const [accepted, rejected] = [all.map(() => 'accepted'), all.map(() => 401)];
+  const accepted = all.map(() => 'accepted');
+  const rejected = all.map(() => 401);
 
   await t.test('a provider that is down at the start is used once it is up', async (t) => {
     const token = await late.sign();
@@ -282,7 +285,9 @@ t.test('logins', { skip }, async (t) => {
   });
 
   await t.test('keys are rotated, also while the provider is slow or down', async (t) => {
-    const [[first], second, third] = [provider.keys, newKey(), newKey()];
+    const [first] = provider.keys;
+    const second = newKey();
+    const third = newKey();
     provider.publish(second, first);
     t.same(await whoamiAll(await provider.logIn('bob')), accepted, 'the new key');
     t.same(await whoamiAll(await provider.sign({}, { key: first })), accepted, 'the old key');

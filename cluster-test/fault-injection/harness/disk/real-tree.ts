@@ -27,7 +27,8 @@ export function readTree(root: string): Tree {
 /** The paths that only one tree has, or whose contents differ. */
 export function differences(one: Tree, other: Tree): readonly string[] {
   return [...new Set([...one.keys(), ...other.keys()])].filter((path) => {
-    const [a, b] = [one.get(path), other.get(path)];
+    const a = one.get(path);
+    const b = other.get(path);
     if (a === undefined || b === undefined) return true;
     return a.bytes && b.bytes ? !a.bytes.equals(b.bytes) : a.bytes !== b.bytes;
   });

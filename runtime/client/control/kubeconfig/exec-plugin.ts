@@ -59,7 +59,8 @@ export function execCredentials(exec: Section, context: PluginContext): Credenti
 }
 
 function invocationOf(exec: Section, { directory, clusterInfo }: PluginContext): Invocation {
-  const [apiVersion, command] = [exec.text('apiVersion'), exec.text('command')];
+  const apiVersion = exec.text('apiVersion');
+  const command = exec.text('command');
   if (command === '') throw exec.error('command', 'is required');
   if (apiVersion !== V1 && apiVersion !== V1BETA1) {
     throw exec.error('apiVersion', `must be ${V1} or ${V1BETA1}`);

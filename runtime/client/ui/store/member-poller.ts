@@ -35,7 +35,8 @@ export class MemberPoller implements MemberSource {
     if (this.#known.length === 0) return given.map((each) => memberOf(each.address, each));
     const asked = new Map(given.map((each) => [each.address, Promise.resolve(each)]));
     const members = this.#known.map(async (member): Promise<Member> => {
-      const [name, address] = [member.name, clientAddressOf(member)];
+      const name = member.name;
+      const address = clientAddressOf(member);
       const isOwn = (it: EndpointStatus): boolean =>
         it.reachable && it.status.memberId === member.memberId;
       // Behind a tunnel or a socket, an endpoint differs from its member's address.

@@ -26,7 +26,8 @@ export function storeRoutes(locate: () => StoreAccess, edges: Edges): LocalRoute
   const read: LocalRoute = async (route, query, signal) => {
     if (route === 'store/load') return loadReport(await clusterLoad(locate(), edges.clock));
     if (route === 'store/usage') {
-      const [prefix, separator] = [query.get('prefix') ?? '', query.get('separator') || '/'];
+      const prefix = query.get('prefix') ?? '';
+      const separator = query.get('separator') || '/';
       const scan = {
         prefix: parseBytes(prefix),
         separator: parseBytes(separator),

@@ -90,7 +90,8 @@ export async function addMember(
       expectedClusterId: clusterId,
       followsMembers: true,
     });
-  const [asMember, asUser] = [connect({ isMember: true }), connect(joinLogin ?? {})];
+  const asMember = connect({ isMember: true });
+  const asUser = connect(joinLogin ?? {});
   try {
     const { members } = await asMember.withSignal(signal).memberList();
     if (members.some((each) => each.address === SOLE_ADDRESS)) {

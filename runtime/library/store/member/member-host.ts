@@ -93,7 +93,8 @@ export class MemberHost {
 
   async #start(plan: MemberPlan, defer: Defer): Promise<Omit<RunningService, 'close'>> {
     const { directory: root, config, sharedFolder } = plan;
-    const [clock, logger] = [this.#clock, this.#logger];
+    const clock = this.#clock;
+    const logger = this.#logger;
     const disk = await takeDirectory(plan, defer);
     const folder = await takeFolder(plan);
     const connections = new ConnectionLimit({ clock, logger });
@@ -108,7 +109,8 @@ export class MemberHost {
         probe: probeLevel,
         logger,
       });
-    const [{ random }, { random: logRandom }] = [systemRandom(), systemRandom()];
+    const { random } = systemRandom();
+    const { random: logRandom } = systemRandom();
     const replica = await openOnFullDisk({
       config,
       clock,

@@ -83,7 +83,8 @@ export class DeadlineFile implements LeaseJournal {
     if (!isSameBoot && !isAfterReboot) return new Map();
     const now = this.#machine.now();
     const leftOf = ({ uptimeMs, wallMs }: Moment): number => {
-      const [byUptimeMs, byWallMs] = [uptimeMs - now.uptimeMs, wallMs - now.wallMs];
+      const byUptimeMs = uptimeMs - now.uptimeMs;
+      const byWallMs = wallMs - now.wallMs;
       if (!isSameBoot) return byWallMs + UNSYNCED_MS;
       // The wall clock is finer than the uptime, but counts only while the two agree.
       const isWallSet =

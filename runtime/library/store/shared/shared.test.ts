@@ -204,7 +204,8 @@ t.test('a new host frees a lock whose record is lost, but not those of the livin
   const host = await open(directory);
   await using guest = await open(directory);
   await grantLifelong(host, 'orphan');
-  const [held, justGranted] = [await guest.lock('lock'), await grantLifelong(host)];
+  const held = await guest.lock('lock');
+  const justGranted = await grantLifelong(host);
   await host.close();
   t.strictSame((await guest.leaseList()).leaseIds.toSorted(), [held.leaseId, justGranted].sort());
 });
@@ -226,7 +227,8 @@ t.test('a store without the option frees the lock of a process that dies later',
 t.test('a client that closes leaves no lease, and no file that passes for an owner', async (t) => {
   const directory = t.testdir();
   await using host = await open(directory);
-  const [unused, guest] = [await open(directory), await open(directory)];
+  const unused = await open(directory);
+  const guest = await open(directory);
   await unused.close();
   await t.rejects(unused.lock('late'), { code: 'STORE_STOPPED' });
   t.strictSame(fs.readdirSync(join(directory, 'shared')).sort(), ['deadlines', 'socket']);

@@ -61,7 +61,8 @@ export function firstCommonIndex(
       .reverse(),
   );
   for (;;) {
-    const [a, b] = [left.at(-1), right.at(-1)];
+    const a = left.at(-1);
+    const b = right.at(-1);
     if (a === undefined || b === undefined) return undefined;
     if (a.first <= b.last && b.first <= a.last) return Math.max(a.first, b.first);
     (a.first <= b.first ? left : right).pop();

@@ -24,7 +24,8 @@ export const deviceTaintRuleKind: GatedKind = (gates) => ({
   generationFields: ['spec'],
   statusKeepsMetadata: true,
   prepare(rule, old, { now }) {
-    const [taint, was] = [objectAt(rule, 'spec', 'taint'), objectAt(old, 'spec', 'taint')];
+    const taint = objectAt(rule, 'spec', 'taint');
+    const was = objectAt(old, 'spec', 'taint');
     const isStale = taint['effect'] !== was['effect'] && taint['timeAdded'] === was['timeAdded'];
     if (taint['timeAdded'] !== undefined && !isStale) return rule;
     return { ...rule, spec: { ...objectAt(rule, 'spec'), taint: { ...taint, timeAdded: now } } };

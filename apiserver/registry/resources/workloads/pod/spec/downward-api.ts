@@ -29,7 +29,8 @@ const knownFields: readonly string[] = [
 /** `{apiVersion, fieldPath}`: one of `supported`, or one label or annotation. */
 export function fieldReference(...supported: readonly string[]): Check {
   return object((reference, at) => {
-    const [version, path] = [textAt(reference, 'apiVersion'), textAt(reference, 'fieldPath')];
+    const version = textAt(reference, 'apiVersion');
+    const path = textAt(reference, 'fieldPath');
     if (version === '') return [requiredField(`${at}.apiVersion`, '')];
     if (path === '') return [requiredField(`${at}.fieldPath`, '')];
     if (version !== 'v1') {
@@ -101,7 +102,8 @@ function isKnownResource(resource: string): boolean {
 }
 
 function divisorErrors(reference: Parameters<typeof textAt>[0], at: string): FieldErrors {
-  const [resource, divisor] = [textAt(reference, 'resource'), textAt(reference, 'divisor')];
+  const resource = textAt(reference, 'resource');
+  const divisor = textAt(reference, 'divisor');
   if (divisor === '' || divisor === '0' || !isKnownResource(resource)) return [];
   const isCpu = resource.endsWith('.cpu');
   if ((isCpu ? ['1m', '1'] : byteDivisors).includes(divisor)) return [];

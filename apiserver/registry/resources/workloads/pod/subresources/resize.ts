@@ -47,7 +47,8 @@ function withNewResources(
   object: KubernetesObject,
   old: KubernetesObject,
 ): KubernetesObject {
-  const [spec, before] = [objectAt(object, 'spec'), objectAt(old, 'spec')];
+  const spec = objectAt(object, 'spec');
+  const before = objectAt(old, 'spec');
   // If the number of containers changed, the pod is validated, and rejected, as it was sent.
   if (LISTS.some((list) => listAt(spec, list).length !== listAt(before, list).length))
     return object;
@@ -80,7 +81,8 @@ function resizeErrors(gates: FeatureGates, pod: KubernetesObject, old: Kubernete
   if (isWindows(old['spec'])) {
     return [forbiddenField('[]', 'windows pods cannot be resized')];
   }
-  const [spec, before] = [objectAt(pod, 'spec'), objectAt(old, 'spec')];
+  const spec = objectAt(pod, 'spec');
+  const before = objectAt(old, 'spec');
   const hasPodLevel = Object.keys(objectAt(before, 'resources')).length > 0;
   if (hasPodLevel && !gates.isEnabled('InPlacePodLevelResourcesVerticalScaling')) {
     return [forbiddenField('[]', 'pods with pod-level resources cannot be resized')];
@@ -108,7 +110,8 @@ function canNodeResize(pod: KubernetesObject): boolean {
 }
 
 function orderErrors(spec: JsonObject, before: JsonObject, list: string): Errors {
-  const [now, was] = [objectsAt(spec, list), objectsAt(before, list)];
+  const now = objectsAt(spec, list);
+  const was = objectsAt(before, list);
   if (now.length !== was.length) {
     return [forbiddenField(`spec.${list}`, `${list} may not be added or removed on resize`)];
   }
