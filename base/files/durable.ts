@@ -5,13 +5,13 @@
  * blocks.
  */
 import fs from 'node:fs';
-import { copyFile, link, mkdir, open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { copyFile, link, open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 
 const FILE_MODE = 0o600;
-const DIRECTORY_OPTIONS = { recursive: true, mode: 0o700 } as const;
+const DIRECTORY_MODE = 0o700;
 /** The process may not read the directory, or its file system has no sync for directories. */
 const UNSYNCABLE = /^(EACCES|EPERM|ERR_ACCESS_DENIED|EINVAL|ENOTSUP|ENOSYS|EBADF|EISDIR)$/;
 
@@ -38,13 +38,13 @@ export function syncDirectorySync(path: string): void {
  * a script or a killed process may have left them only in the page cache.
  */
 export async function makeDirectory(path: string): Promise<void> {
-  await mkdir(path, DIRECTORY_OPTIONS);
+  createWithParents(path);
   for (const each of withParents(path)) await syncDirectory(each);
 }
 
 /** See {@link makeDirectory}. */
 export function makeDirectorySync(path: string): void {
-  fs.mkdirSync(path, DIRECTORY_OPTIONS);
+  createWithParents(path);
   for (const each of withParents(path)) syncDirectorySync(each);
 }
 
@@ -113,10 +113,23 @@ export async function copyToScratch(from: string, to: string, linked?: RegExp): 
       await copyToScratch(resolve(from, name), resolve(to, name), linked);
     return;
   }
-  await mkdir(dirname(to), DIRECTORY_OPTIONS);
+  createWithParents(dirname(to));
   if (linked?.test(from) === true) return fs.promises.symlink(from, to);
   const source = fs.createReadStream(from, { highWaterMark: 1024 * 1024 });
   await pipeline(source, fs.createWriteStream(to, { mode: FILE_MODE }));
+}
+
+/** Node's recursive `mkdir` never returns below a directory that is deleted but still open. */
+function createWithParents(path: string, mayLackParent = true): void {
+  try {
+    fs.mkdirSync(path, DIRECTORY_MODE);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' && mayLackParent && dirname(path) !== path) {
+      createWithParents(dirname(path));
+      createWithParents(path, false);
+    } else if (fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw error;
+  }
 }
 
 /** `file.sync()`, which throws under Yarn Plug'n'Play because that replaces `FileHandle`. */

@@ -8,6 +8,8 @@ export const NODE_ERRORS = {
   NETWORK_ADDRESS_IN_USE: { retriable: true },
   /** This machine has no such address, or the process may not listen there. */
   NETWORK_ADDRESS_UNUSABLE: { retriable: false },
+  /** The path of a directory in use no longer leads to it. */
+  DIRECTORY_LOST: { retriable: false },
   /** A certificate or key file is missing, unreadable or not what it should be. */
   CERTIFICATE_INVALID: { retriable: false },
   /** A table of the built-in types is not there: the package was not built. */
@@ -18,11 +20,11 @@ export const NODE_ERRORS = {
 export type NodeErrorCode = keyof typeof NODE_ERRORS;
 
 /** Creates an error whose `retriable` comes from the table. */
-export function nodeError(
-  code: NodeErrorCode,
+export function nodeError<Code extends NodeErrorCode>(
+  code: Code,
   message: string,
   options: Pick<KeelsonErrorOptions, 'cause' | 'details'> = {},
-): KeelsonError<NodeErrorCode> {
+): KeelsonError<Code> {
   return new KeelsonError(code, message, { ...NODE_ERRORS[code], ...options });
 }
 

@@ -18,6 +18,7 @@ export {
 export { ciphers } from './ciphers';
 export { ConnectionLimit } from './connection-limit';
 export { systemCode } from './errors';
+export { HeldDirectory } from './held-directory';
 export {
   startHttpListener,
   type HttpAnswer,

@@ -32,7 +32,7 @@ interface Entry {
  */
 export function keepOwner(directory: string): () => void {
   if (process.geteuid?.() !== 0 || !existsSync(directory)) return () => undefined;
-  const real = realpathSync(directory);
+  const real = directory.startsWith(DESCRIPTORS) ? `${directory}/.` : realpathSync(directory);
   const isOwn = existsSync(join(real, 'member.json')) ? isMemberEntry : () => true;
   const namesIn = (path: string): string[] => readdirSync(path).filter(isOwn);
   const before = withEntry(real, ({ id, path }) => {

@@ -16,6 +16,7 @@ import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
 import { withDescriptors, type DescriptorWait } from './descriptor-wait';
 import { lockDirectory } from './directory-lock';
 import { freeBytesAt } from './free-bytes';
+import { HeldDirectory } from './held-directory';
 import { keepOwner } from './keep-owner';
 import { DiskWorker } from './disk-worker';
 import { systemCode } from './errors';
@@ -40,10 +41,11 @@ export interface RealDiskOptions {
   readonly onLogSync?: (seconds: number) => void;
 }
 
-/** A directory tree on the machine's disk. */
+/** A directory tree on the machine's disk. While it is locked, it stays the same directory. */
 export class RealDisk implements Disk {
   readonly #root: string;
   readonly #onLogSync: RealDiskOptions['onLogSync'];
+  #held: HeldDirectory | undefined;
   #worker: DiskWorker | undefined;
   #wait: DescriptorWait | undefined;
 
@@ -51,6 +53,19 @@ export class RealDisk implements Disk {
   constructor(root: string, { onLogSync }: RealDiskOptions = {}) {
     this.#root = root;
     this.#onLogSync = onLogSync;
+  }
+
+  /** @internal A disk that works only in `directory`, which the caller closes afterwards. */
+  static on(directory: HeldDirectory, options?: RealDiskOptions): RealDisk {
+    const disk = new RealDisk(directory.path, options);
+    disk.#held = directory;
+    return disk;
+  }
+
+  /** @internal The directory given to `on`, or else the one that `lock('')` holds. */
+  get directory(): HeldDirectory {
+    assert(this.#held !== undefined, 'a disk is locked before its directory is used');
+    return this.#held;
   }
 
   /** Until it is cancelled, an operation that gets no descriptor waits for one. */
@@ -63,7 +78,9 @@ export class RealDisk implements Disk {
   async open(path: string, options: Parameters<Disk['open']>[1]): Promise<DiskFile> {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
     const wait = options.neverWaits === true ? undefined : this.#wait;
-    const fd = await withDescriptors(wait, () => openAsync(this.#resolve(path), flags, FILE_MODE));
+    const fd = await withDescriptors(wait, () =>
+      this.#atEntry(path, (at) => openAsync(at, flags, FILE_MODE)),
+    );
     return new RealFile(fd, () => this.#writer());
   }
 
@@ -75,7 +92,7 @@ export class RealDisk implements Disk {
   async readFile(path: string): Promise<Uint8Array | undefined> {
     let handle: FileHandle;
     try {
-      handle = await withDescriptors(this.#wait, () => open(this.#resolve(path), 'r'));
+      handle = await withDescriptors(this.#wait, () => this.#atEntry(path, (at) => open(at, 'r')));
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return undefined;
       throw error;
@@ -88,15 +105,16 @@ export class RealDisk implements Disk {
   }
 
   async replaceFile(path: string, bytes: Uint8Array): Promise<void> {
-    const target = this.#resolve(path);
     await withDescriptors(this.#wait, () =>
-      replaceFile(target, target + ASIDE, (file) => file.writeFile(bytes)),
+      this.#atEntry(path, (at) => replaceFile(at, at + ASIDE, (file) => file.writeFile(bytes))),
     );
   }
 
   async list(path: string): Promise<readonly string[]> {
     try {
-      const names = await withDescriptors(this.#wait, () => readdir(this.#resolve(path)));
+      const names = await withDescriptors(this.#wait, () =>
+        this.#inside(path, (at) => readdir(at)),
+      );
       return names.sort((a, b) => compareBytes(utf8(a), utf8(b)));
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return [];
@@ -105,38 +123,53 @@ export class RealDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    await withDescriptors(this.#wait, () => makeDirectory(this.#resolve(path)));
+    await withDescriptors(this.#wait, () => this.#inside(path, makeDirectory));
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await rename(this.#resolve(from), this.#resolve(to));
+    this.#held?.forget(from);
+    this.#held?.forget(to);
+    await this.#atEntry(from, (source) => this.#atEntry(to, (target) => rename(source, target)));
   }
 
   async remove(path: string): Promise<void> {
+    assert(path !== '' || this.#held === undefined, 'a held directory is not removed');
+    this.#held?.forget(path);
     await withDescriptors(this.#wait, () =>
-      rm(this.#resolve(path), { recursive: true, force: true }),
+      this.#atEntry(path, (at) => rm(at, { recursive: true, force: true })),
     );
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await withDescriptors(this.#wait, () => syncDirectory(this.#resolve(path)));
+    await withDescriptors(this.#wait, () => this.#inside(path, syncDirectory));
   }
 
   /** Synchronous inside, which is cheaper than the thread pool: it precedes LevelDB's writes. */
   freeBytes(path: string): Promise<number> {
-    return new Promise((resolve) => resolve(freeBytesAt(this.#resolve(path))));
+    return this.#inside(path, (at) => Promise.resolve(freeBytesAt(at)));
   }
 
   async lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }> {
-    const lock = await lockDirectory(this.#resolve(path));
-    if ('heldBy' in lock) return lock;
-    const giveBack = keepOwner(this.#resolve(path));
-    return {
-      release: () =>
-        Promise.resolve()
-          .then(giveBack)
-          .finally(() => lock.release()),
-    };
+    if (path !== '') return new RealDisk(join(this.#root, checked(path))).lock('');
+    const given = this.#held;
+    const held = given ?? HeldDirectory.hold(this.#root);
+    const letGo = given?.retain() ?? (() => held.close());
+    const lock = await lockHeld(held).catch((error: unknown) => {
+      letGo();
+      throw error;
+    });
+    if ('heldBy' in lock) {
+      letGo();
+      return lock;
+    }
+    this.#held = held;
+    let releasing: Promise<void> | undefined;
+    const release = (): Promise<void> =>
+      lock.release().finally(() => {
+        this.#held = given;
+        letGo();
+      });
+    return { release: () => (releasing ??= release()) };
   }
 
   /** Stops the log writer thread. Open files keep working for other operations. */
@@ -149,14 +182,54 @@ export class RealDisk implements Disk {
     return (this.#worker ??= new DiskWorker(this.#onLogSync));
   }
 
-  #resolve(path: string): string {
-    assert(
-      !path.startsWith('/') && !path.split('/').includes('..'),
-      'a path stays inside the directory of its disk',
-      { path },
-    );
-    return join(this.#root, path);
+  /** Runs a call on an entry of a directory. */
+  #atEntry<T>(path: string, call: (at: string) => Promise<T>): Promise<T> {
+    return this.#run(path, path.includes('/'), call);
   }
+
+  /** Runs a call on a directory's content. */
+  #inside<T>(path: string, call: (at: string) => Promise<T>): Promise<T> {
+    return this.#run(path, path !== '', call);
+  }
+
+  /** Unlike `HeldDirectory.use`, it goes on after a loss, so that a member can close its files. */
+  async #run<T>(path: string, isBelow: boolean, call: (at: string) => Promise<T>): Promise<T> {
+    const [first = '', ...rest] = checked(path).split('/');
+    const held = this.#held;
+    if (held === undefined) return call(join(this.#root, path));
+    const below = isBelow ? held.subdirectory(first) : undefined;
+    const release = (below ?? held).retain();
+    try {
+      return await call(below ? join(below.anchored, ...rest) : join(held.anchored, path));
+    } catch (error) {
+      throw held.explain(error);
+    } finally {
+      release();
+    }
+  }
+}
+
+function checked(path: string): string {
+  assert(
+    !path.startsWith('/') && !path.split('/').includes('..'),
+    'a path stays inside the directory of its disk',
+    { path },
+  );
+  return path;
+}
+
+function lockHeld(held: HeldDirectory): ReturnType<Disk['lock']> {
+  return held.use(async (directory) => {
+    const lock = await lockDirectory(directory);
+    if ('heldBy' in lock) return lock;
+    const giveBack = keepOwner(directory);
+    return {
+      release: () =>
+        Promise.resolve()
+          .then(giveBack)
+          .finally(() => lock.release()),
+    };
+  });
 }
 
 /**
