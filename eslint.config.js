@@ -13,7 +13,6 @@ const restrictedGlobals = [
   'process',
 ].map((name) => ({ name, message: 'Inject it: Clock, Random, Logger of base/ (layers 0 to 8).' }));
 
-// A block that sets `no-restricted-syntax` replaces the list, so each repeats this entry.
 const literalSpread = {
   selector: [
     'ObjectExpression > SpreadElement > ObjectExpression',
@@ -24,6 +23,18 @@ const literalSpread = {
   message:
     'Write the items out. Spreading a literal only defeats the formatter and hides excess properties.',
 };
+
+const packedDeclaration = {
+  selector: ['ArrayExpression.init', 'TSAsExpression.init > ArrayExpression']
+    .map(
+      (value) => `VariableDeclarator[id.type="ArrayPattern"] > ${value}:not(:has(> SpreadElement))`,
+    )
+    .join(),
+  message: 'Give each name its own declaration, beside its value.',
+};
+
+// A block that sets `no-restricted-syntax` replaces the list, so each repeats these entries.
+const restrictedSyntax = [literalSpread, packedDeclaration];
 
 module.exports = tseslint.config(
   { ignores: ['dist/', '**/generated/', 'node_modules/', '.tap/', '.cache/'] },
@@ -69,7 +80,7 @@ module.exports = tseslint.config(
         'error',
         { object: 'Math', property: 'random', message: 'Inject a Random (base/ports/random.ts).' },
       ],
-      'no-restricted-syntax': ['error', literalSpread],
+      'no-restricted-syntax': ['error', ...restrictedSyntax],
     },
   },
   {
@@ -125,7 +136,7 @@ module.exports = tseslint.config(
       ],
       'no-restricted-syntax': [
         'error',
-        literalSpread,
+        ...restrictedSyntax,
         {
           selector: 'CallExpression[callee.name=/^open(Sync)?$/][arguments.1.value=/^[wa]/]',
           message: 'Use base/files/durable.ts or a Disk.',
@@ -138,7 +149,7 @@ module.exports = tseslint.config(
     rules: {
       'no-restricted-syntax': [
         'error',
-        literalSpread,
+        ...restrictedSyntax,
         {
           selector: '[name=/^(dangerouslySetInner|inner|outer|insertAdjacent)HTML$/]',
           message: 'The page shows untrusted data: render it as text.',

@@ -182,7 +182,8 @@ t.test('forged tokens cause one fetch a second', async (t) => {
   const { clock, remote, sign, ask, settle, who } = world();
   await who(sign());
   const tokens = await Promise.all(Array.from({ length: 30 }, () => sign({ exp: 2e9 }, 1)));
-  const [startMs] = [clock.monotonicMs(), remote.calls.splice(0)];
+  const startMs = clock.monotonicMs();
+  remote.calls.splice(0);
   const results = await settle(Promise.all(tokens.map(ask)));
   t.ok(results.every(({ kind }) => kind === 'rejected'));
   const fetches = remote.calls.filter((path) => path === '/keys').length;

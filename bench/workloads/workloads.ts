@@ -53,7 +53,8 @@ async function benchStart(): Promise<void> {
     withSubject(options, (subject) => Promise.resolve(subject.startMs));
   // Fills the code cache.
   await startMs({ workloads: true });
-  const [without, withWorkloads]: [number[], number[]] = [[], []];
+  const without: number[] = [];
+  const withWorkloads: number[] = [];
   for (let round = 0; round < START_ROUNDS; round++) {
     without.push(await startMs({}));
     withWorkloads.push(await startMs({ workloads: true }));

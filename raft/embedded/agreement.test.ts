@@ -4,7 +4,9 @@ import type { MemberId } from '../core';
 import { Agreement } from './agreement';
 import { isOutcomeReport, lastOutcomes, type OutcomeReport } from './outcomes';
 
-const [A, B, C] = ['a', 'b', 'c'] as [MemberId, MemberId, MemberId];
+const A = 'a' as MemberId;
+const B = 'b' as MemberId;
+const C = 'c' as MemberId;
 
 /** Member a of three, which has applied 10 entries and thrown at 5. */
 function setUp(silent: readonly MemberId[] = []) {

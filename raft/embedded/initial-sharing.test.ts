@@ -12,7 +12,8 @@ const copied = () => [{ n: 0 }, { n: 0 }, { n: 0 }];
 /** The command "add" raises the first counter. */
 function program(initial: unknown) {
   let state = initial;
-  const [lines, calls]: [string[], string[]] = [[], []];
+  const lines: string[] = [];
+  const calls: string[] = [];
   const log = (...line: unknown[]) => lines.push(JSON.stringify(line));
   const machine = {
     apply: (command: unknown) => command === 'add' && ++(state as [{ n: number }])[0].n,

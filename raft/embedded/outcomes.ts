@@ -52,7 +52,8 @@ export function positionAfter(throws: readonly number[], index: number): number 
 /** The lowest index above `after` that is in only one of the lists; Infinity if there is none. */
 export function firstDifference(x: readonly number[], y: readonly number[], after: number): number {
   for (let i = positionAfter(x, after), j = positionAfter(y, after); ; i++, j++) {
-    const [left = Infinity, right = Infinity] = [x[i], y[j]];
+    const left = x[i] ?? Infinity;
+    const right = y[j] ?? Infinity;
     if (left !== right || left === Infinity) return Math.min(left, right);
   }
 }

@@ -33,7 +33,7 @@ import { forwardingError, ProposalQueue, stopped } from './proposals';
 import { PendingReads, type LeaseUse } from './reads';
 import { SnapshotTransfer } from './snapshot-transfer';
 import { checkStart } from './start-rule';
-import { Ticker } from './ticker';
+import { Ticker, tickerTiming } from './ticker';
 import { PendingTransfers, type TransferOutcome } from './transfers';
 
 const SETTLED = Promise.resolve();
@@ -119,7 +119,7 @@ export class RaftNode {
    * owner must end the process (R61, R95).
    */
   async run(signal: AbortSignal): Promise<void> {
-    const { transport, clock, settings, logger, onFirstContact } = this.#options;
+    const { transport, onFirstContact } = this.#options;
     const aborted = whenAborted(signal);
     try {
       // The log may have failed since it was opened.
@@ -134,10 +134,7 @@ export class RaftNode {
         ...(onFirstContact && { onFirstContact }),
       });
       this.#ticker = new Ticker({
-        clock,
-        tickMs: settings.tickMs,
-        stallMs: (settings.electionTimeoutTicks * settings.tickMs) / 2,
-        logger,
+        ...tickerTiming(this.#options),
         core: this.#core,
         onTick: () => this.#tick(),
         onMissed: (ticks) => this.#feed(() => this.#core.ticksMissed(ticks)),

@@ -13,6 +13,7 @@ import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { RawNode } from '../core';
+import type { RaftNodeOptions } from './options';
 
 export interface TickerOptions {
   readonly clock: Clock;
@@ -26,6 +27,16 @@ export interface TickerOptions {
   readonly onTick: () => void;
   /** Reports ticks that have passed and will not be delivered. */
   readonly onMissed: (ticks: number) => void;
+}
+
+/** The ticker options that follow from a node's. A stall is half an election timeout. */
+export function tickerTiming({
+  clock,
+  logger,
+  settings,
+}: RaftNodeOptions): Pick<TickerOptions, 'clock' | 'logger' | 'tickMs' | 'stallMs'> {
+  const { tickMs, electionTimeoutTicks } = settings;
+  return { clock, logger, tickMs, stallMs: (electionTimeoutTicks * tickMs) / 2 };
 }
 
 /** The factor by which late timers may stretch a timeout. */

@@ -93,7 +93,8 @@ function findBatches(bytes: Uint8Array, header: SegmentHeader, limit: number): P
     const scan = here && scanSegment(bytes, here, { from, limit, keepAbove: 0 });
     for (const [i, batch] of scan?.batches.entries() ?? []) {
       const after = scan?.batches[i + 1];
-      const [chain = 0, end = 0] = [after?.chainBefore ?? scan?.chain, after?.start ?? scan?.end];
+      const chain = after?.chainBefore ?? scan?.chain ?? 0;
+      const end = after?.start ?? scan?.end ?? 0;
       found.set(batch.seal.batch, { batch, chain, end });
     }
     from = Math.max(from + SECTOR_BYTES, scan?.end ?? 0);

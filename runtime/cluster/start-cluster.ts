@@ -23,11 +23,12 @@ import {
 } from '../data-dir/data-directory';
 import { ensureGitIgnore } from '../data-dir/git-ignore';
 import { withWholePaths, type EtcdServers } from '../etcd/servers';
-import { checkKubeconfigPath, writeKubeconfig } from '../data-dir/kubeconfig';
-import { ensureCertificates, pkiPaths, readPem } from '../pki/pki';
+import { checkKubeconfigPath } from '../data-dir/kubeconfig';
+import { ensureCertificates, pkiPaths } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 import type { StartResult, SupervisedChild } from './supervisor/supervised-child';
 import { Supervisor } from './supervisor/supervisor';
+import { writeAdminKubeconfig } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitFirstStart } from './first-start';
 import { openFrontPort, type FrontPort } from './front-port';
@@ -359,20 +360,10 @@ class SupervisedCluster implements Cluster {
 
   #writeKubeconfig(): void {
     if (this.#options.apiservers === 0) return;
-    const pki = pkiPaths(this.#paths.pki);
-    const front = this.#front;
-    const servers = this.#apiServers().map(({ name, address }) => ({
-      name: front === undefined ? 'keelson' : `keelson-${name}`,
-      server: apiUrl(address),
-    }));
-    writeKubeconfig(this.#kubeconfig, {
-      authority: readPem(pki.apiAuthority.certificate),
-      certificate: readPem(pki.admin.certificate),
-      key: readPem(pki.admin.key),
-      contexts: [
-        ...(front === undefined ? [] : [{ name: 'keelson', server: apiUrl(front.address) }]),
-        ...servers,
-      ],
+    writeAdminKubeconfig(this.#kubeconfig, {
+      pkiDirectory: this.#paths.pki,
+      frontAddress: this.#front?.address,
+      apiServers: this.#apiServers(),
     });
   }
 

@@ -82,7 +82,8 @@ t.test('three members with separate ports and CAs, and ordinary certificates', a
   ]);
   t.same(await listAt(hostOf(urls[0]?.[0])), expected);
 
-  const [peerPort = '', clientPort = ''] = [members[0]?.address, secure[0]];
+  const peerPort = members[0]?.address ?? '';
+  const clientPort = secure[0] ?? '';
   for (const protocol of ['raft', 'snapshot'] as const) {
     t.ok(await isServed(peerPort, protocol, peer));
     t.notOk(await isServed(clientPort, protocol, server), `no ${protocol} on a client port`);

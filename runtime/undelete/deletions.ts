@@ -38,7 +38,9 @@ export interface Choice {
 
 /** Chooses the latest deletion that is not routine. */
 export async function chooseDeletion(steps: AsyncIterable<Step>): Promise<Choice> {
-  let [largest, latest, chosen]: [Deletion[], Deletion[], Deletion[]] = [[], [], []];
+  let largest: Deletion[] = [];
+  let latest: Deletion[] = [];
+  let chosen: Deletion[] = [];
   const isLarge = ({ weight }: Deletion): boolean =>
     weight * ROUTINE_FACTOR >= (largest[0]?.weight ?? 0);
   for await (const deletion of grouped(steps)) {

@@ -41,12 +41,14 @@ const BATCH = { keys: 128, bytes: 512 * 1024 } as const;
 
 /** Splits pairs into batches. A pair that is larger than a batch is alone in one. */
 export async function* batchesOf<T extends Write>(pairs: AsyncIterable<T>): AsyncGenerator<T[]> {
-  let [batch, bytes]: [T[], number] = [[], 0];
+  let batch: T[] = [];
+  let bytes = 0;
   for await (const pair of pairs) {
     const size = 2 * pair.key.length + pair.value.length;
     if (batch.length === BATCH.keys || (bytes > 0 && bytes + size > BATCH.bytes)) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(pair);
     bytes += size;

@@ -7,31 +7,10 @@ import { ManualClock } from '../../base/test-support/manual-clock';
 import { isLongRun } from '../../base/test-support/run-size';
 import { isStoreError, storeError } from '../errors';
 import type { LeaseRenewal } from '../kv';
-import { SimReplicas } from '../test-support/sim-replicas';
 import type { Lock, Ownership } from './lock';
 import { StoreClient } from './store-client';
+import { startReplicas } from './test-support';
 import type { WebLock } from './web-locks';
-
-async function startReplicas(seed: string) {
-  const cluster = new SimReplicas(seed, 3);
-  await cluster.startAll();
-  await cluster.leader();
-  const { simulator, network } = cluster;
-  const connect = (endpoints = cluster.endpoints) => {
-    const { kv, process } = cluster.client(endpoints);
-    const replicas = cluster.members.map(({ name }) => name);
-    const isolate = () => network.partition([process.name], replicas);
-    return { store: new StoreClient(kv, process.clock), kv, process, isolate };
-  };
-  const run = <T>(promise: Promise<T>) => simulator.runUntilSettled(promise);
-  const killLeader = async (downMs = 2_000) => {
-    const leader = await cluster.leader();
-    cluster.kill(leader);
-    await simulator.runFor(downMs);
-    await cluster.start(leader);
-  };
-  return { cluster, simulator, connect, run, killLeader };
-}
 
 const countOf = async (store: StoreClient, prefix: string) => (await store.count({ prefix })).count;
 

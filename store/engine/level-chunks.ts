@@ -86,7 +86,8 @@ export class WholeChunks<Item> {
   #nearEnd(lastKey: Uint8Array): Uint8Array {
     const { start, end = END_KEY } = this.#range;
     if (this.#options.reverse) return start;
-    const [head, tail = 0] = [end.subarray(0, -1), end.at(-1)];
+    const head = end.subarray(0, -1);
+    const tail = end.at(-1) ?? 0;
     const target = tail === 0 ? head : Buffer.concat([head, Buffer.of(tail - 1), END_KEY]);
     return compareBytes(target, lastKey) > 0 ? target : lastKey;
   }

@@ -91,7 +91,8 @@ export class RequestTrace {
 
   /** The time of each stage that took a millisecond or more, in their order. */
   stages(): Partial<Record<`${Stage}Ms`, number>> {
-    const [laps, sums]: [Lap[], Record<string, number>] = [[], {}];
+    const laps: Lap[] = [];
+    const sums: Record<string, number> = {};
     for (let lap = this.#lap; lap !== undefined; lap = lap.before) laps.push(lap);
     for (const { stage, ms } of laps.reverse()) sums[`${stage}Ms`] = (sums[`${stage}Ms`] ?? 0) + ms;
     return sums;

@@ -18,7 +18,8 @@ import { at, Bench, CLUSTER, LEASE, put, remove, seeded } from './test-support';
 
 // Alarms are replicated state that apply enforces (S27), and survive restarts and snapshots.
 
-const [A, B] = ['000000000000000a', '000000000000000b'] as const;
+const A = '000000000000000a';
+const B = '000000000000000b';
 
 const setAlarm = (alarm: Alarm, isRaised = true): CommandBody => ({
   kind: 'alarm',
@@ -158,7 +159,8 @@ t.test('applies and flushes go on during the merges of a reclaim (S27)', async (
 
 // The member table: only apply writes it, it survives restarts, and IDs are never reused.
 
-const [C, D] = ['000000000000000c', '000000000000000d'] as const;
+const C = '000000000000000c';
+const D = '000000000000000d';
 const INITIAL = [A, B, C].map((memberId, i) => ({
   memberId,
   name: `replica-${i + 1}`,

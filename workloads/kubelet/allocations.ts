@@ -168,10 +168,8 @@ export class Allocations {
       .filter((each) => purpose === 'resize' || isAdmitted(each) || isGranted(each));
     const share = (other: Pod, resource: string): bigint => {
       const requests = this.#requestsOf(other);
-      const [wanted = 0n, allocated = 0n] = [
-        requests.wanted.get(resource),
-        requests.allocated.get(resource),
-      ];
+      const wanted = requests.wanted.get(resource) ?? 0n;
+      const allocated = requests.allocated.get(resource) ?? 0n;
       const isShrinking = purpose === 'admission' && wanted < allocated;
       return isGranted(other) || isShrinking ? wanted : allocated;
     };

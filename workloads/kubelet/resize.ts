@@ -65,7 +65,8 @@ export function resizeRefusal(pod: Pod, allocated: Pod, occupancy: Occupancy): R
   if (grown.length === 0) return undefined;
   const allocatable = amountsAt(occupancy.node.status, 'allocatable');
   for (const name of grown) {
-    const [requested = 0n, capacity = 0n] = [wanted.get(name), allocatable.get(name)?.nanos];
+    const requested = wanted.get(name) ?? 0n;
+    const capacity = allocatable.get(name)?.nanos ?? 0n;
     if (requested <= capacity) continue;
     const amounts = `requested: ${inUnits(name, requested)}, capacity: ${inUnits(name, capacity)}`;
     return {

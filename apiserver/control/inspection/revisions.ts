@@ -23,7 +23,8 @@ export interface RetainedRange {
  */
 export async function retainedRange(kv: Kv, key = utf8('/')): Promise<RetainedRange> {
   const current = await kv.currentRevision();
-  let [low, high]: [number, number] = [1, current];
+  let low = 1;
+  let high: number = current;
   for (let probe = 1; low < high; probe = Math.floor((low + high) / 2)) {
     try {
       await kv.get(key, { revision: probe as Revision });

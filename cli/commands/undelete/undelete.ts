@@ -90,7 +90,8 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
   const { say, warn } = parts;
   const history = new History(parts.kv, scope);
   const sorter = new EntrySorter(new RealDisk(tmpdir()));
-  const [planned, result]: [Groups, Groups] = [{}, {}];
+  const planned: Groups = {};
+  const result: Groups = {};
   try {
     const needsNamespace = await isNamespaceAbsent(history);
     const { versions, pin = '', ...source } = await sourceOf(history, flags, parts);

@@ -217,7 +217,8 @@ export class Comparison {
     theirs.close();
     this.#count(`watch ${keelson.has(0) ? 'compacted' : 'delivered'}`);
     for (const revision of new Set([...keelson.keys(), ...etcd.keys()])) {
-      const [mine = 'nothing', other = 'nothing'] = [keelson.get(revision), etcd.get(revision)];
+      const mine = keelson.get(revision) ?? 'nothing';
+      const other = etcd.get(revision) ?? 'nothing';
       if (mine === other) continue;
       const isAtCompactRevision = revision === compactRevision;
       this.#report({ step, keelson: mine, etcd: other, isAtCompactRevision });

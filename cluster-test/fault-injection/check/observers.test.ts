@@ -6,7 +6,9 @@ import { LeaseTimes } from './lease-times';
 import { LogObserver } from './log-observer';
 import { RaftObserver } from './raft-observer';
 
-const [A, B, C] = ['00000000000000a1', '00000000000000a2', '00000000000000a3'] as const;
+const A = '00000000000000a1';
+const B = '00000000000000a2';
+const C = '00000000000000a3';
 
 interface HardState {
   readonly term: number;

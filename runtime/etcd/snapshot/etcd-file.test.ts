@@ -227,7 +227,8 @@ t.test('a store that is sorted on disk', async (t) => {
 
   await t.test('frees the file of a client that leaves or stalls', async (t) => {
     const { download, seen, clock, directory } = memberOf(t, bench.store);
-    const [leaving, ...stalling] = [download(), download(), download(), download()] as const;
+    const leaving = download();
+    const stalling = [download(), download(), download()] as const;
     for (const each of [leaving, ...stalling]) await each.next();
     t.same([seen.openFiles, readdirSync(directory)], [4, []]);
     await t.rejects(download().next(), { code: 'STORE_OVERLOADED' });

@@ -227,7 +227,8 @@ t.test('a slow transaction commits against fast updates on every member', async 
   const view = slow.values<number>('/own/');
   const summing = slow.transaction(async (tx) => {
     if (++attempts > 6) throw new Error('It starves');
-    const [m = 0, n = 0] = [await tx.get(view, 'm'), await tx.get(view, 'n')];
+    const m = (await tx.get(view, 'm')) ?? 0;
+    const n = (await tx.get(view, 'n')) ?? 0;
     await delay(slow.process.clock, 1_500);
     tx.set(view, 'sum', m + n);
   });

@@ -49,7 +49,8 @@ export function differences(
 ): readonly FieldDifference[] {
   const { path, expected, actual } = field;
   if (sameJson(expected, actual) || isTolerated(field)) return [];
-  const [left = {}, right = {}] = [expected, actual];
+  const left = expected === undefined ? {} : expected;
+  const right = actual === undefined ? {} : actual;
   if (!isJsonObject(left) || !isJsonObject(right)) return [field];
   const keys = keysOf([left, right]);
   if (keys.length === 0) return [field];

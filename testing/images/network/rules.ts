@@ -102,7 +102,8 @@ export function rulesOf({ routes, nodeIps, isolations = [] }: Routing, markOf: M
 export function transactions(before: Rules, after: Rules): readonly string[] {
   const batches: string[][] = [];
   for (const name of new Set([...before.keys(), ...after.keys()])) {
-    const [old, { add = [] } = {}] = [before.get(name), after.get(name)];
+    const old = before.get(name);
+    const add = after.get(name)?.add ?? [];
     if (old?.add.join() === add.join()) continue;
     const commands = [...(old?.remove ?? []), ...add];
     const last = batches.at(-1);

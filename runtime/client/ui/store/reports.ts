@@ -61,7 +61,8 @@ export function usageReport(report: UsageReport, prefix: string, separator: stri
     ...sizes(row),
   });
   const prefixes = report.prefixes.map((row): Record<string, Cell> => {
-    const [key, Resource = ''] = [keyOf(row), row.resource];
+    const key = keyOf(row);
+    const Resource = row.resource ?? '';
     const isPrefix = key !== prefix && (key.endsWith(separator) || (Resource && key.endsWith('/')));
     return { Prefix: isPrefix ? { prefix: key } : { key }, Resource, ...sums(row) };
   });

@@ -149,19 +149,25 @@ export class MemberHost {
     }
     network.rejectsClients = false;
     if (folder !== undefined) {
-      // A process that has just opened the store must find no overdue key, nor a stale lock.
       const isShared = sharedFolder !== undefined;
-      const waited = new AbortController();
-      const limit = Promise.race([ended, delay(clock, EXPIRY_WAIT_MS, waited.signal)]);
-      // In this order, because a revoke of an overdue lease would leave no expiry to wait for.
-      await Promise.race([limit, folder.deadlines.caughtUp])
-        .then(() =>
-          Promise.race([limit, this.#releaseLocks(folder.path, replica, isShared, defer)]),
-        )
-        .finally(() => waited.abort());
+      await this.#clearOverdue(folder, { replica, isShared, ended }, defer);
       if (isShared) defer(await network.share(folder.socketPath));
     }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  /** A process that has just opened the store must find no overdue key, nor a stale lock. */
+  async #clearOverdue(
+    folder: HostFolder,
+    { replica, isShared, ended }: { replica: Replica; isShared: boolean; ended: Promise<unknown> },
+    defer: Defer,
+  ): Promise<void> {
+    const waited = new AbortController();
+    const limit = Promise.race([ended, delay(this.#clock, EXPIRY_WAIT_MS, waited.signal)]);
+    // In this order, because a revoke of an overdue lease would leave no expiry to wait for.
+    await Promise.race([limit, folder.deadlines.caughtUp])
+      .then(() => Promise.race([limit, this.#releaseLocks(folder.path, replica, isShared, defer)]))
+      .finally(() => waited.abort());
   }
 
   /** Stores the given address of the only voter. Members that join dial the stored one. */

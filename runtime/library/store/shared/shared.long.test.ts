@@ -118,8 +118,10 @@ t.test('a release that times out takes effect once the host responds', async (t)
 
 /** In all threads, the wall clock and the uptime are a day ahead once a file exists. */
 const SLEEP = `
-  const [fs, os] = [require('node:fs'), require('node:os')];
-  const [now, uptime] = [Date.now, os.uptime];
+  const fs = require('node:fs');
+  const os = require('node:os');
+  const now = Date.now;
+  const uptime = os.uptime;
   const sleptMs = () => (fs.existsSync(__dirname + '/asleep') ? 86400000 : 0);
   Date.now = () => now() + sleptMs();
   os.uptime = () => uptime() + sleptMs() / 1000;
