@@ -4,6 +4,7 @@
  */
 import t from 'tap';
 import { viewOf } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
 import { KeelsonError } from '../../base/error';
 import { SeededRandom } from '../../base/ports/random';
 import {
@@ -14,7 +15,7 @@ import {
 } from '../test-support/log-machine';
 import type { Entry, HardState, Index } from '../core';
 import { isZero, readHeader, RECORD_TYPE, recordBytes } from './record';
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment';
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from './segment';
 import { contents, refusal } from './test-support';
 
 /** Sectors of the active segment that one more save changes, before and after it. */
@@ -230,5 +231,34 @@ t.test('one header of a torn batch proves that the batch before was synced (R63)
     bytes.set(now.subarray(start, start + 512), start);
     machine.disk.restore(new Map(before).set(path, bytes));
     await t.rejects(machine.open(), { code: 'RAFT_LOG_DAMAGED', message: /later batch follows/ });
+  }
+});
+
+t.test('an impossible header in a torn batch proves nothing (R63)', async (t) => {
+  // The header is in the batch's third sector, which at most two later batches can reach.
+  for (const { later, zeroField, isPossible } of [
+    { later: 0, zeroField: 0, isPossible: false },
+    { later: 1, zeroField: 0, isPossible: true },
+    { later: 2, zeroField: 0, isPossible: true },
+    { later: 3, zeroField: 0, isPossible: false },
+    { later: 1_000_000_000, zeroField: 0, isPossible: false },
+    { later: 1, zeroField: 1, isPossible: false },
+    { later: 1, zeroField: 2 ** 24, isPossible: false },
+  ]) {
+    const machine = new Machine('false header', { segmentBytes: 64 * 1024 });
+    const { path, before, old, now, sectors } = await lastBatch(machine, [entry(3, 1, 2000)]);
+    const { salt } = decodeSegmentHeader(now) as SegmentHeader;
+    const { batch } = readHeader(now, viewOf(now), sectors[0]!, salt)!;
+    const bytes = new Uint8Array(old);
+    const view = viewOf(bytes);
+    const at = sectors[2]! + 104;
+    view.setUint8(at, RECORD_TYPE.entry);
+    view.setUint32(at + 24, batch + later, true);
+    view.setUint32(at + 40, zeroField, true);
+    view.setUint32(at + 44, crc32(bytes.subarray(at, at + 44), salt), true);
+    machine.disk.restore(new Map(before).set(path, bytes));
+    const name = `${later} batches later, with ${zeroField} in the zero field`;
+    if (isPossible) await t.rejects(machine.open(), { message: /later batch follows/ }, name);
+    else t.equal((await machine.open()).log.lastIndex(), 2, name);
   }
 });

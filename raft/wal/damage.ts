@@ -3,7 +3,7 @@
  * that was never acknowledged from data that may have been:
  *
  *   all zero ............................... end        nothing was written
- *   a valid header of a later batch ........ rot        batch N was synced: never cut
+ *   a possible header of a later batch ..... rot        batch N was synced: never cut
  *   a sector that must be written is zero .. torn       the sync of batch N never returned: cut
  *   otherwise .............................. suspect    may be an acknowledged batch: never cut
  *
@@ -13,6 +13,7 @@
 import { viewOf } from '../../base/encoding/bytes';
 import {
   alignSector,
+  hasZeroField,
   isZero,
   readHeader,
   readPayload,
@@ -20,6 +21,7 @@ import {
   RECORD_TYPE,
   recordBytes,
   SECTOR_BYTES,
+  type RecordHeader,
 } from './record';
 import type { HardState } from '../core';
 import { newerHardState } from './hard-state';
@@ -54,7 +56,7 @@ export function judgeTail(
   const lastNonZero = findLastNonZero(bytes, end);
   for (let at = badAt; at <= lastNonZero; at += 8) {
     const found = readHeader(bytes, view, at, header.salt);
-    if (found !== undefined && found.batch > batch) {
+    if (found !== undefined && isOfLaterBatch(bytes, at, found, { batch, from: end })) {
       return { kind: 'rot', at: badAt, laterAt: at };
     }
   }
@@ -72,6 +74,22 @@ export function judgeTail(
     }
   }
   return { kind: 'suspect', at: badAt };
+}
+
+/**
+ * Whether a header proves that a later batch than the one at `from` was written. Its checksum alone
+ * does not: the values in a torn batch can match one by chance. A header that can be real counts
+ * even without its payload, because cutting the log there could lose an acknowledged batch.
+ */
+function isOfLaterBatch(
+  bytes: Uint8Array,
+  at: number,
+  header: RecordHeader,
+  bad: { readonly batch: number; readonly from: number },
+): boolean {
+  // Each batch takes at least one sector.
+  const batchMax = bad.batch + Math.floor((at - bad.from) / SECTOR_BYTES);
+  return header.batch > bad.batch && header.batch <= batchMax && hasZeroField(bytes, at);
 }
 
 /**

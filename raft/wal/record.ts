@@ -263,6 +263,11 @@ export function readHeader(
   };
 }
 
+/** Whether bytes 40 to 43 of the header at `at` are zero, as in every header that is written. */
+export function hasZeroField(bytes: Uint8Array, at: number): boolean {
+  return isZero(bytes, at + 40, at + 44);
+}
+
 /**
  * The unmasked payload of the verified header at `at`; undefined if it overruns the file or fails
  * its checksum. A copy if `isKept`, otherwise possibly a view of the input.
