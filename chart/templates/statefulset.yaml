@@ -91,7 +91,6 @@ spec:
             - { name: ETCDCTL_KEY, value: /etc/keelson/server/tls.key }
             {{- end }}
             {{- if .Values.auth.enabled }}
-            # An empty file stops the member, whereas an empty variable would leave the store open.
             - { name: ETCD_ROOT_PASSWORD_FILE, value: /etc/keelson/root/{{ .Values.auth.passwordKey }} }
             - { name: ETCDCTL_USER, value: root }
             - name: ETCDCTL_PASSWORD

@@ -14,3 +14,4 @@ export {
 } from './auth-table';
 export { KeySet } from './key-set';
 export { refusedAsAdmin, rightsOf, withoutKeys, type Rights } from './rights';
+export { withoutFinalNewline } from './root-password';

@@ -53,7 +53,17 @@ t.test("Bitnami's root password comes from a variable or a file", (t) => {
   };
   const given = { ETCD_ROOT_PASSWORD: 'a b' };
   const fromFile = (text: string) => read({ ...given, ETCD_ROOT_PASSWORD_FILE: fileWith(text) });
-  t.equal(read({ ETCD_ROOT_PASSWORD: '', ETCD_ROOT_PASSWORD_FILE: '' }), undefined);
+  t.equal(read({ ETCD_ROOT_PASSWORD_FILE: '' }), undefined);
+  for (const ETCD_ROOT_PASSWORD of ['', '\n']) {
+    const allowing = (ALLOW_NONE_AUTHENTICATION: string) =>
+      read({ ETCD_ROOT_PASSWORD, ALLOW_NONE_AUTHENTICATION });
+    t.throws(() => read({ ETCD_ROOT_PASSWORD }), /ETCD_ROOT_PASSWORD is empty/);
+    for (const no of ['', 'no', 'false', '10']) t.throws(() => allowing(no), /is empty/);
+    for (const yes of ['yes', 'TRUE', '1']) t.equal(allowing(yes), undefined);
+    t.equal(read({ ETCD_ROOT_PASSWORD, ETCD_ROOT_PASSWORD_FILE: fileWith('a') }), 'a');
+  }
+  t.equal(read({ ...given, ALLOW_NONE_AUTHENTICATION: 'yes' }), 'a b');
+  t.equal(read({ ETCD_ROOT_PASSWORD: 'a\n' }), 'a\n', 'an older store may need the newline');
   t.equal(read(given), 'a b');
   t.equal(read(given, `--config-file ${fileWith('name: a')}`), 'a b');
   for (const text of ['pä ', 'pä \n', '\uFEFFpä \r\n\r\n']) t.equal(fromFile(text), 'pä ');

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { CommandError, describeFailure } from '../../../base/failure';
+import { withoutFinalNewline } from '../../../store/auth/root-password';
 import { GoFlags, UsageError } from '../../flags/go/go-flags';
 import { ETCD_SETTINGS, MEMBER_FLAGS } from './settings';
 
@@ -30,6 +31,8 @@ const HOLD = 'hold-format';
 
 /** The root password of Bitnami's image. It has no flag, and applies beside a config file too. */
 const ROOT_PASSWORD = 'ETCD_ROOT_PASSWORD';
+
+const ALLOW_NONE = 'ALLOW_NONE_AUTHENTICATION';
 
 /** Throws a `UsageError` or, for a bad file, a `CommandError`. */
 export function readSettings(args: readonly string[], environment: Environment): GivenSettings {
@@ -66,16 +69,25 @@ export function readSettings(args: readonly string[], environment: Environment):
 /** As in Bitnami's image, the file comes first. A bad one must not leave the store open. */
 function rootPasswordOf(environment: Environment): string | undefined {
   const { [ROOT_PASSWORD]: given, [`${ROOT_PASSWORD}_FILE`]: path = '' } = environment;
-  if (path === '') return given === '' ? undefined : given;
+  if (path === '') return checkedVariable(given, environment);
   let password: string;
   try {
-    password = readFileSync(path, 'utf8').replace(/^\uFEFF|[\r\n]+$/g, '');
+    password = withoutFinalNewline(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''));
   } catch (error) {
     throw new CommandError(`Cannot read ${ROOT_PASSWORD}_FILE: ${describeFailure(error)}`);
   }
   // U+FFFD stands for bytes that are not UTF-8, with which no client could log in.
   if (/^[^\0\r\n\uFFFD]+$/.test(password)) return password;
   throw new CommandError(`${ROOT_PASSWORD}_FILE must have one line of UTF-8: ${path}.`);
+}
+
+/** An empty value usually comes from a missing secret. The member itself drops a final newline. */
+function checkedVariable(given: string | undefined, environment: Environment): string | undefined {
+  if (given === undefined || withoutFinalNewline(given) !== '') return given;
+  if (/^(yes|true|1)$/i.test(environment[ALLOW_NONE] ?? '')) return undefined;
+  throw new CommandError(
+    `${ROOT_PASSWORD} is empty. Give it a password. To run without one, unset it, or set ${ALLOW_NONE}=yes.`,
+  );
 }
 
 function flagOf(name: string): string {

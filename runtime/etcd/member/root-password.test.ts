@@ -156,3 +156,24 @@ t.test('a metrics port is live, but not ready, while authentication is awaited',
     t.equal((await fetch(`http://${member.metrics}/${path}`)).status, status, path);
   }
 });
+
+t.test('a final newline is dropped, unless the stored password has it', async (t) => {
+  for (const stored of ['pw', 'pw\n']) {
+    const start = await plan(t, 2);
+    if (stored !== 'pw') {
+      const open = await start(0, undefined, 1);
+      await open.serving;
+      await open.post('auth/user/add', { name: 'root', password: stored });
+      await open.close();
+    }
+    const first = await start(0, 'pw\n', 1);
+    await first.serving;
+    const other = stored === 'pw' ? 'pw\n' : 'pw';
+    t.match(await first.asRoot(other, 'kv/put', KEY), /authentication failed/);
+    const added = { peerURLs: [`http://${first.addresses[1]!}`] };
+    t.match(await first.asRoot(stored, 'cluster/member/add', added), /^200/);
+    const joiner = await start(1, 'pw\n', 2, true);
+    await joiner.serving;
+    t.match(await joiner.asRoot(stored, 'kv/put', KEY), /^200/, 'a member joins with it');
+  }
+});

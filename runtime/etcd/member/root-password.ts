@@ -1,11 +1,14 @@
 /** Enables authentication for `ETCD_ROOT_PASSWORD`. */
 import type { Credentials } from '../../../base/ports/credentials';
 import type { Logger } from '../../../base/ports/logger';
-import { ROOT } from '../../../store/auth';
+import { ROOT, withoutFinalNewline } from '../../../store/auth';
 import type { Replica } from '../../../store/replica';
 import type { StartReplicaOptions } from '../../replica/start-replica';
 
-/** Makes a member wait for authentication, and join as root unless it has another user. */
+/**
+ * Makes a member wait for authentication, and join as root unless it has another user. The login
+ * keeps a final newline, because release 0.7.0 stored one. `PasswordLogin` tries both forms.
+ */
 export function withRootPassword<T extends Partial<StartReplicaOptions>>(
   options: T,
   password: string | undefined,
@@ -25,7 +28,7 @@ export function withRootPassword<T extends Partial<StartReplicaOptions>>(
  */
 export async function enableAuthentication(
   { kv }: Replica,
-  password: string,
+  setting: string,
   credentials: Credentials,
   logger: Logger,
 ): Promise<void> {
@@ -33,7 +36,11 @@ export async function enableAuthentication(
   const { isEnabled, users, roles } = kv.auth();
   if (isEnabled) return;
   const root = users.get(ROOT);
-  if (root === undefined || !(await credentials.isPassword(password, root.passwordHash))) {
+  const password = withoutFinalNewline(setting);
+  const isStored = async (text: string): Promise<boolean> =>
+    root !== undefined && credentials.isPassword(text, root.passwordHash);
+  // Root's clients may rely on a newline that is already stored.
+  if (!(await isStored(password)) && (setting === password || !(await isStored(setting)))) {
     const kind = root === undefined ? 'userAdd' : 'userChangePassword';
     const passwordHash = await credentials.hashPassword(password);
     if (kv.auth().isEnabled) return;
