@@ -103,12 +103,18 @@ t.test('a member that has no load is shown as old, and leads to the others', asy
   );
 });
 
-t.test('a stranger at an advertised address does not get the password', async (t) => {
-  const { cluster, leader, follower, access, top } = await started();
+t.test('another cluster at an advertised address does not get the password', async (t) => {
+  const { cluster, leader, follower, access, top, run } = await started();
   const third = cluster.members.find((each) => each !== leader && each !== follower)!;
+  const { kv: store, health } = third.replica!;
+  const ids = { clusterId: '00000000000000c2', memberId: third.memberId };
+  const { credentials } = cluster;
+  const other = new KvServer({ store, health, ...ids, credentials, logger: nullLogger });
+  const network = cluster.network.of(cluster.simulator.process('other'));
+  await run(network.listen('other:1', (link) => other.accept(link)));
   const told = new Set<string>();
   const dial: Network['dial'] = (address, ...rest) => {
-    const link = access.network.dial(address === third.address ? leader.address : address, ...rest);
+    const link = access.network.dial(address === third.address ? 'other:1' : address, ...rest);
     const send = link.send.bind(link);
     link.send = (frame) => {
       if (Buffer.from(frame).includes('hunter2')) told.add(address);
@@ -117,11 +123,11 @@ t.test('a stranger at an advertised address does not get the password', async (t
     return link;
   };
   const tunnel = { dial, listen: access.network.listen.bind(access.network) };
-  const networkTo = (id?: string) => withLogin(tunnel, { user: 'root', password: 'hunter2' }, id);
-  const { members } = await top({ ...access, network: networkTo(), networkTo });
+  const login = { user: 'root', password: 'hunter2' };
+  const { members } = await top({ ...access, network: withLogin(tunnel, login) });
   t.same([...told], [follower.address, leader.address]);
   t.match(
     members.find(({ name }) => name === third.name),
-    { reason: 'another member' },
+    { reason: 'it belongs to cluster 00000000000000c2' },
   );
 });

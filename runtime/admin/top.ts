@@ -40,8 +40,7 @@ export async function clusterLoad(
         first.find((each) => each.memberId === memberId) ??
         first.find((each) => each.load.address === address);
       if (known === undefined && address === '') return missing('it has announced no client URL');
-      const network = access.networkTo?.(memberId) ?? access.network;
-      const found = known ?? (await ask({ ...access, network }, clock, address));
+      const found = known ?? (await ask(access, clock, address));
       if (found.memberId === NO_ID) return missing('it has no data yet');
       const isOther = found.memberId !== '' && found.memberId !== memberId;
       return isOther ? missing('its address leads to another member') : { ...found.load, name };

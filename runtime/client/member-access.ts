@@ -33,7 +33,7 @@ export async function openMemberAccess(
   // An advertised URL comes last, since it may lead to another cluster.
   for (const url of new Set([...local, ...advertiseUrls].filter((it) => it.startsWith('http')))) {
     try {
-      const access = openStoreAccess({ ...options, ...files, endpoints: [url] });
+      const access = openStoreAccess({ ...options, ...files, endpoints: [url], clusterId });
       const edges = {
         network: access.network,
         clock: new RealClock(),

@@ -17,8 +17,8 @@ type ClientFiles = Partial<TlsIdentity> & Pick<TlsIdentity, 'authority'>;
 /** A way to the store. */
 export interface StoreAccess {
   readonly network: Network;
-  /** For an advertised address, which may lead elsewhere: only this member gets the password. */
-  readonly networkTo?: (memberId: string) => Network;
+  /** Known in advance if the store was found by a data directory. */
+  readonly clusterId?: string;
   readonly endpoints: readonly string[];
   /** The members by name, as far as the data directory tells. */
   readonly members: readonly ClusterMember[];
@@ -28,9 +28,12 @@ export interface StoreAccess {
   readonly tls?: { readonly identity: ClientFiles; readonly peerName: string | undefined };
 }
 
-/** Finds the store by `--endpoints` and certificates, or by `--data-dir`. */
+/**
+ * Finds the store by `--endpoints` and certificates, or by `--data-dir`. The password goes only to
+ * the cluster of the directory, to that of `clusterId`, or else to the first that responds.
+ */
 export function openStoreAccess(
-  options: StoreOptions,
+  options: StoreOptions & Pick<StoreAccess, 'clusterId'>,
   certificates: CertificateLoader = loadOnce,
 ): StoreAccess {
   const login = loginOf(options);
@@ -40,8 +43,8 @@ export function openStoreAccess(
       : accessByUrls(options, options.endpoints, certificates);
   // Without TLS, an empty login tells this client from a member of an older release.
   if (login === undefined && access.tls !== undefined) return access;
-  const networkTo = (id?: string): Network => withLogin(access.network, login ?? {}, id);
-  return { ...access, network: networkTo(), networkTo };
+  const { clusterId = options.clusterId } = access;
+  return { ...access, network: withLogin(access.network, login ?? {}, clusterId) };
 }
 
 /** As with etcdctl, the password may follow the name after a colon. */
@@ -74,6 +77,7 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
   });
   return {
     ...secured,
+    clusterId: cluster.clusterId,
     network: withVerifiedLinks(secured.network, (at) => foreignReplicaAt(paths, cluster, at)),
     endpoints: cluster.members.map((member) => member.address),
     members: cluster.members,

@@ -141,6 +141,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     network,
     clock,
     random: random.fork('leaderLink'),
+    clusterId: config.clusterId,
     proposer,
     keys,
     deadlineMs: requestDeadlineMs(electionTimeoutMs),

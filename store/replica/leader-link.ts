@@ -16,6 +16,7 @@ export interface LeaderLinkOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
+  readonly clusterId: string;
   readonly proposer: Proposer;
   readonly keys: MemberKeys | undefined;
   readonly deadlineMs: number;
@@ -95,9 +96,10 @@ export class LeaderLink {
   #clientFor(address: string): KvClient {
     if (this.#client?.address === address) return this.#client.kv;
     this.#client?.kv.close();
-    const { network, clock, random, keys } = this.#options;
+    const { network, clock, random, keys, clusterId } = this.#options;
+    const login = { isMember: true, password: keys?.sign(MEMBER_LOGIN) ?? '' };
     const kv = createKvClient({
-      network: withLogin(network, { isMember: true, password: keys?.sign(MEMBER_LOGIN) ?? '' }),
+      network: withLogin(network, login, clusterId),
       clock,
       random,
       endpoints: [address],

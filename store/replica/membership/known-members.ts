@@ -8,7 +8,7 @@ import type { ReplicaOptions } from '../replica-options';
 const STATUS_TIMEOUT_MS = 3_000;
 
 export function knownMembers(
-  { network, clock }: Pick<ReplicaOptions, 'network' | 'clock'>,
+  { network, clock, config }: Pick<ReplicaOptions, 'network' | 'clock' | 'config'>,
   transport: PeerTransport,
   own: Pick<KnownMembers, 'keys' | 'isBehindAuthentication' | 'awaitsAuthentication'>,
 ): KnownMembers {
@@ -23,7 +23,8 @@ export function knownMembers(
         ),
     isRebuilder: (password) =>
       new Promise((resolve, reject) => {
-        const edges = { network: withLogin(network, { isMember: true, password }), clock };
+        const login = { isMember: true, password };
+        const edges = { network: withLogin(network, login, config.clusterId), clock };
         const questions = transport.peers().map(async ({ address }) => {
           const answer = await askEndpoint(edges, address, STATUS_TIMEOUT_MS);
           if (answer.reachable && answer.status.role === 'rebuilding') resolve(true);

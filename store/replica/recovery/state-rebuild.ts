@@ -93,7 +93,7 @@ export async function rebuildState(
     protocol === 'kv' ? serveStatusOnly(link, clock, status, isOwn) : undefined,
   );
   try {
-    const loggedIn = { ...options, network: withLogin(network, login) };
+    const loggedIn = { ...options, network: withLogin(network, login, config.clusterId) };
     const engine = await receiveFromAny(loggedIn, log, logger);
     await engines.switchTo(engine);
     await options.faults?.('rebuildAfterSwitch');

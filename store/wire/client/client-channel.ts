@@ -30,7 +30,10 @@ export interface ChannelOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
-  /** @internal The only cluster to use. Default: that of the first replica that responds. */
+  /**
+   * @internal The only cluster that gets a request or a password. Default: that of the first
+   * replica that responds.
+   */
   readonly expectedClusterId?: string;
   /** Interchangeable replica addresses, as `host:port`. */
   readonly endpoints: readonly string[];

@@ -14,16 +14,16 @@ import {
   PROTOCOL_VERSION,
   type ClientBody,
   type LeaderView,
-  type ServerBody,
   type ServerMessage,
   type TurnKeys,
 } from '../messages';
 import { readServerFrame } from '../codec/server-codec';
+import { whyForeign, type Hello } from './foreign-replica';
 import { ListParts } from './list-parts';
 
 /** The owner's callbacks. None is called after `onGone`. */
 export interface ClientConnectionOwner {
-  /** If set, `withLogin` sends no password to a replica of another cluster. */
+  /** If set, a replica of another cluster is left at its hello. It gets no frame, so no password. */
   readonly expectedClusterId?: string | undefined;
   /** The replica introduced itself: requests may be sent. */
   onReady(connection: ClientConnection): void;
@@ -44,8 +44,6 @@ export interface MemberTurn {
   readonly isGranted: Promise<boolean>;
   readonly end: () => void;
 }
-
-type Hello = Extract<ServerBody, { readonly kind: 'hello' }>;
 
 /** A connection from dialling to its end. */
 export class ClientConnection implements LinkHandler {
@@ -92,10 +90,6 @@ export class ClientConnection implements LinkHandler {
   /** The replica's cluster; known once ready. */
   get clusterId(): string {
     return this.#hello?.clusterId ?? '';
-  }
-
-  get expectedClusterId(): string | undefined {
-    return this.#owner.expectedClusterId;
   }
 
   get memberId(): string {
@@ -245,6 +239,11 @@ export class ClientConnection implements LinkHandler {
       return;
     }
     this.#hello = hello;
+    const objection = whyForeign(hello, this.#owner.expectedClusterId);
+    if (objection !== undefined) {
+      this.close(objection);
+      return;
+    }
     this.#leaderView = hello.leaderView;
     this.#hasLeader = hello.hasLeader;
     this.#state = 'ready';

@@ -26,7 +26,7 @@ export async function askEndpoint(
 ): Promise<EndpointStatus> {
   const answer = await ask(edges, address, { kind: 'status' }, timeoutMs);
   const { expectedClusterId = answer.clusterId } = edges;
-  if (answer.body !== undefined && answer.clusterId !== expectedClusterId) {
+  if (answer.clusterId !== '' && answer.clusterId !== expectedClusterId) {
     return { address, reachable: false, reason: 'another cluster' };
   }
   if (answer.body?.kind === 'status') {
@@ -54,13 +54,12 @@ export async function askTicket(
   memberId: string,
   timeoutMs: number,
 ): Promise<{ readonly ticket?: string | undefined; readonly denial?: string }> {
-  const { body, clusterId } = await ask(
+  const { body } = await ask(
     edges,
     address,
     { kind: 'memberList', ticketFor: memberId },
     timeoutMs,
   );
-  if (clusterId !== (edges.expectedClusterId ?? clusterId)) return {};
   if (body?.kind === 'members') return { ticket: body.ticket };
   const isDenied = body?.kind === 'failure' && body.failure.code === 'STORE_AUTH_REFUSED';
   return isDenied ? { denial: body.failure.message } : {};
@@ -70,7 +69,7 @@ export async function askTicket(
 interface AskEdges {
   readonly network: Network;
   readonly clock: Clock;
-  /** For an advertised address, which may lead elsewhere: only this cluster gets a password. */
+  /** For an advertised address, which may lead elsewhere: only this cluster is asked. */
   readonly expectedClusterId?: string | undefined;
 }
 

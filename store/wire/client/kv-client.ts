@@ -82,7 +82,7 @@ export interface AbortableKvClient extends KvClient {
   get(key: Uint8Array, options?: ReadOptions): Promise<GetResult & { readonly isContended?: true }>;
   /** Queues for an advisory turn. Undefined unless a connected replica gives turns. */
   takeTurn(keys: TurnKeys): MemberTurn | undefined;
-  /** @internal `memberListAt` for an advertised address: another cluster gets no password. */
+  /** @internal `memberListAt` for an advertised address: another cluster is not asked. */
   ownMemberListAt(address: string): Promise<MemberList | undefined>;
   /** With a `failure`, all requests and watches throw that, now and later. */
   close(failure?: StoreError): void;

@@ -15,6 +15,7 @@ import type { Random } from '../../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
 import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
+import { NO_DATA_YET } from './foreign-replica';
 import { timeOut } from './running-time';
 import type { ServerMessage } from '../messages';
 
@@ -173,14 +174,10 @@ export class ReplicaSelector implements ClientConnectionOwner {
     if (connection !== this.#dialling) return;
     // An empty member only guesses its cluster's ID, so this client must not keep to that.
     if (connection.memberId === NO_ID) {
-      connection.close('it has no data yet');
+      connection.close(NO_DATA_YET);
       return;
     }
     this.#clusterId ??= connection.clusterId;
-    if (connection.clusterId !== this.#clusterId) {
-      connection.close(`it belongs to cluster ${connection.clusterId}, not ${this.#clusterId}`);
-      return;
-    }
     const isStandby = this.#isDiallingStandby;
     if (this.#current !== undefined && !isStandby && !connection.hasLeader) {
       connection.close('it has no leader either');

@@ -43,7 +43,7 @@ export class MemberPoller implements MemberSource {
       const direct = given.find(isOwn);
       if (direct !== undefined) return memberOf(name, direct);
       if (address === '') return { name, address, reachable: false, reason: 'no client URL' };
-      const asking = asked.get(address) ?? this.#ask(address, member.memberId);
+      const asking = asked.get(address) ?? this.#ask(address);
       asked.set(address, asking);
       const response = await asking;
       if (isOwn(response) || !response.reachable) return memberOf(name, response);
@@ -57,11 +57,9 @@ export class MemberPoller implements MemberSource {
     for (const questions of this.#connections.values()) questions.close('done');
   }
 
-  /** With `ownerId`, a new connection sends the password only to that member. */
-  async #ask(address: string, ownerId?: string): Promise<EndpointStatus> {
+  async #ask(address: string): Promise<EndpointStatus> {
     if (this.#isClosed) return { address, reachable: false, reason: 'closed' };
-    const { networkTo, network: toAny } = this.#access;
-    const network = ownerId === undefined || networkTo === undefined ? toAny : networkTo(ownerId);
+    const { network } = this.#access;
     const options = { ...ASKING, network, clock: this.#clock, address };
     const questions = this.#connections.get(address) ?? new Questions(options);
     this.#connections.set(address, questions);

@@ -8,6 +8,7 @@ import { libraryLogger } from '../../../../base/node/library-logger';
 import { dialPort } from '../../../../base/node/port-link';
 import type { Network } from '../../../../base/ports/network';
 import { isMeantToVote } from '../../../../store/member-id';
+import type { ReplicaConfig } from '../../../../store/replica';
 import { createKvClient, withLogin } from '../../../../store/wire';
 import { lacksData } from '../../../data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
@@ -44,7 +45,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const logger = adaptLogger(sink, names, { member: config.name });
   if (options.members !== undefined && options.selfHeal !== true) warnOfEmptyStart(options, logger);
   const thread = await startMemberThread(plan, logger);
-  const network = await programNetwork(thread, config.address, peers);
+  const network = await programNetwork(thread, config, peers);
   const endpoints = config.peers.map(({ address }) => address);
   const store = new OpenedStore({
     clock,
@@ -80,10 +81,10 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
 /** Reaches the program's own member over a message port, and the others with its login. */
 async function programNetwork(
   thread: MemberThread,
-  ownAddress: string,
+  { address: ownAddress, clusterId }: Pick<ReplicaConfig, 'address' | 'clusterId'>,
   peers: Network,
 ): Promise<Network> {
-  const signed = withLogin(peers, { isMember: true, password: await thread.password() });
+  const signed = withLogin(peers, { isMember: true, password: await thread.password() }, clusterId);
   return {
     listen: () => Promise.reject(new Error('A client does not listen')),
     dial: (address, protocol, handler) =>

@@ -1,0 +1,17 @@
+/** Tells by its hello whether a replica belongs to the cluster that the caller means. */
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { ServerBody } from '../messages';
+
+export type Hello = Extract<ServerBody, { readonly kind: 'hello' }>;
+
+/** The reason against a member that is empty, and so only guesses its cluster's ID. */
+export const NO_DATA_YET = 'it has no data yet';
+
+/** Why the replica must not be used by a caller that means the cluster `expectedId`, if any. */
+export function whyForeign(
+  { clusterId, memberId }: Hello,
+  expectedId: string | undefined,
+): string | undefined {
+  if (expectedId === undefined || clusterId === expectedId) return undefined;
+  return memberId === NO_ID ? NO_DATA_YET : `it belongs to cluster ${clusterId}, not ${expectedId}`;
+}
