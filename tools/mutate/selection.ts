@@ -39,7 +39,9 @@ export function isAt(file: string, path: string): boolean {
 
 /** Whether a file is hand-written code that is neither a test nor a test's support. */
 export function isMutable(file: string): boolean {
-  return file.endsWith('.ts') && !/\.(test|d)\.ts$|test-support|\/(generated|fixtures)\//.test(file);
+  return (
+    file.endsWith('.ts') && !/\.(test|d)\.ts$|test-support|\/(generated|fixtures)\//.test(file)
+  );
 }
 
 /** Whether a mutation begins within a target. */
