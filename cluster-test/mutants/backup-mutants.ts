@@ -1,11 +1,11 @@
-/** Bugs in the backups that `etcdctl snapshot save` receives. */
+/** Bugs in the backups that `etcdctl snapshot save` receives, and in undelete. */
 import { test, type Mutant } from './mutant';
 
 const BUCKETS = 'runtime/etcd/snapshot/etcd-buckets.ts';
 const CALL = 'store/etcd/services/snapshot-call.ts';
 const FILE_TEST = test('runtime/etcd/snapshot/etcd-file');
 
-/** Each loses history, or gives a backup that must be refused. */
+/** Each loses history or a write, or gives a backup that must be refused. */
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'a backup lacks the deletions at the compact revision',
@@ -24,5 +24,17 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     rule: 'S51',
     patches: [{ file: CALL, old: `throw refusal('noLeader');`, new: `refusal('noLeader');` }],
     killers: [test('store/etcd/services/snapshot-call')],
+  },
+  {
+    name: 'undelete overwrites a concurrent write to the first key of a batch',
+    rule: 'undelete loses every race',
+    patches: [
+      {
+        file: 'runtime/undelete/apply.ts',
+        old: 'compare: batch.map(',
+        new: 'compare: batch.slice(1).map(',
+      },
+    ],
+    killers: [test('cli/commands/undelete/undelete')],
   },
 ];

@@ -1,12 +1,14 @@
-/** Bugs in linearizable reads. */
+/** Bugs in linearizable reads, and in reads of the past. */
 import { cluster, sim, test, type Mutant } from './mutant';
 
 const READS = test('raft/core/read-index');
 const SCRIPTS = test('raft/core/scripts');
 const LEASE_READS = test('raft/node/stall');
 const LEASE_READ = test('store/replica/lease-read');
+const PAST_VERSIONS = 'store/state/read/past-versions.ts';
+const RANGE_READER = test('store/state/read/range-reader');
 
-/** Mutants of ReadIndex and lease reads. */
+/** Mutants of ReadIndex, lease reads and lists at an older revision. */
 export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: '9 reads are answered before a commit in the term',
@@ -127,5 +129,17 @@ export const READ_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [test('store/replica/snapshots/snapshot')],
+  },
+  {
+    name: 'a past list trusts a revision log that has lost a record',
+    rule: 'S7',
+    patches: [{ file: PAST_VERSIONS, old: ' && changesLeft === 0', new: '' }],
+    killers: [RANGE_READER],
+  },
+  {
+    name: 'a past list reads the revision log during a sweep',
+    rule: 'S9',
+    patches: [{ file: PAST_VERSIONS, old: 'cost: isLogged ?', new: 'cost: true ?' }],
+    killers: [RANGE_READER],
   },
 ];

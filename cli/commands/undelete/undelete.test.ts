@@ -125,6 +125,17 @@ t.test('the confirmed plan outlasts a compaction, and loses every race', async (
   await t.rejects(s.run({ ...APP, deleted: { from: 1, to: 9999 } }), { message: /future/ });
 });
 
+t.test('a concurrent write wins at every position of a batch', async (t) => {
+  for (const position of [0, 1, 2]) {
+    const s = await open(t);
+    await s.fill(3);
+    await s.remove('/app/');
+    const key = `/app/${position}`;
+    const { result } = await s.run(APP, () => s.put(key, 'concurrent'));
+    t.same([await s.read(key), await s.count(), result?.changed?.keys], ['concurrent', 3, [key]]);
+  }
+});
+
 t.test('--overwrite replaces only the versions that the plan saw', async (t) => {
   const s = await open(t);
   await s.fill(2, 'good');

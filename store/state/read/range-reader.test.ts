@@ -225,6 +225,32 @@ t.test('a lost record never shortens a list at an older revision (S7)', async (t
   }
 });
 
+t.test('a lost record within a revision of the log hides no deleted key', async (t) => {
+  for (const sub of [0, 1, 2]) {
+    const { engine, bench, store } = await counted([putAll(4), remove(keyOf(1), '~')]);
+    engine.corrupt(revisionLogKey(3, sub), undefined);
+    await bench.apply(put('z', ''));
+    const { keyValues } = await store.ranges.list(ALL, { revision: at(2) });
+    t.same(
+      keyValues.map(({ key }) => bytesId(key)),
+      times(4, keyOf),
+      `without record ${sub}`,
+    );
+  }
+});
+
+t.test('the log is not read while it lacks the records of a pending sweep', async (t) => {
+  const engine = new ReadCounter();
+  const bench = await Bench.open(engine, { batchLimits: { keysMax: 6, bytesMax: 1e6 } });
+  await bench.apply(...times(KEYS, (i) => put(keyOf(i), '')), remove(keyOf(0), '~'));
+  const { ranges, sweeper } = bench.store;
+  const iterate = t.capture(engine, 'iterate', engine.iterate.bind(engine));
+  const { keyValues } = await ranges.list(ALL, { revision: at(KEYS + 1) });
+  t.same([sweeper.count, keyValues.length], [1, KEYS]);
+  const namespaces = iterate().map(({ args: [range] }) => range.start[0]);
+  t.notOk(namespaces.includes(revisionLogKey(1, 0)[0]));
+});
+
 t.test('a seek does not hide the damaged version of a key that was deleted since', async (t) => {
   const { engine, bench, store } = await counted(times(400, () => putAll(3)));
   const keyAt = (main: number): Uint8Array => historyKey(utf8(keyOf(1)), main, 1);
