@@ -8,6 +8,7 @@
  * Released entries are committed, so a part stays valid across terms. If a read fails, the driver
  * raises `retainedIndex` past it, and the member gets a snapshot.
  */
+import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { LogReader } from './log-reader';
 import type { AppendSource, Progress } from './progress';
@@ -25,6 +26,7 @@ export function sourceFor(
   progress: Progress,
 ): AppendSource | undefined {
   const index = (progress.next - 1) as Index;
+  assert(index >= 0, 'the next index is at least 1', { id });
   const { retained } = progress;
   if (retained === 'reading') return undefined;
   if (retained?.termAt(index) !== undefined && index < retained.lastIndex) return retained;
@@ -49,6 +51,8 @@ export function handleRetainedRead(
 ): void {
   const progress = state.tracker.progressOf(id);
   if (state.role !== 'leader' || progress?.retained !== 'reading') return;
+  const last = part?.lastIndex() ?? 0;
+  assert(last <= state.log.commitIndex, 'retained entries are committed', { last });
   progress.retained = part && {
     lastIndex: part.lastIndex(),
     termAt: (index) => part.termAt(index),

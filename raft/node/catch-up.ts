@@ -3,6 +3,7 @@
  * keeps it there for them (R40, R113). As leader it reads that log back, and slows the writers for
  * a member that would never gain otherwise (R112).
  */
+import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { Cancel } from '../../base/ports/clock';
 import { membersOf, type MemberId, type ProgressStatus, type RawNode, type Ready } from '../core';
@@ -87,6 +88,7 @@ export class CatchUp {
     const { wal, stateMachine } = this.#parts.options;
     const index = releasableIndex(wal.log, stateMachine.durableAppliedIndex(), this.#retention);
     if (index === undefined) return;
+    assert(index >= wal.log.firstIndex(), 'a release advances the log', { index });
     this.#giveUp(index);
     wal.releaseRetaining(index).then(() => this.#trim(), this.#parts.onFailure);
   }
@@ -95,6 +97,7 @@ export class CatchUp {
     const { options } = this.#parts;
     this.#sinceSampleMs += options.settings.tickMs;
     if (this.#sinceSampleMs < SAMPLE_MS) return;
+    assert(!this.#pause.isOn || this.#stopPacing !== undefined, 'a timer will end the pause');
     this.#sinceSampleMs = 0;
     this.#sample();
     this.#giveUp(options.wal.log.firstIndex() - 1);
@@ -139,6 +142,11 @@ export class CatchUp {
       this.#pause.end();
       return;
     }
+    assert(
+      slow.every((id) => this.#laggards.isCatchingUp(id)),
+      'only a laggard slows writes',
+    );
+    assert(this.#parts.core.status().role === 'leader', 'only a leader slows writes');
     this.#stopPacing ??= this.#pace();
     if (this.#isSlowingLogged) return;
     this.#isSlowingLogged = true;

@@ -6,6 +6,7 @@
  *   catching up --has applied what was committed one sample ago--> current
  *   catching up --makes no progress for a minute--> stuck, until it makes some
  */
+import { assert } from '../../base/assert';
 import type { MemberId, ProgressStatus } from '../core';
 
 /** The time between two samples. */
@@ -77,6 +78,7 @@ export class Laggards {
   sample(commitIndex: number, others: readonly ProgressStatus[]): Verdicts {
     const before = this.#members;
     const written = commitIndex - (this.#commits[0] ?? commitIndex);
+    assert(written >= 0, 'the commit index never decreases', { commitIndex, written });
     const verdicts: Verdicts = { slow: [], tooSlow: [] };
     this.#samples += 1;
     this.#members = new Map();
@@ -107,6 +109,7 @@ export class Laggards {
   /** Counts a sample with pauses for the member, unless those before it have not helped. */
   #judge(member: Member, lag: number): keyof Verdicts {
     const trial = (member.trial ??= { lag, samples: 0 });
+    assert(trial.samples <= TRIAL_SAMPLES, 'a trial of pauses ends', { samples: trial.samples });
     if (trial.samples++ < TRIAL_SAMPLES) return 'slow';
     member.trial = undefined;
     if (lag < trial.lag) return 'slow';

@@ -1,4 +1,5 @@
 /** Gives the service on a node its leader's log. */
+import { assert } from '../../base/assert';
 import type { RawNode } from '../core';
 import type { LeaderLog } from '../service';
 import type { DiskHealth } from './disk-health';
@@ -22,7 +23,9 @@ export function leaderLogOf(
       let index: number | undefined;
       whileRunning(() => {
         const result = core.propose([{ kind: 'normal', data }]);
-        if (result.kind === 'appended') index = result.lastIndex;
+        if (result.kind !== 'appended') return;
+        index = result.lastIndex;
+        assert(leadsIn(term), 'an entry is appended in the term that it names', { term });
       });
       return index;
     },

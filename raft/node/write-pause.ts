@@ -3,6 +3,7 @@
  * members' admission sees the longer delay, and lets fewer writes in (R110). A cluster that is busy
  * for less than half of the time never pauses.
  */
+import { assert } from '../../base/assert';
 
 /** A pause begins once the leader has been busy for this much longer than idle. */
 const WORK_MS = 100;
@@ -20,6 +21,7 @@ export class WritePause {
 
   /** Counts `ms`, in which the leader had unapplied entries at some time, or at none. */
   pass(ms: number, isBusy: boolean): void {
+    assert((this.#pausedMs ?? 0) < PAUSE_MS_MAX, 'a pause ends at its limit');
     this.#owedMs = isBusy
       ? this.#owedMs + ms
       : Math.max(Math.min(0, this.#owedMs), this.#owedMs - ms);

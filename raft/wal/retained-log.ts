@@ -3,6 +3,7 @@
  * renamed, so that no start, repair or older release reads them. Nothing durable depends on them:
  * they may be deleted at any time, at the cost of a snapshot.
  */
+import { assert } from '../../base/assert';
 import { Serial } from '../../base/async/serial';
 import { mark } from '../../base/mark';
 import { isNoSpace } from '../../base/no-space';
@@ -97,6 +98,7 @@ export class RetainedLog {
   /** Takes over segments that the log has released. The last of `segments` is their successor. */
   async add(segments: readonly CountedSegment[]): Promise<void> {
     const places = placesOf(segments).slice(0, -1);
+    assert(segments.at(-1) === this.#options.live()[0], 'released segments lead to the live ones');
     const first = this.#segments.length;
     this.#segments.push(...places.map((place) => ({ ...place, name: retainedName(place) })));
     const unserved = this.#unserved();
@@ -143,8 +145,9 @@ export class RetainedLog {
   async read(index: Index): Promise<LogReader | undefined> {
     const { log, live, clock, logger, logId } = this.#options;
     const base = (log.firstIndex() - 1) as Index;
+    let part: LogReader;
     try {
-      const part = await readCommitted(index, {
+      part = await readCommitted(index, {
         segments: [...this.#segments, ...placesOf(live())],
         known: { index: base, term: log.termAt(base) },
         load: (sequence) => this.#load(sequence),
@@ -152,9 +155,6 @@ export class RetainedLog {
         clock,
         logId,
       });
-      if (part.termAt(index) !== undefined) return part;
-      this.giveUpTo(part.firstIndex() - 1);
-      return undefined;
     } catch (error) {
       // Its segment may have been removed meanwhile.
       if (index < this.index || this.#closing.signal.aborted) return undefined;
@@ -165,6 +165,16 @@ export class RetainedLog {
       this.#lose(`the log on disk is unreadable: ${cause}`);
       return undefined;
     }
+    if (part.termAt(index) === undefined) {
+      this.giveUpTo(part.firstIndex() - 1);
+      // Otherwise the leader would repeat this read for ever.
+      assert(index < this.index, 'a failed read gives up its index', { index });
+      return undefined;
+    }
+    const last = part.lastIndex();
+    assert(index < last, 'a part has an entry to send', { index, last });
+    assert(last <= base, 'a part has only released entries', { last, base });
+    return part;
   }
 
   /** Ends reads, and waits for changes of files. Their callers get any failure. */
@@ -175,6 +185,10 @@ export class RetainedLog {
 
   #lose(cause: string): void {
     this.#loss = { index: this.index, cause };
+  }
+
+  #isLive({ name }: SegmentPlace): boolean {
+    return this.#options.live().some((each) => each.name === name);
   }
 
   #unserved(): number {
@@ -193,14 +207,20 @@ export class RetainedLog {
   }
 
   async #remove(count: number): Promise<void> {
+    assert(count >= 0 && count <= this.#segments.length, 'removed segments are retained', {
+      count,
+    });
     const removed = this.#segments.splice(0, count);
     if (removed.length === 0) return;
+    assert(!removed.some((place) => this.#isLive(place)), 'a live segment is never removed');
     await this.#change(async () => {
       for (const { name } of removed) await this.#options.files.remove(name);
     });
   }
 
   #rename(place: SegmentPlace): Promise<void> {
+    assert(!this.#isLive(place), 'a live segment keeps its name', { name: place.name });
+    assert(Number.isFinite(place.end), 'a retained segment has an end', { name: place.name });
     const { files } = this.#options;
     return this.#change(() =>
       files.rename(place.name, retainedName(place)).catch((error: unknown) => {

@@ -5,6 +5,7 @@
  * events are sampled: each sample counts for those that were skipped before it. Whatever is large,
  * slow or rejected is always counted exactly.
  */
+import { assert } from '../../base/assert';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { RangeOrKey } from '../key-range';
@@ -178,6 +179,7 @@ export class LoadMonitor implements TraceSink {
     const endMs = nowMs - (nowMs % PERIOD_MS) + PERIOD_MS;
     const all = [...this.#earlier, this.#period];
     this.#earlier = all.filter((each) => each.endMs > endMs - PERIODS * PERIOD_MS);
+    assert(this.#earlier.length < PERIODS, 'a report covers only its window');
     this.#period = newPeriod(endMs);
     this.#gap = this.#skipped = 0;
   }

@@ -3,6 +3,7 @@
  * waiters would cost n² reads. Beyond a few, the waiters of a queue therefore share one reader,
  * which follows the queue from its oldest entry.
  */
+import { assert } from '../../base/assert';
 import { abortable } from '../../base/async/abortable';
 import { deferred, type Deferred } from '../../base/async/deferred';
 import { ABORTED } from '../../base/async/shared-abort';
@@ -33,6 +34,7 @@ export class Waiters {
       else await (queue.reader ??= new QueueReader(this.#store, name)).reach(entry, signal);
     } finally {
       if (--queue.count === 0) {
+        assert(this.#queues.get(id) === queue, 'a queue is listed until its last waiter leaves');
         this.#queues.delete(id);
         queue.reader?.close();
       }
@@ -87,6 +89,7 @@ class QueueReader {
   async #read(): Promise<void> {
     const { signal } = this.#closed;
     const read = { limit: PAGE_SIZE, keysOnly: true, selection: OLDEST_FIRST, signal };
+    assert(!this.#isReading, 'a queue has one reader');
     this.#isReading = true;
     try {
       while (this.#waiting.length > 0) {

@@ -2,6 +2,7 @@
  * Lets calls on one key take turns. Run together, n of them would take n² attempts. Turns are no
  * locks: each commit still compares what its attempt has read.
  */
+import { assert } from '../../base/assert';
 import { deferred, type Deferred } from '../../base/async/deferred';
 
 /** A place in the queue of a key. */
@@ -47,12 +48,14 @@ export class Turns {
   }
 
   async #serve(path: string, queue: Set<Turn>): Promise<void> {
+    assert(!this.#queues.has(path), 'a key has one queue');
     this.#queues.set(path, queue);
     for (const turn of queue) {
       turn.started.resolve();
       await turn.ended.promise;
       queue.delete(turn);
     }
+    assert(queue.size === 0, 'no turn is left waiting');
     this.#queues.delete(path);
     this.#onIdle?.(path);
   }

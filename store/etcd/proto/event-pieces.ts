@@ -1,4 +1,5 @@
 /** Encodes a watch event around its values, so that large ones are sent without a copy. */
+import { assert } from '../../../base/assert';
 import { concatBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { varintLength, writeVarint } from '../../../base/encoding/varint';
 import type { Given } from '../../../base/protobuf';
@@ -32,6 +33,7 @@ function field(
 }
 
 function fieldHead(number: number, length: number): Uint8Array {
+  assert(number < 16, 'the tag of a field has one byte');
   const head = new Uint8Array(1 + varintLength(length));
   head[0] = (number << 3) | LENGTH_DELIMITED;
   writeVarint(head, 1, length);

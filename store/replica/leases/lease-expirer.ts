@@ -6,6 +6,7 @@
  * The leases that fall due together are a round. Rounds take turns with their steps, so that the
  * lock of a crashed holder need not wait for the end of a mass expiry.
  */
+import { assert } from '../../../base/assert';
 import { Serial } from '../../../base/async/serial';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Lessor } from '../../lease';
@@ -66,6 +67,7 @@ export class LeaseExpirer {
   async #runRound(): Promise<void> {
     const { clock, lessor, graceMs, signal } = this.#options;
     const dueMs = clock.monotonicMs();
+    assert(!this.#isRoundStarting, 'one round starts at a time');
     this.#isRoundStarting = true;
     if (graceMs > 0) await delay(clock, graceMs, signal);
     // On a slow disk, a round for each 100 ms would queue faster than its steps are committed.
@@ -81,6 +83,8 @@ export class LeaseExpirer {
     const { lessor, signal, mayExpire, expire, onError } = this.#options;
     try {
       const step = due.slice(0, await this.#countFitting(due));
+      assert(step.length > 0 || signal.aborted, 'a step takes a lease, so that its round ends');
+      assert(step.length <= SWEEPS_MAX, 'a step is bounded', { leases: step.length });
       // A lease may have been renewed, or replaced under its id, since it fell due.
       const ending = step.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
       if (ending.length > 0) await expire(ending);

@@ -6,6 +6,7 @@
  * The log must never record less time than a client was promised. A lease whose last checkpoint is
  * shorter than its TTL is therefore renewed only after a checkpoint of the full TTL is committed.
  */
+import { assert } from '../../../base/assert';
 import { Condition } from '../../../base/async/condition';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
@@ -68,6 +69,7 @@ export class LeaseTerm {
 
   /** A batch that ends in this term was applied. The first one starts the timers. */
   advanced(): void {
+    assert(!this.#stop.signal.aborted, 'a term that has ended starts no timers');
     this.#timers ??= this.#startTimers();
     this.#onApplied.notify();
   }
@@ -100,6 +102,7 @@ export class LeaseTerm {
    */
   renew(leaseId: string): number | undefined {
     const { state, log, journal } = this.#options;
+    assert(!this.#stop.signal.aborted, 'a term that has ended renews no lease');
     const changes = this.unapplied.of(leaseId);
     // The timers will take their deadlines from the journal, which would lack this renewal.
     if (journal !== undefined && this.#timers === undefined) return undefined;
@@ -178,6 +181,11 @@ export class LeaseTerm {
   }
 
   async #expire(leaseIds: readonly string[]): Promise<void> {
+    assert(new Set(leaseIds).size === leaseIds.length, 'an expiry names each lease once');
+    assert(
+      leaseIds.every((id) => this.unapplied.keeps(id)),
+      'an expiry ends the grant that was timed',
+    );
     for (const leaseId of leaseIds) this.#options.journal?.forget(leaseId);
     const index = this.#append({ kind: 'leaseExpire', leaseIds, term: this.term });
     await this.#onApplied.until(() => this.#appliedIndex >= index, this.#stop.signal);

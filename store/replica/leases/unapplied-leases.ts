@@ -6,6 +6,7 @@
  *
  * Entries are decoded when a lease call needs them, so other writes pay nothing.
  */
+import { assert } from '../../../base/assert';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { LeaderLog } from '../../../raft/service';
 import type { CommandBody } from '../../command';
@@ -61,6 +62,7 @@ export class UnappliedLeases {
     if (entries === undefined) throw storeError('RAFT_NOT_LEADER', 'Leadership was lost');
     this.#forget(appliedIndex);
     for (const entry of entries) {
+      assert(entry.index > this.#readIndex, 'each entry is read once', { index: entry.index });
       const { command } = decodeEntry(entry);
       if (command !== undefined) this.#note(entry.index, command);
       this.#readIndex = entry.index;
@@ -75,6 +77,10 @@ export class UnappliedLeases {
       if (left.length > 0) this.#changes.set(leaseId, left);
       else this.#changes.delete(leaseId);
     }
+    assert(
+      (this.#order.length === 0) === (this.#changes.size === 0),
+      'both lists have the same changes',
+    );
   }
 
   #note(index: number, body: CommandBody | Operation): void {
@@ -97,6 +103,7 @@ export class UnappliedLeases {
   }
 
   #add(leaseId: string, change: LeaseChange): void {
+    assert(change.index >= (this.#order.at(-1)?.index ?? 0), 'changes are in the order of the log');
     this.#order.push({ index: change.index, leaseId });
     const changes = this.#changes.get(leaseId);
     if (changes === undefined) this.#changes.set(leaseId, [change]);

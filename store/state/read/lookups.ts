@@ -1,4 +1,5 @@
 /** Reads recently written records whose keys are known, in chunks of bounded size (S9). */
+import { assert } from '../../../base/assert';
 import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
 import { corrupt, describeKey } from '../../mvcc';
 
@@ -22,6 +23,7 @@ export function iterateLookups<Item>(
       const end = Math.min(done + count, done + CHUNK.records, items.length);
       const keys = items.slice(done, Math.min(done + CHUNK.leading, end)).map(keyOf);
       const values = await engine.getMany(keys, { snapshot });
+      assert(values.length === keys.length, 'each lookup has a result');
       const entries = keys.map((key, at) => entryOf(key, values[at]));
       done += keys.length;
       // That gave the event loop a turn. Lookups on this thread can stop at an exact size.

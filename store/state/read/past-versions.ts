@@ -9,6 +9,7 @@
  * Neither cost is known in advance. So the scan runs until it has wasted as much as the log is
  * expected to cost, which for a recent revision is at once.
  */
+import { assert } from '../../../base/assert';
 import { compareBytes, equalBytes } from '../../../base/encoding/bytes';
 import { chunksOf, type EngineIterator, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
@@ -81,6 +82,7 @@ type LogResult = { readonly keys: readonly Uint8Array[] } | { readonly cost: num
 
 async function readLog(read: PastRange, budget: number): Promise<LogResult> {
   const { engine, view, range, revision } = read;
+  assert(budget <= 2 * COST.logMax, 'the keys from the log are bounded', { budget });
   const bounds = revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1);
   const iterator = engine.iterate(bounds, { snapshot: view.snapshot });
   const keys: Uint8Array[] = [];
@@ -177,6 +179,7 @@ class HistoryScan {
   /** Uses a new iterator: LevelDB's own seek would skip tombstones on this thread. */
   #seekPast({ keyValue: { key, createRevision, modRevision } }: HistoryRecord): Promise<void> {
     const { revision } = this.#read;
+    assert(this.#sought === undefined, 'the last seek was checked');
     const isTooNew = modRevision > revision;
     if (isTooNew && createRevision <= revision) this.#sought = key;
     // Newer versions sort first, and none has revision 0 or the highest sub.
