@@ -9,6 +9,7 @@
 import fs, { type BigIntStats } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { assert } from '../assert';
+import { deferred } from '../async/deferred';
 import type { KeelsonError } from '../error';
 import { isError } from '../is-error';
 import type { Cancel, Clock } from '../ports/clock';
@@ -17,6 +18,9 @@ import { nodeError, systemCode } from './errors';
 const WATCH_INTERVAL_MS = 250;
 /** Other errors, such as a denied permission, do not show where a path leads. */
 const NO_DIRECTORY = /^(ENOENT|ENOTDIR|ELOOP)$/;
+
+/** Linux's flag for a descriptor that only names a file, and so needs no permission to read it. */
+const O_PATH = process.platform === 'linux' ? 0o10000000 : 0;
 
 /** The error that says why a path no longer leads to its directory. */
 export type DirectoryLoss = KeelsonError<'DIRECTORY_LOST'>;
@@ -28,6 +32,7 @@ export class HeldDirectory {
   readonly #fd: number;
   readonly #anchor: string | undefined;
   readonly #subdirectories = new Map<string, HeldDirectory>();
+  readonly #watches = new Set<Cancel>();
   /** The owner, and each unfinished `use` or `retain`. */
   #users = 1;
   #isClosed = false;
@@ -35,7 +40,7 @@ export class HeldDirectory {
 
   private constructor(path: string, openedBy: string) {
     this.path = path;
-    this.#fd = fs.openSync(openedBy, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
+    this.#fd = fs.openSync(openedBy, O_PATH | fs.constants.O_DIRECTORY);
     this.#anchor = anchorOf(this.#fd);
   }
 
@@ -85,13 +90,22 @@ export class HeldDirectory {
   /** Calls `onLoss` once, soon after a loss. Ends when cancelled, or with `close`. */
   watch(clock: Clock, onLoss: (loss: DirectoryLoss) => void): Cancel {
     const check = (): void => {
-      if (this.#isClosed) return;
       const loss = this.loss();
       if (loss === undefined) cancel = clock.after(WATCH_INTERVAL_MS, check);
       else onLoss(loss);
     };
     let cancel = clock.after(WATCH_INTERVAL_MS, check);
-    return () => cancel();
+    const stop = (): void => cancel();
+    this.#watches.add(stop);
+    return stop;
+  }
+
+  /** Rejects soon after a loss, unless the directory is closed first. It need not be awaited. */
+  whenLost(clock: Clock): Promise<never> {
+    const { promise, reject } = deferred<never>();
+    this.watch(clock, reject);
+    promise.catch(() => undefined);
+    return promise;
   }
 
   /** Confirms the directory, and runs `work` on {@link anchored}. Its errors show {@link path}. */
@@ -176,6 +190,7 @@ export class HeldDirectory {
   }
 
   close(): void {
+    for (const stop of this.#watches) stop();
     if (!this.#isClosed) this.#release();
     this.#isClosed = true;
   }
@@ -192,7 +207,7 @@ export class HeldDirectory {
     // Read anew, because overlayfs may renumber a directory when it copies it up.
     const own = fs.fstatSync(this.#fd, { bigint: true });
     if (found === idOf(own)) return undefined;
-    if (own.nlink === 0n) return lossOf(this.path, 'was deleted');
+    if (own.nlink === 0n) return lossOf(this.path, DELETED);
     const now = this.#anchor && fs.readlinkSync(this.#anchor);
     if (now !== undefined && idAt(now) === idOf(own)) {
       return lossOf(this.path, `is at ${now}, and its path no longer leads there`);
@@ -206,6 +221,7 @@ export class HeldDirectory {
   }
 }
 
+const DELETED = 'was deleted';
 const REPLACED = 'was replaced by another one, as by a mount';
 const HIDDEN = 'is no longer at its path, as after a mount over a parent';
 
@@ -213,7 +229,14 @@ function lossOf(path: string, what: string): DirectoryLoss {
   const message =
     `The directory ${path} ${what}. keelson has stopped working there. Check which directory ` +
     'has your data, put it at that path, and start again';
-  return nodeError('DIRECTORY_LOST', message, { details: { directory: path } });
+  const details = { directory: path, isDeleted: what === DELETED };
+  return nodeError('DIRECTORY_LOST', message, { details });
+}
+
+/** Splits an anchored path, for a child process that gets the descriptor under another number. */
+export function splitAnchored(path: string): { fd: number; rest: string } | undefined {
+  const [, fd, rest = ''] = /^\/proc\/self\/fd\/(\d+)(.*)$/.exec(path) ?? [];
+  return fd === undefined ? undefined : { fd: Number(fd), rest };
 }
 
 /** As numbers, inodes above 2^53 would be rounded. */

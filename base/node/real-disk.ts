@@ -12,7 +12,7 @@ import { assert } from '../assert';
 import { compareBytes, utf8 } from '../encoding/bytes';
 import { makeDirectory, replaceFile, syncDirectory } from '../files/durable';
 import type { Cancel } from '../ports/clock';
-import type { DirectoryLock, Disk, DiskFile } from '../ports/disk';
+import type { DirectoryLock, Disk, DiskFile, PinnedPath } from '../ports/disk';
 import { withDescriptors, type DescriptorWait } from './descriptor-wait';
 import { lockDirectory } from './directory-lock';
 import { freeBytesAt } from './free-bytes';
@@ -34,6 +34,8 @@ const FILE_MODE = 0o600;
 const READ_BYTES = 256 * 1024;
 /** The suffix of the temporary file that {@link RealDisk.replaceFile} writes first. */
 const ASIDE = '.tmp';
+/** The folders that are held too. Users may delete the others, such as the copy of a damaged WAL. */
+const HELD_FOLDERS = ['wal', 'state'];
 
 /** Hooks for disk metrics. */
 export interface RealDiskOptions {
@@ -172,6 +174,11 @@ export class RealDisk implements Disk {
     return { release: () => (releasing ??= release()) };
   }
 
+  /** @internal */
+  pin(path: string): PinnedPath | undefined {
+    return this.#held && pinned(this.#held, path, true);
+  }
+
   /** Stops the log writer thread. Open files keep working for other operations. */
   async close(): Promise<void> {
     await this.#worker?.close();
@@ -194,19 +201,27 @@ export class RealDisk implements Disk {
 
   /** Unlike `HeldDirectory.use`, it goes on after a loss, so that a member can close its files. */
   async #run<T>(path: string, isBelow: boolean, call: (at: string) => Promise<T>): Promise<T> {
-    const [first = '', ...rest] = checked(path).split('/');
-    const held = this.#held;
-    if (held === undefined) return call(join(this.#root, path));
-    const below = isBelow ? held.subdirectory(first) : undefined;
-    const release = (below ?? held).retain();
+    if (this.#held === undefined) return call(join(this.#root, checked(path)));
+    const at = pinned(this.#held, path, isBelow);
     try {
-      return await call(below ? join(below.anchored, ...rest) : join(held.anchored, path));
+      return await call(at.path);
     } catch (error) {
-      throw held.explain(error);
+      throw at.explain(error);
     } finally {
-      release();
+      at.release();
     }
   }
+}
+
+/** `isBelow`: the call works inside the first folder of `path`, and not on its name. */
+function pinned(held: HeldDirectory, path: string, isBelow: boolean): PinnedPath {
+  const [first = '', ...rest] = checked(path).split('/');
+  const folder = isBelow && HELD_FOLDERS.includes(first) ? held.subdirectory(first) : undefined;
+  return {
+    path: folder === undefined ? join(held.anchored, path) : join(folder.anchored, ...rest),
+    explain: (error) => held.explain(error),
+    release: (folder ?? held).retain(),
+  };
 }
 
 function checked(path: string): string {

@@ -29,6 +29,15 @@ export interface DirectoryLock {
   release(): Promise<void>;
 }
 
+/** @internal A real path that stays in its disk's directory, for code that opens files itself. */
+export interface PinnedPath {
+  readonly path: string;
+  /** The error to report for one that was thrown there. It names the user's path. */
+  explain(error: unknown): unknown;
+  /** Afterwards `path` may lead anywhere. */
+  release(): void;
+}
+
 /** A directory tree on some disk. Missing things give `undefined` where the type says so. */
 export interface Disk {
   /**
@@ -54,6 +63,8 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>;
   /** Bytes that may still be written on the file system of a path. Infinity if it has no size. */
   freeBytes(path: string): Promise<number>;
+  /** @internal Undefined if the ordinary path must do. */
+  pin?(path: string): PinnedPath | undefined;
   /** Takes the exclusive lock of a directory, or reports its holder (`undefined` if unknown). */
   lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }>;
 }

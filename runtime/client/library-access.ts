@@ -95,7 +95,7 @@ async function connect<T>(directory: string, holder: string, use: Use<T>): Promi
         `starting, or may have opened the directory without "shared: true". ${MEMBER_HINT}`,
     );
   } finally {
-    pinned.close();
+    pinned.held.close();
   }
 }
 

@@ -15,13 +15,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isHexId, randomHexId } from '../../base/encoding/hex-id';
+import { hasCode } from '../../base/error';
 import { makeDirectorySync, replaceFileSync } from '../../base/files/durable';
 import { formatAddress } from '../../base/node/address';
 import { systemCode } from '../../base/node/errors';
 import { withFileLock } from '../../base/node/file-lock';
+import { HeldDirectory } from '../../base/node/held-directory';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
 import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
+import { atOwnPath, confirmOwnPath } from './own-directories';
 
 /** A member as `cluster.json` names it. */
 export interface ClusterMember {
@@ -108,11 +111,26 @@ export function checkMemberName(name: string): void {
 /** Makes a durable directory that only its owner can enter. */
 export function makePrivateDirectory(path: string): void {
   try {
-    makeDirectorySync(path);
+    atOwnPath(path, makeDirectorySync);
   } catch (error) {
+    if (hasCode(error, 'DIRECTORY_LOST')) throw error;
     throw new CommandError(
       `Cannot create directory ${path}: ${(error as Error).message}. Use a different --data-dir.`,
     );
+  }
+}
+
+/** Holds a directory, which it makes if it is missing. With `expectedId` it must be that one. */
+export function holdDirectory(path: string, expectedId?: string): HeldDirectory {
+  if (expectedId === undefined) makePrivateDirectory(path);
+  const held = HeldDirectory.hold(path, expectedId);
+  try {
+    // It must be inside the directory that this thread has locked, if its path is.
+    confirmOwnPath(path);
+    return held;
+  } catch (error) {
+    held.close();
+    throw error;
   }
 }
 
@@ -121,8 +139,10 @@ export function makePrivateDirectory(path: string): void {
  * name: else a power cut could leave the name with nothing behind it.
  */
 export function writePrivateFile(path: string, text: string): void {
-  removeAbandonedFiles(dirname(path), basename(path));
-  replaceFileSync(path, temporaryOf(path), text);
+  atOwnPath(path, (at) => {
+    removeAbandonedFiles(dirname(at), basename(at));
+    replaceFileSync(at, temporaryOf(at), text);
+  });
 }
 
 /** `path`, with a number appended if that name is taken. */
@@ -188,11 +208,13 @@ export function updateClusterFile(
   paths: DataPaths,
   change: (cluster: ClusterFile) => ClusterFile,
 ): ClusterFile {
-  return withFileLock(`${paths.cluster}.lock`, () => {
-    const cluster = change(requireClusterFile(paths));
-    writeClusterFile(paths, cluster);
-    return cluster;
-  });
+  return atOwnPath(`${paths.cluster}.lock`, (lockFile) =>
+    withFileLock(lockFile, () => {
+      const cluster = change(requireClusterFile(paths));
+      writeClusterFile(paths, cluster);
+      return cluster;
+    }),
+  );
 }
 
 /** Writes the first `cluster.json`; changes go through {@link updateClusterFile}. */

@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { isBuiltin } from 'node:module';
+import { splitAnchored } from '../../base/node/held-directory';
 
 const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
 /** A module in NODE_OPTIONS may block the child before it runs the script. */
@@ -35,13 +36,15 @@ say('<loaded>');
 export async function probeLevel(directory: string): Promise<string | undefined> {
   if (isPackaged()) return undefined;
   try {
-    const child = spawn(process.execPath, ['-e', SCRIPT, require.resolve('level'), directory], {
-      stdio: ['pipe', 'pipe', 'ignore'],
+    const anchored = splitAnchored(directory);
+    const path = anchored === undefined ? directory : `/proc/self/fd/3${anchored.rest}`;
+    const child = spawn(process.execPath, ['-e', SCRIPT, require.resolve('level'), path], {
+      stdio: ['pipe', 'pipe', 'ignore', anchored?.fd ?? 'ignore'],
     });
     await once(child, 'spawn');
     const timer = setTimeout(() => child.kill('SIGKILL'), LOAD_TIMEOUT_MS);
     let output = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       output += text;
       if (output.includes('<loaded>')) clearTimeout(timer);
     });

@@ -20,11 +20,13 @@ import type { Replica, ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
 import {
   dataPaths,
+  holdDirectory,
   memberIdOf,
   requireClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
 import { checkMemberFile } from '../data-dir/member-file';
+import { ownDirectory } from '../data-dir/own-directories';
 import { followMembership } from '../cluster/machines/membership';
 import type { NamedMember, RetentionOptions, SlowOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
@@ -56,6 +58,8 @@ export interface StartReplicaOptions
   readonly name: string;
   readonly dataDir: string;
   readonly existing?: boolean;
+  /** The `id` of the member's directory, if the caller has looked at it and still holds it. */
+  readonly directoryId?: string | undefined;
   readonly members?: readonly NamedMember[];
   /** Separate ports for peers and clients. Requires `members`. */
   readonly ports?: ReplicaPorts;
@@ -108,12 +112,17 @@ async function assemble(
   const membership = membershipOf(options);
   const { config, directory } = membership;
   const metrics = new ReplicaMetrics(clock);
-  const disk = new RealDisk(directory, { onLogSync: metrics.onLogSync });
+  const held = holdDirectory(directory, options.directoryId);
+  defer(() => held.close());
+  defer(ownDirectory(held));
+  // A stop just after a loss must not pass for a clean one.
+  defer(() => held.confirm());
+  const disk = RealDisk.on(held, { onLogSync: metrics.onLogSync });
   await disk.makeDirectory('');
   const lock = await takeMemberDirectory(disk, directory, clock);
   defer(() => lock.release());
   defer(() => disk.close());
-  checkMemberFile(directory, config, options.existing === true);
+  held.useSync((at) => checkMemberFile(at, config, options.existing === true));
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
   const etcd = new EtcdFace(metrics.etcdCalls.meterCall);
@@ -200,7 +209,7 @@ async function assemble(
     addresses: [replica.address],
     ...(clientUrls && { clientUrls: clientUrls() }),
     ...(metricsAddress !== undefined && { metrics: metricsAddress }),
-    ended: replica.run(),
+    ended: Promise.race([replica.run(), held.whenLost(clock)]),
     renewCertificates: () => certificates.check(),
     reportBackups: backups.update,
   };

@@ -34,7 +34,10 @@ const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
 
 /** The location of an engine set, and the options of its engines. */
-export interface LevelEngineSetOptions extends Omit<LevelEngineOptions, 'directory' | 'files'> {
+export interface LevelEngineSetOptions extends Omit<
+  LevelEngineOptions,
+  'directory' | 'files' | 'pinned'
+> {
   /** The disk of the data directory. */
   readonly disk: Disk;
   /** The real path of the root of `disk`, because LevelDB opens its files itself. */
@@ -212,8 +215,13 @@ export class LevelEngineSet implements EngineSet {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
     const files = new LevelFiles({ disk: this.#disk, directory, location });
-    const options = { ...this.#options, directory: location, files, ...checks };
-    const engine = await openLevelEngine(options);
+    const pinned = this.#disk.pin?.(directory);
+    const options = { ...this.#options, directory: location, pinned, files, ...checks };
+    const engine = await openLevelEngine(options).catch((error: unknown) => {
+      const explained = pinned?.explain(error) ?? error;
+      pinned?.release();
+      throw explained;
+    });
     try {
       const { openFilesLimit } = options;
       if (openFilesLimit !== undefined) await cacheTables(engine, files, openFilesLimit);

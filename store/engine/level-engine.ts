@@ -101,12 +101,13 @@ export interface OpenedLevel extends KvEngine {
 export async function openLevelEngine(options: LevelEngineOptions): Promise<OpenedLevel> {
   const {
     directory,
+    pinned,
     writeBufferBytes = WRITE_BUFFER_BYTES,
     cacheBytes = 8 * 1024 * 1024,
   } = options;
   shareChecksumAddon();
   const split = await prepareLevelFiles(options);
-  const database = new Level<Uint8Array, Uint8Array>(directory, {
+  const database = new Level<Uint8Array, Uint8Array>(pinned?.path ?? directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
     writeBufferSize: writeBufferBytes,
@@ -119,7 +120,7 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
   try {
     await database.open();
   } catch (error) {
-    throw openError(directory, error);
+    throw openError(directory, pinned?.explain(error) ?? error);
   }
   const engine = new LevelEngine(database, options);
   try {
@@ -175,7 +176,7 @@ class LevelEngine implements OpenedLevel {
   }
 
   get location(): string {
-    return this.#database.location;
+    return this.#options.directory;
   }
 
   get unflushedBytes(): number {
@@ -207,7 +208,7 @@ class LevelEngine implements OpenedLevel {
       for (const key of keys) this.#guard?.recordRead(key, key);
       return values;
     } catch (error) {
-      throw readError(this.location, error);
+      throw readError(this.location, this.#explain(error));
     }
   }
 
@@ -232,7 +233,7 @@ class LevelEngine implements OpenedLevel {
           lastChunk = entries;
           return entries;
         } catch (error) {
-          throw readError(this.location, error);
+          throw readError(this.location, this.#explain(error));
         }
       },
       close: () => {
@@ -271,6 +272,8 @@ class LevelEngine implements OpenedLevel {
       await this.#snapshots.write(write, this.#maySwitchLogs);
       if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
       if (sync) await this.#syncSwitchedLogs();
+    } catch (error) {
+      throw this.#explain(error);
     } finally {
       done?.();
       this.#writesInFlight -= 1;
@@ -312,7 +315,10 @@ class LevelEngine implements OpenedLevel {
     await this.#snapshots.convertOutdated();
     const { files } = this.#options;
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
-    await this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
+    const synced = this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
+    await synced.catch((error: unknown) => {
+      throw this.#explain(error);
+    });
     this.#coverage.update();
     this.sequence += 1;
     this.loggedSequence = 0;
@@ -370,13 +376,18 @@ class LevelEngine implements OpenedLevel {
 
   async close(): Promise<void> {
     await Promise.all([this.#database.close(), this.#guard?.close()]);
+    this.#options.pinned?.release();
+  }
+
+  #explain(error: unknown): unknown {
+    return this.#options.pinned?.explain(error) ?? error;
   }
 
   #unlessClosed<T>(begin: () => T): T {
     try {
       return begin();
     } catch (error) {
-      throw readError(this.location, error);
+      throw readError(this.location, this.#explain(error));
     }
   }
 }

@@ -24,7 +24,7 @@ export async function linkLevelFiles(
     for (const name of await disk.list(from))
       if (COPIED.test(name)) copies.set(name, await read(name));
     for (const name of (await disk.list(from)).filter((each) => LINKED.test(each))) {
-      await linkOrCopy(join(root, from, name), join(root, to, name)).catch((error: unknown) => {
+      await link(disk, root, `${from}/${name}`, `${to}/${name}`).catch((error: unknown) => {
         if (codeOf(error) !== 'ENOENT') throw error;
       });
     }
@@ -33,5 +33,18 @@ export async function linkLevelFiles(
       await disk.replaceFile(`${to}/${name}`, bytes);
       isSettled &&= (await read(name)).length === bytes.length;
     }
+  }
+}
+
+async function link(disk: Disk, root: string, from: string, to: string): Promise<void> {
+  const source = disk.pin?.(from);
+  const target = disk.pin?.(to);
+  try {
+    await linkOrCopy(source?.path ?? join(root, from), target?.path ?? join(root, to));
+  } catch (error) {
+    throw source?.explain(error) ?? error;
+  } finally {
+    source?.release();
+    target?.release();
   }
 }

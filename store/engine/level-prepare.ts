@@ -1,5 +1,6 @@
 /** What happens to a directory before LevelDB opens it. */
 import { Level } from 'level';
+import type { PinnedPath } from '../../base/ports/disk';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { damagedState, storeError } from '../errors';
 import { openError } from './level-errors';
@@ -10,6 +11,8 @@ import { splitKeys } from './level-split-keys';
 /** A directory, and how to check it. */
 export interface PrepareOptions {
   readonly directory: string;
+  /** The path that LevelDB gets in place of `directory`. The engine releases it. */
+  readonly pinned?: PinnedPath | undefined;
   /**
    * Direct access to the same directory, for recovery and table checks. With it, a flush lets
    * writes resume once LevelDB has started a new log.
@@ -27,9 +30,10 @@ export async function prepareLevelFiles(
   options: PrepareOptions,
 ): Promise<ReturnType<typeof splitKeys>> {
   const { directory, files, logger = nullLogger, loggedSequence = 0 } = options;
+  const path = options.pinned?.path ?? directory;
   if (files) {
     await files.makeDirectory();
-    await rejectLocked(directory);
+    await rejectLocked(directory, path);
     if ((await recoverLevelFiles(files, logger)) < loggedSequence) {
       throw storeError(
         'STORE_STOPPED',
@@ -39,15 +43,15 @@ export async function prepareLevelFiles(
     }
   }
   const split = splitKeys((await files?.tables())?.values() ?? []);
-  const signal = await options.probe?.(directory);
+  const signal = await options.probe?.(path);
   if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
   return split;
 }
 
 /** Recovery must not cut files that are in use. This open takes LevelDB's lock, and then fails. */
-async function rejectLocked(directory: string): Promise<void> {
+async function rejectLocked(directory: string, path: string): Promise<void> {
   try {
-    await new Level(directory, { createIfMissing: false, errorIfExists: true }).open();
+    await new Level(path, { createIfMissing: false, errorIfExists: true }).open();
   } catch (error) {
     if (codeOf((error as Error).cause) === 'LEVEL_LOCKED') throw openError(directory, error);
   }

@@ -79,7 +79,7 @@ t.test('the history of a shared directory is legal, under kills and pauses', asy
   });
 
   const opened = await openSharedDirectory(directory);
-  t.teardown(() => opened.close());
+  t.teardown(() => opened.held.close());
   const network = new WsNetwork({ security: { kind: 'plaintext' }, socketPath: opened.socketPath });
   let clients = 0;
   const store = (name: string) => new NotedStore(name, clientIn(processes, clients++), notebook);

@@ -23,7 +23,7 @@ function judged(t: Test, facts: { term: number; voters: number; hasData?: boolea
   });
   const directory = t.testdir();
   const { refused } = checkWithPeers({
-    directory,
+    directory: { path: directory, useSync: (work) => work(directory) },
     network,
     clock: process.clock,
     settings: RAFT_PROFILES.default,

@@ -8,6 +8,7 @@
  */
 import { join } from 'node:path';
 import { deferred } from '../../../base/async/deferred';
+import type { HeldDirectory } from '../../../base/node/held-directory';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
 import { raftError, type RaftSettings } from '../../../raft';
@@ -23,7 +24,7 @@ const CONNECT_MS = 250;
 
 /** A member that has just started. */
 export interface JudgedMember {
-  readonly directory: string;
+  readonly directory: Pick<HeldDirectory, 'path' | 'useSync'>;
   readonly network: WatchedNetwork;
   readonly clock: Clock;
   readonly settings: RaftSettings;
@@ -102,7 +103,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
       judge();
       // A member with data must still serve while a misconfigured process dials it.
       if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
-        refuse((error ??= otherClusterError(directory, network.foreignCaller)));
+        refuse((error ??= otherClusterError(directory.path, network.foreignCaller)));
       }
       return error;
     },
@@ -125,13 +126,13 @@ async function waitForPeers(
 }
 
 function saveRejection({ directory, network, rejectedText }: JudgedMember, reason: string): Error {
-  const path = join(directory, REJECTED_FILE);
+  const path = join(directory.path, REJECTED_FILE);
   const doubt = network.isOldCopy
     ? ''
     : `If the peer has the wrong directory, stop it and delete ${path}. `;
   let message = `${rejectedText} ${doubt}${reason}`;
   try {
-    writePrivateFile(path, `${message}\n`);
+    directory.useSync((at) => writePrivateFile(join(at, REJECTED_FILE), `${message}\n`));
   } catch (error) {
     message += `. ${path} could not be written: ${describeThrown(error)}`;
   }

@@ -14,6 +14,7 @@ import {
   RealClock,
   RealDisk,
   systemRandom,
+  type HeldDirectory,
 } from '../../../base/node';
 import { libraryLogger } from '../../../base/node/library-logger';
 import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
@@ -26,6 +27,7 @@ import {
 import { memberIdOf } from '../../data-dir/data-directory';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
+import { withLibraryCode } from './directory-error';
 import {
   checkOptions,
   warnOfEmptyStart,
@@ -57,12 +59,16 @@ export async function startRaftNode<Command, Result, State>(
   const release = await takeDirectory(disk, directory);
   try {
     warnOfEmptyStart(options, settings.logger);
-    const member = await openMember({ ...settings, directory, disk, network }, network);
+    const member = await openMember(
+      { ...settings, directory, disk, network },
+      network,
+      disk.directory,
+    );
     const stopWaiting = disk.waitForDescriptors(settings);
     return checkedMember(member, options, { release, stopWaiting }) as RaftMember<Command, Result>;
   } catch (error) {
     await release();
-    throw error;
+    throw withLibraryCode(error);
   }
 }
 
@@ -70,13 +76,14 @@ export async function startRaftNode<Command, Result, State>(
 async function openMember(
   options: EmbeddedOptions,
   network: WatchedNetwork,
+  held: HeldDirectory,
 ): Promise<EmbeddedMember> {
   const { directory, clock, settings } = options;
-  requireNotRejected(directory);
+  held.useSync(requireNotRejected);
   const member = await EmbeddedMember.open(options);
   const voters = () => member.status().members.filter(({ role }) => role === 'voter');
   const { checked, refused } = checkWithPeers({
-    directory,
+    directory: held,
     network,
     clock,
     settings,
@@ -87,7 +94,8 @@ async function openMember(
     hasData: () => member.hasData(),
     rejectedText: `The cluster rejects ${directory} as empty or an old copy. ${REMEDY}.`,
   });
-  member.obeyPeers(checked, refused);
+  const lost = new Promise<Error>((resolve) => held.watch(clock, resolve));
+  member.obeyPeers(checked, Promise.race([refused, lost]));
   return member;
 }
 
@@ -146,7 +154,11 @@ function checkedMember(
   options: StartRaftNodeOptions,
   { release, stopWaiting }: { release: () => Promise<void>; stopWaiting: () => void },
 ): RaftMember {
-  const released = member.ended.finally(release);
+  const released = member.ended
+    .catch((error: unknown) => {
+      throw withLibraryCode(error);
+    })
+    .finally(release);
   const stop = async (): Promise<void> => {
     stopWaiting();
     await Promise.allSettled([member.stop(), released]);

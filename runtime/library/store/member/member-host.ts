@@ -2,8 +2,10 @@
 import type { MessagePort } from 'node:worker_threads';
 import { KeelsonError } from '../../../../base/error';
 import { CommandError } from '../../../../base/failure';
+import { makeDirectory } from '../../../../base/files/durable';
 import { ConnectionLimit } from '../../../../base/node/connection-limit';
 import { systemCode } from '../../../../base/node/errors';
+import { HeldDirectory } from '../../../../base/node/held-directory';
 import { openFilesLimit } from '../../../../base/node/open-files-limit';
 import { RealClock } from '../../../../base/node/real-clock';
 import { realCredentials } from '../../../../base/node/real-credentials';
@@ -27,6 +29,7 @@ import { probeLevel } from '../../../replica/probe-level';
 import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
 import { startService, type Defer, type RunningService } from '../../../service';
+import { withLibraryCode } from '../../raft/directory-error';
 import {
   checkWithPeers,
   otherClusterError,
@@ -59,6 +62,7 @@ export class MemberHost {
   readonly #logger: Logger;
   readonly #clock = new RealClock();
   #network: MemberNetwork | undefined;
+  #held: HeldDirectory | undefined;
   #service: RunningService | undefined;
   #password = '';
 
@@ -68,7 +72,7 @@ export class MemberHost {
 
   /** Resolves once the member listens. After a failure it holds nothing. */
   open(plan: MemberPlan): Promise<Failure | undefined> {
-    return failureOf(async () => {
+    return this.#failureOf(async () => {
       this.#service = await startService(this.#logger, (defer) => this.#start(plan, defer));
     });
   }
@@ -84,19 +88,33 @@ export class MemberHost {
 
   /** Resolves when the member has stopped. After a failure, nothing may be synced again (R61). */
   ended(): Promise<Failure | undefined> {
-    return failureOf(async () => this.#service?.ended);
+    return this.#failureOf(async () => this.#service?.ended);
   }
 
   async close(): Promise<void> {
-    await this.#service?.close();
+    try {
+      await this.#service?.close();
+    } catch (error) {
+      // A program may delete a temporary directory first.
+      if (this.#held?.loss() === undefined) throw error;
+      this.#logger.warn('the store has closed', { error: this.#held.loss()?.message });
+    }
+  }
+
+  #failureOf(run: () => Promise<void>): Promise<Failure | undefined> {
+    return run().then(
+      () => undefined,
+      (error: unknown) => failureOf(this.#held?.explain(error) ?? error),
+    );
   }
 
   async #start(plan: MemberPlan, defer: Defer): Promise<Omit<RunningService, 'close'>> {
-    const { directory: root, config, sharedFolder } = plan;
+    const { directory: root, config, isShared = false } = plan;
     const clock = this.#clock;
     const logger = this.#logger;
-    const disk = await takeDirectory(plan, defer);
-    const folder = await takeFolder(plan);
+    const held = (this.#held = await holdDirectory(plan, defer));
+    const disk = await takeDirectory(plan, held, defer);
+    const folder = await held.use((at) => takeFolder(plan, at));
     const connections = new ConnectionLimit({ clock, logger });
     const network = (this.#network = new MemberNetwork(plan, connections));
     const createEngines = (): LevelEngineSet =>
@@ -125,7 +143,7 @@ export class MemberHost {
       createEngines,
       waitsForSpace: false,
       leaseClock: new ElapsedClock(),
-      leaseJournal: folder?.deadlines ?? inheritedDeadlines(root),
+      leaseJournal: folder?.deadlines ?? inheritedDeadlines(held.anchored),
     });
     network.rejectsClients = true;
     defer(() => replica.close());
@@ -134,8 +152,8 @@ export class MemberHost {
     if (plan.network === undefined) await this.#checkMembers(plan, replica);
     const log = new ClusterLog(logger, config.peers);
     defer(observeCluster(replica, clock, (view) => log.observe(view)));
-    const running = replica.run();
-    const { checked, refused } = this.#checkWithPeers(plan, replica, network, running);
+    const running = Promise.race([replica.run(), held.whenLost(clock)]);
+    const { checked, refused } = this.#checkWithPeers(plan, held, replica, network, running);
     const failed = refused.then((error) => {
       network.rejectsClients = true;
       throw error;
@@ -144,12 +162,11 @@ export class MemberHost {
     const refusal = await Promise.race([ended, checked]);
     if (refusal instanceof Error) throw refusal;
     if (plan.network !== undefined) {
-      await Promise.race([ended, this.#takeAddress(plan, replica, defer)]);
+      await Promise.race([ended, this.#takeAddress(plan, held, replica, defer)]);
       await this.#checkMembers(plan, replica);
     }
     network.rejectsClients = false;
     if (folder !== undefined) {
-      const isShared = sharedFolder !== undefined;
       await this.#clearOverdue(folder, { replica, isShared, ended }, defer);
       if (isShared) defer(await network.share(folder.socketPath));
     }
@@ -172,7 +189,8 @@ export class MemberHost {
 
   /** Stores the given address of the only voter. Members that join dial the stored one. */
   async #takeAddress(
-    { directory, config }: MemberPlan,
+    { config }: MemberPlan,
+    held: HeldDirectory,
     replica: Replica,
     defer: Defer,
   ): Promise<void> {
@@ -186,7 +204,7 @@ export class MemberHost {
       // The read waits until this member leads.
       await kv.currentRevision();
       // No cluster would ever revoke the lock of a process that shared the directory.
-      const folder = await takeFolderOf(directory);
+      const folder = await held.use(takeFolderOf);
       const released = folder && this.#releaseLocks(folder.path, replica, false, defer);
       await Promise.race([released, delay(this.#clock, EXPIRY_WAIT_MS, waited.signal)]);
       await kv.membership.memberMove(memberId, address);
@@ -205,12 +223,13 @@ export class MemberHost {
     defer(() => stopped.abort());
     return new Promise((onReleased) => {
       const watch = { folder, kv, clock: this.#clock, logger: this.#logger, isShared, onReleased };
-      void watchOwners(watch, stopped.signal);
+      void watchOwners({ ...watch, directory: this.#held }, stopped.signal);
     });
   }
 
   #checkWithPeers(
     plan: MemberPlan,
+    held: HeldDirectory,
     replica: Replica,
     { peers }: MemberNetwork,
     ended: Promise<void>,
@@ -221,7 +240,7 @@ export class MemberHost {
     const { directory, config } = plan;
     const hasData = (): boolean => replica.kv.localRevision() > 1;
     const { checked, refused } = checkWithPeers({
-      directory,
+      directory: held,
       network: peers,
       clock: this.#clock,
       settings: config.raft,
@@ -270,18 +289,29 @@ export class MemberHost {
 }
 
 /** Prepares the folder `shared`, except in a cluster, whose next leader may run elsewhere. */
-async function takeFolder(plan: MemberPlan): Promise<HostFolder | undefined> {
-  if (plan.sharedFolder !== undefined) return takeSharedFolder(plan.sharedFolder);
-  return plan.network === undefined ? takeFolderOf(plan.directory) : undefined;
+async function takeFolder(plan: MemberPlan, directory: string): Promise<HostFolder | undefined> {
+  if (plan.isShared === true) return takeSharedFolder(directory);
+  return plan.network === undefined ? takeFolderOf(directory) : undefined;
 }
 
-async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> {
+async function holdDirectory(plan: MemberPlan, defer: Defer): Promise<HeldDirectory> {
+  if (plan.directoryId === undefined) await makeDirectory(plan.directory);
+  const held = HeldDirectory.hold(plan.directory, plan.directoryId);
+  defer(() => held.close());
+  defer(() => held.confirm());
+  return held;
+}
+
+async function takeDirectory(
+  plan: MemberPlan,
+  held: HeldDirectory,
+  defer: Defer,
+): Promise<RealDisk> {
   const { directory, config } = plan;
-  const disk = new RealDisk(directory);
-  await disk.makeDirectory('');
+  const disk = RealDisk.on(held);
   // Before the lock, which would overwrite a foreign file of its name.
-  checkMemberDirectory(directory, 'allowed');
-  if (plan.sharedFolder === undefined) {
+  held.useSync((at) => checkMemberDirectory(at, 'allowed'));
+  if (plan.isShared !== true) {
     const sharing = plan.network === undefined ? ', or pass shared: true in every call' : '';
     const remedy = `Close the store there first${sharing}.`;
     const lock = await lockMemberDirectory(disk, directory, 'open', remedy);
@@ -289,23 +319,20 @@ async function takeDirectory(plan: MemberPlan, defer: Defer): Promise<RealDisk> 
   }
   defer(() => disk.close());
   disk.prepareWriter();
-  checkMemberFile(directory, config, false, 'allowed');
-  requireNotRejected(directory);
+  held.useSync((at) => checkMemberFile(at, config, false, 'allowed'));
+  held.useSync(requireNotRejected);
   return disk;
 }
 
-async function failureOf(run: () => Promise<void>): Promise<Failure | undefined> {
-  try {
-    await run();
-    return undefined;
-  } catch (cause) {
-    const error =
-      cause instanceof CommandError ? raftError('RAFT_DIRECTORY_UNUSABLE', cause.message) : cause;
-    return {
-      code: systemCode(error) ?? 'STORE_STOPPED',
-      message: describeWithCauses(error),
-      retriable: error instanceof KeelsonError && error.retriable,
-      cause,
-    };
-  }
+function failureOf(cause: unknown): Failure {
+  const error =
+    cause instanceof CommandError
+      ? raftError('RAFT_DIRECTORY_UNUSABLE', cause.message)
+      : withLibraryCode(cause);
+  return {
+    code: systemCode(error) ?? 'STORE_STOPPED',
+    message: describeWithCauses(error),
+    retriable: error instanceof KeelsonError && error.retriable,
+    cause,
+  };
 }

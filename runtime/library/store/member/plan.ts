@@ -34,8 +34,10 @@ export interface MemberPlan {
   readonly config: ReplicaConfig & { readonly raft: RaftSettings };
   /** Undefined for a store without `members`, which opens no socket. */
   readonly network: PeerOptions | undefined;
-  /** The folder for the socket of a shared store. The program then holds the directory's lock. */
-  readonly sharedFolder?: string;
+  /** The `id` of the directory, if the program has looked at it and still holds it. */
+  readonly directoryId?: string | undefined;
+  /** The program then holds the directory's lock. */
+  readonly isShared?: boolean;
 }
 
 type PeerOptions = NetworkOptions & { readonly id: string };

@@ -57,7 +57,7 @@ export class HostNetwork implements Network {
 
   constructor(options: HostNetworkOptions) {
     this.#options = options;
-    this.requestClock = new TakeoverClock(options.clock, options.directory.path);
+    this.requestClock = new TakeoverClock(options.clock, options.directory.held.anchored);
     this.failed = this.#failed.promise;
   }
 
@@ -79,7 +79,7 @@ export class HostNetwork implements Network {
       return unusableLink(address, handler, 'the store has stopped');
     }
     if (this.#role.kind !== 'guest') return dialPort((port) => void this.#connect(port), handler);
-    const { socketPath } = this.#options.directory;
+    const { socketPath, held } = this.#options.directory;
     this.#socket ??= loadWsNetwork({ security: { kind: 'plaintext' }, socketPath });
     const link = this.#socket.dial(address, protocol, {
       onOpen: () => {
@@ -90,7 +90,7 @@ export class HostNetwork implements Network {
       onDrain: () => handler.onDrain?.(),
       onClose: ({ code, message }) => {
         if (link.isClosedHere !== true) this.#takeOver();
-        handler.onClose({ code, message: `${message} (${this.#obstacle})` });
+        handler.onClose({ code, message: `${held.show(message)} (${this.#obstacle})` });
       },
     });
     return link;
@@ -103,9 +103,10 @@ export class HostNetwork implements Network {
 
   /** A new store at the same path has the same cluster id, so the client would not notice it. */
   failIfGone(): boolean {
-    const { directory } = this.#options;
-    if (!directory.isGone()) return false;
-    this.#failed.resolve(new Error(`${directory.path} was deleted or replaced`));
+    const { path, held } = this.#options.directory;
+    const cause = held.loss();
+    if (cause === undefined) return false;
+    this.#failed.resolve(new Error(`${path} was deleted or replaced`, { cause }));
     return true;
   }
 
@@ -119,7 +120,7 @@ export class HostNetwork implements Network {
       await this.requestClock.pauseDuring(thread.stop());
     } catch (error) {
       // A missing file would hide the cause.
-      if (!this.#options.directory.isGone()) throw error;
+      if (this.#options.directory.held.loss() === undefined) throw error;
     } finally {
       await lock.release();
     }
@@ -127,7 +128,7 @@ export class HostNetwork implements Network {
 
   async #host(): Promise<void> {
     const { directory, start } = this.#options;
-    const lock = await lockDirectory(directory.path);
+    const lock = await directory.held.use(lockDirectory);
     if ('heldBy' in lock) {
       this.#obstacle = `the directory is locked by ${lock.heldBy ?? UNKNOWN_HOLDER}`;
       return this.requestClock.checkHolder();

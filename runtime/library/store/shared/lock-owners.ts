@@ -13,6 +13,7 @@ import { isAborted } from '../../../../base/async/is-aborted';
 import { hasCode } from '../../../../base/error';
 import { systemCode } from '../../../../base/node/errors';
 import { mayBeLocked, tryLockFile } from '../../../../base/node/file-lock';
+import type { HeldDirectory } from '../../../../base/node/held-directory';
 import { delay, type Clock } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
@@ -32,6 +33,7 @@ export class LockOwner implements LockTracker {
   readonly #abandoned = new Map<string, string>();
   #file: { readonly path: string; readonly fd: number } | undefined;
   #hasFileLocks: boolean | undefined;
+  #isClosed = false;
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -48,6 +50,8 @@ export class LockOwner implements LockTracker {
   }
 
   track(leaseId: string): ReturnType<LockTracker['track']> {
+    // The folder's path may lead elsewhere by now.
+    if (this.#isClosed) return undefined;
     return tolerate(() => {
       const path = `${this.#ownPath()}.${leaseId}`;
       writeFileSync(path, '', { mode: 0o600 });
@@ -71,6 +75,7 @@ export class LockOwner implements LockTracker {
   close(): void {
     // A later `register` would take a kernel lock that nothing releases.
     this.#hasFileLocks = false;
+    this.#isClosed = true;
     if (this.#file !== undefined) closeSync(this.#file.fd);
   }
 
@@ -88,6 +93,8 @@ export class LockOwner implements LockTracker {
 /** What the member that has the directory needs to release locks. */
 export interface OwnerWatch {
   readonly folder: string;
+  /** What `folder` is anchored to. */
+  readonly directory?: HeldDirectory | undefined;
   readonly kv: OwnerStore;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -110,7 +117,7 @@ export async function watchOwners(watch: OwnerWatch, signal: AbortSignal): Promi
       onReleased();
       if (!isShared && ownersIn(folder).length === 0) return;
     } catch (cause) {
-      const error = describeWithCauses(cause);
+      const error = describeWithCauses(watch.directory?.explain(cause) ?? cause);
       // The program reports a directory that is gone.
       if (!isAborted(signal) && error !== lastError && systemCode(cause) !== 'ENOENT') {
         logger.warn('failed to release the locks of a dead process', { error });

@@ -15,7 +15,7 @@ import { HostNetwork } from './host-network';
 import { LockOwner } from './lock-owners';
 import { openSharedDirectory } from './shared-directory';
 
-/** Interval between checks of the directory, and between attempts to revoke a lease. */
+/** Interval between attempts to revoke a lease. */
 const CHECK_INTERVAL_MS = 250;
 
 /** Resolves once a host has responded, in this process or another. */
@@ -26,7 +26,7 @@ export async function openShared(
   const { signal, requestTimeoutMs } = options;
   signal?.throwIfAborted();
   const directory = await openSharedDirectory((await planOf(options)).directory);
-  const { path, folder } = directory;
+  const { path, folder, held } = directory;
   const clock = new RealClock();
   const logger = adaptLogger(
     options.logger ?? libraryLogger('keelson/store', clock),
@@ -36,7 +36,7 @@ export async function openShared(
   let { bootstrap } = options;
   const start = async (): ReturnType<typeof startMemberThread> => {
     const plan = await planOf({ ...options, directory: path, bootstrap });
-    return startMemberThread({ ...plan, sharedFolder: directory.pinnedFolder }, logger);
+    return startMemberThread({ ...plan, isShared: true, directoryId: held.id }, logger);
   };
   const network = new HostNetwork({ directory, clock, logger, start });
   const { random } = systemRandom();
@@ -52,7 +52,7 @@ export async function openShared(
   const stop = async (): Promise<void> => {
     closed.abort();
     owner.close();
-    await network.close().finally(() => directory.close());
+    await network.close().finally(() => held.close());
   };
   const { failed } = network;
   const store = new OpenedStore({
@@ -77,8 +77,6 @@ export async function openShared(
   }
   const keepChecking = async (): Promise<void> => {
     while (!closed.signal.aborted) {
-      // The member opens its files by their paths, so it must not outlive its directory.
-      if (network.isHost) network.failIfGone();
       // The next round tries again.
       await owner.revokeAbandoned(kv).catch(() => undefined);
       await delay(clock, CHECK_INTERVAL_MS, closed.signal);

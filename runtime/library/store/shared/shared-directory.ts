@@ -3,10 +3,11 @@
  * socket and the files of `lock-owners.ts` and `deadline-file.ts`, none of which need to survive.
  * A sole member without `shared` uses the folder too, but opens no socket.
  */
-import { closeSync, existsSync, fstatSync, openSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, statfsSync, statSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectory } from '../../../../base/files/durable';
+import { HeldDirectory } from '../../../../base/node/held-directory';
 import { PATH_BYTES_MAX } from '../../../../base/node/unix-socket';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
@@ -33,13 +34,10 @@ const NETWORK_FILE_SYSTEMS = new Map([
 
 export interface SharedDirectory {
   readonly path: string;
+  readonly held: HeldDirectory;
+  /** The folder, by a path that is valid until `held` is closed. */
   readonly folder: string;
-  /** The folder, by a path that is valid in all threads of this process until `close`. */
-  readonly pinnedFolder: string;
   readonly socketPath: string;
-  /** Whether `path` no longer leads to it. */
-  isGone(): boolean;
-  close(): void;
 }
 
 /** Creates the directory if it is missing, and rejects one that cannot be shared. */
@@ -78,27 +76,10 @@ function hasProc(): boolean {
 
 /** Opens an existing directory, and changes nothing in it. */
 export function pinDirectory(path: string): SharedDirectory {
-  // While it is open, no other directory gets its inode.
-  const fd = openSync(path, 'r');
-  const { dev, ino } = fstatSync(fd, { bigint: true });
+  const held = HeldDirectory.hold(path);
   // This path is short enough for a socket, and never leads to a directory that replaces this one.
-  const pinnedFolder = join(hasProc() ? `${DESCRIPTORS}/${fd}` : path, FOLDER);
-  return {
-    path,
-    folder: join(path, FOLDER),
-    pinnedFolder,
-    socketPath: join(pinnedFolder, SOCKET),
-    isGone: () => {
-      try {
-        const found = statSync(path, { bigint: true });
-        return found.dev !== dev || found.ino !== ino;
-      } catch {
-        // Whatever hides the directory would also fail a connection or a takeover.
-        return true;
-      }
-    },
-    close: () => closeSync(fd),
-  };
+  const folder = join(held.anchored, FOLDER);
+  return { path, held, folder, socketPath: join(folder, SOCKET) };
 }
 
 /** The folder, as the member that has the directory's lock sees it. */
@@ -109,9 +90,11 @@ export interface HostFolder {
 }
 
 /** Prepares the folder for a new host, which has the directory's lock. */
-export async function takeSharedFolder(path: string): Promise<HostFolder> {
+export async function takeSharedFolder(directory: string): Promise<HostFolder> {
+  const path = join(directory, FOLDER);
   // A socket is created with the mode of the umask, so its folder must keep others out.
-  await mkdir(path, { recursive: true, mode: 0o700 });
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found?.isDirectory() !== true) await mkdir(path, 0o700);
   await chmod(path, 0o700);
   const deadlines = new DeadlineFile(join(path, DEADLINES));
   return { path, socketPath: join(path, SOCKET), deadlines };
@@ -119,7 +102,7 @@ export async function takeSharedFolder(path: string): Promise<HostFolder> {
 
 /** Prepares the folder for a store without `shared`, which can do without it, as on a full disk. */
 export function takeFolderOf(directory: string): Promise<HostFolder | undefined> {
-  return takeSharedFolder(join(directory, FOLDER)).catch(() => undefined);
+  return takeSharedFolder(directory).catch(() => undefined);
 }
 
 /**

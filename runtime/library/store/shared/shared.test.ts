@@ -58,7 +58,7 @@ t.test('a guest waits for a host that starts, but not for one that shows no life
   const started = deferred<never>();
   const startHost = async (name: string, clock: RealClock) => {
     const directory = await openSharedDirectory(join(root, name));
-    t.teardown(() => directory.close());
+    t.teardown(() => directory.held.close());
     const locked = deferred();
     const start = () => (locked.resolve(), started.promise);
     void t.rejects(new HostNetwork({ directory, clock, logger: nullLogger, start }).tryToHost());
@@ -78,7 +78,7 @@ t.test('a guest waits for a host that starts, but not for one that shows no life
 
 t.test("a process's own start takes no request time, unless the last one failed", async (t) => {
   const directory = await openSharedDirectory(t.testdir());
-  t.teardown(() => directory.close());
+  t.teardown(() => directory.held.close());
   const clock = new ManualClock();
   const start = async (): Promise<never> => {
     await Promise.resolve();
