@@ -11,6 +11,7 @@
  */
 import type { Brand } from '../base/brand';
 import type { Alarms, QuotaExemption } from './alarm';
+import type { MemberFounding } from './founding';
 import type { MemberFormat } from './membership';
 
 /** Increases by one per mutating transaction. An empty store has 1; the first write makes 2. */
@@ -325,6 +326,8 @@ export interface MemberStatus {
   readonly rebuiltMs: number;
   /** Absent for etcd, for releases up to 0.3.0, and during a rebuild. */
   readonly format?: MemberFormat;
+  /** @internal Absent for etcd, for releases up to 0.7.0, and during a rebuild. */
+  readonly founding?: MemberFounding;
 }
 
 /**

@@ -37,6 +37,12 @@ export interface Hello {
   readonly announcedName?: string;
   /** Why the sender may be a member. Releases up to 0.5.0 send none. */
   readonly proof?: string;
+  /** Tells the sender's founding from another with the same IDs. Releases up to 0.7.0 send none. */
+  readonly founding?: {
+    readonly logs: readonly string[];
+    readonly revision: number;
+    readonly keys?: number | undefined;
+  };
 }
 
 /** Messages of one sender to one receiver. */

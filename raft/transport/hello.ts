@@ -42,6 +42,8 @@ export const CLOSE_CODES = {
   removed: 4014,
   /** The sender was removed from the cluster and may shut down (R56). */
   removedMember: 4015,
+  /** The two members belong to different foundings of a cluster with the same ID. */
+  otherFounding: 4016,
 } as const;
 
 /** The close code and message for a rejected hello. */
@@ -104,10 +106,22 @@ interface PeerAdmission {
   onUnproven(address: string): boolean;
 }
 
+/** Tells this member's founding from another one that has the same IDs. */
+interface Foundings {
+  announce(): NonNullable<Hello['founding']>;
+  /** Why the sender does not, or may not, belong to this founding, in a few words. */
+  objection(hello: Hello): { readonly isProven: boolean; readonly text: string } | undefined;
+  /** False if the sender's log is not the one that the founders agreed on for its ID. */
+  isAgreedLog(hello: Hello): boolean;
+  /** The peer at `address` has rejected this member's log, perhaps with such an objection. */
+  onRejected(peerId: string, address: string, message: string): void;
+}
+
 /** This member's side of a hello. */
 export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
   readonly formerClusters?: FormerClusters | undefined;
+  readonly foundings?: Foundings | undefined;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
@@ -137,6 +151,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.currentAddress?.() ?? own.address,
     ...(own.formerClusters && { formerClusterIds: own.formerClusters.ids() }),
+    ...(own.foundings && { founding: own.foundings.announce() }),
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
@@ -178,6 +193,12 @@ export function checkHello(
   if (hello.clusterId !== own.identity.clusterId) {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
   }
+  // Before the proof, which another founding lacks. It would ask for one with root's password.
+  const objection = own.foundings?.objection(hello);
+  if (objection !== undefined) {
+    const code = objection.isProven ? CLOSE_CODES.otherFounding : CLOSE_CODES.otherLog;
+    return { code, message: `Peer handshake rejected: ${objection.text}` };
+  }
   const isKnown = peer?.logId !== undefined;
   const isJudged = !isKnown || own.admission?.onUndialled !== undefined;
   const verdict = isJudged ? own.admission?.judge(hello, isDialled, isKnown) : undefined;
@@ -199,9 +220,14 @@ export function checkHello(
     const received = String(hello.storeSchema);
     return refuse(CLOSE_CODES.storeSchema, 'store version mismatch', received);
   }
-  if (peer.logId !== undefined && peer.logId !== hello.logId) {
+  const isOtherLog = peer.logId !== undefined && peer.logId !== hello.logId;
+  if (isOtherLog || own.foundings?.isAgreedLog(hello) === false) {
     // The expected id is not named: with it, the sender would pass for the member at 0.6.0.
-    return refuse(CLOSE_CODES.otherLog, 'log ID mismatch (data wiped?)', hello.logId);
+    return refuse(
+      CLOSE_CODES.otherLog,
+      'log ID mismatch: the member has run on another directory',
+      hello.logId,
+    );
   }
   if (hello.incarnation < peer.incarnation) {
     const condition = `stale incarnation: the member has already started ${String(peer.incarnation)} times`;

@@ -33,7 +33,7 @@ import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './tr
 export interface PeerTransportOptions
   extends
     ClientUrlExchange,
-    Pick<OwnSide, 'keys' | 'formerClusters' | 'admission' | 'currentAddress'> {
+    Pick<OwnSide, 'keys' | 'formerClusters' | 'foundings' | 'admission' | 'currentAddress'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;

@@ -362,6 +362,10 @@ export class Peer {
     if (code === CLOSE_CODES.unknownMember) admission?.onUndialled?.(this.known.id, message);
     const isHandled = code === CLOSE_CODES.certificate && admission?.onUnproven(this.address);
     if (isRefusal && isHandled !== true) this.logRefusal(reason.message);
+    const isForLog = code === CLOSE_CODES.otherFounding || code === CLOSE_CODES.otherLog;
+    if (isForLog && link.isClosedHere !== true) {
+      this.#context.own.foundings?.onRejected(this.known.id, this.#dialledAt, message);
+    }
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
     if (!wasReceiving) this.#triesAnnounced = !this.#triesAnnounced;
     // A peer that updates its table of members is alive.

@@ -62,6 +62,8 @@ export interface WalOptions {
   readonly installedSnapshot?: SnapshotMeta;
   /** Set to false if this member once had a log, to reject an empty directory (R66). */
   readonly isCreationAllowed?: boolean;
+  /** @internal The ID for a log that is created. No log may have had it (R66). Default: random. */
+  readonly newLogId?: string | undefined;
   /** @internal Keeps the released segments that it finds, until the node trims them (R113). */
   readonly isRetaining?: boolean;
   /** Called with `walBeforeWrite`, `walAfterSync`, `walBeforeRename`. */
@@ -131,7 +133,7 @@ export class Wal {
     this.identity = {
       clusterId: options.clusterId,
       memberId: options.memberId,
-      logId: found?.segments.at(-1)?.header.logId ?? randomHexId(random),
+      logId: found?.segments.at(-1)?.header.logId ?? options.newLogId ?? randomHexId(random),
       incarnation: (found?.highestIncarnation ?? 0) + 1,
     };
     const segmentBytes = options.segmentBytes ?? RAFT_LIMITS.walSegmentBytes;

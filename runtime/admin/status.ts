@@ -3,6 +3,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
+import type { MemberStatus } from '../../store';
+import { compareFoundings, describeSize } from '../../store/founding';
 import { clientAddressOf } from '../../store/membership';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import { fetchBackupStatus } from '../cluster/backups/fetch-status';
@@ -80,6 +82,29 @@ export function rejectDenied(responses: readonly EndpointStatus[]): void {
   for (const each of responses) {
     if (!each.reachable && each.isDenied) throw new CommandError(`${each.reason}. Check --user.`);
   }
+}
+
+/** A sentence for each sign that the members do not all belong to one founding of one cluster. */
+export function foundingConflicts(responses: readonly EndpointStatus[]): readonly string[] {
+  const statuses = responses.flatMap((each) =>
+    each.reachable && each.status.role !== 'empty' ? each.status : [],
+  );
+  const pairs = statuses.flatMap((a, i) =>
+    statuses.slice(i + 1).flatMap((b) => conflictOf(a, b) ?? []),
+  );
+  if (pairs.length > 0) return pairs;
+  // A member also meets those that are not listed here.
+  return statuses.flatMap(({ founding }) => founding?.conflicts ?? []);
+}
+
+function conflictOf(a: MemberStatus, b: MemberStatus): string | undefined {
+  const isOneCluster = a.clusterId === b.clusterId;
+  const relation = compareFoundings(a.founding?.logs ?? [], b.founding?.logs ?? []);
+  if (isOneCluster && relation !== 'other') return undefined;
+  const holding = ({ name, revision, founding }: MemberStatus): string =>
+    `${name} is at ${describeSize({ revision, keys: founding?.keys })}`;
+  const different = isOneCluster ? 'foundings of this cluster' : 'clusters';
+  return `${a.name} and ${b.name} belong to different ${different}: ${holding(a)}, and ${holding(b)}`;
 }
 
 /**

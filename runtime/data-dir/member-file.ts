@@ -121,7 +121,8 @@ export function lineageOf(directory: string): readonly string[] {
 }
 
 /** A crash in the first moment leaves member.json under the name that it is written by. */
-const IN_EMPTY_DIRECTORY = /^(lock|lost\+found|healing-id(\.tmp)?)$|^member\.json\./;
+const IN_EMPTY_DIRECTORY =
+  /^(lock|lost\+found|(healing-id|first-start\.json)(\.tmp)?)$|^member\.json\./;
 /** Marks the data of a cluster or of etcd, or an unfinished restore. */
 const OTHER_DATA =
   /^(member|(cluster|up)\.json|keelson\.(restoring|initializing)|\.keelson-unfinished)$/;

@@ -69,7 +69,13 @@ export interface StartReplicaOptions
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
 export interface ReplicaTuning extends Pick<
   ReplicaConfig,
-  'raft' | 'limits' | 'slowThresholds' | 'announcedName' | 'formerClusters' | 'awaitsAuthentication'
+  | 'raft'
+  | 'limits'
+  | 'slowThresholds'
+  | 'announcedName'
+  | 'formerClusters'
+  | 'token'
+  | 'awaitsAuthentication'
 > {
   readonly login?: LoginOptions;
 }

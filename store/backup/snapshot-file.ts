@@ -173,6 +173,13 @@ export async function* readState({
   }
 }
 
+/** The last bytes of the state in a file, at most `length`, without any check. */
+export function readStateEnd(file: SnapshotFile, length: number): Promise<Uint8Array> {
+  const end = file.bytes - TRAILER_BYTES - file.paddingBytes;
+  const start = Math.max(stateOffset(file.header), end - length);
+  return withFile(file.path, (each) => read(each, start, Math.max(0, end - start)));
+}
+
 /** Verifies a whole file. The error gives the offset of the first corruption. */
 export async function checkSnapshotFile(
   file: SnapshotFile,

@@ -1,6 +1,12 @@
 /** One replica of the store: the only folder that joins raft and store. */
 export { joinDenied } from './membership/peer-admission';
-export { selfHeal, type HealPorts } from './healing/self-heal';
+export {
+  firstStart,
+  type FirstIdentity,
+  type FirstStartOptions,
+  type FirstStartPorts,
+} from './first-start/first-start';
+export { recordedLogs } from './membership/log-mark';
 export { Applier } from './applier';
 export type { LeaseJournal } from './leases/lease-journal';
 export { openLocalStore, type LocalStore } from './local/local-store';

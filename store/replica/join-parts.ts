@@ -5,18 +5,20 @@ import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId, type Wal } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
+import type { LogMarks } from '../founding';
 import { isMeantToVote } from '../member-id';
 import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
 import { announcedFormat, formatGate } from './format-gate';
-import { currentSeeds } from './healing/current-seeds';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { AuthEvidence } from './membership/auth-evidence';
 import type { ClientUrls } from './membership/client-urls';
+import { currentSeeds } from './membership/current-seeds';
+import { FoundingCheck } from './membership/founding-check';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
@@ -50,6 +52,7 @@ export interface Parts {
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
   readonly evidence: AuthEvidence;
+  readonly foundings: FoundingCheck;
   readonly figures: () => ReplicaFigures;
   readonly jobs: MemberJobs;
   readonly failed: Promise<never>;
@@ -64,6 +67,8 @@ export interface Opened {
   readonly wal: Wal;
   /** See `MemberStatus.rebuiltMs`. */
   readonly rebuiltMs: number;
+  /** The members' logs as they were at this one's first start, if it recorded them. */
+  readonly agreedLogs: LogMarks;
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
   readonly evidence: AuthEvidence;
@@ -84,6 +89,14 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
   const admission = keys && new MemberAdmission({ options, state, keys, evidence, fail });
   const seeds = (): typeof config.peers => currentSeeds(state.current.members(), config.peers);
+  const foundings = new FoundingCheck({
+    name: config.announcedName ?? config.name,
+    table: () => state.current.members(),
+    agreedLogs: opened.agreedLogs,
+    size: () => ({ revision: state.current.revision(), keys: state.current.counter.total }),
+    clock,
+    logger,
+  });
 
   const transport = new PeerTransport({
     network,
@@ -95,6 +108,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onClientUrls: (id, urls, name) => clientUrls.announce(id, urls, name),
     announcedName: config.announcedName,
     formerClusters: config.formerClusters,
+    foundings,
     keys,
     admission,
     identity: wal.identity,
@@ -174,7 +188,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
     holdLog: (index) => node.holdLog(index),
     askLeader: (ask) => link.ask(ask),
-    status: () => memberStatus(config, node, opened),
+    status: () => memberStatus(config, node, opened, foundings),
     transfer: (targetId) => transferLeadership(node, targetId),
     membership: (submit) =>
       new ReplicaMembership({
@@ -280,6 +294,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     transport,
     applier,
     assembled,
+    foundings,
     figures,
     server,
     load,

@@ -37,6 +37,8 @@ export interface ReplicaConfig {
   readonly announcedName?: string | undefined;
   /** The clusters that this one replaced. Their members are told that they were removed (S62). */
   readonly formerClusters?: PeerTransportOptions['formerClusters'];
+  /** See `MemberFounding.token`. */
+  readonly token?: string | undefined;
   /** Where peers reach it, and clients too unless it has `clientUrls`. */
   readonly address: string;
   /**

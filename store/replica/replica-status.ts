@@ -1,6 +1,7 @@
 /** A replica's status, combined from Raft and its state. */
 import type { MemberId, RaftNode } from '../../raft';
 import type { MemberStatus, TransferResult } from '../kv';
+import type { FoundingCheck } from './membership/founding-check';
 import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
 
@@ -25,13 +26,15 @@ export async function transferLeadership(
 
 /** This member as `keelson status` shows it. */
 export async function memberStatus(
-  { name, memberId, clusterId, address, holdFormat = false }: ReplicaConfig,
+  { name, memberId, clusterId, address, holdFormat = false, token }: ReplicaConfig,
   node: RaftNode,
   { state, rebuiltMs }: { readonly state: ReplicaState; readonly rebuiltMs: number },
+  foundings: FoundingCheck,
 ): Promise<MemberStatus> {
   const databaseBytes = await state.current.sizeBytes();
   const { role, leaderId, term, commitIndex, appliedIndex, confState } = node.status();
   const version = state.current.storedSchema();
+  const { logs, keys } = foundings.announce();
   return {
     name,
     memberId,
@@ -48,5 +51,11 @@ export async function memberStatus(
     alarms: state.current.alarms(),
     rebuiltMs,
     format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASES[version] ?? '' },
+    founding: {
+      logs,
+      conflicts: foundings.conflicts(),
+      ...(keys !== undefined && { keys }),
+      ...(token !== undefined && { token }),
+    },
   };
 }

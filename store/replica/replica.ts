@@ -29,7 +29,7 @@ import { joinParts, type Parts } from './join-parts';
 import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
-import { readHealingId, removeHealingId } from './healing/healing-id';
+import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
 import { lastRebuiltMs } from './recovery/rebuild-note';
@@ -71,10 +71,9 @@ export class Replica {
     const { state, mayServe } = await openReplicaState(options, opened);
     let wal: Wal | undefined;
     try {
-      const isHealing =
-        config.isJoining === true && (await readHealingId(options.disk)) === config.memberId;
-      wal = await openLog(options, state, isHealing);
-      if (isHealing) await removeHealingId(options.disk);
+      const first = await openFirstStart(options.disk, config);
+      wal = await openLog(options, state, first);
+      const agreedLogs = await first.onLogOpened(wal.identity.logId);
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);
       const peerIds = (): string[] =>
@@ -83,7 +82,15 @@ export class Replica {
         );
       const keys = credentials && new MemberKeys(credentials, wal.identity, peerIds);
       const evidence = await AuthEvidence.open(options);
-      const parts = joinParts(options, { state, wal, rebuiltMs, clientUrls, keys, evidence });
+      const parts = joinParts(options, {
+        state,
+        wal,
+        rebuiltMs,
+        agreedLogs,
+        clientUrls,
+        keys,
+        evidence,
+      });
       opened.parts = parts;
       // Opening the log added the snapshot's mark, if that was missing (R44).
       await state.installed();
@@ -150,6 +157,11 @@ export class Replica {
   /** Whether it knows of an `auth enable` that it has yet to apply. */
   get isBehindAuthentication(): boolean {
     return this.#parts.evidence.isAheadOf(this.#parts.state.current);
+  }
+
+  /** A sentence for each member of another founding that it has recently met (S69). */
+  get foundingConflicts(): readonly string[] {
+    return this.#parts.foundings.conflicts();
   }
 
   /** The term that this member is in. */
@@ -272,7 +284,7 @@ function warnOfFirstFormat({ config, logger }: ReplicaOptions, state: ReplicaSta
 async function openLog(
   options: ReplicaOptions,
   state: ReplicaState,
-  isHealing: boolean,
+  { isHealing, newLogId }: FirstStartFiles,
 ): Promise<Wal> {
   const { config, clock, random, disk, logger = nullLogger, faults } = options;
   const { clusterId, memberId, walSegmentBytes, walBatchEntriesMax, isLogCreationAllowed } = config;
@@ -290,6 +302,7 @@ async function openLog(
   await createDeferredLog(log, applied);
   const walOptions = {
     ...log,
+    newLogId,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
     // A short program ends before the node trims what is retained.
     isRetaining: config.smallWal === undefined || config.retention?.retainedBytes !== 0,

@@ -11,7 +11,7 @@ export function registerStatus(program: Command): void {
     .addOption(outputOption('table'))
     .addHelpText(
       'after',
-      '\nExits with 1 if the cluster has no leader, for example because it lost quorum.',
+      '\nExits with 1 if the cluster has no leader, for example because it lost quorum, or if its\nmembers belong to different clusters or foundings.',
     )
     .action(async (flags: StatusFlags) => {
       const { runStatus } = require('./status') as typeof import('./status');

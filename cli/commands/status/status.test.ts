@@ -1,6 +1,6 @@
 /** What `keelson status` says of alarms; its table is a test of real processes. */
 import t from 'tap';
-import { isServed } from '../../../runtime/admin/status';
+import { foundingConflicts, isServed } from '../../../runtime/admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { alarmLines, backupLines, formatLines, lagOf } from './status';
@@ -99,5 +99,28 @@ t.test("a member's lag counts from the highest commit that any member knows", (t
     all.map((each) => lagOf(each, all)),
     [2, 60, null],
   );
+  t.end();
+});
+
+t.test('members of different clusters or foundings are conflicts (S69)', (t) => {
+  const member = (name: string, logs: string[], changes: Partial<MemberStatus> = {}) => {
+    const response = answer(name, name, []);
+    const founding = { logs, keys: 2, conflicts: [] };
+    return {
+      ...response,
+      ...(response.reachable && { status: { ...response.status, founding, ...changes } }),
+    };
+  };
+  const beside = (other: EndpointStatus) => foundingConflicts([member('a', ['a=1', 'b=1']), other]);
+  t.strictSame(beside(member('b', ['b=1'])), []);
+  t.strictSame(beside(answer('b', 'b', [])), [], 'an older release');
+  t.strictSame(beside(member('b', ['b=2'], { role: 'empty' })), [], 'a member that heals');
+  t.strictSame(beside(member('b', ['b=2'], { revision: 9 })), [
+    'a and b belong to different foundings of this cluster: a is at revision 1 with 2 keys, and ' +
+      'b is at revision 9 with 2 keys',
+  ]);
+  t.match(beside(member('b', [], { clusterId: 'other' })), [/different clusters/]);
+  const founding = { logs: [], conflicts: ['an unlisted member'] };
+  t.strictSame(beside(member('b', [], { founding })), ['an unlisted member']);
   t.end();
 });

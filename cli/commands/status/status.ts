@@ -1,11 +1,12 @@
 /** `keelson status`: one row a member, asked of each member itself. */
 import { CommandError } from '../../../base/failure';
-import { clusterStatus, isServed } from '../../../runtime/admin/status';
+import { clusterStatus, foundingConflicts, isServed } from '../../../runtime/admin/status';
 import type { BackupStatus } from '../../../runtime/cluster/backups/status';
 import { undecodableObjects } from '../../../runtime/client/control/undecodable';
 import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
 import type { Alarm, Alarms, MemberFormat } from '../../../store';
+import { TWO_FOUNDINGS_REMEDY } from '../../../store/founding';
 import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';
 import { undecodableLines } from '../../output/undecodable';
@@ -83,6 +84,11 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
         print(line);
       }
     }
+  }
+  const conflicts = foundingConflicts(responses);
+  if (conflicts.length > 0) {
+    const lines = conflicts.map((each) => `\n  ${each}`).join('');
+    throw new CommandError(`The members are not one cluster:${lines}\n${TWO_FOUNDINGS_REMEDY}.`);
   }
   const command = storage === 'member' ? '`keelson etcd`' : '`keelson up` or `keelson serve`';
   if (lost.length === rows.length) {

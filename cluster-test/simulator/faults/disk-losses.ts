@@ -1,6 +1,6 @@
 /**
  * Loses disks in a cluster that has no operator. Every member without an identity runs the
- * product's `selfHeal`, also at the first start, and may crash at each of its steps.
+ * product's `firstStart`, also at the first start, and may crash at each of its steps.
  *
  * The observers see each disk as a member. A seat is the name and address that they take in turn.
  */
@@ -12,7 +12,8 @@ import { FaultyProcess } from '../../../base/test-support/simulator/faulty-proce
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { enterService } from '../../../runtime/etcd/member/promotion';
 import type { MemberAddress } from '../../../store/membership';
-import { selfHeal, type HealPorts, type ReplicaConfig } from '../../../store/replica';
+import { firstStart, type FirstIdentity, type FirstStartPorts } from '../../../store/replica';
+import type { ReplicaConfig } from '../../../store/replica';
 import type { ObservedCluster } from '../observers/observed-cluster';
 import { MEMBERS_MAX, peersOf, type ObservedMember } from '../observers/observed-member';
 import { drawDelay } from './fault';
@@ -132,7 +133,7 @@ export class DiskLosses {
         this.#cluster.onEnded(member);
         return;
       }
-      const isJoining = outcome !== 'founder';
+      const isJoining = outcome.kind === 'added';
       const { memberId, members } = isJoining ? outcome : { ...seat, members: this.#founders };
       member.memberId = memberId;
       this.#identities.set(member, { name: seat.name, peers: members, isJoining });
@@ -149,17 +150,31 @@ export class DiskLosses {
   }
 
   async #heal(
-    { name, address }: Seat,
+    { name }: Seat,
     process: FaultyProcess,
-    ports: Partial<HealPorts> & Pick<HealPorts, 'disk'>,
-  ): Promise<Awaited<ReturnType<typeof selfHeal>> | 'stopped'> {
+    ports: Partial<FirstStartPorts> & Pick<FirstStartPorts, 'disk'>,
+  ): Promise<FirstIdentity | 'stopped'> {
     const { network, eventNumber } = this.#cluster;
-    const others = this.#founders.flatMap((each) => (each.name === name ? [] : each.address));
+    const members = this.#founders;
     const random = this.#random.fork(`${process.name} ${eventNumber}`);
     try {
-      return await selfHeal(
-        { name, address, others, clusterId: CLUSTER_ID, mayFound: true, recovery: '' },
-        { network: network.of(process), clock: process.clock, random, ...ports },
+      return await firstStart(
+        {
+          intent: 'heal',
+          name,
+          members,
+          clusterId: CLUSTER_ID,
+          mayFound: true,
+          location: name,
+          recovery: '',
+        },
+        {
+          network: network.of(process),
+          clock: process.clock,
+          random,
+          requireEmpty: () => undefined,
+          ...ports,
+        },
       );
     } catch (error) {
       if (!hasCode(error, 'RAFT_DIRECTORY_UNUSABLE')) throw error;

@@ -8,8 +8,11 @@ import { CommandError } from '../../../base/failure';
 import type { Clock } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import { recordedLogs } from '../../../store/replica';
 import { Bench, CLUSTER, put } from '../../../store/state/test-support';
 import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
+import { earlierBackupFinder } from './earlier-backups';
+import { displacedBy } from './own-backups';
 import { backupScheduleOf } from './options';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 import type { BackupStatus } from './status';
@@ -19,9 +22,14 @@ const HOUR = 60 * MINUTE;
 const NOON = Date.parse('2026-01-31T12:00:00Z');
 const named = (time: string, owner = 'me') => `keelson-${owner}-20260131T${time}Z.snapshot`;
 
-async function writeSnapshot(path: string): Promise<void> {
-  const bench = await Bench.open();
-  await bench.apply(put('key', 'value'));
+const MEMBER = { memberId: '0000000000000001', name: 'm1', address: 'm1:2380' };
+const LOG_ID = '00000000000000a1';
+const logsOf = (logId: string) => recordedLogs([{ ...MEMBER, logId }]);
+
+async function writeSnapshot(path: string, { logId = LOG_ID, puts = 1 } = {}): Promise<void> {
+  const bench = await Bench.open(undefined, { initialMembers: [MEMBER] });
+  await bench.apply({ kind: 'logId', memberId: MEMBER.memberId, logId, incarnation: 1 });
+  for (let i = 0; i < puts; i++) await bench.apply(put('key', 'value'));
   const source = bench.store.export();
   async function* pieces() {
     for (let piece; (piece = await source.next(999)) !== undefined;) yield piece;
@@ -59,12 +67,15 @@ function setUp(t: Test, keep = 2) {
     manual,
     lines: [] as string[],
     status: undefined as BackupStatus | undefined,
-    download: writeSnapshot as BackupDirectoryOptions['download'],
+    logId: LOG_ID,
+    download: ((path) => writeSnapshot(path)) as BackupDirectoryOptions['download'],
     files: (options: Partial<BackupDirectoryOptions> = {}) =>
       new BackupDirectory({
         directory,
         owner: 'me',
         clusterId: CLUSTER,
+        logs: () => Promise.resolve(logsOf(bench.logId)),
+        warn: (line) => bench.lines.push(`warn ${line}`),
         download: (path, onProgress) => bench.download(path, onProgress),
         ...options,
       }),
@@ -158,7 +169,7 @@ t.test('a backup that is corrupt on the disk is discarded, and replaces nothing'
     failuresTotal: 4,
   });
   t.match(bench.lines.at(-1), /^error backup to .*backups failed: .*corrupt/);
-  bench.download = writeSnapshot;
+  bench.download = (path) => writeSnapshot(path);
   await bench.pass(40_000);
   t.same(bench.names(), [named('130115')], 'the retries came after 5, 10, 20 and 40 s');
   t.equal(bench.status?.failure, null);
@@ -182,6 +193,63 @@ t.test('only its own backups and partial files are deleted', async (t) => {
   t.same(await bench.files({ clusterId: 'f'.repeat(16) }).list(NOON), [], 'another cluster');
   await bench.start();
   t.same(bench.names(), [...foreign, named('120000')].sort());
+});
+
+t.test('the backups of another founding are neither counted nor deleted (S69)', async (t) => {
+  const bench = setUp(t);
+  mkdirSync(bench.directory, { recursive: true });
+  const other = { logId: '00000000000000b1' };
+  const foreign = [named('100000'), named('115900'), named('130000')];
+  for (const name of foreign) await writeSnapshot(join(bench.directory, name), other);
+  const before = readFileSync(join(bench.directory, named('130000')));
+  await writeSnapshot(join(bench.directory, named('090000')));
+  bench.download = (path) => writeSnapshot(path, { puts: 5 });
+  await bench.start();
+  t.match(bench.lines[0], /^warn .*115900Z.snapshot is a backup of another founding.* restore/);
+  t.same(bench.names(), [named('090000'), named('120000'), ...foreign].sort());
+  await bench.pass(HOUR + 5_000);
+  t.same(bench.names(), [named('120000'), named('130005'), ...foreign].sort());
+  t.same(readFileSync(join(bench.directory, named('130000'))), before, 'nor overwritten');
+});
+
+t.test('a backup is displaced only by a later state of its own founding', (t) => {
+  const newest = { revision: 9, logs: ['c=1', 'd=1'] };
+  const displaced = (...older: (typeof newest)[]) => displacedBy(newest, older, 1).length;
+  t.equal(displaced({ revision: 9, logs: ['b=1', 'c=1'] }), 1);
+  t.equal(displaced({ revision: 10, logs: ['c=1'] }), 0, 'the cluster runs on old copies');
+  t.equal(displaced({ revision: 2, logs: ['c=1', 'd=2'] }), 0, 'one log differs');
+  const first = { revision: 2, logs: ['a=1', 'b=1'] };
+  t.equal(displaced(first), 0, 'no log in common');
+  t.equal(displaced(first, { revision: 3, logs: ['b=1', 'c=1'] }), 2, 'but with a later backup');
+  t.same(
+    [1, 2].map((revision) => displaced({ revision, logs: [] })),
+    [1, 0],
+    'no log at all',
+  );
+  t.same(
+    [2, 3].map((keep) => displacedBy(newest, [newest, newest], keep).length),
+    [1, 0],
+  );
+  t.end();
+});
+
+t.test('an empty member finds the backups of its cluster (S68)', async (t) => {
+  const directory = t.testdir();
+  const settings = { clusterId: CLUSTER, name: 'm1', members: [MEMBER] };
+  const found = async (changes = {}) =>
+    basename((await earlierBackupFinder(directory, { ...settings, ...changes })()) ?? 'none');
+  await writeSnapshot(join(directory, named('130000', `${CLUSTER}-m1`)), { puts: 0 });
+  await writeSnapshot(join(directory, `${named('140000', `${CLUSTER}-m1`)}.partial`));
+  t.equal(await found(), 'none', 'one has no data, and one is not finished');
+  const own = named('110000', `${CLUSTER}-m1`);
+  await writeSnapshot(join(directory, own));
+  t.equal(await found({ name: 'm2' }), own, "another member's");
+  const clusterId = 'f'.repeat(16);
+  t.equal(await found({ clusterId }), own, 'the cluster has grown');
+  const members = [{ ...MEMBER, address: 'other:2380' }];
+  t.equal(await found({ clusterId, members }), 'none', 'another cluster with the same names');
+  writeFileSync(join(directory, named('120000', `${CLUSTER}-m3`)), 'damaged');
+  t.equal(await found(), named('120000', `${CLUSTER}-m3`));
 });
 
 t.test('an unusable directory is reported until it is repaired', async (t) => {

@@ -17,7 +17,7 @@ export interface BackupSchedulerOptions {
   readonly schedule: BackupSchedule;
   readonly files: Pick<BackupDirectory, 'list' | 'save' | 'prune'>;
   readonly clock: Clock;
-  readonly log: (level: 'info' | 'error', line: string) => void;
+  readonly log: (level: 'info' | 'warn' | 'error', line: string) => void;
   /** Called at the start and after each change. */
   readonly onStatus: (status: BackupStatus) => void;
 }

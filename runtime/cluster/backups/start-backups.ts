@@ -2,13 +2,15 @@
  * Runs scheduled backups. A supervisor downloads snapshots like any client, so checksums, a slow
  * backup disk and failures stay out of the replicas' processes. `keelson etcd` has no supervisor.
  */
-import { installNativeCrc32 } from '../../../base/node';
+import { installNativeCrc32, systemRandom } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import { downloadSnapshot, saveReading } from '../../../store/backup/save';
+import type { LogMarks } from '../../../store/founding';
 import type { Replica } from '../../../store/replica';
+import { createKvClient } from '../../../store/wire';
 import { instanceId } from '../../data-dir/copies';
 import { requireClusterFile, type DataPaths } from '../../data-dir/data-directory';
-import { openStoreAccess } from '../../client/store-access';
+import { openStoreAccess, type StoreAccess } from '../../client/store-access';
 import { BackupDirectory } from './backup-directory';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 
@@ -31,17 +33,23 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
   const { paths, clock, schedule, preferredEndpoint } = options;
   const cluster = requireClusterFile(paths);
   const { bundleOf, clusterId } = cluster;
+  // Read for each call, because members and certificates change.
+  const access = (): Pick<StoreAccess, 'network' | 'endpoints'> => {
+    const { network, endpoints } = openStoreAccess({ dataDir: paths.root });
+    return { network, endpoints: [...new Set([preferredEndpoint ?? [], endpoints].flat())] };
+  };
   const files = new BackupDirectory({
     directory: schedule.directory,
     // Copies of a data directory, and the machines of one cluster, may share a backup directory.
     owner: bundleOf === undefined ? instanceId(cluster) : `${clusterId}-${bundleOf}`,
     clusterId,
-    download: (path, onProgress) => {
-      // Read for each backup, because members and certificates change.
-      const { network, endpoints: all } = openStoreAccess({ dataDir: paths.root });
-      const endpoints = [...new Set([preferredEndpoint ?? [], all].flat())];
-      return downloadSnapshot(path, { network, clock, endpoints, serializable: false, onProgress });
+    logs: async () => {
+      const client = createKvClient({ ...access(), clock, random: systemRandom().random });
+      return logsOf(client).finally(() => client.close());
     },
+    download: (path, onProgress) =>
+      downloadSnapshot(path, { ...access(), clock, serializable: false, onProgress }),
+    warn: (line) => options.log('warn', line),
   });
   return runScheduler({ ...options, files });
 }
@@ -56,12 +64,22 @@ export function startMemberBackups(
     // etcd allows a slash in a member's name.
     owner: `${clusterId}-${encodeURIComponent(name)}`,
     clusterId,
+    logs: () => logsOf(replica.kv),
+    warn: (line) => options.log('warn', line),
     download: async (path, onProgress) => {
       const reading = await replica.kv.openSnapshot({ serializable: false });
       return saveReading(reading, path, { clock: options.clock, onProgress });
     },
   });
   return runScheduler({ ...options, files });
+}
+
+/** A member that lags, or a cluster in its first moment, may not have recorded a log yet. */
+async function logsOf(
+  store: Pick<Replica['kv'], 'currentRevision' | 'status'>,
+): Promise<LogMarks | undefined> {
+  await store.currentRevision();
+  return (await store.status()).founding?.logs;
 }
 
 function runScheduler(options: BackupSchedulerOptions): RunningBackups {

@@ -3,14 +3,15 @@ import { CommandError } from '../../../base/failure';
 import { realCredentials } from '../../../base/node';
 import type { BackupSchedule } from '../../cluster/backups/options';
 import type { RunningBackups } from '../../cluster/backups/start-backups';
-import { updateMemberFile, type MemberFile } from '../../data-dir/member-file';
+import { updateMemberFile } from '../../data-dir/member-file';
 import type { RetentionOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
-import { establishIdentity, type Bootstrap } from './first-start';
+import { tokenDigestOf } from './empty-start';
+import { establishIdentity, type Bootstrap, type IdentifiedMember } from './first-start';
 import { DEFAULT_NAME, etcdPaths } from './identity';
 import { writePeerAccess, type PeerAccess } from './peer-access';
 import { enterService } from './promotion';
@@ -34,9 +35,18 @@ export async function startEtcdMember(
   given: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
+  const member = await prepareMember(given, context);
+  return startIdentified(member, given, context).finally(() => member.directory.close());
+}
+
+async function startIdentified(
+  { identity, directory }: IdentifiedMember,
+  given: EtcdMemberOptions,
+  context: ServiceContext,
+): Promise<RunningService> {
   const { bootstrap, rootPassword, ...options } = given;
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
-  const identity = await prepareMember(given, context);
+  directory.confirm();
   const { clusterId, name, members, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
@@ -44,13 +54,14 @@ export async function startEtcdMember(
   if (identity.hasNotice === true) warnIfWiped(dataDir, context.logger);
   retireEtcd(dataDir, context.logger);
   const formerClusters = formerClustersOf(memberDir, identity, context.logger);
-  const tuning = { ...options.tuning, formerClusters, announcedName: bootstrap.name };
+  const token = tokenDigestOf(bootstrap);
+  const tuning = { ...options.tuning, formerClusters, token, announcedName: bootstrap.name };
   const firstUrls = Object.fromEntries(
     members.flatMap(({ address, urls }) => (urls ? [[address, urls]] : [])),
   );
   const peer = { ...options.ports.peer, firstUrls };
   const settings = withRootPassword(
-    { ...options, ports: { ...options.ports, peer }, tuning, join },
+    { ...options, ports: { ...options.ports, peer }, tuning, join, directoryId: directory.id },
     rootPassword,
   );
   const { replica, ...service } = await startReplica(
@@ -96,14 +107,15 @@ export async function startEtcdMember(
 
 /** Gives the member its certificates and its identity. */
 async function prepareMember(
-  { bootstrap, ports, joinUser = '', rootPassword, selfHeal }: EtcdMemberOptions,
+  { bootstrap, ports, joinUser = '', rootPassword, selfHeal, backups }: EtcdMemberOptions,
   context: ServiceContext,
-): Promise<MemberFile> {
+): Promise<IdentifiedMember> {
   await prepareCertificates(bootstrap, ports, context.clock.wallMs());
   rejectDismissed(etcdPaths(bootstrap).directory);
   const login = withRootPassword({ joinUser, join: true }, rootPassword);
   const healing = selfHeal === true ? login : undefined;
-  return establishIdentity({ ...bootstrap, selfHeal: healing }, ports, context);
+  const backupDir = backups?.directory;
+  return establishIdentity({ ...bootstrap, selfHeal: healing, backupDir }, ports, context);
 }
 
 /** Writes `peer-access.json`. The given members count until the replica knows any. */

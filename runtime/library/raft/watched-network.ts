@@ -15,7 +15,7 @@ const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIn
 
 /** A network for one member. */
 export class WatchedNetwork implements Network {
-  /** The message of the last peer that has rejected this member's log. */
+  /** The last message that rejected this member's log. Empty for another founding. */
   rejection: string | undefined;
   /** A peer has seen a later start of this very log, so the fault cannot be the peer's. */
   isOldCopy = false;
@@ -62,10 +62,11 @@ export class WatchedNetwork implements Network {
       },
       onClose: (reason) => {
         this.rejecters.delete(address);
+        // First, so that the member has the details that its verdict reports.
+        handler.onClose(reason);
         this.#closed(link, reason, address);
         if (reason.code === CLOSE_CODES.cluster) this.stranger = address;
         contacted();
-        handler.onClose(reason);
       },
     });
     return link;
@@ -78,8 +79,10 @@ export class WatchedNetwork implements Network {
 
   /** If this end closed the link, the same codes are its own verdict on the peer. */
   #closed(link: Link, { code, message }: CloseReason, dialled?: string): void {
-    if (link.isClosedHere === true || !LOG_REJECTED.includes(code)) return;
-    this.rejection = message;
+    // Whichever end has noticed another founding, the other would reject it too.
+    const isOtherFounding = code === CLOSE_CODES.otherFounding;
+    if (!isOtherFounding && (link.isClosedHere === true || !LOG_REJECTED.includes(code))) return;
+    this.rejection = isOtherFounding ? '' : message;
     this.isOldCopy ||= code === CLOSE_CODES.oldIncarnation;
     if (dialled !== undefined) this.rejecters.add(dialled);
     this.onRejection();

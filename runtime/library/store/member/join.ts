@@ -8,38 +8,12 @@ import {
   type AbortableKvClient,
   type KvClientOptions,
 } from '../../../../store/wire';
-import type { RaftLogger } from '../../raft/options';
-import type { DurableOptions } from '../open-options';
 import type { OpenedStore } from '../opened-store';
 import { SOLE_ADDRESS } from './plan';
 
 const RETRY_MS = 100;
 /** Reasons to retry a promotion. The second covers a learner that caught up, then fell silent. */
 const PASSING: readonly unknown[] = ['notCaughtUp', 'quorumUnreachable'];
-
-/** Waits until one of the other members answers. */
-export async function askClusterId(
-  { id, members = {}, signal }: DurableOptions,
-  client: Omit<KvClientOptions, 'endpoints'>,
-  logger: RaftLogger,
-): Promise<string> {
-  const endpoints = Object.entries(members).flatMap(([name, at]) => (name === id ? [] : [at]));
-  const kv = createKvClient({ ...client, endpoints });
-  try {
-    for (;;) {
-      try {
-        return (await kv.withSignal(signal).status()).clusterId;
-      } catch (error) {
-        signal?.throwIfAborted();
-        if (!isStoreError(error) || !error.retriable) throw error;
-        logger.warn('waiting for a member to join', { error: error.message });
-      }
-      await delay(client.clock, RETRY_MS);
-    }
-  } finally {
-    kv.close();
-  }
-}
 
 interface Joiner {
   readonly memberId: string;

@@ -17,6 +17,7 @@ import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
 import { LevelEngineSet } from '../../../../store/engine/level-engine-set';
+import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import {
@@ -252,10 +253,9 @@ export class MemberHost {
           .peers()
           .some((peer) => peer.address === address && replica.voters.includes(peer.id)),
       hasData,
-      rejectedText:
-        `The cluster rejects ${config.name}, because ${directory} is empty or an old copy, and ` +
-        'the member could vote twice. Remove it with memberRemove, then open an empty directory ' +
-        'with a new "id" and "join: true".',
+      get rejectedText() {
+        return rejectedText(plan, replica);
+      },
     });
     // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
     const isNew = replica.term === 0;
@@ -286,6 +286,18 @@ export class MemberHost {
       );
     }
   }
+}
+
+function rejectedText({ directory, config }: MemberPlan, replica: Replica): string {
+  const [conflict] = replica.foundingConflicts;
+  if (conflict !== undefined) {
+    return `Cannot use ${directory}, because ${conflict}. ${TWO_FOUNDINGS_REMEDY}.`;
+  }
+  return (
+    `The cluster rejects ${config.name}, because ${directory} is empty or an old copy, and the ` +
+    'member could vote twice. If its volume is missing, mount it. Otherwise remove the member with ' +
+    'memberRemove, then open a new directory with a new "id" and "join: true".'
+  );
 }
 
 /** Prepares the folder `shared`, except in a cluster, whose next leader may run elsewhere. */

@@ -2,21 +2,24 @@
  * The durable forms of `openStore`, on the program's side of the member's thread. The client stays
  * with its own member, over a message port. Only calls that need another member use the network.
  */
+import { existsSync } from 'node:fs';
 import { RealClock } from '../../../../base/node/real-clock';
 import { systemRandom } from '../../../../base/node/real-random';
+import type { HeldDirectory } from '../../../../base/node/held-directory';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import { dialPort } from '../../../../base/node/port-link';
+import type { Logger } from '../../../../base/ports/logger';
 import type { Network } from '../../../../base/ports/network';
 import { isMeantToVote } from '../../../../store/member-id';
 import type { ReplicaConfig } from '../../../../store/replica';
-import { createKvClient, withLogin } from '../../../../store/wire';
+import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
 import { lacksData } from '../../../data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
-import { warnOfEmptyStart } from '../../raft/options';
+import { warnOfEmptyStart, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
-import type * as Heal from './heal';
-import { addMember, askClusterId, join } from './join';
+import type * as FirstStart from './first-start';
+import { addMember, join } from './join';
 import { isGrowing, watchJoin } from './join-watch';
 import { startMemberThread, type MemberThread } from './member-thread';
 import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
@@ -31,20 +34,10 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const common = { clock, random: systemRandom().random, requestTimeoutMs };
   const joining = { ...common, network: withLogin(peers, { isMember: true }) };
-  if (options.selfHeal === true && lacksData(options.directory)) {
-    const ports = { ...common, network: peers, logger: adaptLogger(sink, new Map(), {}) };
-    await (require('./heal') as typeof Heal).healDirectory(options, ports);
-  }
-  const plan = await planMember(options, () =>
-    watchJoin(options, joining, sink, (signal) =>
-      askClusterId({ ...options, signal }, joining, sink),
-    ),
+  const first = await identifyIfEmpty(options, { ...common, network: peers }, sink);
+  const { config, thread, logger } = await startThread(options, first, sink).finally(() =>
+    first?.close(),
   );
-  const { config } = plan;
-  const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
-  const logger = adaptLogger(sink, names, { member: config.name });
-  if (options.members !== undefined && options.selfHeal !== true) warnOfEmptyStart(options, logger);
-  const thread = await startMemberThread(plan, logger);
   const network = await programNetwork(thread, config, peers);
   const endpoints = config.peers.map(({ address }) => address);
   const store = new OpenedStore({
@@ -76,6 +69,37 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
     await store.close();
     throw error;
   }
+}
+
+/** Returns the directory for which it has found an identity. The caller closes it. */
+async function identifyIfEmpty(
+  options: DurableOptions,
+  edges: Omit<KvClientOptions, 'endpoints'>,
+  sink: RaftLogger,
+): Promise<HeldDirectory | undefined> {
+  const { directory, selfHeal = false, join = false } = options;
+  if (!(selfHeal || join) || !lacksData(directory)) return undefined;
+  const { identifyMember } = require('./first-start') as typeof FirstStart;
+  const ports = { ...edges, logger: adaptLogger(sink, new Map(), {}) };
+  if (selfHeal) return identifyMember('heal', options, ports);
+  if (existsSync(`${directory}/member.json`)) return undefined;
+  const asMember = { ...edges, network: withLogin(edges.network, { isMember: true }) };
+  return watchJoin(options, asMember, sink, (signal) =>
+    identifyMember('join', { ...options, signal }, ports),
+  );
+}
+
+async function startThread(
+  options: DurableOptions,
+  first: HeldDirectory | undefined,
+  sink: RaftLogger,
+): Promise<{ config: ReplicaConfig; thread: MemberThread; logger: Logger }> {
+  const plan = { ...planMember(options), directoryId: first?.id };
+  const { config } = plan;
+  const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
+  const logger = adaptLogger(sink, names, { member: config.name });
+  if (options.members !== undefined && options.selfHeal !== true) warnOfEmptyStart(options, logger);
+  return { config, thread: await startMemberThread(plan, logger), logger };
 }
 
 /** Reaches the program's own member over a message port, and the others with its login. */

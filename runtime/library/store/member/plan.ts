@@ -85,13 +85,10 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
 };
 
 /**
- * The cluster's id is in the directory, or else a joining member asks for it. A new cluster derives
- * it from its founders, so that members with different first lists never mix their logs.
+ * The cluster's id is in the directory, where a joining member has put it by now. A new cluster
+ * derives it from its founders, so that members with different first lists never mix their logs.
  */
-export async function planMember(
-  options: DurableOptions,
-  askClusterId?: () => Promise<string>,
-): Promise<MemberPlan> {
+export function planMember(options: DurableOptions): MemberPlan {
   const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
   const { joinUser: user, joinPassword: password = '' } = options;
   const directory = resolve(options.directory);
@@ -117,9 +114,7 @@ export async function planMember(
   }
   // Founders need the same order everywhere.
   const names = members === undefined ? [id] : Object.keys(members).sort();
-  const clusterId =
-    stored?.clusterId ??
-    (join && askClusterId ? await askClusterId() : memberIdOf(cluster, names.join()));
+  const clusterId = stored?.clusterId ?? memberIdOf(cluster, names.join());
   // The IDs of members that have healed do not follow from their names.
   const isHealed = stored?.name === id && stored.memberId !== memberIdOf(clusterId, id);
   const known = isHealed ? [stored, ...readKnownPeers(directory)] : [];

@@ -8,7 +8,7 @@ import { storeError } from '../../../../store';
 import { createKvClient } from '../../../../store/wire';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { startMemberThread } from '../member/member-thread';
-import { checkOptions, planMember, type MemberPlan } from '../member/plan';
+import { checkOptions, planMember } from '../member/plan';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { HostNetwork } from './host-network';
@@ -25,7 +25,7 @@ export async function openShared(
   checkOptions(options);
   const { signal, requestTimeoutMs } = options;
   signal?.throwIfAborted();
-  const directory = await openSharedDirectory((await planOf(options)).directory);
+  const directory = await openSharedDirectory(planMember(options).directory);
   const { path, folder, held } = directory;
   const clock = new RealClock();
   const logger = adaptLogger(
@@ -35,7 +35,7 @@ export async function openShared(
   );
   let { bootstrap } = options;
   const start = async (): ReturnType<typeof startMemberThread> => {
-    const plan = await planOf({ ...options, directory: path, bootstrap });
+    const plan = planMember({ ...options, directory: path, bootstrap });
     return startMemberThread({ ...plan, isShared: true, directoryId: held.id }, logger);
   };
   const network = new HostNetwork({ directory, clock, logger, start });
@@ -85,10 +85,6 @@ export async function openShared(
   // It cannot reject, and ends with the store.
   void keepChecking();
   return { store, network };
-}
-
-function planOf(options: DurableOptions): Promise<MemberPlan> {
-  return planMember(options, () => Promise.reject(new Error('A shared store joins no cluster')));
 }
 
 function noHostError(path: string, obstacle: string, cause: unknown): Error {

@@ -5,7 +5,7 @@ import type { Network } from '../../../base/ports/network';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import { selfHeal, type HealOptions } from './self-heal';
+import { firstStart, type FirstStartOptions } from './first-start';
 
 const WAIT_MS = 20_000;
 
@@ -23,25 +23,39 @@ async function running(count = 3) {
 
 /** What becomes of empty processes with the settings of `members`: their IDs, or why none. */
 async function outcomes(
-  { simulator, network, endpoints }: SimReplicas,
+  { simulator, network, members: all }: SimReplicas,
   members: readonly SimMember[],
   {
+    address: otherAddress,
     listenAt,
     crashAt,
+    mountAt,
     ...changes
-  }: Partial<HealOptions> & { listenAt?: string; crashAt?: string } = {},
+  }: Partial<FirstStartOptions> & {
+    address?: string;
+    listenAt?: string;
+    crashAt?: string;
+    mountAt?: string;
+  } = {},
 ) {
   const results = members.map(() => 'waits');
-  const processes = members.map(({ name, address, disk }, i) => {
+  const processes = members.map((member, i) => {
+    const { memberId, disk } = member;
+    const { name = member.name } = changes;
+    const address = otherAddress ?? member.address;
     const process = simulator.process(`empty ${name}`);
-    const others = endpoints.slice(0, 3).filter((each) => each !== address);
+    const others = all
+      .slice(0, 3)
+      .filter((each) => each.address !== member.address && each.name !== name);
     const own = network.of(process);
     const moved: Network = { ...own, listen: (at, accept) => own.listen(listenAt ?? at, accept) };
-    selfHeal(
+    let isMounted = false;
+    firstStart(
       {
+        intent: 'heal',
         name,
-        address,
-        others,
+        members: [{ memberId, name, address }, ...others],
+        location: name,
         clusterId: '00000000000000c1',
         mayFound: true,
         recovery: 'Recover',
@@ -52,10 +66,16 @@ async function outcomes(
         clock: process.clock,
         random: simulator.random.fork(`${name} ${simulator.nowMs}`),
         disk: disk.of(process),
-        faults: (step) => (step === crashAt ? new Promise(() => undefined) : undefined),
+        requireEmpty: () => {
+          if (isMounted) throw new Error('data has appeared');
+        },
+        faults: (step) => {
+          isMounted ||= step === mountAt;
+          return step === crashAt ? new Promise(() => undefined) : undefined;
+        },
       },
     ).then(
-      (outcome) => (results[i] = outcome === 'founder' ? outcome : outcome.memberId),
+      (outcome) => (results[i] = outcome.kind === 'added' ? outcome.memberId : outcome.kind),
       (error: unknown) => (results[i] = String(error)),
     );
     return process;
@@ -158,7 +178,10 @@ t.test("a client does not adopt an empty member's guess of the cluster", async (
   const { kv, process } = cluster.client([a.address]);
   let revision: Promise<number> | undefined;
   process.clock.after(WAIT_MS - 1_000, () => void (revision = kv.currentRevision()));
-  await outcomes(cluster, [a], { clusterId: '00000000000000c2', others: ['down:1'] });
+  await outcomes(cluster, [a], {
+    clusterId: '00000000000000c2',
+    members: [a, { ...a, name: 'down', address: 'down:1' }],
+  });
   await cluster.start(a);
   t.equal(await cluster.simulator.runUntilSettled(revision!), 1);
 });
@@ -198,4 +221,42 @@ t.test('a healed member may create its WAL once, although its name has run (R66)
     await simulator.runUntilSettled(files.remove(path));
   }
   await t.rejects(cluster.start(healed, config), /WAL .* is missing/);
+});
+
+t.test('two directories of one founder never both serve (S68)', async (t) => {
+  const cluster = new SimReplicas('twins', 3);
+  const [a, b, c] = cluster.members as [SimMember, SimMember, SimMember];
+  const twin = { ...a };
+  cluster.wipe(twin);
+  t.strictSame(await outcomes(cluster, [twin, b, c]), ['founder', 'founder', 'founder']);
+  // Neither of the others has started its replica, so they may agree again.
+  t.strictSame(await outcomes(cluster, [a, b, c]), ['founder', 'founder', 'founder']);
+  await cluster.start(twin);
+  await cluster.start(c);
+  await cluster.simulator.runFor(WAIT_MS);
+  t.match(await cluster.statuses(), [{ term: 0 }]);
+  cluster.kill(twin);
+  t.strictSame(await outcomes(cluster, [b]), ['founder'], 'a crash does not lose its log ID');
+  await cluster.start(a);
+  await cluster.start(b);
+  await cluster.leader();
+  await cluster.simulator.runFor(1_000);
+
+  cluster.kill(b);
+  const files = b.disk.of(cluster.simulator.process('operator'));
+  await cluster.simulator.runUntilSettled(files.remove('wal'));
+  const [outcome = ''] = await outcomes(cluster, [b]);
+  t.ok(isMeantToVote(outcome), 'a log ID is used once, even if only the WAL and state are lost');
+});
+
+t.test('a member changes nothing once its directory is no longer empty', async (t) => {
+  for (const step of ['healBeforeRemove', 'healBeforeAdd', 'healAfterAdd']) {
+    const { cluster, a, ids } = await running();
+    cluster.kill(a);
+    t.match(await outcomes(cluster, [a], { mountAt: step }), [/data has appeared/]);
+    const after = await ids();
+    t.equal(after.includes(a.memberId), step === 'healBeforeRemove');
+    t.equal(after.length, step === 'healBeforeAdd' ? 2 : 3);
+    t.notOk(a.disk.paths().includes('first-start.json'));
+  }
 });

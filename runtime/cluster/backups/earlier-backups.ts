@@ -1,0 +1,47 @@
+/** Finds the backups that show a member without data that its cluster has run (S68). */
+import { systemCode } from '../../../base/node';
+import { sharesHost } from '../../../base/peer-address';
+import type { FirstStartOptions } from '../../../store/replica';
+import { backupFiles, readBackup, type BackupFile } from './backup-files';
+import { EMPTY_REVISION } from './own-backups';
+
+type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
+
+/**
+ * Returns a search for the newest backup with data. It can be repeated, since the directory may be
+ * mounted late too.
+ */
+export function earlierBackupFinder(
+  directory: string,
+  settings: Settings,
+): () => Promise<string | undefined> {
+  const verdicts = new Map<string, boolean>();
+  return async () => {
+    const files = await backupFiles(directory).catch((error: unknown) => {
+      if (systemCode(error) === undefined) throw error;
+      // The schedule reports an unusable directory, which must not keep a member from healing.
+      return [];
+    });
+    for (const file of files.toReversed()) {
+      const isEarlier = verdicts.get(file.path) ?? (await isOfCluster(file, settings));
+      verdicts.set(file.path, isEarlier);
+      if (isEarlier) return file.path;
+    }
+    return undefined;
+  };
+}
+
+/** The cluster has another ID than its settings give if it has grown, or was recovered. */
+async function isOfCluster(
+  { path, owner, isPartial }: BackupFile,
+  { clusterId, name, members }: Settings,
+): Promise<boolean> {
+  const hasClusterId = owner.startsWith(`${clusterId}-`);
+  if (isPartial || !(hasClusterId || owner.endsWith(`-${encodeURIComponent(name)}`))) return false;
+  const content = await readBackup(path);
+  // A file that cannot be read may still have the data.
+  if (content === undefined) return hasClusterId;
+  if (content.revision <= EMPTY_REVISION) return false;
+  const address = members.find((each) => each.name === name)?.address ?? '';
+  return hasClusterId || content.members.some((each) => sharesHost(each.address, address));
+}

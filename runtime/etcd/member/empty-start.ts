@@ -1,0 +1,81 @@
+/** The identity of a member of `keelson etcd` that starts without data. */
+import { assert } from '../../../base/assert';
+import { hexDigest } from '../../../base/digest';
+import { hasCode } from '../../../base/error';
+import { CommandError } from '../../../base/failure';
+import type { HeldDirectory } from '../../../base/node/held-directory';
+import type { FirstIdentity } from '../../../store/replica';
+import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
+import { startEmpty, type EmptyStartOptions } from '../../replica/first-start';
+import type { EmptyStartPorts } from '../../replica/first-start';
+import { joinLoginOf } from '../../replica/join-login';
+import { DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from './identity';
+
+const RECOVERY =
+  'To go on with the remaining data, restart one member that has it with --force-new-cluster, ' +
+  'and then start the empty members as before. Or restore a backup with keelson snapshot restore';
+
+/** The settings that decide a start without data. */
+export interface EmptyBootstrap extends BootstrapFlags {
+  /** `--initial-cluster-state=existing`. */
+  readonly isExisting: boolean;
+  /** `--force-new-cluster`, which counts at any start. */
+  readonly isForced?: boolean | undefined;
+  /** `--self-heal`, with the login that replaces a member if peers have no certificates. */
+  readonly selfHeal?: { readonly joinUser: string | undefined } | undefined;
+  readonly backupDir?: string | undefined;
+}
+
+/** What a member's status shows of `--initial-cluster-token`. */
+export function tokenDigestOf({ initialClusterToken = DEFAULT_TOKEN }: BootstrapFlags): string {
+  if (initialClusterToken === DEFAULT_TOKEN) return '';
+  return hexDigest('sha256', `token ${initialClusterToken}`).slice(0, 16);
+}
+
+/** Founds the listed cluster or joins the running one, and writes `member.json`. */
+export async function identifyEmptyMember(
+  directory: HeldDirectory,
+  listed: EtcdIdentity,
+  bootstrap: EmptyBootstrap,
+  ports: EmptyStartPorts,
+): Promise<MemberFile> {
+  const { selfHeal, isExisting, isForced, backupDir } = bootstrap;
+  const stored = directory.useSync(readMemberFile);
+  const withoutHealing = isExisting ? 'claim' : 'found';
+  const settings: EmptyStartOptions = {
+    intent: selfHeal ? 'heal' : withoutHealing,
+    name: listed.name,
+    members: listed.members.map((it) => ({ ...it, address: it.urls?.join() ?? it.address })),
+    clusterId: listed.clusterId,
+    token: tokenDigestOf(bootstrap),
+    mayFound: !isExisting && !(typeof stored === 'object' && stored.joins === true),
+    location: listed.dataDir,
+    recovery: RECOVERY,
+    joinLogin: joinLoginOf(selfHeal?.joinUser),
+    otherFiles: 'rejected',
+    backupDir,
+  };
+  try {
+    return await startEmpty(directory, settings, ports, (identity, anchored) => {
+      const file = memberFileOf(listed, identity);
+      writeMemberFile(anchored, { ...file, wasForced: isForced });
+      return file;
+    });
+  } catch (error) {
+    // Without self-healing, the exit code is that of wrong settings.
+    const isRejected = !selfHeal && hasCode(error, 'RAFT_DIRECTORY_UNUSABLE');
+    throw isRejected ? new CommandError(error.message) : error;
+  }
+}
+
+/** For an added member, `listed` supplies only URLs: the cluster chose the IDs. */
+function memberFileOf(listed: EtcdIdentity, identity: FirstIdentity): MemberFile {
+  assert(identity.kind !== 'joiner', 'a member of keelson etcd never adds itself after its start');
+  const { clusterId, memberId, name } = identity.kind === 'founder' ? listed : identity;
+  if (identity.kind === 'founder') return { clusterId, memberId, name, members: listed.members };
+  const members = identity.members.map((member) => {
+    const urls = listed.members.find((each) => each.address === member.address)?.urls;
+    return { ...member, ...(urls && { urls }) };
+  });
+  return { clusterId, memberId, name, members, joins: true };
+}

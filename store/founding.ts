@@ -1,0 +1,59 @@
+/**
+ * Tells the foundings of a cluster apart (S69). Members that start empty from the same settings get
+ * the same cluster ID and member IDs each time, but their logs get random IDs, and the cluster
+ * records the first log of each member for good. So a founding is known by its members' logs.
+ */
+
+/**
+ * `MEMBER=DIGEST` for each member whose log is known, sorted. The digest stands for the log's ID,
+ * which 0.6.0 takes for a credential.
+ */
+export type LogMarks = readonly string[];
+
+/** How much a store holds. It helps an administrator to choose between two. */
+export interface StoreSize {
+  readonly revision: number;
+  /** Undefined while they are counted after a start. */
+  readonly keys?: number | undefined;
+}
+
+/** What a member's status says about the founding that it belongs to. */
+export interface MemberFounding {
+  /** A member without data shows its future log, and then all that it proposes to found with. */
+  readonly logs: LogMarks;
+  readonly keys?: number;
+  /** A sentence for each member of another founding that it has recently met. */
+  readonly conflicts: readonly string[];
+  /** The digest of `--initial-cluster-token`; empty for the default. Only `keelson etcd` has one. */
+  readonly token?: string;
+  /** Why a member without data founds no cluster. */
+  readonly objection?: string;
+}
+
+/** The member whose log a mark stands for. */
+export function memberOfMark(mark: string): string {
+  return mark.slice(0, mark.indexOf('='));
+}
+
+/** The mark of one member's log, if `logs` has it. */
+export function markIn(logs: LogMarks, memberId: string): string | undefined {
+  return logs.find((mark) => memberOfMark(mark) === memberId);
+}
+
+/** `unknown`: no member's log is known to both, as before a first election. */
+export function compareFoundings(a: LogMarks, b: LogMarks): 'same' | 'other' | 'unknown' {
+  const shared = a.filter((mark) => markIn(b, memberOfMark(mark)) !== undefined);
+  if (shared.length === 0) return 'unknown';
+  return shared.every((mark) => b.includes(mark)) ? 'same' : 'other';
+}
+
+/** A text such as `revision 12 with 3 keys`. */
+export function describeSize({ revision, keys }: StoreSize): string {
+  if (keys === undefined) return `revision ${revision}`;
+  return `revision ${revision} with ${keys} ${keys === 1 ? 'key' : 'keys'}`;
+}
+
+/** What to do about two foundings. Either may hold the only copy of acknowledged writes. */
+export const TWO_FOUNDINGS_REMEDY =
+  'Keep both until you know which has the data that you need. Then stop the members of the other, ' +
+  'and move their directories aside';

@@ -1,0 +1,314 @@
+/**
+ * Finds an identity for a member that starts without data (S68). It runs before the replica, and
+ * after a crash it starts over. This file asks and acts. `decide.ts` makes the decisions.
+ *
+ *   ask all peers ─┬─ wait ────────────────────────────────┐
+ *         ▲        ├─ propose a founding ──────────────────┤
+ *         │        ├─ found ─────────── a founder's ID     │
+ *         │        ├─ claim ─────────── the added ID       │
+ *         │        ├─ join ──────────── the cluster's ID   │
+ *         │        ├─ replace ─ ask the leader ─┬──────────┤
+ *         │        │                            └ a new ID │
+ *         │        └─ stop                                 │
+ *         └────────────────────────────────────────────────┘
+ *
+ * The caller stores the identity and starts the replica. A new ID is a learner's, until promoted.
+ */
+import { assert } from '../../../base/assert';
+import { randomHexId } from '../../../base/encoding/hex-id';
+import { isNoSpace } from '../../../base/no-space';
+import { delay } from '../../../base/ports/clock';
+import { raftError } from '../../../raft';
+import { isStoreError } from '../../errors';
+import type { LogMarks } from '../../founding';
+import { newMemberId } from '../../member-id';
+import type { MemberAddress } from '../../membership';
+import { logMark } from '../membership/log-mark';
+import { joinDenied } from '../membership/peer-admission';
+import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
+import { decide } from './decide';
+import { EmptyListener } from './empty-listener';
+import { readFirstStart, readHealingId, writeFirstStart } from './first-start-files';
+import { writeHealingId } from './first-start-files';
+import { LastingFacts } from './lasting-facts';
+import { PeerQuestions } from './peer-questions';
+import { decideReplacement, type Replacement } from './replacement';
+import { CONFIRM_MS, logsOf, ownEntry, runningPeers } from './settings';
+import type { Action, Condition, EmptyMember, PeerReport, RunningPeer, View } from './settings';
+
+const POLL_MS = 250;
+const LOG_INTERVAL_MS = 10_000;
+
+export interface FirstStartOptions extends EmptyMember, Pick<ReplicaConfig, 'joinLogin'> {
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Only self-healing uses the disk. */
+export interface FirstStartPorts extends Pick<
+  ReplicaOptions,
+  'disk' | 'network' | 'clock' | 'random' | 'logRandom' | 'logger' | 'originOf' | 'faults'
+> {
+  /** Throws unless the member's path still leads to the same directory, and that has no data. */
+  readonly requireEmpty: () => void;
+  /** The newest backup of the cluster that the member would found, if it has keys. */
+  readonly findBackup?: (() => Promise<string | undefined>) | undefined;
+}
+
+/** Who the member is. */
+export type FirstIdentity =
+  | { readonly kind: 'founder' }
+  /** The member has yet to add itself. */
+  | { readonly kind: 'joiner'; readonly clusterId: string }
+  /** The cluster lists it, and it has never run. */
+  | {
+      readonly kind: 'added';
+      readonly clusterId: string;
+      readonly memberId: string;
+      readonly name: string;
+      readonly members: readonly MemberAddress[];
+    };
+
+type Step = FirstIdentity | { readonly kind: 'wait'; readonly reason: string };
+
+/** Waits for as long as it is unsafe to act. Rejects if only an administrator can help. */
+export async function firstStart(
+  options: FirstStartOptions,
+  ports: FirstStartPorts,
+): Promise<FirstIdentity> {
+  const { clock, logger } = ports;
+  const { signal, intent } = options;
+  const start = new FirstStart(options, ports);
+  const listener = intent === 'heal' ? await start.listen() : undefined;
+  try {
+    for (let logMs = clock.monotonicMs() + 2 * CONFIRM_MS; ;) {
+      signal?.throwIfAborted();
+      const step = await start.round();
+      if (step.kind !== 'wait') return step;
+      if (clock.monotonicMs() >= logMs) {
+        logMs = clock.monotonicMs() + LOG_INTERVAL_MS;
+        const goal = intent === 'heal' ? 'to found or rejoin the cluster' : 'for a member to join';
+        logger?.warn(`waiting ${goal}`, { reason: step.reason });
+      }
+      await delay(clock, POLL_MS, signal);
+    }
+  } finally {
+    await listener?.close();
+  }
+}
+
+class FirstStart {
+  readonly #own: FirstStartOptions;
+  readonly #ports: FirstStartPorts;
+  readonly #ask: PeerQuestions;
+  readonly #shown: EmptyListener;
+  readonly #facts = new LastingFacts();
+  readonly #emptied = new Set<string>();
+  #logId: string;
+  #isLogIdStored = false;
+  /** Empty until it proposes a founding. */
+  #proposal: LogMarks = [];
+
+  constructor(own: FirstStartOptions, ports: FirstStartPorts) {
+    this.#own = own;
+    this.#ports = ports;
+    this.#ask = new PeerQuestions(ports, own.signal);
+    this.#shown = new EmptyListener(own, ports);
+    this.#logId = randomHexId(ports.logRandom ?? ports.random);
+  }
+
+  /** The others may have founded the cluster with the log ID that it proposed before a crash. */
+  async listen(): ReturnType<EmptyListener['listen']> {
+    const { disk, logger, findBackup } = this.#ports;
+    const { unusedLogId } = (await readFirstStart(disk, this.#founder())) ?? {};
+    this.#logId = unusedLogId ?? this.#logId;
+    this.#isLogIdStored = unusedLogId !== undefined;
+    this.#show(await findBackup?.());
+    const listener = await this.#shown.listen();
+    logger?.info('this member has no data; asking its peers');
+    return listener;
+  }
+
+  async round(): Promise<Step> {
+    this.#facts.beginRound();
+    const view = await this.#look();
+    this.#ports.requireEmpty();
+    const action = this.#onceLasting(decide(this.#own, view));
+    try {
+      return await this.#act(action, view);
+    } catch (error) {
+      if (!isStoreError(error) && isNoSpace(error)) {
+        return { kind: 'wait', reason: 'its disk is full' };
+      }
+      if (!isStoreError(error)) throw error;
+      const isDenied = error.code === 'STORE_AUTH_REFUSED' && !error.retriable;
+      if (isDenied) throw joinDenied(this.#own.joinLogin?.user, error.message);
+      return { kind: 'wait', reason: error.message };
+    }
+  }
+
+  async #look(): Promise<View> {
+    const { intent, name, members } = this.#own;
+    const isHealing = intent === 'heal';
+    const backup = isHealing ? await this.#ports.findBackup?.() : undefined;
+    this.#show(backup);
+    const misdirection = isHealing ? await this.#misdirection() : undefined;
+    const others = members.filter((each) => each.name !== name);
+    const reports = await Promise.all(others.map((each) => this.#report(each)));
+    return {
+      reports,
+      misdirection,
+      emptied: [...this.#emptied],
+      dialledFrom: this.#shown.dialledFrom,
+      backup,
+      ownLog: this.#ownLog(),
+      shownLogs: this.#shown.founding.logs,
+    };
+  }
+
+  /** Only between rounds, which the agreement of `founders.ts` relies on. */
+  #show(backup: string | undefined): void {
+    if (!this.#own.mayFound) return;
+    const ownLog = this.#ownLog();
+    const logs = backup === undefined && this.#proposal.length > 0 ? this.#proposal : [ownLog];
+    const objection = backup !== undefined && { objection: 'it has backups of the cluster' };
+    this.#shown.founding = { logs, conflicts: [], ...objection };
+  }
+
+  async #misdirection(): Promise<string | undefined> {
+    const response = await this.#ask.status(ownEntry(this.#own).address);
+    if (!response.reachable) return response.reason;
+    const isOwn = response.status.memberId === this.#shown.processId;
+    return isOwn ? undefined : 'another process responds there';
+  }
+
+  async #report(listed: MemberAddress): Promise<PeerReport> {
+    const report = await (this.#own.intent === 'claim'
+      ? this.#ask.currentReport(listed)
+      : this.#ask.report(listed));
+    if (report.status?.role === 'empty') this.#emptied.add(listed.address);
+    else if (report.status !== undefined) this.#emptied.delete(listed.address);
+    return report;
+  }
+
+  async #act(action: Action, view: View): Promise<Step> {
+    if (action.kind !== 'found') this.#proposal = [];
+    switch (action.kind) {
+      case 'wait':
+        return { kind: 'wait', reason: action.reason };
+      case 'stop':
+        throw raftError('RAFT_DIRECTORY_UNUSABLE', action.reason);
+      case 'propose':
+        assert(action.logs.includes(view.ownLog), "a proposal has the member's own log");
+        if (!this.#isLogIdStored) await this.#storeFounder([]);
+        this.#proposal = action.logs;
+        return { kind: 'wait', reason: action.reason };
+      case 'found':
+        if (this.#own.intent === 'heal') await this.#found(action.logs, view);
+        return { kind: 'founder' };
+      case 'claim': {
+        const { status, list } = action.peer;
+        return added(status.clusterId, action.entry, list.members);
+      }
+      case 'join':
+        return { kind: 'joiner', clusterId: action.clusterId };
+      case 'replace':
+        return this.#askLeader(action);
+    }
+  }
+
+  async #found(logs: LogMarks, { ownLog }: View): Promise<void> {
+    const { clock, logger, requireEmpty } = this.#ports;
+    assert(this.#own.mayFound, 'a member that knows of an earlier cluster founds none');
+    assert(logs.includes(ownLog), 'a member founds only with its own log');
+    await this.#storeFounder(logs);
+    logger?.info('no member has data; founding the cluster');
+    // Lets a peer of an older release see the same. One that misses it joins under a new ID.
+    await delay(clock, 2 * POLL_MS);
+    requireEmpty();
+  }
+
+  async #storeFounder(logs: LogMarks): Promise<void> {
+    await writeFirstStart(this.#ports.disk, { ...this.#founder(), unusedLogId: this.#logId, logs });
+    this.#isLogIdStored = true;
+  }
+
+  async #askLeader({ peer, leaderAddress }: Action & { kind: 'replace' }): Promise<Step> {
+    const listed = peer.list.members.find(({ address }) => address === leaderAddress);
+    assert(listed !== undefined, "the leader's address is from the peer's list");
+    const report = await this.#ask.currentReport(listed);
+    const [leader] = runningPeers([report]);
+    if (leader?.status.clusterId !== peer.status.clusterId) {
+      const cause = report.reason ?? 'another cluster responds';
+      return { kind: 'wait', reason: `cannot ask the leader at ${leaderAddress}: ${cause}` };
+    }
+    const healingId = await readHealingId(this.#ports.disk);
+    const next = this.#onceLasting(decideReplacement(this.#own, { peer, leader }, healingId));
+    if (next.kind === 'change') return this.#replace(leader, next);
+    if (next.kind === 'stop') throw raftError('RAFT_DIRECTORY_UNUSABLE', next.reason);
+    return { kind: 'wait', reason: next.reason };
+  }
+
+  async #replace(
+    leader: RunningPeer,
+    { former, role }: Replacement & { kind: 'change' },
+  ): Promise<FirstIdentity> {
+    const { disk, random, logger, faults, requireEmpty } = this.#ports;
+    const { clusterId } = leader.status;
+    const { name, address } = ownEntry(this.#own);
+    assert(former?.isActive !== true, 'a running member is never replaced');
+    // Not even an ID that seems unused is taken over: another process may have got it (R56).
+    const entry = {
+      memberId: newMemberId(random, role),
+      name,
+      address: former?.address ?? address,
+    };
+    const { memberId } = entry;
+    requireEmpty();
+    await writeHealingId(disk, memberId);
+    const at = { address: leader.listed.address, clusterId };
+    const { members } = await this.#ask.change(at, this.#own.joinLogin, async (cluster) => {
+      if (former !== undefined) {
+        await faults?.('healBeforeRemove');
+        requireEmpty();
+        await cluster.memberRemove(former.memberId);
+        const removed = { memberId: former.memberId };
+        logger?.warn("removed this member's former identity, whose data is lost", removed);
+      }
+      await faults?.('healBeforeAdd');
+      requireEmpty();
+      return cluster.memberAdd(entry);
+    });
+    await faults?.('healAfterAdd');
+    requireEmpty();
+    await writeFirstStart(disk, { clusterId, memberId, logs: logsOf(leader) });
+    logger?.info('joining as a learner', { memberId });
+    return added(clusterId, entry, members);
+  }
+
+  #onceLasting<T extends { readonly once?: Condition }>(
+    decision: T,
+  ): T | { readonly kind: 'wait'; readonly reason: string } {
+    const { once } = decision;
+    if (once === undefined || this.#facts.hasLasted(once, this.#ports.clock.monotonicMs())) {
+      return decision;
+    }
+    return { kind: 'wait', reason: once.reason };
+  }
+
+  #founder(): { readonly clusterId: string; readonly memberId: string } {
+    return { clusterId: this.#own.clusterId, memberId: ownEntry(this.#own).memberId };
+  }
+
+  #ownLog(): string {
+    return logMark({ memberId: ownEntry(this.#own).memberId, logId: this.#logId });
+  }
+}
+
+function added(
+  clusterId: string,
+  { memberId, name }: MemberAddress,
+  listed: readonly MemberAddress[],
+): FirstIdentity {
+  const members = listed.map(({ memberId, name, address }) => ({ memberId, name, address }));
+  return { kind: 'added', clusterId, memberId, name, members };
+}

@@ -1,0 +1,110 @@
+/** What a member without data knows of itself, sees of its peers, and concludes (S68). */
+import { assert } from '../../../base/assert';
+import type { LogMarks } from '../../founding';
+import type { MemberStatus } from '../../kv';
+import type { MemberAddress, MemberList } from '../../membership';
+
+/**
+ * What the settings ask of a member without data.
+ *
+ *   found   found the listed cluster without waiting, unless a running member contradicts that
+ *   claim   take the ID that an administrator has added for its address
+ *   join    learn the cluster's ID, and then add itself
+ *   heal    found the cluster with all others, or replace its former self, as the peers show
+ */
+export type Intent = 'found' | 'claim' | 'join' | 'heal';
+
+/** A member without data, as its settings describe it. */
+export interface EmptyMember {
+  readonly intent: Intent;
+  readonly name: string;
+  /** All listed members, this one included, with the IDs that they would have as founders. */
+  readonly members: readonly MemberAddress[];
+  /** The ID of the cluster that it would found. */
+  readonly clusterId: string;
+  /** The ID of the cluster that it belongs to, if a file has that. Then no other is its own. */
+  readonly knownClusterId?: string | undefined;
+  /** See `MemberFounding.token`. */
+  readonly token?: string | undefined;
+  /** False if it knows that the cluster has run. */
+  readonly mayFound: boolean;
+  /** The member's directory, for messages. */
+  readonly location: string;
+  /** What the administrator is told to do if the quorum is lost. */
+  readonly recovery: string;
+}
+
+/** What responded at a listed peer's address. */
+export interface PeerReport {
+  readonly listed: MemberAddress;
+  readonly status?: MemberStatus;
+  readonly list?: MemberList | undefined;
+  /** Why there is no status, or no list. */
+  readonly reason?: string;
+}
+
+/** The report of a member that has a cluster's state, or is waiting for it. */
+export interface RunningPeer extends PeerReport {
+  readonly status: MemberStatus;
+  readonly list: MemberList;
+}
+
+/** All that one round of questions has shown, and what the member remembers of earlier rounds. */
+export interface View {
+  /** One for each other listed member. */
+  readonly reports: readonly PeerReport[];
+  /** Why the member's own address does not lead to this process. */
+  readonly misdirection?: string | undefined;
+  /** The peers whose last response said that they have no data. This outlasts a peer's exit. */
+  readonly emptied: readonly string[];
+  /** The source of the last Raft link. Only a member with data opens one. */
+  readonly dialledFrom?: string | undefined;
+  /** The newest backup of the cluster that it would found. */
+  readonly backup?: string | undefined;
+  /** The mark of the log that it would create. */
+  readonly ownLog: string;
+  /** The logs that its status has shown during this whole round. */
+  readonly shownLogs: LogMarks;
+}
+
+/** What to do next. */
+export type Action =
+  | { readonly kind: 'wait' | 'stop'; readonly reason: string }
+  /** Offer to found the cluster with these logs, and ask again. */
+  | { readonly kind: 'propose'; readonly logs: LogMarks; readonly reason: string }
+  | { readonly kind: 'found'; readonly logs: LogMarks }
+  | { readonly kind: 'claim'; readonly peer: RunningPeer; readonly entry: MemberAddress }
+  | { readonly kind: 'join'; readonly clusterId: string }
+  | { readonly kind: 'replace'; readonly peer: RunningPeer; readonly leaderAddress: string };
+
+/** A fact that every round must have shown for some time, before the member acts on it. */
+export interface Condition {
+  readonly fact: string;
+  readonly forMs: number;
+  /** What it waits for meanwhile. */
+  readonly reason: string;
+}
+
+export type Decision = Action & { readonly once?: Condition };
+
+/** How long a silence or a loss must last. A new leader, for one, has heard from no peer yet. */
+export const CONFIRM_MS = 3_000;
+
+/** The member's own entry in its settings. */
+export function ownEntry({ members, name }: EmptyMember): MemberAddress {
+  const own = members.find((each) => each.name === name);
+  assert(own !== undefined, 'the settings list the member itself', { name });
+  return own;
+}
+
+/** The reports that have a status and a member list. */
+export function runningPeers(reports: readonly PeerReport[]): readonly RunningPeer[] {
+  return reports.filter(
+    (it): it is RunningPeer => it.status !== undefined && it.list !== undefined,
+  );
+}
+
+/** Empty for a release up to 0.7.0. */
+export function logsOf({ status }: PeerReport): LogMarks {
+  return status?.founding?.logs ?? [];
+}

@@ -1,0 +1,122 @@
+/** Keeps the members of another founding out of Raft, and reports them (S69). */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import type { PeerTransportOptions } from '../../../raft';
+import type { MemberTable } from '../../../raft/service';
+import {
+  compareFoundings,
+  describeSize,
+  markIn,
+  memberOfMark,
+  TWO_FOUNDINGS_REMEDY,
+  type LogMarks,
+  type StoreSize,
+} from '../../founding';
+import { logMark, recordedLogs } from './log-mark';
+
+type Foundings = NonNullable<PeerTransportOptions['foundings']>;
+type Hello = Parameters<Foundings['objection']>[0];
+
+/** A peer dials at least once per election timeout, so one that is silent for this long is gone. */
+const CONFLICT_LASTS_MS = 10_000;
+const LOG_INTERVAL_MS = 60_000;
+/** Any program that reaches the peer port can claim to be a member. */
+const CONFLICTS_MAX = 16;
+/** The end of a rejection. A peer's text is not repeated, only its figures. */
+const REJECTER_SIZE = /revision (\d+)(?: with (\d+) keys?)?$/;
+
+export interface FoundingCheckOptions {
+  readonly name: string;
+  readonly table: () => MemberTable;
+  /** The logs that this member agreed to at its first start, until the table has them. */
+  readonly agreedLogs: LogMarks;
+  readonly size: () => StoreSize;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface Conflict {
+  readonly text: string;
+  readonly seenMs: number;
+  readonly loggedMs: number;
+}
+
+/** One member's view of its founding. */
+export class FoundingCheck implements Foundings {
+  readonly #options: FoundingCheckOptions;
+  /** By the other member's ID, the most recent last. */
+  readonly #conflicts = new Map<string, Conflict>();
+
+  constructor(options: FoundingCheckOptions) {
+    this.#options = options;
+  }
+
+  announce(): StoreSize & { readonly logs: LogMarks } {
+    const { members, removed } = this.#options.table();
+    const recorded = recordedLogs(members.values());
+    const awaited = this.#options.agreedLogs.filter((mark) => {
+      const memberId = memberOfMark(mark);
+      return markIn(recorded, memberId) === undefined && !removed.has(memberId);
+    });
+    return { ...this.#options.size(), logs: [...recorded, ...awaited].sort() };
+  }
+
+  /** A sentence for each member of another founding that is still running. */
+  conflicts(): readonly string[] {
+    const sinceMs = this.#options.clock.monotonicMs() - CONFLICT_LASTS_MS;
+    return [...this.#conflicts.values()].flatMap((it) => (it.seenMs > sinceMs ? it.text : []));
+  }
+
+  objection({ memberId, address, founding }: Hello): ReturnType<Foundings['objection']> {
+    if (founding === undefined) return undefined;
+    const own = this.announce();
+    const relation = compareFoundings(own.logs, founding.logs);
+    // Each founding has the founders' IDs. Without a log in common, nothing shows that the sender
+    // is the one that was removed here, and it must not be dismissed on a guess.
+    const isUnrelated = relation === 'unknown' && own.logs.length > 0 && founding.logs.length > 0;
+    const isOther = isUnrelated
+      ? this.#options.table().removed.has(memberId)
+      : relation === 'other';
+    if (!isOther) return undefined;
+    this.#report(memberId, address, founding);
+    return { isProven: !isUnrelated, text: `another founding, at ${describeSize(own)}` };
+  }
+
+  isAgreedLog(hello: Hello): boolean {
+    const agreed = markIn(this.announce().logs, hello.memberId);
+    return agreed === undefined || agreed === logMark(hello);
+  }
+
+  onRejected(memberId: string, address: string, message: string): void {
+    const [, revision, keys] = REJECTER_SIZE.exec(message) ?? [];
+    if (revision === undefined) return;
+    const size = {
+      revision: Number(revision),
+      keys: keys === undefined ? undefined : Number(keys),
+    };
+    this.#report(memberId, address, size);
+  }
+
+  #report(memberId: string, address: string, theirs: StoreSize): void {
+    const { name, size, clock, logger } = this.#options;
+    const text =
+      `the member at ${address} belongs to another founding of this cluster: it is at ` +
+      `${describeSize(theirs)}, and ${name} at ${describeSize(size())}`;
+    const seenMs = clock.monotonicMs();
+    let loggedMs = this.#conflicts.get(memberId)?.loggedMs ?? -Infinity;
+    if (!this.#conflicts.delete(memberId) && !this.#makeRoom(seenMs)) return;
+    if (seenMs - loggedMs >= LOG_INTERVAL_MS) {
+      logger.error(`${text}. ${TWO_FOUNDINGS_REMEDY}`);
+      loggedMs = seenMs;
+    }
+    this.#conflicts.set(memberId, { text, seenMs, loggedMs });
+  }
+
+  /** Only an entry that could be logged again gives way, which bounds the rate of log lines. */
+  #makeRoom(nowMs: number): boolean {
+    for (const [memberId, { seenMs }] of this.#conflicts) {
+      if (nowMs - seenMs >= LOG_INTERVAL_MS) this.#conflicts.delete(memberId);
+    }
+    return this.#conflicts.size < CONFLICTS_MAX;
+  }
+}

@@ -1,0 +1,20 @@
+/** Turns log IDs into the marks of `store/founding.ts`. */
+import { hexDigest } from '../../../base/digest';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { LogMarks } from '../../founding';
+
+interface MemberLog {
+  readonly memberId: string;
+  readonly logId: string;
+}
+
+/** Members of all releases must compute the same mark. */
+export function logMark({ memberId, logId }: MemberLog): string {
+  return `${memberId}=${hexDigest('sha256', `log ${logId}`).slice(0, 16)}`;
+}
+
+/** The marks of the members that have had their first contact. */
+export function recordedLogs(members: Iterable<MemberLog>): LogMarks {
+  const recorded = [...members].filter(({ logId }) => logId !== NO_ID);
+  return recorded.map(logMark).sort();
+}
