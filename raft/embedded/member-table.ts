@@ -64,7 +64,7 @@ export function afterLogId(table: FoundedTable, entry: LogIdEntry): FoundedTable
       'RAFT_CONFIG_INVALID',
       `The cluster was founded by ${founders.join(', ')}, but this member was first started with ` +
         `${table.founders.join(', ')}. All founders need the same "members". Start a later member ` +
-        'with "join: true", a new id and an empty directory',
+        'with "join: true", a new id and a new directory',
     );
   }
   return afterContact(sharedPart === table.sharedPart ? table : { ...table, sharedPart }, entry);

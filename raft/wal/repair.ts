@@ -95,7 +95,7 @@ function checkMembers(found: Assessment, { applied, forget = [] }: RepairOptions
   if (ids.every((id) => forget.includes(id))) return;
   throw rejected(
     `Nothing was changed: the entries to give up add the members ${ids.join(', ')}. Name their ` +
-      'directories with --from. If that fills no hole, stop them and delete their data, and ' +
+      'directories with --from. If that fills no hole, stop them, move their data aside, and ' +
       `pass --forget ${ids.join(' ')}`,
   );
 }

@@ -246,8 +246,8 @@ export class LevelEngineSet implements EngineSet {
     if (found.includes('CURRENT')) {
       throw storeError(
         'STORE_INVALID',
-        `The store in ${this.location} has an unsupported pre-release layout: start with an ` +
-          'empty data directory',
+        `The store in ${this.location} has an unsupported pre-release layout: move the data ` +
+          'directory aside, and start again',
         { details: { location: this.location } },
       );
     }

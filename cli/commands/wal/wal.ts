@@ -54,7 +54,7 @@ function describeOutcome({ isComplete, hasPeers, lastIndex, lostEntries }: Repai
   return (
     `At least ${lostEntries} entries are lost: ${lastIndex + 1} to ${lastIndex + lostEntries}. ` +
     "A store's revisions will be reused, so restart all clients, including API servers." +
-    ' If those entries added a member, stop it and delete its data before you start this one.' +
+    ' If those entries added a member, stop it and move its data aside before you start this one.' +
     (hasPeers ? order : '')
   );
 }

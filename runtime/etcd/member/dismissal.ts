@@ -38,8 +38,8 @@ export function rejectDismissed(directory: string): void {
   if (!existsSync(path)) return;
   throw storeError(
     'STORE_MEMBER_REMOVED',
-    `${REASON}. Add it again with an empty data directory. To undo a mistaken recovery, stop the ` +
-      `new cluster and delete ${path}`,
+    `${REASON}. Move its data directory aside, and add it again. To undo a mistaken recovery, ` +
+      `stop the new cluster and delete ${path}`,
   );
 }
 

@@ -97,7 +97,7 @@ export async function adoptRestoredCluster(
   if (!existsSync(join(directory, 'member.json'))) {
     if (flags.isExisting) {
       throw new CommandError(
-        `${dataDir} holds a restore, which cannot join an existing cluster. To join, empty it. To ` +
+        `${dataDir} holds a restore, which cannot join an existing cluster. To join, move it aside. To ` +
           'start as the only member, set --initial-cluster-state=new.',
       );
     }

@@ -62,7 +62,7 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
   if (existsSync(join(dataDir, RETIRED))) {
     throw new CommandError(
       `${dataDir} was moved from etcd, but ${directory} has no data. Restore a snapshot there. To ` +
-        'start without data, empty the data directory.',
+        'start without data, move the data directory aside.',
     );
   }
   if (walDir !== undefined && hasEtcdWal(walDir)) {

@@ -34,7 +34,7 @@ export function hasNotice(dataDir: string): boolean {
 /** Runbooks wipe a member by deleting `member`. Call this only if the file has existed. */
 export function warnIfWiped(dataDir: string, logger: Logger): void {
   if (existsSync(join(dataDir, 'member'))) return;
-  logger.warn('deleting member did not wipe this member; for that, empty the data directory', {
+  logger.warn('deleting member did not wipe this member; for that, move the data directory aside', {
     dataDir,
   });
 }

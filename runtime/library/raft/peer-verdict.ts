@@ -59,7 +59,7 @@ export function otherClusterError(directory: string, address: string): Error {
   return raftError(
     'RAFT_DIRECTORY_UNUSABLE',
     `${directory} and the member at ${address} belong to different clusters. All founders need ` +
-      'the same "members" and "cluster". A member that is added later needs an empty directory ' +
+      'the same "members" and "cluster". A member that is added later needs a new directory ' +
       'and "join: true".',
   );
 }

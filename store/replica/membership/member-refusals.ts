@@ -43,7 +43,7 @@ export function conflictOf(verdict: ChangeVerdict, change: MemberChange): string
     case 'removed':
       return change.kind === 'add'
         ? `ID ${change.memberId} belonged to the removed member ${verdict.other.name} and ` +
-            'cannot be reused. Add it with a new ID and an empty directory'
+            'cannot be reused. Add it with a new ID and a new directory'
         : 'it was removed, and its ID cannot be reused';
     case 'idTaken':
       return `ID ${change.memberId} belongs to another member`;

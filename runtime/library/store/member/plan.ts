@@ -109,7 +109,7 @@ export function planMember(options: DurableOptions): MemberPlan {
     throw raftError(
       'RAFT_DIRECTORY_UNUSABLE',
       `${directory} belongs to ${SOLE_ID} of cluster ${stored.clusterId}. To grow this store, ` +
-        `open it with the id "${SOLE_ID}". Each member that joins needs an empty directory.`,
+        `open it with the id "${SOLE_ID}". Each member that joins needs a new directory.`,
     );
   }
   // Founders need the same order everywhere.
