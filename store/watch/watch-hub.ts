@@ -101,8 +101,7 @@ export class WatchHub {
     const state = cursor >= next ? 'synced' : 'catchingUp';
     this.#lastId += 1;
     const id = this.#lastId;
-    const hub = this;
-    const watcher = new WatcherState({ id, range, filter, sink, cursor, state, hub });
+    const watcher = new WatcherState({ id, range, filter, sink, cursor, state, hub: this });
     this.#watchers.add(watcher);
     if (state === 'synced') this.#synced.add(watcher);
     else this.#catchingUp.add(watcher);
