@@ -8,7 +8,7 @@ import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
 import { KEELSON } from '../launch/process-cluster';
 import { outputOf } from './command';
-import { LAST_RELEASE, releasedCommand, releaseFolder } from './release';
+import { LAST_RELEASE, releasedCommand, releaseFolder, whyUnavailable } from './release';
 
 const ENTRIES = ['keelson', 'keelson/raft', 'keelson/store', 'keelson/testing'];
 
@@ -74,8 +74,10 @@ function programOf(root: string): Command {
   return (load('./dist/cli/program') as { buildProgram: () => Command }).buildProgram();
 }
 
+const skip = whyUnavailable(LAST_RELEASE);
+
 for (const entry of ENTRIES) {
-  t.test(`${entry} exports all that it did`, (t) => {
+  t.test(`${entry} exports all that it did`, { skip }, (t) => {
     const values = exportedValues(releaseFolder(LAST_RELEASE), entry);
     const types = exportedTypes(releaseFolder(LAST_RELEASE), entry);
     t.ok(values.length > 1 && types.length > 10, `${values.length} values, ${types.length} types`);
@@ -101,14 +103,14 @@ for (const entry of ENTRIES) {
   });
 }
 
-t.test('the command line has all commands and flags that it had', (t) => {
+t.test('the command line has all commands and flags that it had', { skip }, (t) => {
   const released = commandLines(programOf(releaseFolder(LAST_RELEASE)));
   t.ok(released.includes('kv put --lease'), `${released.length} flags`);
   t.strictSame(missing(released, commandLines(programOf(packageRoot()))), []);
   t.end();
 });
 
-t.test('so has keelson etcd, which parses its own flags', async (t) => {
+t.test('so has keelson etcd, which parses its own flags', { skip }, async (t) => {
   const flagsOf = async (command: string): Promise<string[]> =>
     (await outputOf(command, 'etcd', '--help')).match(/(?<=^ {2})--[\w-]+/gm) ?? [];
   const released = await flagsOf(releasedCommand(LAST_RELEASE));

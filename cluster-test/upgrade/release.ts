@@ -27,11 +27,14 @@ export const ALL_RELEASES = Object.keys(RELEASES) as readonly Release[];
 /** The newest release. */
 export const LAST_RELEASE = ALL_RELEASES.at(-1) as Release;
 
+/** The start of the reason that `whyUnavailable` gives. */
+export const NOT_IN_HISTORY = 'the git history lacks commit';
+
 /** Why a test of this release must be skipped, as in a shallow clone, or false. */
 export function whyUnavailable(release: Release): string | false {
   const commit = RELEASES[release];
   const { status } = spawnSync('git', ['cat-file', '-e', commit], { cwd: packageRoot() });
-  return status === 0 ? false : `commit ${commit} is not in the git history`;
+  return status === 0 ? false : `${NOT_IN_HISTORY} ${commit}`;
 }
 
 /** A built checkout of a release. It comes from git, so the clone must not be shallow. */
