@@ -1,57 +1,54 @@
-# The gate of .ci/run, split into lint, five shards of the tests, and the short run on etcd.
+# The gate of .ci/run for each change, and .ci/run full every night and on request.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '23 3 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   gate:
-    name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 120
+    env:
+      PART: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || 'gate' }}
     # The tests use Debian's programs, and some mount file systems and create namespaces.
     container:
       image: node:20-bookworm
       options: --privileged --init
-    strategy:
-      fail-fast: false
-      matrix:
-        part:
-          - lint
-          - tests --shard 1/5
-          - tests --shard 2/5
-          - tests --shard 3/5
-          - tests --shard 4/5
-          - tests --shard 5/5
-          - etcd
+      # The container's own files are on an overlay, which cannot hold the overlays of images.
+      volumes:
+        - /tmp
     steps:
+      # Ubuntu's AppArmor denies user namespaces to users other than root, even in this container.
+      - run: sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests build the releases from git.
+          # The gate chooses from the history, and the upgrade tests build the releases from git.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - uses: actions/cache@v4
-        if: startsWith(matrix.part, 'tests')
         with:
           path: .cache/release-*
-          key: releases-${{ strategy.job-index }}-${{ hashFiles('cluster-test/upgrade/release.ts', 'package-lock.json') }}
-      - run: .ci/run ${{ matrix.part }}
+          key: releases-${{ env.PART }}-${{ hashFiles('cluster-test/upgrade/release.ts', 'package-lock.json') }}
+      - run: .ci/run "$PART"
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: results-${{ strategy.job-index }}
+          name: results
           path: |
             .tap/results
             cluster-test/failures

@@ -38,18 +38,18 @@ t.test('a step is due until it passes, and again after a change that affects it'
   t.end();
 });
 
-t.test('a late fix repeats the steps of its areas', (t) => {
+t.test('a late fix repeats the steps of its areas, and the full run', (t) => {
   const due = (...changed: string[]) =>
     releaseSteps('0.6.0')
       .filter((step) => step.isAffectedBy(changed))
       .map(({ name }) => name)
       .join(' ');
   t.equal(due(), '');
-  t.equal(due('CHANGELOG.md'), 'lint docs base mutants install');
-  t.equal(due('raft/core/paper.test.ts'), 'lint raft base mutants');
+  t.equal(due('CHANGELOG.md'), 'mutants install full');
+  t.equal(due('raft/core/paper.test.ts'), 'mutants full');
   t.equal(
     due('store/watch/hub.ts'),
-    'lint store base test-etcd mutants simulator faults upgrades bench-work bench-builds',
+    'mutants simulator faults upgrades bench-work bench-builds full',
   );
   t.end();
 });

@@ -1,5 +1,5 @@
 /** The checks of a release, and which changes make each of them due again. */
-import { AREAS, areasNeededBy, homeOf, type Area } from '../test/areas';
+import { areasNeededBy, homeOf, type Area } from '../test/areas';
 
 /** One command of the checklist. */
 export interface Step {
@@ -12,7 +12,7 @@ export interface Step {
 
 const anyChange = (changed: readonly string[]): boolean => changed.length > 0;
 
-/** A change of a test repeats the tests of its area, but no benchmark. */
+/** A change of a test repeats the test steps of its area, but no benchmark. */
 function changeOf(areas: readonly Area[], { withTests }: { readonly withTests: boolean }) {
   return (changed: readonly string[]): boolean =>
     [...areasNeededBy(changed), ...(withTests ? changed.map(homeOf) : [])].some((area) =>
@@ -29,21 +29,13 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
   });
   const storeCode = changeOf(['raft', 'store'], { withTests: false });
   const serverCode = changeOf(['raft', 'store', 'apiserver'], { withTests: false });
-  const upgrades = ['cluster-test/upgrade/stored-data'];
+  const upgrades = ['stored-data', 'stored-data-older'].map(
+    (name) => `cluster-test/upgrade/${name}`,
+  );
   const installs = ['install', 'runners'].map((name) => `cluster-test/end-to-end/package/${name}`);
   const atFullSize = (files: readonly string[]): string =>
     `npm run test:long -- ${files.map((file) => `${file}.long.test.ts`).join(' ')}`;
   return [
-    step('lint', '.ci/run lint', anyChange),
-    // The area `base` has the tests of the repository's rules.
-    ...AREAS.map((area) =>
-      step(
-        area,
-        `.ci/run tests --area ${area}`,
-        area === 'base' ? anyChange : changeOf([area], { withTests: true }),
-      ),
-    ),
-    step('test-etcd', '.ci/run etcd', serverCode),
     {
       name: 'mutants',
       command: (passedAt) => `npm run mutants${passedAt ? ` -- --since ${passedAt}` : ''}`,
@@ -59,5 +51,7 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
     ),
     step('bench-work', `npm run bench -- work --beside ${lastRelease}`, serverCode),
     step('bench-builds', `npm run bench -- builds --beside ${lastRelease}`, serverCode),
+    // Last, because it takes longest and any fix makes it due again.
+    step('full', '.ci/run full', anyChange),
   ];
 }

@@ -9,7 +9,8 @@ import { UsageError } from './select';
 /** What builds, tests and editors write beside the sources. */
 const NOT_SOURCE = /^(\.|\d+$)|~$|^(dist|generated|failures|node_modules)$/;
 
-function git(...args: readonly string[]): string | undefined {
+/** The output of a git command, or undefined if it fails. */
+export function git(...args: readonly string[]): string | undefined {
   const { status, stdout } = spawnSync('git', args, { encoding: 'utf8', maxBuffer: Infinity });
   return status === 0 ? stdout : undefined;
 }

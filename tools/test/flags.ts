@@ -16,6 +16,7 @@ export interface Flags {
   readonly list?: true;
   readonly jobs: number;
   readonly ci?: true;
+  readonly gate?: true;
   readonly newNode?: string;
   readonly grace: number;
 }
@@ -73,8 +74,15 @@ export function parseCommandLine(): { readonly paths: readonly string[]; readonl
     .addOption(
       new Option('--ci', "run CI's files, and fail on skips and leaks").conflicts(['long', 'grep']),
     )
+    .addOption(
+      new Option('--gate', 'like --ci, for the files that .ci/run adds to the quick ones')
+        .implies({ ci: true })
+        .conflicts(['area', 'changed', 'since', 'long', 'grep', 'watch']),
+    )
     .option('--new-node <program>', 'with --ci, the newer Node.js (default: this one)')
     .option('--grace <seconds>', 'with --ci, time for processes to exit', wholeNumber(0), 60)
     .parse();
-  return { paths: command.args, flags: command.opts<Flags>() };
+  const flags = command.opts<Flags>();
+  if (flags.gate && command.args.length > 0) command.error('error: --gate takes no path');
+  return { paths: command.args, flags };
 }

@@ -8,11 +8,12 @@ import { changedFiles, nextChange } from './changes';
 import { runStrictly, versionsFor } from './ci/strict';
 import { takeChildCpuSeconds } from './cpu-time';
 import { parseCommandLine } from './flags';
+import { selectForGate } from './gate/selection';
 import { ensureBuilt, needsBundles } from './needed-build';
 import { runQueue } from './queue';
 import { formatFile, formatSummary } from './report';
 import { runFile, type FileResult } from './run-file';
-import { isQuick, selectTests, shardOf, UsageError } from './select';
+import { quickTests, selectTests, shardOf, UsageError } from './select';
 import { settingsFor } from './settings';
 import { committedTimings, latestTimings, saveTimings, slowestFirst } from './timings';
 
@@ -27,6 +28,8 @@ const isTimed =
   flags.grep === undefined &&
   !Object.keys(process.env).some((name) => name.startsWith('KEELSON_'));
 const committed = committedTimings();
+const listTests = (): string[] => listSources().filter((file) => file.endsWith('.test.ts'));
+const gate = flags.gate && selectForGate(listTests(), committed);
 
 function selectFiles(tests: readonly string[]): readonly string[] {
   const changed = flags.changed ? changedFiles(flags.since) : undefined;
@@ -37,7 +40,9 @@ function selectFiles(tests: readonly string[]): readonly string[] {
   const size = isLong ? 'long' : flags.ci ? 'ci' : 'quick';
   // npm runs scripts in the project root, and says in INIT_CWD where the command was typed.
   const given = paths.map((path) => resolve(process.env['INIT_CWD'] ?? '.', path));
-  const files = selectTests(tests, { size, paths: given, areas: flags.area, changed }, committed);
+  const files =
+    gate?.files ??
+    selectTests(tests, { size, paths: given, areas: flags.area, changed }, committed);
   for (const file of changed?.filter((each) => tests.includes(each) && !files.includes(each)) ??
     []) {
     console.error(`${file} has changed, but runs only with --long.`);
@@ -47,8 +52,12 @@ function selectFiles(tests: readonly string[]): readonly string[] {
 }
 
 /** Runs a file and prints its result. CI runs some files on two versions of Node.js. */
-async function runAndPrint(file: string, stop?: AbortSignal): Promise<FileResult[]> {
-  const settings = settingsFor(file, { isLong, isQuick: isQuick(file, committed) });
+async function runAndPrint(
+  file: string,
+  isQuick: boolean,
+  stop?: AbortSignal,
+): Promise<FileResult[]> {
+  const settings = settingsFor(file, { isLong, isQuick });
   if (!flags.ci) {
     if (flags.grep !== undefined) settings.env['TAP_GREP'] = `/${flags.grep}/`;
     const result = await runFile(file, { ...settings, stop });
@@ -58,7 +67,11 @@ async function runAndPrint(file: string, stop?: AbortSignal): Promise<FileResult
   const results: FileResult[] = [];
   for (const version of versionsFor(file)) {
     const node = version === 'new' ? flags.newNode : undefined;
-    const result = await runStrictly(file, { ...settings, node }, flags.grace);
+    const result = await runStrictly(
+      file,
+      { ...settings, node },
+      { graceSeconds: flags.grace, lacksHistory: gate?.lacksHistory },
+    );
     results.push(result);
     const minutes = (process.uptime() / 60).toFixed(1).padStart(4);
     console.log(`${minutes} min  ${version} Node.js  ${formatFile(result)}`);
@@ -68,8 +81,9 @@ async function runAndPrint(file: string, stop?: AbortSignal): Promise<FileResult
 
 /** Returns whether the selected tests passed. `stop` ends the run without a result. */
 async function runOnce(stop?: AbortSignal): Promise<boolean> {
-  const tests = listSources().filter((file) => file.endsWith('.test.ts'));
+  const tests = listTests();
   const files = selectFiles(tests);
+  if (gate) console.error(gate.report);
   if (flags.list) {
     for (const file of files) console.log(file);
     return true;
@@ -77,9 +91,10 @@ async function runOnce(stop?: AbortSignal): Promise<boolean> {
   if (needsBundles(files) && !ensureBuilt()) return false;
   // The time of git and the build belongs to no test.
   takeChildCpuSeconds();
+  const quick = quickTests(tests, committed);
   const results: FileResult[] = [];
   await runQueue(files, { jobs: flags.jobs, isLong }, async (file) => {
-    if (!stop?.aborted) results.push(...(await runAndPrint(file, stop)));
+    if (!stop?.aborted) results.push(...(await runAndPrint(file, quick.includes(file), stop)));
   });
   if (stop?.aborted) return false;
   const passed = results.filter(({ failed }) => failed === 0);

@@ -35,17 +35,25 @@ export const SENSITIVE_TO_LOAD: readonly string[] = [
   'testing/explore/',
 ];
 
+/** Whether a file runs with no other beside it, at any size. */
+export function isAlone(file: string): boolean {
+  return isAmong(file, ALONE);
+}
+
+/** Whether a file runs with only one other beside it. */
+export function isSensitive(file: string): boolean {
+  return isLongFile(file) && isAmong(file, SENSITIVE_TO_LOAD);
+}
+
 /** Calls `run` for each file, in their order as far as the lists above allow. */
 export async function runQueue(
   files: readonly string[],
   { jobs, isLong }: { readonly jobs: number; readonly isLong: boolean },
   run: (file: string) => Promise<void>,
 ): Promise<void> {
-  const isAlone = (file: string): boolean =>
-    isAmong(file, ALONE) || (isLong && isAmong(file, ALONE_AT_FULL_SIZE));
-  const isSensitive = (file: string): boolean =>
-    isLongFile(file) && isAmong(file, SENSITIVE_TO_LOAD);
-  const sharing = files.filter((file) => !isAlone(file));
+  const runsAlone = (file: string): boolean =>
+    isAlone(file) || (isLong && isAmong(file, ALONE_AT_FULL_SIZE));
+  const sharing = files.filter((file) => !runsAlone(file));
   const others = sharing.filter((file) => !isSensitive(file)).values();
   const neighbours = Math.min(1, jobs - 1);
   await Promise.all([
@@ -54,5 +62,5 @@ export async function runQueue(
       inParallel(others, jobs - neighbours, run),
     ),
   ]);
-  await inParallel(files.filter(isAlone), 1, run);
+  await inParallel(files.filter(runsAlone), 1, run);
 }

@@ -2,10 +2,17 @@
 import { relative } from 'node:path';
 import { areasNeededBy, homeOf, type Area } from './areas';
 import { NOT_IN_CI } from './ci/exceptions';
-import { slowestFirst, type Timings } from './timings';
+import { PROMISED_TESTS } from './promises';
+import { slowestFirst, type Timing, type Timings } from './timings';
 
 /** A file that took longer than this is slow: `npm test` leaves it out, unless it is selected. */
 const QUICK_SECONDS = 7;
+
+/** The CPU time of the quick files. On two cores, this leaves a fresh clone time to install. */
+export const QUICK_CPU_SECONDS = 260;
+
+/** What is assumed of a file without a recorded time. */
+const UNTIMED = { quick: { seconds: 3, cpuSeconds: 2 }, slow: { seconds: 45, cpuSeconds: 30 } };
 
 /** Tests that are slow whatever they took, because most need programs besides Node.js. */
 export const NEVER_QUICK: readonly string[] = [
@@ -17,12 +24,9 @@ export const NEVER_QUICK: readonly string[] = [
 /** The tests of the repository's rules, which any change can break. */
 export const ALWAYS: readonly string[] = ['tools/tidy/', 'cluster-test/mutants/mutants.test.ts'];
 
-/** The basic tests of main features, which are quick whatever they took. */
+/** Basic tests of main features. Like those of `promises.ts`, they are quick whatever they took. */
 export const BASIC: readonly string[] = [
   'apiserver/controllers/garbage-collection/',
-  'apiserver/custom-resources.test.ts',
-  'store/replica/failover.test.ts',
-  'store/replica/leases/lease-timing.test.ts',
   'testing/start-keelson.test.ts',
   'workloads/kubelet/kubelet.test.ts',
 ];
@@ -58,10 +62,37 @@ export function isLongFile(file: string): boolean {
   return file.endsWith('.long.test.ts');
 }
 
-/** Whether a plain `npm test` runs the file. A file without a timing is quick. */
-export function isQuick(file: string, timings: Timings): boolean {
-  if (isLongFile(file) || isAmong(file, NEVER_QUICK)) return false;
-  return isAmong(file, [...ALWAYS, ...BASIC]) || (timings.get(file)?.seconds ?? 0) <= QUICK_SECONDS;
+function mayBeQuick(file: string): boolean {
+  return !isLongFile(file) && !isAmong(file, NEVER_QUICK);
+}
+
+/** A file's recorded time, or else a guess from its kind. */
+export function timingOf(file: string, timings: Timings): Timing {
+  return timings.get(file) ?? (mayBeQuick(file) ? UNTIMED.quick : UNTIMED.slow);
+}
+
+/**
+ * The files of a plain `npm test`: the listed ones, those without a recorded time, and then as many
+ * of the cheapest as fit `budgetCpuSeconds`.
+ */
+export function quickTests(
+  tests: readonly string[],
+  timings: Timings,
+  budgetCpuSeconds = QUICK_CPU_SECONDS,
+): string[] {
+  const cpuOf = (file: string): number => timingOf(file, timings).cpuSeconds;
+  const listed = [...ALWAYS, ...BASIC, ...PROMISED_TESTS];
+  const candidates = tests.filter(mayBeQuick);
+  const quick = new Set(candidates.filter((file) => isAmong(file, listed) || !timings.has(file)));
+  let cpuSeconds = [...quick].reduce((sum, file) => sum + cpuOf(file), 0);
+  const others = candidates.filter(
+    (file) => !quick.has(file) && timingOf(file, timings).seconds <= QUICK_SECONDS,
+  );
+  for (const file of others.toSorted((a, b) => cpuOf(a) - cpuOf(b))) {
+    cpuSeconds += cpuOf(file);
+    if (cpuSeconds <= budgetCpuSeconds) quick.add(file);
+  }
+  return tests.filter((file) => quick.has(file));
 }
 
 /** The selected ones of `tests`, in their order. An empty selection means all of its size. */
@@ -74,7 +105,7 @@ export function selectTests(
   const inArea = size === 'long' ? tests : tests.filter(isInCi);
   const inFolder = size === 'quick' ? tests.filter((file) => !isLongFile(file)) : inArea;
   if (paths.length === 0 && areas === undefined && changed === undefined) {
-    return size === 'quick' ? tests.filter((file) => isQuick(file, timings)) : inArea;
+    return size === 'quick' ? quickTests(tests, timings) : inArea;
   }
   const wanted = [...(areas ?? []), ...areasNeededBy(changed ?? [])];
   const selected = new Set([
@@ -102,7 +133,7 @@ export function shardOf(files: readonly string[], shard: Shard, timings: Timings
   return slowestFirst(files, timings).filter((file) => {
     const least = Math.min(...totals);
     const index = totals.indexOf(least);
-    totals[index] = least + (timings.get(file)?.seconds ?? QUICK_SECONDS);
+    totals[index] = least + timingOf(file, timings).seconds;
     return index + 1 === shard.index;
   });
 }

@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { listSources } from '../../build/sources';
 import { ALONE, SENSITIVE_TO_LOAD } from '../queue';
 import { ALWAYS, BASIC, isAmong, isLongFile, NEVER_QUICK, selectTests } from '../select';
-import { ALLOWED_SKIPS, NOT_IN_CI } from './exceptions';
+import { ALLOWED_SKIPS, NOT_IN_CI, SKIP_WITHOUT_HISTORY } from './exceptions';
 import { failUnlistedSkips } from './strict';
 
 const tests = listSources().filter((file) => file.endsWith('.test.ts'));
@@ -73,6 +73,9 @@ t.test('a skip is allowed only in its file and for its reason', (t) => {
   };
   t.has(failUnlistedSkips({ ...result, file: path }), { failed: 2, skipped: [skipped[0]] });
   t.has(failUnlistedSkips({ ...result, file: 'other.test.ts' }), { failed: 3 });
+  const release = { ...result, file: 'a', skipped: [`a: ${SKIP_WITHOUT_HISTORY.says} 1`, 'b'] };
+  t.has(failUnlistedSkips(release), { failed: 2 });
+  t.has(failUnlistedSkips(release, true), { failed: 1 });
   t.end();
 });
 

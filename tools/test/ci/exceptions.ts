@@ -1,5 +1,6 @@
-/** What CI may leave out, and why. It runs every other test, and fails on any other skip. */
+/** What `.ci/run full` may leave out, and why. Every other test runs, and any other skip fails. */
 import { LONG_RUN_ONLY } from '../../../base/test-support/run-size';
+import { NOT_IN_HISTORY } from '../../../cluster-test/upgrade/release';
 
 const DOWNLOADS = 'It installs large packages of its own, and CI starts without a cache.';
 
@@ -33,6 +34,13 @@ export interface AllowedSkip {
   readonly says: string;
   readonly why: string;
 }
+
+/** Allowed only in the gate of a clone without history. `.ci/run full` fails there. */
+export const SKIP_WITHOUT_HISTORY: AllowedSkip = {
+  path: '',
+  says: NOT_IN_HISTORY,
+  why: 'The releases are built from their commits.',
+};
 
 /** The skips that do not fail CI. */
 export const ALLOWED_SKIPS: readonly AllowedSkip[] = [

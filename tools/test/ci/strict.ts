@@ -2,7 +2,7 @@
 import { delimiter, dirname, resolve } from 'node:path';
 import { runFile, type FileResult, type RunSettings } from '../run-file';
 import { isAmong, isLongFile } from '../select';
-import { ALLOWED_SKIPS } from './exceptions';
+import { ALLOWED_SKIPS, SKIP_WITHOUT_HISTORY } from './exceptions';
 import { MarkedProcesses } from './leaks';
 
 /** The Node.js on PATH, or the one of `--new-node`. */
@@ -24,8 +24,9 @@ export function versionsFor(file: string): readonly NodeVersion[] {
 }
 
 /** The result with a failure in place of each skip that is not allowed. */
-export function failUnlistedSkips(result: FileResult): FileResult {
-  const allowed = ALLOWED_SKIPS.filter(({ path }) => result.file.startsWith(path));
+export function failUnlistedSkips(result: FileResult, lacksHistory = false): FileResult {
+  const listed = lacksHistory ? [...ALLOWED_SKIPS, SKIP_WITHOUT_HISTORY] : ALLOWED_SKIPS;
+  const allowed = listed.filter(({ path }) => result.file.startsWith(path));
   const isAllowed = (skip: string) => allowed.some(({ says }) => skip.includes(`: ${says}`));
   const failures = result.skipped
     .filter((skip) => !isAllowed(skip))
@@ -42,14 +43,17 @@ export function failUnlistedSkips(result: FileResult): FileResult {
 export async function runStrictly(
   file: string,
   settings: RunSettings,
-  graceSeconds: number,
+  {
+    graceSeconds,
+    lacksHistory,
+  }: { readonly graceSeconds: number; readonly lacksHistory: boolean | undefined },
 ): Promise<FileResult> {
   const processes = new MarkedProcesses();
   const env: NodeJS.ProcessEnv = { ...settings.env, ...processes.env };
   if (settings.node !== undefined) {
     env['PATH'] = [dirname(resolve(settings.node)), env['PATH']].join(delimiter);
   }
-  const result = failUnlistedSkips(await runFile(file, { ...settings, env }));
+  const result = failUnlistedSkips(await runFile(file, { ...settings, env }), lacksHistory);
   const leaked = await processes.killSurvivors(graceSeconds * 1000);
   if (leaked.length === 0) return result;
   const leak = { name: 'processes were left running', details: leaked.join('\n') };

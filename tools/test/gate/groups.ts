@@ -1,0 +1,56 @@
+/** When the gate runs a test file that `npm test` leaves out. */
+import { areasNeededBy, homeOf, type Area } from '../areas';
+import { isAmong } from '../select';
+
+/** Files that run only after a recent change of one of them, or of code that `areas` depend on. */
+export interface Group {
+  readonly name: string;
+  readonly paths: readonly string[];
+  readonly areas: readonly Area[];
+}
+
+/** The groups of the gate. */
+export const GROUPS: readonly Group[] = [
+  {
+    name: 'older releases',
+    paths: [
+      'cluster-test/upgrade/',
+      'cluster-test/end-to-end/raft-library/sharing',
+      'cluster-test/end-to-end/raft-library/upgrade',
+    ],
+    areas: ['raft', 'store', 'etcd', 'library', 'commands', 'docs'],
+  },
+  {
+    name: 'explore',
+    paths: ['testing/explore/', 'cluster-test/end-to-end/control-plane/explore'],
+    areas: ['testing'],
+  },
+];
+
+/** Files that always run, besides those of the areas `raft` and `store` that are in no group. */
+export const IN_EVERY_RUN: readonly string[] = [
+  'store/',
+  'apiserver/cacher/',
+  'cluster-test/differential/etcd/',
+  // The newest release's stored data and programs.
+  'cluster-test/upgrade/formats/',
+  'cluster-test/upgrade/interface.long',
+  'cluster-test/upgrade/samples-programs.long',
+  'cluster-test/upgrade/stored-data.long',
+];
+
+/** When a file runs: always, with its group, or in rotation. */
+export function placeOf(file: string): 'always' | Group | 'rotation' {
+  if (isAmong(file, IN_EVERY_RUN)) return 'always';
+  const group = GROUPS.find(({ paths }) => isAmong(file, paths));
+  return group ?? (['raft', 'store'].includes(homeOf(file)) ? 'always' : 'rotation');
+}
+
+/** The groups that changes of these files make due. */
+export function dueGroups(changed: readonly string[]): Group[] {
+  const needed = areasNeededBy(changed);
+  return GROUPS.filter(
+    ({ paths, areas }) =>
+      areas.some((area) => needed.includes(area)) || changed.some((file) => isAmong(file, paths)),
+  );
+}
