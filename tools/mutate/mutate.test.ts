@@ -31,7 +31,7 @@ function compile(mutant: number | undefined): (a: number, b: number) => string {
     process: { env: { KEELSON_MUTANT: mutant } },
   });
   const code = `${instrument(SAMPLE, new Map(MUTATIONS.entries()), 'probe')}; f`;
-  return runInNewContext(code, { require: () => probe, assert: t.ok }) as ReturnType<
+  return runInNewContext(code, { require: () => probe, assert: () => undefined }) as ReturnType<
     typeof compile
   >;
 }
@@ -40,7 +40,7 @@ function resultOf(given: Partial<TrialResult>): TrialResult {
   return { outcome: 'passed', seconds: 1, cpuSeconds: 1, hits: [], testSeconds: {}, ...given };
 }
 
-t.test('each switch makes its own change, and none is on by default', async (t) => {
+t.test('each switch makes its own change, and none is on by default', (t) => {
   const outputsOf = (mutant?: number): string => {
     const f = compile(mutant);
     return [f(1, 2), f(2, 2), f(1, 3), f(2, 1)].join('/');
@@ -58,9 +58,10 @@ t.test('each switch makes its own change, and none is on by default', async (t) 
       "f.ts:6:8  without `void calls.push('else')`: if///",
     ],
   );
+  t.end();
 });
 
-t.test('paths, lines, a diff and a seed select the mutations', async (t) => {
+t.test('paths, lines, a diff and a seed select the mutations', (t) => {
   t.same(parseTarget('./raft/'), { path: 'raft', firstLine: 1, lastLine: Infinity });
   t.same(parseTarget('a.ts:7'), { path: 'a.ts', firstLine: 7, lastLine: 7 });
   t.same(parseTarget('a.ts:7-9'), { path: 'a.ts', firstLine: 7, lastLine: 9 });
@@ -70,6 +71,7 @@ t.test('paths, lines, a diff and a seed select the mutations', async (t) => {
   t.same(files.filter(isMutable), ['a.ts']);
   t.same(sampleOf(MUTATIONS, 3, 'x'), sampleOf(MUTATIONS.toReversed(), 7, 'x').slice(0, 3));
   t.notSame(sampleOf(MUTATIONS, 7, 'x'), sampleOf(MUTATIONS, 7, 'y'));
+  t.end();
 });
 
 t.test('a mutant gets the sound tests that reach it, the nearest first', async (t) => {
@@ -88,8 +90,10 @@ t.test('a mutant gets the sound tests that reach it, the nearest first', async (
     ],
   );
   const statusIf = async (fails: (trial: Trial) => boolean, budget = 9): Promise<string> => {
-    const run = async (trial: Trial): Promise<TrialResult> =>
-      resultOf({ outcome: fails(trial) ? 'failed' : 'passed', hits: [[0, 'one']] });
+    const run = (trial: Trial): Promise<TrialResult> =>
+      Promise.resolve(
+        resultOf({ outcome: fails(trial) ? 'failed' : 'passed', hits: [[0, 'one']] }),
+      );
     return (await judge(attempts, budget, run)).status;
   };
   const isFar = ({ file }: Trial): boolean => file === 'a/far.test.ts';
@@ -103,8 +107,30 @@ t.test('a mutant gets the sound tests that reach it, the nearest first', async (
 
 t.test('a journal computes each value once, also across runs', async (t) => {
   const path = join(t.testdir(), 'new', 'journal.jsonl');
-  t.equal(await new Journal(path).once('key', async () => 1), 1);
-  t.equal(await new Journal(path).once('key', async () => 2), 1);
+  t.equal(await new Journal(path).once('key', () => Promise.resolve(1)), 1);
+  t.equal(await new Journal(path).once('key', () => Promise.resolve(2)), 1);
+});
+
+t.test('a trial names the tests that reach a mutant, and runs only those asked for', async (t) => {
+  const place = t.testdir();
+  mkdirSync(join(place, 'dist/tools/test'), { recursive: true });
+  writeFileSync(
+    join(place, 'dist/tools/test/start.js'),
+    `const { t } = require(${JSON.stringify(require.resolve('tap'))});
+    const { drop } = require(${JSON.stringify(require.resolve('./probe'))});
+    t.test('first', async (t) => t.notOk(await drop(0)));
+    t.test('next (#2)', (t) => { t.notOk(drop(1)); t.end(); });`,
+  );
+  const run = (given: Partial<Trial>): Promise<TrialResult> =>
+    runTrial(place, { file: 'a.test.ts', limit: LIMIT, ...given }, new AbortController().signal);
+  const { hits, testSeconds } = await run({});
+  t.same(hits, [
+    [0, 'first'],
+    [1, 'next (#2)'],
+  ]);
+  t.same(Object.keys(testSeconds), ['first', 'next (#2)']);
+  t.equal((await run({ mutant: 1, tests: ['first'] })).outcome, 'passed');
+  t.equal((await run({ mutant: 1, tests: ['next (#2)'] })).outcome, 'failed');
 });
 
 t.test('a test that spins is ended, with the process that it has started', async (t) => {

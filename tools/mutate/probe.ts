@@ -18,8 +18,8 @@ let root: Test | undefined;
 function runningTest(): string {
   // Loading tap here would make a server or a worker thread print test results.
   root ??= (require.cache[TAP]?.exports as { readonly t?: Test } | undefined)?.t;
-  for (const test of root?.activeSubtests ?? []) return test.name;
-  return '';
+  // A test that has just ended is still listed while the next one starts.
+  return [...(root?.activeSubtests ?? [])].at(-1)?.name ?? '';
 }
 
 /** Logs that the mutation makes a difference now, and returns whether it is on. */
