@@ -5,7 +5,7 @@ import { timingOf } from '../select';
 import type { Timings } from '../timings';
 
 /** The time that the selection fills, for the whole of `.ci/run`. */
-export const TARGET_SECONDS = 26 * 60;
+export const TARGET_SECONDS = 27 * 60;
 
 /** The time that no selection may exceed, even if its files do not fit the target. */
 export const LIMIT_SECONDS = 30 * 60;
@@ -14,7 +14,7 @@ export const LIMIT_SECONDS = 30 * 60;
 export const TURNS_MAX = 24;
 
 /** What the recorded times do not show. Work beside the tests counts with half of its CPU time. */
-const OTHER_WORK = { install: 240, typesAndLint: 80, buildsOfReleases: 40, runOnEtcd: 20 };
+const OTHER_WORK = { install: 240, typesAndLint: 120, buildsOfReleases: 60, runOnEtcd: 20 };
 
 /** The seconds of a run that are not spent on test files. */
 export const OTHER_SECONDS: number = Object.values(OTHER_WORK).reduce((sum, each) => sum + each);
