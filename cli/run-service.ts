@@ -6,8 +6,16 @@
 import { whenAborted } from '../base/async/abortable';
 import { hasCode } from '../base/error';
 import { describeFailure } from '../base/failure';
-import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../base/node';
+import {
+  droppedLine,
+  HeldDirectory,
+  LineWriter,
+  RealClock,
+  StderrLogger,
+  systemRandom,
+} from '../base/node';
 import { throttleWarnings } from '../runtime/apiserver/throttled-logger';
+import { ownDirectory } from '../runtime/data-dir/own-directories';
 import type { LogOptions } from '../runtime/options';
 import type { RunningService, ServiceContext } from '../runtime/service';
 import {
@@ -52,7 +60,9 @@ export async function runService(
   const fail = (error: unknown): Promise<never> => {
     const stack = error instanceof Error ? error.stack : undefined;
     logger.error(describeFailure(error), isExpected(error) ? {} : { stack });
-    channel.tell({ kind: 'failed', message: describeFailure(error) });
+    // A restart would take whatever is at the path. After a deletion, that is nothing.
+    const isFinal = hasCode(error, 'DIRECTORY_LOST') && error.details['isDeleted'] !== true;
+    channel.tell({ kind: 'failed', message: describeFailure(error), isFinal });
     return end(hasCode(error, 'STORE_MEMBER_REMOVED') ? REMOVED_EXIT_CODE : 1);
   };
   // A bug anywhere ends the process (R95): going on with half of an action done is worse.
@@ -65,6 +75,11 @@ export async function runService(
       logger.info(`hint: ${message}`);
       channel.tell({ kind: 'hint', message });
     };
+    if (channel.directory !== undefined) {
+      const held = HeldDirectory.hold(channel.directory.path, channel.directory.id);
+      ownDirectory(held);
+      held.watch(clock, (loss) => void fail(loss));
+    }
     await serve({ clock, random, logger, hint }, channel, start);
   } catch (error) {
     return fail(error);

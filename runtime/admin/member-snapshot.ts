@@ -4,29 +4,32 @@ import { join } from 'node:path';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { copyToScratch } from '../../base/files/durable';
+import type { HeldDirectory } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { salvageMember, type Salvaged } from '../../store/backup/salvage';
 import { requireMemberFile } from '../data-dir/member-file';
 import { withMemberStorage } from './offline-member';
 
-/** Runs `use` on a temporary file in the new directory `scratch`. The caller locks `directory`. */
+/** Runs `use` on a temporary file in the new directory `scratch`. The caller locks `held`. */
 export async function withMemberSnapshot<T>(
-  directory: string,
+  held: HeldDirectory,
   {
     scratch,
     onProgress,
   }: { readonly scratch: string; readonly onProgress?: OnProgress | undefined },
   use: (snapshot: Salvaged & { readonly path: string }) => Promise<T>,
 ): Promise<T> {
+  const directory = held.path;
   const copy = join(scratch, 'copy');
   const path = join(scratch, 'snapshot');
   try {
     // Not the lock file: closing any descriptor of it may release the lock.
     for (const name of ['state', 'wal', 'never-started']) {
-      const source = join(directory, name);
-      if (existsSync(source)) await copyToScratch(source, join(copy, name), /\.retained$/);
+      const source = join(held.anchored, name);
+      if (existsSync(source))
+        await held.use(() => copyToScratch(source, join(copy, name), /\.retained$/));
     }
-    const salvaged = await withMemberStorage(copy, requireMemberFile(directory), (member) =>
+    const salvaged = await withMemberStorage(copy, held.useSync(requireMemberFile), (member) =>
       salvageMember({ ...member, location: directory }, path, onProgress),
     ).catch((error: unknown) => {
       throw explained(error, directory);

@@ -4,28 +4,39 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CommandError, describeFailure } from '../../base/failure';
 import { copyToScratch } from '../../base/files/durable';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import {
+  installNativeCrc32,
+  RealClock,
+  RealDisk,
+  systemRandom,
+  type HeldDirectory,
+} from '../../base/node';
 import { lockForReading } from '../../base/node/directory-lock';
 import { nullLogger } from '../../base/ports/logger';
 import { inspectLog } from '../../raft';
 import type { OfflineMember } from '../../store/backup/offline-member';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
+import { withOwnDirectory } from '../data-dir/own-directories';
 
 /** Locks an existing member's directory while `use` runs. `verb` names the operation in errors. */
 export async function withStoppedMember<T>(
   root: string,
   verb: string,
-  use: (member: OfflineMember) => Promise<T>,
+  use: (member: OfflineMember, held: HeldDirectory) => Promise<T>,
   logger = nullLogger,
 ): Promise<T> {
-  const identity = requireMemberFile(root);
-  const lock = await lockMemberDirectory(new RealDisk(root), root, verb);
-  try {
-    return await withMemberStorage(root, identity, use, logger);
-  } finally {
-    await lock.release();
-  }
+  requireMemberFile(root);
+  return withOwnDirectory(root, async (held) => {
+    const identity = held.useSync(requireMemberFile);
+    const disk = RealDisk.on(held);
+    const lock = await lockMemberDirectory(disk, root, verb);
+    try {
+      return await withStorage(disk, root, identity, (member) => use(member, held), logger);
+    } finally {
+      await lock.release();
+    }
+  });
 }
 
 /**
@@ -69,14 +80,23 @@ export function makeScratch(): string {
 }
 
 /** Opens the storage in `root` while `use` runs, without locking it. */
-export async function withMemberStorage<T>(
+export function withMemberStorage<T>(
+  root: string,
+  identity: MemberFile,
+  use: (member: OfflineMember) => Promise<T>,
+  logger = nullLogger,
+): Promise<T> {
+  return withStorage(new RealDisk(root), root, identity, use, logger);
+}
+
+async function withStorage<T>(
+  disk: RealDisk,
   root: string,
   { clusterId, memberId }: MemberFile,
   use: (member: OfflineMember) => Promise<T>,
   logger = nullLogger,
 ): Promise<T> {
   installNativeCrc32();
-  const disk = new RealDisk(root);
   const engines = new LevelEngineSet({ disk, root, logger });
   const clock = new RealClock();
   const { random } = systemRandom();

@@ -24,7 +24,11 @@ export async function repairMemberWal(
   return withStoppedMember(
     root,
     'repair',
-    (member) => repairWal(member, () => storeApplied(member), choices),
+    async (member, held) => {
+      const result = await repairWal(member, () => storeApplied(member), choices);
+      held.confirm();
+      return result;
+    },
     logger,
   );
 }
@@ -50,7 +54,9 @@ async function repairEmbedded(root: string, choices: RepairChoices): Promise<Rep
       clock: new RealClock(),
       random,
     };
-    return await repairWal(member, () => Promise.resolve(meta), choices);
+    const result = await repairWal(member, () => Promise.resolve(meta), choices);
+    disk.directory.confirm();
+    return result;
   } finally {
     await disk.close();
     await lock.release();

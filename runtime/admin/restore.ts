@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomHexId } from '../../base/encoding/hex-id';
+import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock, realCredentials, systemRandom } from '../../base/node';
 import { createLog } from '../../raft';
@@ -120,7 +121,8 @@ export async function restoreMember(
       },
     );
   } catch (error) {
-    if (isNew && existsSync(dataDir) && readdirSync(dataDir).length === 0) rmdirSync(dataDir);
+    const isOwn = isNew && !hasCode(error, 'DIRECTORY_LOST');
+    if (isOwn && existsSync(dataDir) && readdirSync(dataDir).length === 0) rmdirSync(dataDir);
     throw error;
   }
 }
@@ -169,8 +171,8 @@ async function withSnapshot<T>(
   const directory = await findMemberDirectory(source);
   if (directory === undefined) return withKeelsonSnapshot(source, options, use);
   const lag = `The data is that of ${directory}. It lacks any writes that did not reach this member.`;
-  return withStoppedMember(directory, 'restore', () =>
-    withMemberSnapshot(directory, options, ({ path, warnings }) =>
+  return withStoppedMember(directory, 'restore', (_member, held) =>
+    withMemberSnapshot(held, options, ({ path, warnings }) =>
       use({ path, isFromEtcd: false, warnings: [...warnings, lag] }),
     ),
   );

@@ -10,6 +10,7 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { atOwnPath, withOwnDirectory } from '../data-dir/own-directories';
 import { checkAuthorities } from '../cluster/machines/admin-directory';
 import { pkiPaths } from '../pki/pki';
 import { checkNextKeys, rotateSigners } from '../pki/rotation-files';
@@ -35,9 +36,19 @@ export async function rotateAuthorities(
   nowMs: number,
 ): Promise<ClusterFile> {
   const paths = dataPaths(options.dataDir);
+  requireClusterFile(paths);
+  return withOwnDirectory(paths.root, () => rotateIn(paths, step, options, nowMs));
+}
+
+async function rotateIn(
+  paths: DataPaths,
+  step: RotationStep,
+  options: RotateOptions,
+  nowMs: number,
+): Promise<ClusterFile> {
   const cluster = requireClusterFile(paths);
   if (cluster.machines !== undefined) await checkAuthorities(paths, cluster, nowMs);
-  const lock = await lockDirectory(paths.pki);
+  const lock = await atOwnPath(paths.pki, lockDirectory);
   if ('heldBy' in lock) {
     throw new CommandError(`Another keelson certs rotate is running in ${paths.root}.`);
   }

@@ -30,6 +30,8 @@ export interface ClusterInfo {
 export interface Cluster {
   /** The replicas that belong to it now. */
   readonly members: readonly ClusterMember[];
+  /** Rejects if the data directory's path comes to lead elsewhere. The cluster then closes. */
+  readonly lost: Promise<never>;
   /** The process of a replica or an API server, from its first start until its removal. */
   child(name: string): SupervisedChild | undefined;
   /** Starts the processes. Resolves when ready, or with undefined if it was closed first. */

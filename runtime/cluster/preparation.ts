@@ -6,7 +6,13 @@
 import { argumentsOf } from '../../base/arguments/settings';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
-import { formatAddress, parseAddress, RealDisk, systemRandom } from '../../base/node';
+import {
+  formatAddress,
+  parseAddress,
+  RealDisk,
+  systemRandom,
+  type HeldDirectory,
+} from '../../base/node';
 import { rejectUnfinishedRestore } from '../data-dir/build-directory';
 import {
   newCluster,
@@ -18,6 +24,7 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { ownDirectory } from '../data-dir/own-directories';
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from './supervisor/supervisor';
 import { usesExternalAuth } from '../external-auth-settings';
@@ -31,10 +38,23 @@ const DEFAULT_REPLICAS = 3;
 const FORMER_END_MS = 16_000;
 const FORMER_LOOK_MS = 50;
 
+/** A locked data directory. `held` is open until the release. */
+export interface TakenDirectory extends DirectoryLock {
+  readonly held: HeldDirectory;
+}
+
 /** Takes the data directory for this process. */
-export async function takeDirectory(paths: DataPaths, command = 'up'): Promise<DirectoryLock> {
-  const lock = await new RealDisk(paths.root).lock('');
-  if ('release' in lock) return lock;
+export async function takeDirectory(paths: DataPaths, command = 'up'): Promise<TakenDirectory> {
+  const disk = new RealDisk(paths.root);
+  const lock = await disk.lock('');
+  if ('release' in lock) {
+    const disown = ownDirectory(disk.directory);
+    const release = (): Promise<void> => {
+      disown();
+      return lock.release();
+    };
+    return { held: disk.directory, release };
+  }
   throw new CommandError(
     `Data directory ${paths.root} is locked by another keelson ${command} ` +
       `(${lock.heldBy ?? 'unknown process'}). Stop it, or use a different --data-dir.`,

@@ -9,6 +9,7 @@ import { API_SERVER_MALLOC_ENV, REPLICA_MALLOC_ENV } from '../malloc-tuning';
 import { API_SERVER_FLAGS, replicaFlags } from '../process-tuning';
 import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
 import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, SLOW_SETTINGS } from '../store-settings';
+import { DIRECTORY_VARIABLE } from './supervisor/child-channel';
 import type { ChildSpec } from './supervisor/child-process';
 import type { ClusterHost } from './cluster';
 import type { ClusterOptions } from './options';
@@ -17,6 +18,8 @@ import type { ClusterOptions } from './options';
 export interface ClusterContext {
   readonly options: ClusterOptions;
   readonly paths: DataPaths;
+  /** The `id` of the locked data directory. A process that finds another one there exits. */
+  readonly directoryId?: string;
   /** Arguments that make `node` run the keelson CLI. */
   readonly nodeArgs: readonly string[];
   readonly profile?: ClusterHost['profile'];
@@ -95,7 +98,7 @@ const REPLICA_ENV: ChildSpec['env'] = {
 
 /** A process of either role; `args` are added to the common ones. */
 function processSpec(
-  { options, paths, nodeArgs }: ClusterContext,
+  { options, paths, directoryId: id, nodeArgs }: ClusterContext,
   name: string,
   role: ChildSpec['role'],
   args: () => readonly string[],
@@ -106,7 +109,10 @@ function processSpec(
     name,
     role,
     args: () => [...flags, ...nodeArgs, role, '--data-dir', paths.root, ...log, ...args()],
-    env: role === 'replica' ? REPLICA_ENV : API_SERVER_MALLOC_ENV,
+    env: {
+      ...(role === 'replica' ? REPLICA_ENV : API_SERVER_MALLOC_ENV),
+      [DIRECTORY_VARIABLE]: id && JSON.stringify({ path: paths.root, id }),
+    },
     logFile: join(paths.logs, `${name}.log`),
   };
 }

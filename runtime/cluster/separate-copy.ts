@@ -19,6 +19,7 @@ import {
   type ClusterMember,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { atOwnPath, confirmOwnPath } from '../data-dir/own-directories';
 import { peerNameOf, pkiPaths } from '../pki/pki';
 import { LOOPBACK } from './options';
 import { addressesOf } from './replica-ports';
@@ -64,6 +65,8 @@ export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): 
   const dataDir = paths.root;
   for (const member of (await admin.listMembers({ dataDir })).members) {
     const address = redirects.get(member.address);
+    // The client finds its cluster by the path.
+    confirmOwnPath(dataDir);
     if (address !== undefined) await admin.moveMember(member.name, { dataDir, address });
   }
 }
@@ -95,7 +98,7 @@ async function isPortTakenByOther(paths: DataPaths, member: ClusterMember): Prom
   const at = parseAddress(member.address);
   if (at === undefined || !existsSync(paths.member(member.name))) return false;
   if ((await probePort(at.host, at.port)) !== 'EADDRINUSE') return false;
-  const lock = await lockDirectory(paths.member(member.name));
+  const lock = await atOwnPath(paths.member(member.name), lockDirectory);
   if ('heldBy' in lock) return false;
   await lock.release();
   return true;
@@ -113,7 +116,9 @@ async function separate(paths: DataPaths, cluster: ClusterFile): Promise<Cluster
     members.push({ ...member, address, formerAddresses: addressesOf(member) });
   }
   const { certificate, key } = pkiPaths(paths.pki).storeAuthority;
-  for (const file of [certificate, key, paths.up]) rmSync(file, { force: true });
+  for (const file of [certificate, key, paths.up]) {
+    atOwnPath(file, (at) => rmSync(at, { force: true }));
+  }
   if (existsSync(paths.pki)) await syncDirectory(paths.pki);
   const directory = realpathSync(paths.root);
   const copyId = randomHexId(random);

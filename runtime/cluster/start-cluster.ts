@@ -47,6 +47,7 @@ import {
   checkPorts,
   ensureClusterFile,
   takeDirectory,
+  type TakenDirectory,
 } from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
 import { reserveApiPorts, reserveReplicaPorts } from './replica-ports';
@@ -90,8 +91,11 @@ export async function prepareCluster(
   makePrivateDirectory(paths.logs);
   const lock = await takeDirectory(paths);
   try {
-    const cluster = new SupervisedCluster({ options, paths, nodeArgs, profile }, lock, host);
+    const context = { options, paths, directoryId: lock.held.id, nodeArgs, profile };
+    const cluster = new SupervisedCluster(context, lock, host);
     await cluster.prepare();
+    // The owner's own `close` reports a failure.
+    cluster.lost.catch(() => cluster.close()).catch(() => undefined);
     return cluster;
   } catch (error) {
     await lock.release();
@@ -100,10 +104,11 @@ export async function prepareCluster(
 }
 
 class SupervisedCluster implements Cluster {
+  readonly lost: Promise<never>;
   readonly #options: ClusterOptions;
   readonly #paths: DataPaths;
   readonly #context: ClusterContext;
-  readonly #lock: DirectoryLock;
+  readonly #lock: TakenDirectory;
   readonly #log: (line: string) => void;
   readonly #clock: Clock;
   readonly #etcd: EtcdServers | undefined;
@@ -123,7 +128,7 @@ class SupervisedCluster implements Cluster {
   #notNoted = '';
   #waiters: (() => void)[] = [];
 
-  constructor(context: ClusterContext, lock: DirectoryLock, host: ClusterHost) {
+  constructor(context: ClusterContext, lock: TakenDirectory, host: ClusterHost) {
     const { options, paths } = context;
     this.#options = options;
     this.#paths = paths;
@@ -131,6 +136,7 @@ class SupervisedCluster implements Cluster {
     this.#lock = lock;
     this.#log = host.log ?? (() => undefined);
     this.#clock = host.clock ?? new RealClock();
+    this.lost = lock.held.whenLost(this.#clock);
     this.#etcd = etcdOf(options);
     this.#kubeconfig =
       options.kubeconfig === undefined ? paths.kubeconfig : resolve(options.kubeconfig);
@@ -267,7 +273,7 @@ class SupervisedCluster implements Cluster {
 
   #changed(): void {
     try {
-      this.#noteChange();
+      if (this.#lock.held.loss() === undefined) this.#noteChange();
       this.#notNoted = '';
     } catch (error) {
       // A full disk, most likely: what runs goes on, and the next change is noted with this one.
@@ -389,5 +395,6 @@ class SupervisedCluster implements Cluster {
     await this.#supervisor.stop('apiserver', API_GRACE_MS);
     await this.#supervisor.stop('replica', REPLICA_GRACE_MS);
     this.#upFile.remove();
+    this.#lock.held.confirm();
   }
 }

@@ -2,6 +2,7 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { systemCode } from '../../base/node';
 import type { ClusterFile } from '../data-dir/data-directory';
+import { atOwnPath, unlessLost } from '../data-dir/own-directories';
 import type { EtcdServers } from '../etcd/servers';
 import type { PkiPaths } from '../pki/pki';
 import type { SupervisedProcess } from './supervisor/supervisor';
@@ -65,13 +66,15 @@ export class UpFileWriter {
     const text = `${JSON.stringify(contents, undefined, 2)}\n`;
     if (text === this.#written) return;
     // No sync, which would cost time at each change: after a power cut nothing runs anyhow.
-    writeFileSync(`${this.#path}.tmp`, text, { mode: 0o600 });
-    renameSync(`${this.#path}.tmp`, this.#path);
+    atOwnPath(this.#path, (at) => {
+      writeFileSync(`${at}.tmp`, text, { mode: 0o600 });
+      renameSync(`${at}.tmp`, at);
+    });
     this.#written = text;
   }
 
   /** Removes it: nothing runs any more. */
   remove(): void {
-    rmSync(this.#path, { force: true });
+    unlessLost(this.#path, (at) => rmSync(at, { force: true }));
   }
 }

@@ -7,12 +7,14 @@ import { existsSync, statSync } from 'node:fs';
 import { moveSync } from '../../base/files/durable';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import {
+  dataPaths,
   readClusterFile,
   updateClusterFile,
   type ClusterFile,
   type ClusterMember,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { atOwnPath } from '../data-dir/own-directories';
 
 /** The cluster whose members are followed. */
 export interface UpMembersOptions {
@@ -94,7 +96,7 @@ export class UpMembers {
   /** Undefined while it cannot be read: it may be in the middle of a manual edit. */
   #read(): ClusterFile | undefined {
     try {
-      return readClusterFile(this.#options.paths);
+      return atOwnPath(this.#options.paths.root, (at) => readClusterFile(dataPaths(at)));
     } catch (error) {
       this.#options.say(
         `failed to reload cluster.json; keeping the current members: ${(error as Error).message}`,
@@ -115,8 +117,10 @@ export class UpMembers {
     const kept = paths.removed(member);
     this.#inTurn(member, async () => {
       await stop(member);
-      const from = paths.member(member.name);
-      if (existsSync(from)) moveSync(from, kept);
+      atOwnPath(paths.root, (at) => {
+        const from = dataPaths(at).member(member.name);
+        if (existsSync(from)) moveSync(from, dataPaths(at).removed(member));
+      });
       say(`${member.name} was removed from the cluster; its data is kept in ${kept}`);
     });
   }

@@ -11,9 +11,11 @@ t.test('an interrupted build is replaced by the next, and a running one is not',
   const parent = t.testdir();
   const running = join(parent, 'running');
   const interrupted = join(parent, 'interrupted');
-  await buildDirectory(running, 'restore', async ({ root, kubeconfig }) => {
+  await buildDirectory(running, 'restore', async ({ kubeconfig }) => {
     writeFileSync(kubeconfig, '');
-    cpSync(root, buildingPath(interrupted, 'restore'), { recursive: true });
+    cpSync(buildingPath(running, 'restore'), buildingPath(interrupted, 'restore'), {
+      recursive: true,
+    });
     await t.rejects(restore(running), /in use by another restore/);
   });
   await restore(interrupted);

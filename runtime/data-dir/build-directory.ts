@@ -3,13 +3,21 @@
  * that exists may be a mount point or a link, which a rename cannot replace. It is built inside
  * itself, and gets the file that identifies it last.
  */
-import { chmodSync, existsSync, lstatSync, readdirSync, rmSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { move, syncDirectory } from '../../base/files/durable';
-import { lockDirectory } from '../../base/node';
+import { HeldDirectory, lockDirectory } from '../../base/node';
 import type { DirectoryLock } from '../../base/ports/disk';
-import { dataPaths, makePrivateDirectory, type DataPaths } from './data-directory';
+import { dataPaths, holdDirectory, makePrivateDirectory, type DataPaths } from './data-directory';
 
 const SUFFIXES = { init: 'initializing', restore: 'restoring' } as const;
 /** Shows that a directory holds only an unfinished build, which the next one may delete. */
@@ -34,60 +42,100 @@ export function rejectUnfinishedRestore(root: string): void {
   );
 }
 
-/** Runs `fill` on a new directory that then becomes `root`, which must be empty or missing. */
+/**
+ * Runs `fill` on a new directory that then becomes `root`, which must be empty or missing. The
+ * paths that `fill` gets are anchored: they are for calls of `fs`, not to be shown or stored.
+ */
 export async function buildDirectory<T>(
   root: string,
   operation: keyof typeof SUFFIXES,
   fill: (paths: DataPaths) => Promise<T>,
 ): Promise<T> {
   const isInPlace = existsSync(root) && !existsSync(buildingPath(root, operation));
-  const building = dataPaths(buildingPath(isInPlace ? join(root, 'keelson') : root, operation));
-  const ignored = isInPlace
-    ? ['lost+found', basename(building.root), ...movedUp(building.root)]
-    : [];
-  if (existsSync(root) && readdirSync(root).some((name) => !ignored.includes(name))) {
+  const parent = holdDirectory(isInPlace ? root : dirname(root));
+  const build = { root, operation, isInPlace, parent };
+  return parent.use(() => buildIn(build, fill)).finally(() => parent.close());
+}
+
+interface Build {
+  readonly root: string;
+  readonly operation: keyof typeof SUFFIXES;
+  readonly isInPlace: boolean;
+  /** Where the temporary directory is: `root` itself, or the directory above. */
+  readonly parent: HeldDirectory;
+}
+
+async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>): Promise<T> {
+  const { root, operation, isInPlace, parent } = build;
+  const target = join(parent.anchored, isInPlace ? '' : basename(root));
+  const path = buildingPath(isInPlace ? join(target, 'keelson') : target, operation);
+  const ignored = isInPlace ? ['lost+found', basename(path), ...movedUp(path)] : [];
+  if (existsSync(target) && readdirSync(target).some((name) => !ignored.includes(name))) {
     throw new CommandError(
       `Data directory ${root} is not empty; nothing was changed. Choose a new --data-dir.`,
     );
   }
-  const lock = await takeOver(building.root);
-  if (lock === undefined) {
+  const taken = await takeOver(path);
+  if (taken === undefined) {
     throw new CommandError(
-      `Cannot create ${root}: ${building.root} is in use by another ${operation}, or holds other ` +
+      `Cannot create ${root}: ${path} is in use by another ${operation}, or holds other ` +
         'files. If none is running, move or delete that directory.',
     );
   }
+  const { building, lock } = taken;
   try {
-    makePrivateDirectory(join(building.root, MARKER));
-    await clear(building.root);
-    const result = await fill(building);
-    await syncDirectory(building.root);
-    await (isInPlace ? moveUp(building.root, root) : move(building.root, root));
-    for (const name of [MARKER, LOCK]) rmSync(join(root, name), { recursive: true, force: true });
+    makePrivateDirectory(join(building.anchored, MARKER));
+    await clear(building, parent);
+    const result = await building.use((at) => fill(dataPaths(at)));
+    await building.use(syncDirectory);
+    for (const each of [parent, building]) each.confirm();
+    await (isInPlace ? moveUp(building, parent) : moveWhole(building, target));
+    parent.confirm();
     return result;
   } catch (error) {
-    // The marker goes last, in case this is interrupted too.
-    if (existsSync(building.root)) await clear(building.root);
-    rmSync(building.root, { recursive: true, force: true });
+    if (building.loss() === undefined) await discard(building, parent);
     throw error;
   } finally {
-    await lock.release();
+    await lock.release().finally(() => building.close());
   }
 }
 
+async function moveWhole(building: HeldDirectory, target: string): Promise<void> {
+  await move(building.path, target);
+  const moved = HeldDirectory.hold(target, building.id);
+  try {
+    moved.useSync(unmark);
+  } finally {
+    moved.close();
+  }
+}
+
+function unmark(directory: string): void {
+  for (const name of [LOCK, MARKER])
+    rmSync(join(directory, name), { recursive: true, force: true });
+}
+
+/** The marker goes last, in case this is interrupted too. */
+async function discard(building: HeldDirectory, parent: HeldDirectory): Promise<void> {
+  await clear(building, parent);
+  building.useSync(unmark);
+  rmdirSync(building.path);
+}
+
 /** The marker records each name first, so that the next build can take it back. */
-async function moveUp(building: string, root: string): Promise<void> {
-  if (statSync(root).uid === process.geteuid?.()) chmodSync(root, 0o700);
-  const names = readdirSync(building).filter((name) => name !== MARKER && name !== LOCK);
+async function moveUp(building: HeldDirectory, root: HeldDirectory): Promise<void> {
+  if (statSync(root.anchored).uid === process.geteuid?.()) chmodSync(root.anchored, 0o700);
+  const names = readdirSync(building.anchored).filter((name) => name !== MARKER && name !== LOCK);
   for (const name of names.filter((each) => !IDENTIFYING.includes(each))) {
-    makePrivateDirectory(join(building, MARKER, name));
-    await move(join(building, name), join(root, name));
+    makePrivateDirectory(join(building.anchored, MARKER, name));
+    await move(join(building.anchored, name), join(root.anchored, name));
   }
   for (const name of names.filter((each) => IDENTIFYING.includes(each))) {
-    await move(join(building, name), join(root, name));
+    await move(join(building.anchored, name), join(root.anchored, name));
   }
-  rmSync(building, { recursive: true });
-  await syncDirectory(root);
+  building.useSync(unmark);
+  rmdirSync(building.path);
+  await syncDirectory(root.anchored);
 }
 
 /** What an unfinished {@link moveUp} has put beside `building`. */
@@ -98,25 +146,33 @@ function movedUp(building: string): readonly string[] {
 }
 
 /** Locks a directory that is new or was left by an interrupted build; undefined for any other. */
-async function takeOver(directory: string): Promise<DirectoryLock | undefined> {
+async function takeOver(
+  directory: string,
+): Promise<{ readonly building: HeldDirectory; readonly lock: DirectoryLock } | undefined> {
   const found = lstatSync(directory, { throwIfNoEntry: false });
   if (found && (!found.isDirectory() || found.uid !== process.geteuid?.())) return undefined;
-  makePrivateDirectory(directory);
-  const names = readdirSync(directory);
-  if (!names.includes(MARKER) && names.some((name) => name !== LOCK)) return undefined;
-  if (found) chmodSync(directory, 0o700);
-  const lock = await lockDirectory(directory);
-  return 'release' in lock ? lock : undefined;
+  const building = holdDirectory(directory);
+  let lock: Awaited<ReturnType<typeof lockDirectory>> | undefined;
+  try {
+    const names = readdirSync(building.anchored);
+    if (!names.includes(MARKER) && names.some((name) => name !== LOCK)) return undefined;
+    if (found) chmodSync(building.anchored, 0o700);
+    lock = await building.use(lockDirectory);
+    return 'release' in lock ? { building, lock } : undefined;
+  } finally {
+    if (lock === undefined || 'heldBy' in lock) building.close();
+  }
 }
 
-async function clear(directory: string): Promise<void> {
-  for (const name of movedUp(directory)) {
-    rmSync(join(dirname(directory), name), { recursive: true, force: true });
-    await syncDirectory(dirname(directory));
-    rmSync(join(directory, MARKER, name), { recursive: true });
+async function clear(building: HeldDirectory, parent: HeldDirectory): Promise<void> {
+  for (const name of movedUp(building.anchored)) {
+    rmSync(join(parent.anchored, name), { recursive: true, force: true });
+    await syncDirectory(parent.anchored);
+    rmSync(join(building.anchored, MARKER, name), { recursive: true });
   }
-  for (const name of readdirSync(directory)) {
-    if (name !== MARKER && name !== LOCK) rmSync(join(directory, name), { recursive: true });
+  for (const name of readdirSync(building.anchored)) {
+    if (name !== MARKER && name !== LOCK)
+      rmSync(join(building.anchored, name), { recursive: true });
   }
-  await syncDirectory(directory);
+  await syncDirectory(building.anchored);
 }

@@ -4,7 +4,7 @@
  * a directory that has taken the place of the locked one.
  */
 import { resolve, sep } from 'node:path';
-import type { HeldDirectory } from '../../base/node/held-directory';
+import { HeldDirectory } from '../../base/node/held-directory';
 import type { Cancel } from '../../base/ports/clock';
 
 /** The newest first. */
@@ -16,6 +16,21 @@ export function ownDirectory(directory: HeldDirectory): Cancel {
   return () => {
     owned = owned.filter((each) => each !== directory);
   };
+}
+
+/** Holds and owns an existing directory while `use` runs. */
+export async function withOwnDirectory<T>(
+  path: string,
+  use: (held: HeldDirectory) => Promise<T>,
+): Promise<T> {
+  const held = HeldDirectory.hold(path);
+  const disown = ownDirectory(held);
+  try {
+    return await use(held);
+  } finally {
+    disown();
+    held.close();
+  }
 }
 
 /**

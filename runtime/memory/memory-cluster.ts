@@ -12,6 +12,7 @@ import { UpFileWriter } from '../cluster/up-file';
 import { dataPaths, makePrivateDirectory } from '../data-dir/data-directory';
 import { ensureGitIgnore } from '../data-dir/git-ignore';
 import { checkKubeconfigPath, writeKubeconfig } from '../data-dir/kubeconfig';
+import { unlessLost } from '../data-dir/own-directories';
 import { readManifests, type ManifestSource } from './manifests/read-manifests';
 import { startService, type RunningService, type ServiceContext } from '../service';
 import { createMemoryPki } from './credentials';
@@ -61,7 +62,9 @@ export async function startMemoryCluster(
     defer(() => upFile.remove());
     upFile.write({ pid: process.pid, kubeconfig, processes: [] });
     // Its credentials end with the server. A file that the user chose may have other contexts.
-    if (options.kubeconfig === undefined) defer(() => rmSync(kubeconfig, { force: true }));
+    if (options.kubeconfig === undefined) {
+      defer(() => unlessLost(kubeconfig, (at) => rmSync(at, { force: true })));
+    }
     const contexts = [{ name: 'keelson', server: url }];
     writeKubeconfig(kubeconfig, { ...pki.admin, authority: pki.ca.certificate, contexts });
     return { ...server, url, kubeconfig };

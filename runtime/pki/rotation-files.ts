@@ -15,6 +15,7 @@ import { CommandError } from '../../base/failure';
 import { moveSync } from '../../base/files/durable';
 import { createSigningKey, publicKeyOf, renewAuthority } from '../../base/node';
 import { readOptionalFile, writePrivateFile } from '../data-dir/data-directory';
+import { atOwnPath } from '../data-dir/own-directories';
 import { AUTHORITY_DAYS } from './authority';
 import { authorityNames, readPem, type PkiPaths } from './pki';
 import type { RotationStep } from './rotation-state';
@@ -79,7 +80,7 @@ const STEPS: Readonly<Record<RotationStep, (signer: Signer) => Promise<void> | v
   },
 
   reissue({ keyFile, listFile }) {
-    if (existsSync(nextOf(keyFile))) moveSync(nextOf(keyFile), keyFile);
+    if (existsSync(nextOf(keyFile))) atOwnPath(keyFile, (at) => moveSync(nextOf(at), at));
     const { own, others } = splitList(listFile, readPem(keyFile));
     // Tools that sign with a CA file, such as openssl, take its first certificate.
     writePrivateFile(listFile, own + others);

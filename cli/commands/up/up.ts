@@ -78,17 +78,18 @@ async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
     onStopRequest(flags, stop, () => outlivesParent);
   });
   try {
-    const info = await Promise.race([cluster.start(), stopRequested]);
+    const info = await Promise.race([cluster.start(), stopRequested, cluster.lost]);
     if (info === undefined) return;
     const elapsedMs = performance.now() - startMs;
     for (const line of banner(info, flags, elapsedMs, await warningsOf(info, flags))) log(line);
     outlivesParent = isDetached();
     reportStart({ kind: 'ready' });
-    await stopRequested;
+    await Promise.race([stopRequested, cluster.lost]);
   } finally {
-    await cluster.close();
-    if (signals > 0) out.write('stopped');
-    await out.flush(FLUSH_TIMEOUT_MS);
+    await cluster
+      .close()
+      .then(() => signals > 0 && out.write('stopped'))
+      .finally(() => out.flush(FLUSH_TIMEOUT_MS));
   }
 }
 

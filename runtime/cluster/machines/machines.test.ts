@@ -212,7 +212,7 @@ t.test('the bundles of a moved and of a restored member', async (t) => {
   const flags = { ...options, dataDir: join(dataDir, 'restored'), replicas: 1, bumpRevision: 1 };
   const { root } = await restoreCluster(backup, flags);
   const unstarted = join(bundleDirectory(root, 'a'), 'a');
-  await t.resolves(withStoppedMember(unstarted, 'verify', verifyMember));
+  await t.resolves(withStoppedMember(unstarted, 'verify', (member) => verifyMember(member)));
   const logIds = new Set<string>();
   for (const copy of [join(root, 'first'), join(root, 'second')]) {
     cpSync(bundleDirectory(root, 'a'), copy, { recursive: true });

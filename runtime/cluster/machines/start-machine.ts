@@ -5,7 +5,7 @@
  */
 import { deferred } from '../../../base/async/deferred';
 import { CommandError } from '../../../base/failure';
-import { formatAddress, type HostPort } from '../../../base/node';
+import { formatAddress, type HeldDirectory, type HostPort } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import { storeError } from '../../../store';
 import { createKvClient } from '../../../store/wire';
@@ -41,18 +41,23 @@ export function startMachine(
 }
 
 async function assemble(
-  machine: MachineContext,
+  given: MachineContext,
   context: ServiceContext,
   defer: Defer,
 ): Promise<Omit<RunningService, 'close'>> {
-  const { paths } = machine;
-  const member = checkBundle(paths, context.clock.wallMs());
-  checkProcessOptions(machine.options);
+  const { paths } = given;
+  // Before the lock, which would leave a file in a directory that is no bundle.
+  checkBundle(paths, context.clock.wallMs());
+  checkProcessOptions(given.options);
   const lock = await takeDirectory(paths, 'serve');
   defer(() => lock.release());
-  const { supervisor, removed } = supervise(context, defer);
+  const { held } = lock;
+  defer(() => held.confirm());
+  const member = checkBundle(paths, context.clock.wallMs());
+  const machine = { ...given, directoryId: held.id };
+  const { supervisor, ended } = supervise(held, context, defer);
   const start = async (spec: ChildSpec): Promise<string> => {
-    const { failure } = await Promise.race([removed, supervisor.start(spec, [])]);
+    const { failure } = await Promise.race([ended, supervisor.start(spec, [])]);
     if (failure !== undefined) throw new CommandError(`${spec.name} failed to start: ${failure}`);
     return supervisor.addressesOf(spec.name).join();
   };
@@ -63,34 +68,40 @@ async function assemble(
     const address = await start(machineReplica(machine, member, () => hasStarted));
     if (!hasStarted) noteStarted(paths);
     hasStarted = true;
-    await Promise.race([removed, awaitLeader(paths, address, context, closed.signal)]);
+    await Promise.race([ended, awaitLeader(paths, address, context, closed.signal)]);
     return address;
   };
   const apiServers = machine.options.apiservers === 0 ? [] : [machineApiServer(machine, member)];
   return {
     addresses: await Promise.all([startMember(), ...apiServers.map(start)]),
-    ended: removed,
+    ended,
     renewCertificates: () => supervisor.renewCertificates(),
     reportBackups: (status) => supervisor.reportBackups(status),
   };
 }
 
-/** `removed` rejects when the replica exits because it is no longer a member. */
+/** `ended` rejects when the replica is no longer a member, or a directory is lost. */
 function supervise(
+  held: HeldDirectory,
   { clock, logger }: ServiceContext,
   defer: Defer,
-): { readonly supervisor: Supervisor; readonly removed: Promise<never> } {
-  const { promise: removed, reject } = deferred<never>();
+): { readonly supervisor: Supervisor; readonly ended: Promise<never> } {
+  const { promise: ended, reject } = deferred<never>();
+  held.watch(clock, reject);
   const supervisor = new Supervisor({
     clock,
     restart: true,
     say: (line) => logger.warn(line),
-    onFinalExit: () =>
-      reject(storeError('STORE_MEMBER_REMOVED', 'This machine was removed from the cluster')),
+    onFinalExit: ({ isRemoved = false, lastMessage, how }) =>
+      reject(
+        isRemoved
+          ? storeError('STORE_MEMBER_REMOVED', 'This machine was removed from the cluster')
+          : new CommandError(lastMessage ?? how),
+      ),
   });
   defer(() => supervisor.stop('replica', REPLICA_GRACE_MS));
   defer(() => supervisor.stop('apiserver', API_GRACE_MS));
-  return { supervisor, removed };
+  return { supervisor, ended };
 }
 
 function noteStarted(paths: DataPaths): void {

@@ -1,7 +1,7 @@
 /**
  * How a supervised process and `keelson up` talk, over Node's channel between parent and child:
  *
- *   child -> supervisor   ready {addresses, metrics} · failed {message} · hint {message}
+ *   child -> supervisor   ready {addresses, metrics} · failed {message, isFinal} · hint {message}
  *   supervisor -> child   stop · renewCertificates · backupStatus {status}
  *
  * The channel is also the guard against orphans: however the supervisor ends, SIGKILL included,
@@ -14,6 +14,9 @@ import type { BackupStatus } from '../backups/status';
 
 /** Set in the environment of supervised processes. */
 export const SUPERVISED_VARIABLE = 'KEELSON_SUPERVISED';
+
+/** Tells a supervised process the `path` and `id` of its supervisor's directory, as JSON. */
+export const DIRECTORY_VARIABLE = 'KEELSON_SUPERVISOR_DIRECTORY';
 
 /** The exit code of a replica whose member was removed. It is not started again. */
 export const REMOVED_EXIT_CODE = 10;
@@ -28,7 +31,8 @@ export interface ChildPlaces {
 /** What a child tells. */
 export type ChildMessage =
   | ({ readonly kind: 'ready' } & ChildPlaces)
-  | { readonly kind: 'failed' | 'hint'; readonly message: string };
+  | { readonly kind: 'failed'; readonly message: string; readonly isFinal?: boolean }
+  | { readonly kind: 'hint'; readonly message: string };
 
 /** What a child is told. */
 export type SupervisorMessage =
@@ -39,6 +43,8 @@ export type SupervisorMessage =
 /** A child's view of its parent. */
 export interface ChildChannel {
   readonly isSupervised: boolean;
+  /** The data directory that the supervisor has locked. */
+  readonly directory: { readonly path: string; readonly id: string } | undefined;
   /** Aborted when this process has to stop. */
   readonly stop: AbortSignal;
   tell(message: ChildMessage): void;
@@ -66,6 +72,7 @@ export function onTerminalGone(run: () => void): void {
 export function openChildChannel(): ChildChannel {
   const stop = new AbortController();
   const isSupervised = process.env[SUPERVISED_VARIABLE] !== undefined && process.send !== undefined;
+  const directory = isSupervised ? process.env[DIRECTORY_VARIABLE] : undefined;
   let renew: (() => void) | undefined;
   let showBackups: ((status: BackupStatus) => void) | undefined;
   const end = (): void => stop.abort();
@@ -83,6 +90,8 @@ export function openChildChannel(): ChildChannel {
   }
   return {
     isSupervised,
+    directory:
+      directory === undefined ? undefined : (JSON.parse(directory) as ChildChannel['directory']),
     stop: stop.signal,
     tell: (message) => {
       // The supervisor may be gone this very moment; `disconnect` then says so.

@@ -13,6 +13,7 @@ import {
   statSync,
 } from 'node:fs';
 import { setImmediate } from 'node:timers';
+import { atOwnPath } from '../../data-dir/own-directories';
 import type { BackupStatus } from '../backups/status';
 import {
   REMOVED_EXIT_CODE,
@@ -46,8 +47,9 @@ export interface ChildEnd {
   readonly how: string;
   /** What it said last, in one line; undefined if it said nothing. */
   readonly lastMessage: string | undefined;
-  /** The child must not be restarted, because its member was removed. */
+  /** The child must not be restarted, because its member was removed or its directory lost. */
   readonly isFinal?: boolean;
+  readonly isRemoved?: boolean;
 }
 
 export interface RunningChild {
@@ -87,18 +89,27 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
     if (log !== undefined) closeSync(log.fd);
   }
   let told: string | undefined;
+  let isFinal = false;
   let isEnded = false;
-  const end = (how: string, isFinal = false): void => {
+  const end = (how: string, isRemoved = false): void => {
     if (isEnded) return;
     isEnded = true;
-    events.onEnd({ how, lastMessage: told ?? (log && lastLine(log.path, log.start)), isFinal });
+    const lastMessage = told ?? (log && lastLine(log.path, log.start));
+    events.onEnd({
+      how,
+      lastMessage,
+      isFinal: isFinal || isRemoved,
+      ...(isRemoved && { isRemoved }),
+    });
   };
   child.on('message', (message: ChildMessage) => {
     if (message.kind === 'ready') {
       const { addresses, metrics } = message;
       events.onReady({ addresses, ...(metrics !== undefined && { metrics }) });
-    } else if (message.kind === 'failed') told = message.message;
-    else if (log !== undefined) events.onHint?.(message.message);
+    } else if (message.kind === 'failed') {
+      told = message.message;
+      isFinal ||= message.isFinal === true;
+    } else if (log !== undefined) events.onHint?.(message.message);
   });
   child.on('error', (error) => end(`failed: ${error.message}`));
   child.on('exit', (code, signal) => {
@@ -127,8 +138,10 @@ function openLog(
   path: string | undefined,
 ): { readonly path: string; readonly fd: number; readonly start: number } | undefined {
   if (path === undefined) return undefined;
-  rotateLog(path);
-  const fd = openSync(path, 'a', 0o600);
+  const fd = atOwnPath(path, (at) => {
+    rotateLog(at);
+    return openSync(at, 'a', 0o600);
+  });
   return { path, fd, start: fstatSync(fd).size };
 }
 

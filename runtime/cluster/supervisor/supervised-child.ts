@@ -24,8 +24,8 @@ export interface SupervisorOptions {
   readonly say: (line: string) => void;
   /** Called after each change of what runs. */
   readonly onChange?: () => void;
-  /** Called when a child has exited for good: its member was removed. */
-  readonly onFinalExit?: () => void;
+  /** Called when a child has exited for good. */
+  readonly onFinalExit?: (end: ChildEnd) => void;
   /** Called at any other exit that was not requested, with the exit code and last message. */
   readonly onCrash?: (name: string, description: string) => void;
   readonly backoff?: Partial<Backoff>;
@@ -241,7 +241,7 @@ export class SupervisedChild {
       this.#state = { kind: 'ended' };
       const words = lastWords(end) ?? end.how;
       this.#options.say(`${this.spec.name} exited and will not be restarted: ${words}`);
-      this.#options.onFinalExit?.();
+      this.#options.onFinalExit?.(end);
     } else {
       this.#crashed(end);
     }

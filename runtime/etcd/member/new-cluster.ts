@@ -8,10 +8,11 @@
  *   4. keelson.replaced -> keelson.before-recovery
  */
 import { existsSync, lstatSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
+import type { HeldDirectory } from '../../../base/node';
 import { loggedProgress } from '../../../store/backup/progress';
 import { urlsIn } from '../../../base/peer-address';
 import { planRestore } from '../../../store/backup/restore';
@@ -27,6 +28,7 @@ import {
   writeMemberFile,
   type MemberFile,
 } from '../../data-dir/member-file';
+import { atOwnPath, withOwnDirectory } from '../../data-dir/own-directories';
 import type { ServiceContext } from '../../service';
 import { etcdIdentityOf, etcdPaths, replacedPath, type BootstrapFlags } from './identity';
 
@@ -43,36 +45,61 @@ export async function forceNewCluster(
         `keelson snapshot restore ${directory}, with --name and another --data-dir.`,
     );
   }
-  await withStoppedMember(directory, 'force a new cluster from', async () => {
-    const { memberId, name, etcdDigest } = requireMemberFile(directory);
+  await withMemberOf(directory, 'force a new cluster from', async (held, parent) => {
+    const { memberId, name, etcdDigest } = held.useSync(requireMemberFile);
     context.logger.warn('forcing a new cluster, which drops all other members', { directory });
-    rmSync(nextPath(directory), { recursive: true, force: true });
-    await foundCluster(directory, nextPath(directory), context, (members) => {
+    atOwnPath(nextPath(directory), (at) => rmSync(at, { recursive: true, force: true }));
+    await foundCluster(held, nextPath(directory), context, (members) => {
       const address = members.find((each) => each.memberId === memberId)?.address;
       const initialAdvertisePeerUrls =
         flags.initialAdvertisePeerUrls ??
         (address && (urlsIn(address).join() || `http://${address}`));
       const identity = soleMember({ name: flags.name ?? name, initialAdvertisePeerUrls }, context);
-      return { ...identity, etcdDigest, formerClusterIds: lineageOf(directory), wasForced: true };
+      return {
+        ...identity,
+        etcdDigest,
+        formerClusterIds: held.useSync(lineageOf),
+        wasForced: true,
+      };
     });
-    moveSync(directory, replacedPath(directory));
-    moveIntoPlace(directory, context);
+    held.confirm();
+    moveIn(parent, directory, replacedPath(directory));
+    moveIntoPlace(parent, directory, context);
   });
 }
 
 /** Does steps 3 and 4, if step 2 was done. */
 export async function finishReplacement(directory: string, context: ServiceContext): Promise<void> {
   if (!existsSync(replacedPath(directory))) return;
-  await withStoppedMember(replacedPath(directory), 'replace', () => {
-    moveIntoPlace(directory, context);
+  await withMemberOf(replacedPath(directory), 'replace', (_held, parent) => {
+    moveIntoPlace(parent, directory, context);
     return Promise.resolve();
   });
 }
 
-function moveIntoPlace(directory: string, { logger }: ServiceContext): void {
-  if (!existsSync(join(directory, 'member.json'))) moveSync(nextPath(directory), directory);
+/** Locks a member, and holds the directory above it, in which members are renamed. */
+function withMemberOf(
+  directory: string,
+  verb: string,
+  use: (held: HeldDirectory, parent: HeldDirectory) => Promise<void>,
+): Promise<void> {
+  return withOwnDirectory(dirname(directory), (parent) =>
+    withStoppedMember(directory, verb, (_member, held) => {
+      parent.confirm();
+      return use(held, parent);
+    }),
+  );
+}
+
+/** Renames an entry of `parent`. */
+function moveIn(parent: HeldDirectory, from: string, to: string): void {
+  parent.useSync((at) => moveSync(join(at, basename(from)), join(at, basename(to))));
+}
+
+function moveIntoPlace(parent: HeldDirectory, directory: string, { logger }: ServiceContext): void {
+  if (!existsSync(join(directory, 'member.json'))) moveIn(parent, nextPath(directory), directory);
   const keptAt = unusedPath(`${directory}.before-recovery`);
-  moveSync(replacedPath(directory), keptAt);
+  moveIn(parent, replacedPath(directory), keptAt);
   logger.warn('forced a new cluster; remove --force-new-cluster, then add members', { keptAt });
 }
 
@@ -82,6 +109,17 @@ function moveIntoPlace(directory: string, { logger }: ServiceContext): void {
  * `keelson up` fails instead of serving outdated data.
  */
 export async function adoptRestoredCluster(
+  flags: BootstrapFlags & { readonly isExisting: boolean },
+  context: ServiceContext,
+  checkPorts: () => Promise<void>,
+): Promise<void> {
+  const paths = dataPaths(etcdPaths(flags).dataDir);
+  if (readClusterFile(paths) === undefined) return;
+  await withOwnDirectory(paths.root, (parent) => adoptIn(parent, flags, context, checkPorts));
+}
+
+async function adoptIn(
+  parent: HeldDirectory,
   flags: BootstrapFlags & { readonly isExisting: boolean },
   context: ServiceContext,
   checkPorts: () => Promise<void>,
@@ -102,15 +140,16 @@ export async function adoptRestoredCluster(
       );
     }
     await checkPorts();
+    parent.confirm();
     context.logger.warn('the restore had no --initial-cluster, so this is the only member', {
       ignoredMembers: flags.initialCluster,
     });
     const identity = soleMember(flags, context);
-    await withStoppedMember(source, 'read', () =>
-      foundCluster(source, directory, context, () => identity),
+    await withStoppedMember(source, 'read', (_member, held) =>
+      foundCluster(held, directory, context, () => identity),
     );
   }
-  for (const replica of replicas) moveSync(replica, `${replica}.unused`);
+  for (const replica of replicas) moveIn(parent, replica, `${replica}.unused`);
 }
 
 function nextPath(directory: string): string {
@@ -125,7 +164,7 @@ function soleMember(flags: BootstrapFlags, { random }: ServiceContext): MemberFi
 }
 
 function foundCluster(
-  source: string,
+  source: HeldDirectory,
   target: string,
   { clock, logger }: ServiceContext,
   identityOf: (formerMembers: readonly MemberAddress[]) => MemberFile,
