@@ -1,6 +1,7 @@
 /**
  * A directory that stays the same one, whatever happens to its path. A mount, a rename, a deletion
- * or a changed link makes a path lead elsewhere, and work by path would then damage foreign data.
+ * or a changed link makes a path lead elsewhere, and work by path would then damage foreign data
+ * (S70).
  *
  * On Linux, files are reached through the directory's descriptor, as `/proc/self/fd/N/name`, so no
  * call can reach another directory. Without `/proc`, each use first compares the path with the

@@ -10,6 +10,7 @@ import type { Replica } from '../../../store/replica';
 import { createKvClient } from '../../../store/wire';
 import { instanceId } from '../../data-dir/copies';
 import { requireClusterFile, type DataPaths } from '../../data-dir/data-directory';
+import { confirmOwnPath } from '../../data-dir/own-directories';
 import { openStoreAccess, type StoreAccess } from '../../client/store-access';
 import { BackupDirectory } from './backup-directory';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
@@ -36,6 +37,8 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
   // Read for each call, because members and certificates change.
   const access = (): Pick<StoreAccess, 'network' | 'endpoints'> => {
     const { network, endpoints } = openStoreAccess({ dataDir: paths.root });
+    // Another directory would lead to another cluster, whose data is no backup of this one.
+    confirmOwnPath(paths.root);
     return { network, endpoints: [...new Set([preferredEndpoint ?? [], endpoints].flat())] };
   };
   const files = new BackupDirectory({
