@@ -63,28 +63,30 @@ t.test('nothing is created again below a deleted directory', ANCHORED, async (t)
   t.notOk(fs.existsSync(at('own')));
 });
 
-t.test('a changed link is reported once, and not after the close', async (t) => {
+t.test('a changed link is reported once, and not after the close', (t) => {
   const { at, held } = setUp(t, 'link');
   const closed = HeldDirectory.hold(at('link'));
   const clock = new ManualClock();
   const losses: string[] = [];
   for (const each of [held, closed]) each.watch(clock, ({ code }) => losses.push(code));
-  await clock.advance(1_000);
+  clock.advance(1_000);
   t.same(losses, []);
   closed.retain();
   closed.close();
   fs.rmSync(at('link'));
   fs.symlinkSync('other', at('link'));
-  await clock.advance(1_000);
+  clock.advance(1_000);
   t.same(losses, ['DIRECTORY_LOST']);
+  t.end();
 });
 
-t.test('a second holder must find the directory of the first', async (t) => {
+t.test('a second holder must find the directory of the first', (t) => {
   const { at, held, swap } = setUp(t);
   HeldDirectory.hold(at('link'), held.id).close();
   swap();
   t.throws(() => HeldDirectory.hold(at('own'), held.id), LOST);
   t.throws(() => HeldDirectory.hold(at('other'), held.id), LOST);
+  t.end();
 });
 
 t.test("errors name the user's path, and a use outlasts the close", async (t) => {

@@ -7,7 +7,15 @@
  * call can reach another directory. Without `/proc`, each use first compares the path with the
  * descriptor, which leaves the time between that check and the call.
  */
-import fs, { type BigIntStats } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readlinkSync,
+  statSync,
+  type BigIntStats,
+} from 'node:fs';
 import { join, resolve } from 'node:path';
 import { assert } from '../assert';
 import { deferred } from '../async/deferred';
@@ -41,7 +49,7 @@ export class HeldDirectory {
 
   private constructor(path: string, openedBy: string) {
     this.path = path;
-    this.#fd = fs.openSync(openedBy, O_PATH | fs.constants.O_DIRECTORY);
+    this.#fd = openSync(openedBy, O_PATH | constants.O_DIRECTORY);
     this.#anchor = anchorOf(this.#fd);
   }
 
@@ -61,7 +69,7 @@ export class HeldDirectory {
   /** Device and inode, for another thread or process that must find the same directory. */
   get id(): string {
     this.#assertOpen();
-    return idOf(fs.fstatSync(this.#fd, { bigint: true }));
+    return idOf(fstatSync(this.#fd, { bigint: true }));
   }
 
   /**
@@ -199,17 +207,17 @@ export class HeldDirectory {
   #release(): void {
     if (--this.#users > 0) return;
     for (const each of this.#subdirectories.values()) each.close();
-    fs.closeSync(this.#fd);
+    closeSync(this.#fd);
   }
 
   #findLoss(): DirectoryLoss | undefined {
     const found = idAt(this.path);
     if (found === 'unknown') return undefined;
     // Read anew, because overlayfs may renumber a directory when it copies it up.
-    const own = fs.fstatSync(this.#fd, { bigint: true });
+    const own = fstatSync(this.#fd, { bigint: true });
     if (found === idOf(own)) return undefined;
     if (own.nlink === 0n) return lossOf(this.path, DELETED);
-    const now = this.#anchor && fs.readlinkSync(this.#anchor);
+    const now = this.#anchor && readlinkSync(this.#anchor);
     if (now !== undefined && idAt(now) === idOf(own)) {
       return lossOf(this.path, `is at ${now}, and its path no longer leads there`);
     }
@@ -247,7 +255,7 @@ function idOf({ dev, ino }: BigIntStats): `${bigint}:${bigint}` {
 
 function idAt(path: string): ReturnType<typeof idOf> | 'none' | 'unknown' {
   try {
-    return idOf(fs.statSync(path, { bigint: true }));
+    return idOf(statSync(path, { bigint: true }));
   } catch (error) {
     return NO_DIRECTORY.test(systemCode(error) ?? '') ? 'none' : 'unknown';
   }
@@ -260,5 +268,5 @@ function anchorOf(fd: number): string | undefined {
   if (process.platform !== 'linux' || permission?.has('fs.write', anchor) === false) {
     return undefined;
   }
-  return idAt(`${anchor}/.`) === idOf(fs.fstatSync(fd, { bigint: true })) ? anchor : undefined;
+  return idAt(`${anchor}/.`) === idOf(fstatSync(fd, { bigint: true })) ? anchor : undefined;
 }

@@ -30,12 +30,15 @@ async function start(t: Test, args: readonly string[], ready: RegExp) {
   return { child, closed, printed, checkLoss };
 }
 
-t.test('keelson etcd stops, also at SIGTERM, and has its keys afterwards', async (t) => {
+void t.test('keelson etcd stops, also at SIGTERM, and has its keys afterwards', async (t) => {
   const dataDir = newDirectory();
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const args = [
-    ...['etcd', `--data-dir=${dataDir}`, `--listen-client-urls=${client}`],
-    ...[`--advertise-client-urls=${client}`, `--listen-peer-urls=${peer}`],
+    'etcd',
+    `--data-dir=${dataDir}`,
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
   ];
   const put = async (): Promise<unknown> => {
     const body = JSON.stringify({ key: btoa('key'), value: btoa('value'), prev_kv: true });
@@ -53,7 +56,7 @@ t.test('keelson etcd stops, also at SIGTERM, and has its keys afterwards', async
   }
 });
 
-t.test('keelson up restarts no replica in another directory', async (t) => {
+void t.test('keelson up restarts no replica in another directory', async (t) => {
   const dataDir = newDirectory();
   const args = ['up', `--data-dir=${dataDir}`, '--replicas=1', '--apiservers=0'];
   const up = await start(t, args, /Ready in/);
@@ -76,7 +79,7 @@ t.test('keelson up restarts no replica in another directory', async (t) => {
   member.checkUnchanged(t);
 });
 
-t.test('keelson serve stops', async (t) => {
+void t.test('keelson serve stops', async (t) => {
   const admin = newDirectory();
   await initCluster({ dataDir: admin, members: [{ name: 'a', address: await reserveAddress() }] });
   const bundle = join(admin, 'bundles', 'a');

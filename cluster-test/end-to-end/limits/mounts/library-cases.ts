@@ -31,35 +31,38 @@ async function closedStore(directory = join(newDirectory(), 'data')): Promise<st
 }
 
 for (const over of ['..', '.', 'state']) {
-  t.test(`LevelDB and its probe stay in their directory, with a mount over ${over}`, async (t) => {
-    const root = join(newDirectory(), 'data');
-    fs.mkdirSync(root);
-    const disk = new RealDisk(root);
-    const lock = (await disk.lock('')) as DirectoryLock;
-    const engines = new LevelEngineSet({ disk, root });
-    const engine = await engines.open();
-    const write = async (key: string): Promise<void> => {
-      const batch = engine.batch();
-      batch.put(utf8(key), utf8('value'));
-      await batch.write();
-      await engine.flush();
-    };
-    await write('old');
-    const volume = new Volume(join(root, over));
-    volume.mountOver(join(root, over));
-    await write('new');
-    await engine.reclaim({ start: utf8('a'), end: utf8('z') });
-    await engines.close();
-    const pinned = disk.pin('state/1');
-    await probeLevel(pinned?.path ?? '');
-    pinned?.release();
-    t.throws(() => disk.directory.confirm(), lossOf(over === 'state' ? join(root, over) : root));
-    await lock.release();
-    volume.checkUnchanged(t);
-    const reopened = new LevelEngineSet({ disk, root });
-    t.ok((await reopened.open()).getSync(utf8('new')), 'the original has the write');
-    await reopened.close();
-  });
+  void t.test(
+    `LevelDB and its probe stay in their directory, with a mount over ${over}`,
+    async (t) => {
+      const root = join(newDirectory(), 'data');
+      fs.mkdirSync(root);
+      const disk = new RealDisk(root);
+      const lock = (await disk.lock('')) as DirectoryLock;
+      const engines = new LevelEngineSet({ disk, root });
+      const engine = await engines.open();
+      const write = async (key: string): Promise<void> => {
+        const batch = engine.batch();
+        batch.put(utf8(key), utf8('value'));
+        await batch.write();
+        await engine.flush();
+      };
+      await write('old');
+      const volume = new Volume(join(root, over));
+      volume.mountOver(join(root, over));
+      await write('new');
+      await engine.reclaim({ start: utf8('a'), end: utf8('z') });
+      await engines.close();
+      const pinned = disk.pin('state/1');
+      await probeLevel(pinned?.path ?? '');
+      pinned?.release();
+      t.throws(() => disk.directory.confirm(), lossOf(over === 'state' ? join(root, over) : root));
+      await lock.release();
+      volume.checkUnchanged(t);
+      const reopened = new LevelEngineSet({ disk, root });
+      t.ok((await reopened.open()).getSync(utf8('new')), 'the original has the write');
+      await reopened.close();
+    },
+  );
 }
 
 for (const [over, shared, isClosed] of [
@@ -70,7 +73,7 @@ for (const [over, shared, isClosed] of [
   ['.', true, true],
 ] as const) {
   const name = `${shared ? 'a shared store' : 'a store'} ${isClosed ? 'closes' : 'stops when idle'}`;
-  t.test(`${name}, with a mount over ${over}`, async (t) => {
+  void t.test(`${name}, with a mount over ${over}`, async (t) => {
     const directory = join(newDirectory(), 'data');
     const store = await openStore({ directory, shared, logger });
     await store.put('before', 'value');
@@ -86,7 +89,7 @@ for (const [over, shared, isClosed] of [
   });
 }
 
-t.test('a Raft node stops, and its snapshot goes to its own directory', async (t) => {
+void t.test('a Raft node stops, and its snapshot goes to its own directory', async (t) => {
   const directory = newDirectory();
   let count = 0;
   const options = {
@@ -128,7 +131,7 @@ async function interrupt(
   volume?.checkUnchanged(t);
 }
 
-t.test('a restore fails, and leaves nothing', async (t) => {
+void t.test('a restore fails, and leaves nothing', async (t) => {
   const source = await closedStore();
   for (const isInPlace of [true, false]) {
     const target = newDirectory();
@@ -145,7 +148,7 @@ t.test('a restore fails, and leaves nothing', async (t) => {
   t.same(fs.readdirSync(dataDir), []);
 });
 
-t.test('--force-new-cluster replaces neither member', async (t) => {
+void t.test('--force-new-cluster replaces neither member', async (t) => {
   const directory = await closedStore(join(newDirectory(), 'keelson'));
   const dataDir = dirname(directory);
   const before = fs.readFileSync(join(directory, 'member.json'), 'utf8');
@@ -160,7 +163,7 @@ t.test('--force-new-cluster replaces neither member', async (t) => {
   }
 });
 
-t.test('a repair of the WAL stays in its directory', async (t) => {
+void t.test('a repair of the WAL stays in its directory', async (t) => {
   const directory = await closedStore();
   const [segment = ''] = fs.readdirSync(join(directory, 'wal')).sort();
   fs.writeFileSync(join(directory, 'wal', segment), 'damage', { flag: 'r+' });
