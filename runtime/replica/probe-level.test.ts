@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { RealDisk } from '../../base/node';
+import { HeldDirectory, RealDisk } from '../../base/node';
 import { levelChecksum } from '../../store/engine/level-checksum';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import { probeLevel } from './probe-level';
@@ -14,8 +14,10 @@ for (const [keys, message] of [
 ] as const) {
   t.test(`a suspect state is corrupt only if LevelDB fails on it: keys ${keys} (S7)`, async (t) => {
     const root = t.testdir();
+    const held = HeldDirectory.hold(root);
+    t.teardown(() => held.close());
     const open = () =>
-      new LevelEngineSet({ disk: new RealDisk(root), root, probe: probeLevel }).open({
+      new LevelEngineSet({ disk: RealDisk.on(held), root, probe: probeLevel }).open({
         isSuspect: true,
       });
     const engine = await open();
