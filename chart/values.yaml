@@ -23,6 +23,7 @@ backup:
   existingClaim: ''
 settings: {} # Flags of keelson etcd, such as `log-format: json`.
 maintenance: false # Stops the store, for a restore.
+upgradeWhileDown: false # Lets an upgrade begin while a member is not ready.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
 podSecurityContext:

@@ -5,8 +5,8 @@
   {{- fail "image is required: build keelson's Dockerfile, push it, and pass --set image=REPOSITORY:TAG" }}
 {{- else if not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name) }}
   {{- fail (printf "the name %q must be a DNS label of up to 52 characters that starts with a letter: set fullnameOverride" $name) }}
-{{- else if not (regexMatch "^([1-9][0-9]?d|([1-9][0-9]{0,2}[hms]){1,3})$" .Values.backup.interval) }}
-  {{- fail (printf "backup.interval must be a duration such as 30m, 6h or 1d, got %q" .Values.backup.interval) }}
+{{- else if not (include "keelson.isInterval" .Values.backup.interval) }}
+  {{- fail (printf "backup.interval must be a duration such as 30m, 6h or 1d, from 1s to 365d, got %q" .Values.backup.interval) }}
 {{- else if and (or $tls.clientCertAuth $tls.serverSecret) (not (and $tls.enabled $tls.serverSecret)) }}
   {{- fail "tls.clientCertAuth requires tls.serverSecret, which requires tls.enabled" }}
 {{- else if and $tls.serverSecret (eq $tls.serverSecret ($tls.peerSecret | default (print $name "-peer"))) }}
@@ -15,7 +15,7 @@
   {{- fail "auth.existingSecret requires auth.enabled" }}
 {{- end }}
 {{- range $flag, $_ := .Values.settings }}
-  {{- if regexMatch "^(name|data-dir|self-heal|force-new-cluster|client-cert-auth|peer-cert-allowed-cn|peer-client-cert-auth|(initial-cluster|backup-).*|.*-(urls|file))$" $flag }}
+  {{- if regexMatch "^(name|data-dir|self-heal|force-new-cluster|client-cert-auth|peer-cert-allowed-cn|peer-client-cert-auth|initial-cluster|initial-cluster-token|backup-.*|.*-(urls|file))$" $flag }}
     {{- fail (printf "settings.%s is not allowed: the chart manages the members, their URLs and their files" $flag) }}
   {{- end }}
 {{- end }}

@@ -21,16 +21,16 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      annotations: {{ include "keelson.asText" (dict "value" .Values.podAnnotations "path" "podAnnotations") }}
     spec:
       automountServiceAccountToken: false
       # A Service named etcd or keelson would add variables that look like settings.
       enableServiceLinks: false
       securityContext: {{ toJson .Values.podSecurityContext }}
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
-      affinity: {{ with .Values.affinity }}{{ toJson . }}{{ else }}
+      imagePullSecrets: {{ include "keelson.asText" (dict "value" .Values.imagePullSecrets "path" "imagePullSecrets") }}
+      nodeSelector: {{ include "keelson.asText" (dict "value" .Values.nodeSelector "path" "nodeSelector") }}
+      tolerations: {{ include "keelson.asText" (dict "value" .Values.tolerations "path" "tolerations" "numbers" (list "tolerationSeconds")) }}
+      affinity: {{ if .Values.affinity }}{{ include "keelson.asText" (dict "value" .Values.affinity "path" "affinity" "numbers" (list "weight")) }}{{ else }}
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
@@ -63,7 +63,7 @@ spec:
             - --client-cert-auth
             {{- end }}
             - --backup-dir=/backups
-            - --backup-interval={{ .Values.backup.interval }}
+            - {{ print "--backup-interval=" .Values.backup.interval | quote }}
             - --backup-keep={{ .Values.backup.keep }}
             {{- /* Without toJson, a large number would get an exponent. */}}
             {{- range $flag, $value := .Values.settings }}

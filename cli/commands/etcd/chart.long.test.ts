@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { parseAllDocuments } from 'yaml';
 import { packageRoot } from '../../../base/node/package-info';
+import { longIntervalMs } from '../../flags/parsers';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';
 import { etcdIdentityOf } from '../../../runtime/etcd/member/identity';
@@ -70,6 +71,47 @@ t.test('peers keep their TLS if clients have neither TLS nor a login', async (t)
   t.match(set.spec, { volumeClaimTemplates: { length: 1 } });
 });
 
+t.test('a value forbids a new founding', async (t) => {
+  const { options } = await memberOf(
+    `${OWN_SECRETS} }\nsettings: { initial-cluster-state: existing }`,
+  );
+  t.has(options, { selfHeal: true, bootstrap: { isExisting: true } });
+});
+
+t.test('the chart takes the intervals that a member takes', async (t) => {
+  const valuesOf = (text: string) => `${OWN_SECRETS} }\nbackup: { interval: "${text}" }`;
+  for (const text of ['1440m', '1h0m0s', '1.5h', '1d 12 h', '1000ms', '+.5m1µs', '365d']) {
+    const { options } = await memberOf(valuesOf(text));
+    t.equal(options.backups?.intervalMs, longIntervalMs(text), text);
+  }
+  for (const text of ['999ms', '365d1s', '0s', '-1h', '1', '1w', '1 0s', '']) {
+    t.throws(() => longIntervalMs(text));
+    t.match((await render(`image: k:1\n${valuesOf(text)}`)).stderr, 'must be a duration', text);
+  }
+});
+
+t.test('numbers and booleans become text where Kubernetes needs that', async (t) => {
+  const term = (one: unknown) => ({ labelSelector: { matchLabels: { weight: one } } });
+  const affinity = (one: unknown) => ({
+    podAffinity: {
+      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 5, podAffinityTerm: term(one) }],
+    },
+  });
+  const { set } = await memberOf(`${OWN_SECRETS} }
+podAnnotations: { port: 2381, weight: 10000000, text: 'a"b' }
+nodeSelector: { etcd: true }
+tolerations: [{ key: etcd, value: false, tolerationSeconds: 30 }]
+affinity: ${JSON.stringify(affinity(1))}`);
+  t.hasStrict(set.spec.template, {
+    metadata: { annotations: { port: '2381', weight: '10000000', text: 'a"b' } },
+    spec: {
+      nodeSelector: { etcd: 'true' },
+      tolerations: [{ key: 'etcd', value: 'false', tolerationSeconds: 30 }],
+      affinity: affinity('1'),
+    },
+  });
+});
+
 t.test('a bad value fails with its name', async (t) => {
   t.match((await render(`${OWN_SECRETS} }`)).stderr, 'image is required');
   for (const [values, message] of Object.entries({
@@ -81,6 +123,10 @@ t.test('a bad value fails with its name', async (t) => {
     'fullnameOverride: a.b': 'must be a DNS label',
     'tls: { clientCertAuth: true }': 'requires tls.serverSecret',
     'tls: { serverSecret: a, peerSecret: a }': 'must differ',
+    'settings: { initial-cluster-token: a }': 'settings.initial-cluster-token is not allowed',
+    'settings: { initial-cluster-state: old }': '/settings/initial-cluster-state',
+    'nodeSelector: { version: 1.10 }': 'nodeSelector.version must be in quotes',
+    'podAnnotations: { a: [b] }': '/podAnnotations/a',
     'settings: { force-new-cluster: true }': 'settings.force-new-cluster is not allowed',
   })) {
     t.match(await render(`image: k:1\n${values}`), { exitCode: 1, stderr: message }, values);
@@ -114,6 +160,21 @@ t.test('it installs in a restricted namespace, and its Secrets outlive the relea
   t.ok(read(peer['tls.crt']).verify(publicKey));
   t.notOk(read(server['tls.crt']).verify(publicKey), "the clients' side has another CA");
   t.ok(read(server['tls.crt']).checkHost('store-keelson.default.svc'));
+
+  const upgrade = (values: string) => {
+    const args = ['upgrade', 'store', CHART, '--reuse-values', `--set=${values}`];
+    return run(findHelm('v36'), [...args, '--kubeconfig', k.kubeconfigPath], { env });
+  };
+  await kubectl.ok(['cordon', '-l=kubernetes.io/hostname']);
+  await kubectl.ok(['delete', 'pod/store-keelson-1']);
+  const blocked = /not ready: store-keelson-1\. .*upgradeWhileDown=2/;
+  t.match(await upgrade('image=k:1'), { exitCode: 1, stderr: blocked });
+  t.match(await upgrade('upgradeWhileDown=2'), { exitCode: 0 });
+  t.match(await upgrade('image=k:1'), { exitCode: 1 }, 'a revision overrides the check once');
+  t.match(await upgrade('upgradeWhileDown=true'), { exitCode: 0 });
+  await kubectl.ok(['uncordon', '-l=kubernetes.io/hostname']);
+  await kubectl.ok(['wait', 'sts/store-keelson', '--for=jsonpath={.status.readyReplicas}=3']);
+  await kubectl.ok(['wait', 'pod/store-keelson-1', '--for=condition=Ready']);
 
   await helm('upgrade', 'store', CHART, '--set=image=k:2,maintenance=true');
   t.strictSame(await secrets(), first);
