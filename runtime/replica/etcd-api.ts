@@ -49,7 +49,8 @@ export class EtcdFace implements WebHandler {
   }
 
   onHttp2(socket: Socket): void {
-    const server = this.#serving();
+    // A gRPC client moves to another member if it cannot connect, but not if a write is rejected.
+    const server = this.#options?.replica.mayServe === true ? this.#serving() : undefined;
     if (server === undefined) socket.destroy();
     else server.onHttp2(socket);
   }
@@ -67,7 +68,10 @@ export class EtcdFace implements WebHandler {
   }
 
   #serving(): EtcdServer | undefined {
-    if (this.#options?.replica.mayServe !== true) return undefined;
+    if (this.#options === undefined) return undefined;
+    // Catching up can take long, so with other gaps the probes and metrics still get a response.
+    const { gap } = this.#options.replica;
+    if (gap === 'rebuilt' || gap === 'awaitsAuthentication') return undefined;
     if (this.#server === undefined) {
       const { EtcdServer: Server } =
         require('../../store/etcd') as typeof import('../../store/etcd');
@@ -88,6 +92,7 @@ export class EtcdFace implements WebHandler {
       memberId,
       health: replica.health,
       knowsLeader: () => replica.knowsLeader,
+      mayServe: () => replica.mayServe,
       isBehindAuthentication: () => replica.isBehindAuthentication,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,

@@ -13,15 +13,16 @@ type Check = (replica: CheckedReplica) => Promise<string | undefined>;
 /** As long as etcd lets a write wait, before it adds its election timeouts. */
 const WRITE_MS_MAX = 5_000;
 
-/** The reads of the local state never wait, so a member that responds can serve them. */
-const serializableRead: Check = () => Promise.resolve(undefined);
+/** A metrics port responds even while the client ports reject every call. */
+export function servingProblem({ mayServe }: CheckedReplica): string | undefined {
+  return mayServe ? undefined : 'NOT SERVING CLIENTS YET';
+}
 
 const linearizableRead: Check = async (replica) => {
   if (!replica.figures().hasLeader) return 'RAFT NO LEADER';
   try {
     await replica.kv.currentRevision();
-    // A metrics port responds even while the client ports reject every call.
-    return replica.mayServe ? undefined : 'NOT SERVING CLIENTS YET';
+    return servingProblem(replica);
   } catch (error) {
     if (!isStoreError(error)) throw error;
     return `RANGE ERROR:${error.message}`;
@@ -30,8 +31,9 @@ const linearizableRead: Check = async (replica) => {
 
 /** The check at each path. It resolves with the problem, if there is one. */
 export const ETCD_CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([
-  ['/livez/serializable_read', serializableRead],
-  ['/readyz/serializable_read', serializableRead],
+  // Reads of the local state never hang, and a restart would not help a member to catch up.
+  ['/livez/serializable_read', () => Promise.resolve(undefined)],
+  ['/readyz/serializable_read', (replica) => Promise.resolve(servingProblem(replica))],
   ['/readyz/linearizable_read', linearizableRead],
   ['/readyz/data_corruption', (replica) => alarmProblem(replica, ['NOSPACE'])],
   [

@@ -308,7 +308,7 @@ t.test('the process metrics follow the process', { skip: process.platform !== 'l
 t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async (t) => {
   // Who asks for a page asks nothing of the store.
   const kv = { as: () => kv };
-  const replica = { mayServe: false, figures: () => HEALTHY, kv };
+  const replica = { gap: 'rebuilt', figures: () => HEALTHY, kv };
   const face = new EtcdFace();
   const network = new WsNetwork({ security: { kind: 'plaintext' }, web: face });
   const listener = await network.listen('127.0.0.1:0', () => undefined);
@@ -326,6 +326,8 @@ t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async 
   const ask = async (): Promise<number> =>
     (await fetch(`http://${listener.address}/version`)).status;
   t.equal(await ask(), 503);
-  replica.mayServe = true;
-  t.equal(await ask(), 200);
+  replica.gap = 'awaitsAuthentication';
+  t.equal(await ask(), 503);
+  replica.gap = 'joining';
+  t.equal(await ask(), 200, 'probes need the pages during a long transfer');
 });

@@ -18,12 +18,18 @@ import {
 } from '../../base/node';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
-import { ETCD_CHECKS, ETCD_READINESS, etcdHealth, type CheckedReplica } from './etcd-health';
+import {
+  ETCD_CHECKS,
+  ETCD_READINESS,
+  etcdHealth,
+  servingProblem,
+  type CheckedReplica,
+} from './etcd-health';
 
 interface Check {
   readonly name: string;
   readonly paths: readonly HealthPath[];
-  readonly problem: (figures: ReplicaFigures) => string | undefined;
+  readonly problem: (figures: ReplicaFigures, replica: CheckedReplica) => string | undefined;
 }
 
 /** The health checks. `/livez` includes only those whose failure a restart would fix. */
@@ -42,7 +48,8 @@ const CHECKS: readonly Check[] = [
   {
     name: 'state',
     paths: ['healthz', 'readyz'],
-    problem: ({ hasState }) => (hasState ? undefined : 'waiting for the initial snapshot'),
+    problem: ({ hasState }, replica) =>
+      hasState ? servingProblem(replica) : 'waiting for the initial snapshot',
   },
 ];
 
@@ -95,7 +102,7 @@ async function health(
   const etcdCheck = ETCD_CHECKS.get(path);
   const findings =
     etcdCheck === undefined
-      ? ownFindings(question, replica.figures())
+      ? ownFindings(question, replica)
       : [{ name: path, problem: await etcdCheck(replica) }];
   const isRoot = isEtcdMember && path === '/readyz';
   const more = (isRoot ? ETCD_READINESS : []).map(async (name) => ({
@@ -112,12 +119,13 @@ async function health(
   return { status, contentType: 'text/plain; charset=utf-8', body };
 }
 
-function ownFindings(question: HealthQuestion, figures: ReplicaFigures): readonly HealthFinding[] {
+function ownFindings(question: HealthQuestion, replica: CheckedReplica): readonly HealthFinding[] {
+  const figures = replica.figures();
   return CHECKS.filter(
     ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
   ).map(({ name, problem }) => ({
     name,
-    problem: isExcluded(question, name) ? undefined : problem(figures),
+    problem: isExcluded(question, name) ? undefined : problem(figures, replica),
   }));
 }
 

@@ -17,6 +17,7 @@ import { leaseCalls } from './services/lease-calls';
 import { maintenanceCalls } from './services/maintenance-calls';
 import { refusal, toGrpcError } from './refusals';
 import { withLeaderCheck } from './require-leader';
+import { withStateCheck } from './require-state';
 import { ETCD_VERSION, messageBytesMaxOf, type ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
 import { withTraces } from './traced-calls';
@@ -40,7 +41,7 @@ export class EtcdServer {
       ...lockCalls(member, access),
       ...electionCalls(member, access),
       ...healthCalls(),
-    ].map((each) => withLeaderCheck(member, each));
+    ].map((each) => withStateCheck(member, withLeaderCheck(member, each)));
     const { clock, load } = member;
     const meterCall = load ? withTraces(load, member.meterCall) : member.meterCall;
     const messageBytesMax = messageBytesMaxOf(member);

@@ -70,7 +70,7 @@ function lagging(store: ServedStore, lag: { table?: AuthTable }): ServedStore {
 async function serve(
   t: Test,
   origin: LinkOrigin = ANY_ORIGIN,
-  tokens: Pick<ServedMember, 'jwt'> = {},
+  tokens: Partial<Pick<ServedMember, 'jwt' | 'mayServe'>> = {},
 ) {
   const engine = new MemoryEngine();
   const random = new SeededRandom('calls');
@@ -90,7 +90,6 @@ async function serve(
     keys: new MemberKeys(credentials, { ...SERVED, incarnation: 1 }, () => peerIds),
     isBehindAuthentication: () => false,
     hasOldMember: (): boolean => false,
-    awaitsAuthentication: () => false,
     isRebuilder: () => Promise.resolve(false),
   };
   const health = { hasLeader: () => true, onChange: () => nothing };
@@ -205,6 +204,22 @@ for (const [missed, changes] of Object.entries(MISSED)) {
     t.strictSame([kv.auth(), kv.localRevision()], before);
   });
 }
+
+t.test('a member with an incomplete state rejects every call', async (t) => {
+  let mayServe = true;
+  const served = await serve(t, ANY_ORIGIN, { mayServe: () => mayServe });
+  const stream = served.caller.open(proto.Watch.watch, {});
+  stream.on('error', nothing).write({ createRequest: { key } });
+  await once(stream, 'data');
+  mayServe = false;
+  stream.write({ createRequest: { key, startRevision: 1 as Revision } });
+  await t.rejects(once(stream, 'data'), /UNAVAILABLE.*not caught up/, 'on an open stream');
+  for (const [, method, request = {}] of ETCD_CALLS) {
+    for (const send of method.httpPaths.length > 0 ? [grpc, json] : [grpc]) {
+      t.match(await send(served, method, request, {}), 'not caught up', method.path);
+    }
+  }
+});
 
 t.test('a watch ends if the password had changed before it, and not if after', async (t) => {
   const served = await serve(t);

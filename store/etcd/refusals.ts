@@ -63,6 +63,7 @@ const REFUSALS = {
   permissionDenied: ['permissionDenied', 'permission denied'],
   invalidAuthToken: ['unauthenticated', 'invalid auth token'],
   noLeader: ['unavailable', 'no leader'],
+  notCaughtUp: ['unavailable', 'member has not caught up with its cluster'],
   unhealthy: ['unavailable', 'unhealthy cluster'],
   leaderChanged: ['unavailable', 'leader changed'],
   stopped: ['unavailable', 'server stopped'],

@@ -10,7 +10,7 @@ import type { ServedMember } from './served-member';
 
 const nothing = (): undefined => undefined;
 /** Discards the requests of a rejected call. */
-const REJECTED: Receiver<object> = {
+export const REJECTED: Receiver<object> = {
   receive: nothing,
   finished: nothing,
   drained: nothing,

@@ -49,6 +49,8 @@ export interface ServedMember {
   readonly health: LeaderHealth;
   /** Unlike `health`, this turns false as soon as an election starts. */
   readonly knowsLeader: () => boolean;
+  /** False while it knows that its state is incomplete. */
+  readonly mayServe: () => boolean;
   /** Whether it knows of an `auth enable` that it has yet to apply. */
   readonly isBehindAuthentication: () => boolean;
   readonly term: () => number;

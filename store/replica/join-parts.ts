@@ -11,11 +11,13 @@ import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
+import { Completeness } from './completeness';
 import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { AuthEvidence } from './membership/auth-evidence';
+import { AuthSpread } from './membership/auth-spread';
 import type { ClientUrls } from './membership/client-urls';
 import { currentSeeds } from './membership/current-seeds';
 import { FoundingCheck } from './membership/founding-check';
@@ -45,6 +47,8 @@ export interface Parts {
   readonly applier: Applier;
   readonly assembled: AssembledStore;
   readonly server: KvServer;
+  readonly completeness: Completeness;
+  readonly spread: AuthSpread;
   readonly load: LoadMonitor;
   readonly health: ProposerHealth;
   readonly link: LeaderLink;
@@ -87,7 +91,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const applier = new Applier(state);
   const { promise: removed, resolve: leave } = deferred();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
-  const admission = keys && new MemberAdmission({ options, state, keys, evidence, fail });
+  const spread = new AuthSpread({ options, state, peers: () => transport.peers(), fail });
+  const admission = keys && new MemberAdmission({ options, state, keys, evidence, spread, fail });
   const seeds = (): typeof config.peers => currentSeeds(state.current.members(), config.peers);
   const foundings = new FoundingCheck({
     name: config.announcedName ?? config.name,
@@ -98,7 +103,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logger,
   });
 
-  const transport = new PeerTransport({
+  const transport: PeerTransport = new PeerTransport({
     network,
     // The replica listens, since it takes clients' links too.
     listenAddress: undefined,
@@ -211,6 +216,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       }),
     onApplied: () => {
       admission?.onApplied();
+      spread.onApplied();
       memberPeers.update();
       jobs.comparison.applied();
     },
@@ -253,8 +259,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
 
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
   const load = new LoadMonitor(clock, logger, config.slowThresholds);
+  const read = (): Promise<unknown> => assembled.store.currentRevision();
+  const completeness = new Completeness({ config, clock, state, evidence, read, fail });
   const server = new KvServer({
     load,
+    gate: completeness,
     store: assembled.store,
     clusterId: config.clusterId,
     memberId,
@@ -270,7 +279,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       knownMembers(options, transport, {
         keys,
         isBehindAuthentication: () => evidence.isAheadOf(state.current),
-        awaitsAuthentication: () => evidence.isAwaiting(state.current),
       }),
     logger,
   });
@@ -297,6 +305,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     foundings,
     figures,
     server,
+    completeness,
+    spread,
     load,
     health,
     link,

@@ -23,7 +23,7 @@ import { storeError } from '../errors';
 import { SESSION_SCHEMA_VERSION } from '../mvcc';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
-import { ANY_ORIGIN, MemberKeys, type LeaderHealth, type ServedStore } from '../wire';
+import { ANY_ORIGIN, MemberKeys, type Gap, type LeaderHealth, type ServedStore } from '../wire';
 import { DiskShortage } from './disk-shortage';
 import { joinParts, type Parts } from './join-parts';
 import { AuthEvidence } from './membership/auth-evidence';
@@ -144,9 +144,19 @@ export class Replica {
     void parts.removed.then(() => this.#leave());
   }
 
-  /** False while a rebuilt state lags what clients saw (R85), or authentication is awaited. */
+  /** What the state is known to lack. A `rebuilt` one lags what clients have seen (R85). */
+  get gap(): Gap | 'rebuilt' | undefined {
+    return this.#mayServe() ? this.#parts.completeness.gap() : 'rebuilt';
+  }
+
+  /** False while the state has a gap. */
   get mayServe(): boolean {
-    return this.#mayServe() && !this.#parts.evidence.isAwaiting(this.#parts.state.current);
+    return this.gap === undefined;
+  }
+
+  /** Waits until the state has every committed entry. Fails like a linearizable read. */
+  catchUp(): Promise<void> {
+    return this.#parts.completeness.confirm();
   }
 
   /** What signs this member's tokens. Absent without `credentials`. */
@@ -263,7 +273,9 @@ export class Replica {
   }
 }
 
-function stopServing({ memberPeers, health, applier, assembled, link, server, load }: Parts): void {
+function stopServing(parts: Parts): void {
+  const { memberPeers, spread, health, applier, assembled, link, server, load } = parts;
+  spread.stop();
   memberPeers.stop();
   health.stop();
   applier.stop();

@@ -58,6 +58,7 @@ export async function startEtcdMember(
     ...SERVED,
     health: { hasLeader: () => true, onChange: () => () => undefined },
     knowsLeader: () => true,
+    mayServe: () => true,
     isBehindAuthentication: () => false,
     term: () => 2,
     quotaBytes: 2 * 1024 ** 3,

@@ -38,3 +38,4 @@ export type {
 export { claimTxn, LAPSE_MS } from './claims';
 export type { MemberTurns } from './server/member-turns';
 export { Turns } from './turns';
+export type { Gap, StateGate } from './server/state-gate';

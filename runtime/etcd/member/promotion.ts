@@ -19,7 +19,7 @@ export async function enterService(
   let loggedMs = clock.monotonicMs();
   while (!signal.aborted) {
     try {
-      await replica.kv.currentRevision();
+      await replica.catchUp();
       await setUp?.();
       const { memberId, members } = await replica.membership.memberList();
       const role = members.find((each) => each.memberId === memberId)?.role;

@@ -22,6 +22,7 @@ import { askTicket, withLogin, type MemberKeys } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
 import type { StateStore } from '../../state';
 import type { AuthEvidence } from './auth-evidence';
+import type { AuthSpread } from './auth-spread';
 
 type PeerAdmission = NonNullable<PeerTransportOptions['admission']>;
 type Hello = Parameters<PeerAdmission['judge']>[0];
@@ -40,6 +41,7 @@ interface AdmissionParts {
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
   readonly keys: MemberKeys;
   readonly evidence: Pick<AuthEvidence, 'index' | 'note' | 'isAwaiting'>;
+  readonly spread?: Pick<AuthSpread, 'onHello'>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -115,7 +117,9 @@ export class MemberAdmission implements PeerAdmission {
     this.#accepted.set(memberId, { logId, isOld: proof === undefined });
     const { keys, evidence } = this.#parts;
     keys.vouchFor(memberId, proof === undefined ? logId : undefined);
-    evidence.note(Number(proof?.split(' ')[3]));
+    const index = Number(proof?.split(' ')[3]);
+    evidence.note(index);
+    this.#parts.spread?.onHello(memberId, index);
     const listed = this.#peerIds();
     const unlisted = [...this.#accepted.keys()].filter((id) => !listed.includes(id));
     for (const id of unlisted.slice(0, -UNLISTED_KEPT)) {

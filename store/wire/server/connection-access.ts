@@ -16,6 +16,7 @@ import type { ClientBody, Login, ServerBody } from '../messages';
 import type { LinkOrigin } from './link-origin';
 import { PeerAccess, type KnownMembers } from './peer-access';
 import type { SnapshotSource } from './served-snapshot';
+import { gapRefusal, type StateGate } from './state-gate';
 import type { ServedStore } from './watch-source';
 
 /** What requests may call. */
@@ -44,6 +45,7 @@ export class ConnectionAccess {
   onUser: ((user: string) => void) | undefined;
   readonly #store: ServedStore;
   readonly #peer: PeerAccess;
+  readonly #gate: StateGate | undefined;
   readonly #authentication: Authentication | undefined;
   readonly #holder: ReturnType<CertificateRule>;
   readonly #user: UserStore | undefined;
@@ -52,7 +54,13 @@ export class ConnectionAccess {
   #mask = { secret: '', bits: 0 };
 
   /** Without `authentication`, every client is trusted. */
-  constructor(store: ServedStore, origin: LinkOrigin, authentication?: Authentication) {
+  constructor(
+    store: ServedStore,
+    origin: LinkOrigin,
+    authentication?: Authentication,
+    gate?: StateGate,
+  ) {
+    this.#gate = gate;
     this.#store = store;
     this.#peer = new PeerAccess(origin, authentication?.members);
     this.#authentication = authentication;
@@ -128,13 +136,14 @@ export class ConnectionAccess {
     return { ...list, members };
   }
 
-  /** Makes a member retry that cannot be recognized yet. A denial would reach its client. */
+  /**
+   * Makes a client retry while the state is incomplete. So does a member that cannot be recognized
+   * yet, since a denial would reach its client.
+   */
   postponement(body: ClientBody): StoreError | undefined {
-    if (
-      this.#authentication?.members?.awaitsAuthentication() === true &&
-      !this.#peer.admits(body)
-    ) {
-      return storeError('RAFT_NO_LEADER', 'Request rejected: authentication is not enabled yet');
+    const gap = this.#gate?.gap();
+    if (gap !== undefined && !this.#peer.admits(body)) {
+      return gapRefusal(gap, body, this.user === undefined);
     }
     if (!this.#peer.isUndecided(body) || !this.#store.auth().isEnabled) return undefined;
     return storeError('RAFT_NO_LEADER', 'Request rejected: the caller is no connected member');

@@ -11,6 +11,7 @@ import { ConnectionLoad } from './connection-load';
 import { ANY_ORIGIN, type LinkOrigin } from './link-origin';
 import { RequestCounts, type RequestCount } from './request-counts';
 import { ServerConnection } from './server-connection';
+import type { StateGate } from './state-gate';
 import type { ServedStore } from './watch-source';
 
 /** Whether a replica can serve clients: it follows a leader, or is one. */
@@ -39,6 +40,8 @@ export interface KvServerOptions {
   /** Checks passwords. Absent for a store whose every client is trusted. */
   readonly credentials?: Credentials | undefined;
   readonly members?: Authentication['members'];
+  /** Absent for a store whose state is always complete. */
+  readonly gate?: StateGate;
   readonly logger: Logger;
   /** Absent for a store that no other process can reach. */
   readonly load?: LoadMonitor;
@@ -85,17 +88,18 @@ export class KvServer {
   /** Takes over an accepted link; undefined while the server stops. */
   accept(link: Link, origin: LinkOrigin = ANY_ORIGIN): LinkHandler | undefined {
     if (this.#isStopping) return undefined;
-    const { store, logger, load } = this.#options;
-    const access = new ConnectionAccess(store, origin, this.#authentication);
-    const connection = new ServerConnection(link, {
+    const { store, logger, load, gate } = this.#options;
+    const access = new ConnectionAccess(store, origin, this.#authentication, gate);
+    const connection: ServerConnection = new ServerConnection(link, {
       store,
       origin,
       access,
+      gate,
       load: load && new ConnectionLoad(load, link, access),
       hello: () => this.#hello(origin),
       isStopping: () => this.#isStopping,
-      onGone: (gone) => {
-        this.#connections.delete(gone);
+      onGone: () => {
+        this.#connections.delete(connection);
         this.#checkDrained();
       },
       onAnswer: (kind, outcome) => this.#answers.add(kind, outcome),

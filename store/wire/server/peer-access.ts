@@ -12,8 +12,6 @@ export interface KnownMembers {
   readonly keys: MemberKeys;
   /** Whether this member knows of an `auth enable` that it has yet to apply. */
   readonly isBehindAuthentication: () => boolean;
-  /** Whether its settings demand authentication, which is not enabled yet. */
-  readonly awaitsAuthentication: () => boolean;
   /** Whether a connected member may be of a release that sends no login. */
   hasOldMember(): boolean;
   /**

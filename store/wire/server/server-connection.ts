@@ -15,42 +15,22 @@ import { FrameCork } from '../frame-cork';
 import { callLease, type LeaseBody } from '../lease-calls';
 import type { ClientBody, ClientMessage, ServerBody } from '../messages';
 import { isCertainlyTooLarge, writeServerMessage } from '../codec/server-codec';
-import type { ConnectionAccess, RequestStore } from './connection-access';
-import type { ConnectionLoad } from './connection-load';
+import type { RequestStore } from './connection-access';
 import { HeldResponses } from './held-responses';
-import { forScheme, isPeerCall, type LinkOrigin } from './link-origin';
+import { forScheme, isPeerCall } from './link-origin';
 import { callMembership, type MemberBody } from './member-calls';
 import { callRead } from './read-calls';
 import { ServedSnapshot } from './served-snapshot';
 import { ServedTurns } from './served-turns';
+import type { ServerContext } from './server-context';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
 import { WatchGuard } from './watch-guard';
-import type { ServedStore, WatchHandle, WatchSink } from './watch-source';
+import type { WatchHandle, WatchSink } from './watch-source';
 import { callWrite, type WriteBody } from './write-calls';
 import { expectStoreError, toWireFailure } from '../wire-failure';
 
 const NO_LOAD = 'This store does not report its load';
-
-/** What a connection needs of its server. */
-export interface ServerContext {
-  /** For watches, which a guard authorizes. Requests get their store from `access`. */
-  readonly store: Pick<ServedStore, 'localRevision' | 'currentRevision' | 'openWatch' | 'turns'>;
-  readonly access: ConnectionAccess;
-  readonly origin: LinkOrigin;
-  readonly load?: ConnectionLoad | undefined;
-  /** The first message of each connection. */
-  hello(): ServerBody;
-  isStopping(): boolean;
-  /** The connection is gone. */
-  onGone(connection: ServerConnection): void;
-  /** Called when a request ends, with `ok` or its error code. */
-  onAnswer(kind: string, outcome: string): void;
-  /** A connection has no pending request left. */
-  onIdle(): void;
-  /** A frame was malformed. */
-  onMalformed(link: Link, error: RangeError): void;
-}
 
 /** The server side of one client connection. */
 export class ServerConnection implements LinkHandler, WatchOutlet {
@@ -111,7 +91,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#snapshot.close();
     this.#turns.close();
     this.#held.drain(Infinity);
-    this.#context.onGone(this);
+    this.#context.onGone();
   }
 
   onDrain(): void {
@@ -123,7 +103,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
 
   /** Sends the current member list. */
   tellMembers(list: MemberList): void {
-    if (this.#context.access.user?.isUser() !== false) this.write(0, this.#members(list));
+    const { access } = this.#context;
+    if (access.user?.isUser() === false || access.postponement({ kind: 'memberList' })) return;
+    this.write(0, this.#members(list));
   }
 
   /** Tells the client to send new requests elsewhere. */
@@ -340,7 +322,17 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       this.write(id, { kind: 'watchEnded', failure });
       return;
     }
-    const { store, access } = this.#context;
+    const { store, access, gate } = this.#context;
+    const refusal = access.postponement(body);
+    if (refusal !== undefined) {
+      const failure = toWireFailure(storeError('STORE_STOPPED', refusal.message));
+      trace?.end(failure.code);
+      gate?.afterPause(() => {
+        this.sayGoodbye();
+        this.write(id, { kind: 'watchEnded', failure });
+      });
+      return;
+    }
     const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
     const watch = new ServerWatch(id, this, { fragments, trace });
     // A watch whose id is used again could never be closed.

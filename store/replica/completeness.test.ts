@@ -1,0 +1,159 @@
+/** A member that knows its state to be incomplete serves no client, and its peers name one that cannot know. */
+import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import { realCredentials } from '../../base/node';
+import type { Revision } from '../kv';
+import { NATIVE_CALLS } from '../test-support/call-decisions';
+import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
+import type { ReplicaConfig } from './replica-options';
+import { withLogin } from '../wire';
+import { ClientConnection } from '../wire/client/client-connection';
+
+const key = utf8('a/b');
+const nothing = (): void => undefined;
+const credentials = realCredentials(4);
+
+/** Three founders with a key, and the configuration of `more` members that have yet to join. */
+async function started(seed: string, more = 0, config: Partial<ReplicaConfig> = {}) {
+  const cluster = new SimReplicas(seed, 3 + more, config, { initial: 3 });
+  cluster.credentials = credentials;
+  const founders = cluster.members.slice(0, 3);
+  for (const member of founders) await cluster.start(member);
+  const leader = await cluster.leader();
+  const { simulator } = cluster;
+  const run = <T>(work: Promise<T>): Promise<T> => simulator.runUntilSettled(work);
+  const { kv } = leader.replica!;
+  await run(kv.optimisticPut(key, key, 0 as Revision));
+  await simulator.runFor(1_000);
+  const network = withLogin(cluster.network.of(simulator.process('anonymous')), {});
+  /** The kinds of request that the member does not reject for its gap. */
+  const servedAt = async ({ address }: SimMember): Promise<string[]> => {
+    const served = new Set<string>();
+    for (const [, body] of NATIVE_CALLS) {
+      const response = new Promise<string>((resolve) => {
+        new ClientConnection(network, address, {
+          onReady: (connection) => void connection.write(1, body),
+          onMessage: (connection, message) => {
+            resolve(JSON.stringify(message.body));
+            connection.close('done');
+          },
+          onGone: nothing,
+          onHealth: nothing,
+          onGoodbye: nothing,
+          beforeFlush: nothing,
+        });
+      });
+      const text = await run(response);
+      if (!text.includes('has not caught up') && !text.includes('"failure"')) served.add(body.kind);
+    }
+    return [...served].sort();
+  };
+  const enable = async (): Promise<void> => {
+    await run(kv.changeAuth({ kind: 'userAdd', user: 'root', passwordHash: 'x' }));
+    await run(kv.changeAuth({ kind: 'userGrantRole', user: 'root', role: 'root' }));
+    await run(kv.changeAuth({ kind: 'enable', tokenSecret: 'secret' }));
+  };
+  const followers = founders.filter((each) => each !== leader) as [SimMember, SimMember];
+  return { cluster, simulator, founders, leader, followers, kv, run, servedAt, enable };
+}
+
+t.test('a new member serves only once it has replayed the log, across restarts', async (t) => {
+  const { cluster, simulator, founders, kv, run, servedAt } = await started('join', 1, {
+    batchLimits: { keysMax: 1, bytesMax: 1 },
+  });
+  const joiner = cluster.members[3]!;
+  for (let i = 0; i < 50; i++) await run(kv.optimisticPut(utf8(`k${i}`), key, 0 as Revision));
+  const { memberId, name, address } = joiner;
+  await run(kv.membership.memberAdd({ memberId, name, address }));
+  const restartAlone = async (): Promise<void> => {
+    for (const member of founders) cluster.kill(member);
+    await cluster.stop(joiner);
+    await cluster.start(joiner);
+  };
+  await restartAlone();
+  t.equal(joiner.replica!.gap, 'joining');
+  t.same(await servedAt(joiner), ['load', 'ping', 'status'], 'without any state');
+
+  for (const member of founders) await cluster.start(member);
+  const revisions = new Set<number>();
+  await simulator.runUntil('serves', () => {
+    const { kv: own, mayServe } = joiner.replica!;
+    if (mayServe) revisions.add(own.localRevision());
+    return mayServe;
+  });
+  t.same([...revisions], [52], 'it first serves with every write');
+  await simulator.runFor(1_000);
+  await restartAlone();
+  t.equal(joiner.replica!.gap, undefined, 'its state shows that it has joined');
+  const read = cluster.client([address]).kv.get(key, { serializable: true });
+  t.ok((await run(read)).keyValue);
+  t.same(cluster.failures, []);
+});
+
+t.test("a client's read and watch move from a new member to one with data", async (t) => {
+  const { cluster, leader, run } = await started('move', 1);
+  const joiner = cluster.members[3]!;
+  await cluster.start(joiner);
+  for (let i = 0; i < 6; i++) {
+    const connect = () => cluster.client([joiner.address, leader.address]).kv;
+    t.ok((await run(connect().get(key, { serializable: true }))).keyValue);
+    const watch = connect().watch({ start: key, end: undefined }, { startRevision: 1 as Revision });
+    t.match(await run(watch[Symbol.asyncIterator]().next()), { value: { revision: 2 } });
+  }
+});
+
+t.test('a member that knows it missed auth enable serves no keys', async (t) => {
+  const { cluster, simulator, leader, followers, servedAt, enable } = await started('missed');
+  const [late, other] = followers;
+  await cluster.stop(late);
+  await enable();
+  await simulator.runFor(500);
+  cluster.kill(leader);
+  cluster.kill(other);
+  await cluster.start(late);
+  t.ok((await servedAt(late)).includes('get'), 'alone, it cannot know');
+
+  await cluster.start(other);
+  await simulator.runUntil('knows', () => late.replica!.gap === 'missedAuthentication');
+  cluster.kill(other);
+  await cluster.stop(late);
+  await cluster.start(late);
+  t.equal(late.replica!.gap, 'missedAuthentication', 'it still knows after a restart');
+  t.same(await servedAt(late), ['memberList', 'ping', 'status']);
+
+  await cluster.start(other);
+  await simulator.runUntil('serves', () => late.replica!.mayServe);
+  t.ok(late.replica!.kv.auth().isEnabled);
+  t.same(cluster.failures, []);
+});
+
+t.test('evidence of an auth enable that the cluster has lost does not block it', async (t) => {
+  const { cluster, simulator, followers, run } = await started('stale');
+  const [member] = followers;
+  await cluster.stop(member);
+  const text = '{"clusterId":"00000000000000c1","index":9999}\n';
+  await run(member.disk.of(simulator.process('repair')).replaceFile('auth-seen.json', utf8(text)));
+  await cluster.start(member);
+  t.equal(member.replica!.gap, 'missedAuthentication');
+  const read = cluster.client([member.address]).kv.get(key, { serializable: true });
+  t.ok((await run(read)).keyValue);
+});
+
+t.test('auth enable names each member that does not have it, and no other', async (t) => {
+  for (const isDown of [true, false]) {
+    const { cluster, simulator, leader, followers, kv, run, enable } = await started('names', 1);
+    const [late, other] = followers;
+    const { memberId, name, address } = cluster.members[3]!;
+    await run(kv.membership.memberAdd({ memberId, name, address }));
+    const named: unknown[] = [];
+    for (const member of [leader, other]) {
+      member.onWarn = (message, fields) => {
+        if (message.startsWith('authentication is enabled')) named.push(fields?.['members']);
+      };
+    }
+    if (isDown) await cluster.stop(late);
+    await enable();
+    await simulator.runFor(5_000);
+    t.same(named, isDown ? [late.name, late.name] : []);
+  }
+});
