@@ -11,6 +11,7 @@
  */
 import type { Brand } from '../base/brand';
 import type { Alarms, QuotaExemption } from './alarm';
+import type { MemberAuthentication } from './auth/member-authentication';
 import type { MemberFounding } from './founding';
 import type { MemberFormat } from './membership';
 
@@ -328,6 +329,8 @@ export interface MemberStatus {
   readonly format?: MemberFormat;
   /** @internal Absent for etcd, for releases up to 0.7.0, and during a rebuild. */
   readonly founding?: MemberFounding;
+  /** @internal Absent while authentication is off, and wherever `founding` is. */
+  readonly authentication?: MemberAuthentication;
 }
 
 /**

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
+import { membersWithoutAuthentication } from '../auth/member-authentication';
 import type { Revision } from '../kv';
 import { NATIVE_CALLS } from '../test-support/call-decisions';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
@@ -120,6 +121,7 @@ t.test('a member that knows it missed auth enable serves no keys', async (t) => 
   await cluster.start(late);
   t.equal(late.replica!.gap, 'missedAuthentication', 'it still knows after a restart');
   t.same(await servedAt(late), ['memberList', 'ping', 'status']);
+  t.same(membersWithoutAuthentication(await cluster.statuses()), [late.name]);
 
   await cluster.start(other);
   await simulator.runUntil('serves', () => late.replica!.mayServe);
@@ -154,6 +156,26 @@ t.test('auth enable names each member that does not have it, and no other', asyn
     if (isDown) await cluster.stop(late);
     await enable();
     await simulator.runFor(5_000);
+    const lacking = async () => membersWithoutAuthentication(await cluster.statuses());
     t.same(named, isDown ? [late.name, late.name] : []);
+    t.same(await lacking(), isDown ? [late.name] : []);
+    if (isDown) await cluster.start(late);
+    await simulator.runFor(5_000);
+    await cluster.stop(late);
+    t.same(await lacking(), [], 'a member that has it is not named when it is down');
+    await cluster.stop(other);
+    await cluster.start(other);
+    t.same(await lacking(), [], 'nor after the restart of one that knew');
   }
+});
+
+t.test('a member that lags behind auth disable accuses no peer', (t) => {
+  const stale = {
+    name: 'a',
+    appliedIndex: 5,
+    authentication: { isMissed: false, unconfirmed: ['b'] },
+  };
+  t.same(membersWithoutAuthentication([stale, { name: 'b', appliedIndex: 5 }]), []);
+  t.same(membersWithoutAuthentication([stale, { name: 'b', appliedIndex: 4 }]), ['b']);
+  t.end();
 });

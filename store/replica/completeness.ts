@@ -47,10 +47,15 @@ export class Completeness implements StateGate {
     // A founder that starts late knows nothing of the cluster's data until a snapshot begins.
     if (state.isReceiving && state.current.applied().index === 0) return 'joining';
     this.#hasJoined ||= this.#showsJoin();
-    const lacksUsers = evidence.index > this.#settledEvidence && evidence.isAheadOf(state.current);
-    if (this.#hasJoined && !lacksUsers) return undefined;
+    if (this.#hasJoined && !this.lacksUsers()) return undefined;
     this.#confirmInBackground();
     return this.#hasJoined ? 'missedAuthentication' : 'joining';
+  }
+
+  /** Whether it knows of an `auth enable` that it has yet to apply. */
+  lacksUsers(): boolean {
+    const { state, evidence } = this.#parts;
+    return evidence.index > this.#settledEvidence && evidence.isAheadOf(state.current);
   }
 
   afterPause(run: () => void): void {

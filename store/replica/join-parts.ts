@@ -91,7 +91,13 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const applier = new Applier(state);
   const { promise: removed, resolve: leave } = deferred();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
-  const spread = new AuthSpread({ options, state, peers: () => transport.peers(), fail });
+  const spread = new AuthSpread({
+    options,
+    state,
+    clientUrls,
+    peers: () => transport.peers(),
+    fail,
+  });
   const admission = keys && new MemberAdmission({ options, state, keys, evidence, spread, fail });
   const seeds = (): typeof config.peers => currentSeeds(state.current.members(), config.peers);
   const foundings = new FoundingCheck({
@@ -193,7 +199,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
     holdLog: (index) => node.holdLog(index),
     askLeader: (ask) => link.ask(ask),
-    status: () => memberStatus(config, node, opened, foundings),
+    status: async () => {
+      const status = await memberStatus(config, node, opened, foundings);
+      const authentication = spread.report(completeness.lacksUsers());
+      return { ...status, ...(authentication && { authentication }) };
+    },
     transfer: (targetId) => transferLeadership(node, targetId),
     membership: (submit) =>
       new ReplicaMembership({
@@ -260,7 +270,14 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
   const load = new LoadMonitor(clock, logger, config.slowThresholds);
   const read = (): Promise<unknown> => assembled.store.currentRevision();
-  const completeness = new Completeness({ config, clock, state, evidence, read, fail });
+  const completeness: Completeness = new Completeness({
+    config,
+    clock,
+    state,
+    evidence,
+    read,
+    fail,
+  });
   const server = new KvServer({
     load,
     gate: completeness,

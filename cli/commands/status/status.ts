@@ -6,6 +6,7 @@ import { undecodableObjects } from '../../../runtime/client/control/undecodable'
 import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
 import type { Alarm, Alarms, MemberFormat } from '../../../store';
+import { membersWithoutAuthentication } from '../../../store/auth/member-authentication';
 import { TWO_FOUNDINGS_REMEDY } from '../../../store/founding';
 import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';
@@ -36,6 +37,8 @@ export interface StatusRow {
   readonly format: MemberFormat | null;
   /** The scheduled backups of its `keelson up` or `keelson serve`; null without any. */
   readonly backups: BackupStatus | null;
+  /** The members of the cluster that are not known to have `auth enable`; absent if none. */
+  readonly withoutAuthentication?: readonly string[];
   /** Why it cannot be reached. */
   readonly reason?: string;
 }
@@ -57,10 +60,14 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   removeCopyOnSignal(flags);
   const { storage, responses, members, backups } = await clusterStatus(flags);
   const names = new Map(members.map((member) => [member.address, member.name]));
+  const lacking = membersWithoutAuthentication(
+    responses.flatMap((each) => (each.reachable ? [each.status] : [])),
+  );
   const rows = responses.map((response) => ({
     ...statusRow(response, names.get(response.address) ?? '?'),
     lag: lagOf(response, responses),
     backups: backups.get(response.address) ?? null,
+    ...(lacking.length > 0 && { withoutAuthentication: lacking }),
   }));
   const lost = rows.filter((row) => row.reason !== undefined);
   if (flags.output === 'json') {
@@ -77,6 +84,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     }
     for (const line of [...formatLines(rows), ...backupLines(rows)]) print(line);
     for (const line of alarmLines(responses)) print(line);
+    for (const line of authenticationLines(lacking)) print(line);
     if (flags.endpoints === undefined && storage !== 'member' && isServed(responses)) {
       const { dataDir } = flags;
       const failures = await undecodableObjects({ dataDir });
@@ -147,6 +155,14 @@ function groupedLines<Row extends { readonly name: string }>(
 function describeBackups({ directory, latest, failure }: BackupStatus): string {
   const newest = latest === null ? `none yet in ${directory}` : `latest is ${latest.file}`;
   return failure === null ? newest : `FAILED at ${failure.time}: ${failure.message}; ${newest}`;
+}
+
+function authenticationLines(names: readonly string[]): readonly string[] {
+  return names.map(
+    (name) =>
+      `WARNING: ${name} is not known to have "auth enable" yet. If it has missed that, it serves ` +
+      'serializable reads to anyone until it reaches a peer',
+  );
 }
 
 /** A sentence for each alarm, whichever members know of it. */

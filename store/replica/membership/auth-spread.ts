@@ -5,9 +5,11 @@
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { delay } from '../../../base/ports/clock';
 import type { PeerTransport } from '../../../raft';
+import type { MemberAuthentication } from '../../auth/member-authentication';
 import type { StateStore } from '../../state';
 import { askEndpoint, withLogin } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
+import type { ClientUrls } from './client-urls';
 
 const STATUS_TIMEOUT_MS = 1_000;
 /** Between two rounds of status requests to the connected peers that lag. */
@@ -18,6 +20,7 @@ const GRACE_MS = 1_000;
 interface SpreadParts {
   readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock' | 'logger'>;
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'> };
+  readonly clientUrls: Pick<ClientUrls, 'nameOf'>;
   readonly peers: () => ReturnType<PeerTransport['peers']>;
   readonly fail: (error: unknown) => void;
 }
@@ -38,8 +41,20 @@ export class AuthSpread {
     if (current.auth().isEnabled) this.#enabledAt = current.applied().index;
   }
 
+  /** For the member's status; undefined while it takes authentication for disabled. */
+  report(isMissed: boolean): MemberAuthentication | undefined {
+    if (this.#enabledAt === undefined && !isMissed) return undefined;
+    return { isMissed, unconfirmed: this.#names() };
+  }
+
+  #names(): readonly string[] {
+    const { state, clientUrls } = this.#parts;
+    const { members } = state.current.members();
+    return this.#unconfirmed().map((id) => clientUrls.nameOf(id) ?? members.get(id)?.name ?? id);
+  }
+
   /** The IDs of those peers. A learner that has never started would serve no client anyway. */
-  get unconfirmed(): readonly string[] {
+  #unconfirmed(): readonly string[] {
     const enabledAt = this.#enabledAt;
     if (enabledAt === undefined) return [];
     const { options, state } = this.#parts;
@@ -77,14 +92,14 @@ export class AuthSpread {
 
   /** Runs until no connected peer is unconfirmed. The next hello starts it again. */
   async #poll(): Promise<void> {
-    if (this.#isPolling || this.unconfirmed.length === 0) return;
+    if (this.#isPolling || this.#unconfirmed().length === 0) return;
     this.#isPolling = true;
     const { options, peers } = this.#parts;
     const { network, clock, config } = options;
     const edges = { network: withLogin(network, { isMember: true }, config.clusterId), clock };
     for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
       await delay(clock, pauseMs, this.#stop.signal);
-      const { unconfirmed } = this;
+      const unconfirmed = this.#unconfirmed();
       const due = peers().filter(({ id, isConnected }) => isConnected && unconfirmed.includes(id));
       if (due.length === 0 || this.#stop.signal.aborted) break;
       const asked = due.map(({ address }) => askEndpoint(edges, address, STATUS_TIMEOUT_MS));
@@ -96,9 +111,9 @@ export class AuthSpread {
   }
 
   async #warnLater(): Promise<void> {
-    const { options, state } = this.#parts;
+    const { options } = this.#parts;
     await delay(options.clock, GRACE_MS, this.#stop.signal);
-    const names = this.unconfirmed.map((id) => state.current.members().members.get(id)?.name);
+    const names = this.#names();
     if (names.length === 0 || this.#stop.signal.aborted) return;
     options.logger?.warn(
       'authentication is enabled, but these members are not known to have it yet. Until one of ' +
