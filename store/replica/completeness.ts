@@ -4,7 +4,6 @@
  */
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Clock } from '../../base/ports/clock';
-import type { MemberId } from '../../raft';
 import { isStoreError } from '../errors';
 import type { StateStore } from '../state';
 import type { Gap, StateGate } from '../wire';
@@ -81,7 +80,7 @@ export class Completeness implements StateGate {
     const { config, state } = this.#parts;
     const logId = state.current.members().members.get(config.memberId)?.logId ?? NO_ID;
     const { voters } = state.current.applied().confState;
-    return logId !== NO_ID || voters.includes(config.memberId as MemberId);
+    return logId !== NO_ID || voters.includes(config.memberId);
   }
 
   #confirmInBackground(): void {
