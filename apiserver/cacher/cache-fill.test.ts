@@ -102,3 +102,15 @@ t.test('a list starts again if its watch fails', async (t) => {
   t.strictSame(cached, stored);
   await subject.close();
 });
+
+t.test('K81: a list does not hide a value that it cannot decode', async (t) => {
+  const subject = await makeCached({ start: false });
+  t.teardown(subject.close);
+  const { storage, kv } = subject;
+  await createPods(storage, 'ns/a');
+  kv.commit([{ key: keyOf('b'), value: utf8('no object') }]);
+  subject.run(storage);
+  await storage.whenReady();
+  t.same(storage.undecodable().length, 1);
+  await t.rejects(storage.list(listing()), { code: 500 });
+});

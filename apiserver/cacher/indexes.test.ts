@@ -239,3 +239,12 @@ t.test('K23: dispatch by index delivers exactly what each selection sees', async
   t.ok(kv.revision > 100);
   await close();
 });
+
+t.test('a cache that is filled again keeps no object of its earlier list', (t) => {
+  const store = new WatchStore({ isNamespaced: true, selectable: POD_FIELDS });
+  for (const path of ['ns/gone', 'ns/kept']) store.set(entryOf(path, 2));
+  store.clear();
+  t.equal(store.set(entryOf('ns/kept', 3)), undefined);
+  t.strictSame([store.size, store.get('ns/gone')], [1, undefined]);
+  t.end();
+});

@@ -51,6 +51,18 @@ t.test(
   },
 );
 
+t.test('a file of an unknown format, or one that is cut short, is not read', async (t) => {
+  const cluster = await Cluster.start('unknown', { a: {} });
+  await cluster.run(cluster.at('a').snapshot());
+  const bytes = cluster.disks.get('a')!.snapshot().get('snapshot')!;
+  t.equal(decodeSnapshotFile(bytes)?.name, 'a');
+  // The checksum does not cover the format.
+  t.equal(decodeSnapshotFile(Buffer.concat([Buffer.from('KRS3'), bytes.subarray(4)])), undefined);
+  for (const length of [0, 4, 11, 12, bytes.length - 1]) {
+    t.equal(decodeSnapshotFile(bytes.slice(0, length)), undefined, `${length} bytes`);
+  }
+});
+
 t.test('a corrupt file is written again, and not installed', async (t) => {
   for (const text of ['"clusterId"', '"index":3', 'first']) {
     const cluster = await Cluster.start('corrupt', { a: {} });

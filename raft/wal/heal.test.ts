@@ -14,6 +14,7 @@ import {
 import { HOLE_SHAPES, punchHoles } from '../test-support/holes';
 import { entry, hardState, LOG_CLUSTER, LOG_MEMBER, LogMachine } from '../test-support/log-machine';
 import { openOrHealWal } from './heal';
+import { readRemains } from './remains';
 import { repairLog, type RepairResult } from './repair';
 import { bestRun, endOf, type Run } from './runs';
 import { contents, refusal } from './test-support';
@@ -91,6 +92,30 @@ t.test('holes that the state covers lose no entry, vote or identity', async (t) 
       };
       t.strictSame(found, wanted, `${shape} at ${hole}`);
     }
+  }
+});
+
+t.test('the batch that a start has copied does not split the readable entries', async (t) => {
+  const machine = new LogMachine('copied');
+  for (const first of [1, 3, 5]) {
+    const wal = await machine.open();
+    for (const i of [first, first + 1]) await machine.save(wal, [entry(i)], hardState(1, i - 1));
+  }
+  const reading = readRemains(machine.disk.of(machine.process), 'wal');
+  const remains = await machine.simulator.runUntilSettled(reading);
+  t.same([remains?.runs.map((run) => endOf(run).index), remains?.isEndIntact], [[6], true]);
+});
+
+t.test('entries that only the state still has are given up after it is durable', async (t) => {
+  const { machine, wal: before } = await filled('flush');
+  punch(machine, [3]);
+  const damaged = machine.disk.snapshot();
+  const failure = new Error('cannot flush');
+  const options = { ...optionsOf(machine, 3, SOLE), flush: () => Promise.reject(failure) };
+  await t.rejects(machine.simulator.runUntilSettled(openOrHealWal(options, options)), failure);
+  const files = machine.disk.snapshot();
+  for (const path of before.segmentNames().map((name) => `wal/${name}`)) {
+    t.equal(Buffer.compare(files.get(path)!, damaged.get(path)!), 0, path);
   }
 });
 

@@ -133,3 +133,14 @@ t.test('a caller authenticated at an older auth revision is rejected (S51)', (t)
   t.equal(rightsOf(auth, { user: 'adam', authRevision: auth.revision }), 'permissionDenied');
   t.end();
 });
+
+t.test('root may be deleted only while authentication is off', (t) => {
+  const off = after([{ kind: 'roleAdd', role: 'root' }, ...WITH_ROOT]);
+  t.same(after([{ kind: 'roleDelete', role: 'root' }], off).users.get('root')?.roles, []);
+  t.same(
+    after([{ kind: 'userRevokeRole', user: 'root', role: 'root' }], off).users.get('root')?.roles,
+    [],
+  );
+  t.equal(after([{ kind: 'userDelete', user: 'root' }], off).users.size, 0);
+  t.end();
+});

@@ -46,6 +46,14 @@ t.test('a lease whose grant took longer than its TTL is not lost', async (t) => 
   t.notOk(lease.signal.aborted);
 });
 
+t.test('a lease that has ended before its slow grant returns is not handed out', async (t) => {
+  const { connect, run } = await startReplicas('late grant');
+  const { store, kv, process } = connect();
+  const grant = kv.grantLease.bind(kv);
+  kv.grantLease = (seconds) => grant(seconds).finally(() => delay(process.clock, 5_000));
+  await t.rejects(run(store.lease(2)), { code: 'STORE_LEASE_NOT_FOUND' });
+});
+
 t.test('clients get a lock in order, and one that gives up leaves the queue', async (t) => {
   const { simulator, connect, run } = await startReplicas('order');
   const { store } = connect();

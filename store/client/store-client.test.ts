@@ -46,6 +46,21 @@ withStore('strings are UTF-8, and bytes come back as Buffers', async (t, store) 
   t.strictSame(keys, [Buffer.from('leased')]);
 });
 
+withStore('a write returns the previous value only on request', async (t, store) => {
+  await fill(store, 'a', 'b');
+  t.equal((await store.put('a', 'new')).previous, undefined);
+  const { results } = await store.txn({
+    success: [
+      { kind: 'put', key: 'a', ignoreValue: true },
+      { kind: 'deleteRange', key: 'b' },
+    ],
+  });
+  t.strictSame(results, [
+    { kind: 'put', previous: undefined },
+    { kind: 'deleteRange', deleted: 1, previous: [] },
+  ]);
+});
+
 withStore('list, count and delete take a key, a prefix or a range', async (t, store) => {
   await fill(store, '/a', '/a/1', '/a/2', '/a0', '/b');
   t.same(shown((await store.list({ prefix: '/a/' })).keyValues), ['/a/1=/A/1', '/a/2=/A/2']);

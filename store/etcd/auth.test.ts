@@ -96,6 +96,18 @@ t.test('a token expires 300 s after its last use, or when the password changes',
   await caller.ask(KV.put, { key }, await logIn(caller, 'eve', 'fig'));
 });
 
+t.test('a token from the future is accepted only within one lifetime', async (t) => {
+  const clock = new ShiftedClock();
+  const { caller } = await withEtcd(t, { clock });
+  await addUsers(caller);
+  const near = await logIn(caller, 'eve', 'apple');
+  clock.setMs = 1_000_000;
+  const far = await logIn(caller, 'eve', 'apple');
+  clock.setMs = -100_000;
+  await t.resolves(caller.ask(KV.put, { key }, near));
+  await t.rejects(caller.ask(KV.put, { key }, far), /invalid auth token/);
+});
+
 t.test('a token without a signature is accepted while a member runs 0.4.0', async (t) => {
   const known = { ...realCredentials(4), isSigned: () => true };
   const keys = new MemberKeys(known, { ...SERVED, incarnation: 1 }, () => ['peer']);
@@ -159,6 +171,8 @@ t.test('a bcrypt hash can replace a password, and an invalid hash is rejected', 
   const hashedPassword = Buffer.from(hash).toString('base64');
   await caller.ask(Auth.userAdd, { name: 'hans', hashedPassword }, root);
   t.ok(await logIn(caller, 'hans', 'hashed'));
+  await caller.ask(Auth.userAdd, { name: 'both', password: 'plain', hashedPassword }, root);
+  t.ok(await logIn(caller, 'both', 'plain'), 'a password takes precedence over a hash');
   const wrong = { name: 'hanna', hashedPassword: Buffer.from('plain').toString('base64') };
   await t.rejects(caller.ask(Auth.userAdd, wrong, root), { code: 3, details: /hashedPassword/ });
   await caller.ask(Auth.userAdd, { name: 'cn', options: { noPassword: true } }, root);

@@ -40,7 +40,8 @@ export function isAt(file: string, path: string): boolean {
 /** Whether a file is hand-written code that is neither a test nor a test's support. */
 export function isMutable(file: string): boolean {
   return (
-    file.endsWith('.ts') && !/\.(test|d)\.ts$|test-support|\/(generated|fixtures)\//.test(file)
+    file.endsWith('.ts') &&
+    !/\.(test|d)\.ts$|test-support|conformance|\/(generated|fixtures)\//.test(file)
   );
 }
 

@@ -278,6 +278,29 @@ t.test("a namespace's plan outlasts the loss of the leader at the question", asy
   t.equal(await s.count(), 1);
 });
 
+t.test(
+  'a read of the history outlasts a timeout of its progress, but no other error',
+  async (t) => {
+    const s = await open(t);
+    await s.fill(2);
+    await s.remove('/app/');
+    await s.put('/other');
+    const startWatch = s.kv.watch.bind(s.kv);
+    const failures: Error[] = [];
+    s.kv.watch = (...given) => {
+      const watch = startWatch(...given);
+      const ask = watch.requestProgress.bind(watch);
+      watch.requestProgress = () => (failures.length > 0 ? Promise.reject(failures.pop()!) : ask());
+      return watch;
+    };
+    failures.push(storeError('STORE_AUTH_REFUSED', 'refused'));
+    await t.rejects(s.run(APP), { code: 'STORE_AUTH_REFUSED' });
+    failures.push(storeError('STORE_TIMEOUT', 'late'));
+    await s.run(APP);
+    t.equal(await s.count(), 3);
+  },
+);
+
 t.test('bad input', async (t) => {
   const s = await open(t);
   for (const flags of [{}, { ...APP, ...SHOP }, { namespace: '' }, { prefix: true as const }]) {

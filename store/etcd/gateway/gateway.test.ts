@@ -145,6 +145,13 @@ t.test('the messages of a stream need no separator', async (t) => {
   }
 });
 
+t.test('a call takes the first message of its body, in however many pieces it comes', async (t) => {
+  const post = await withGateway(t);
+  const padding = ' '.repeat(200 * 1024);
+  await post('/v3/kv/put', `{"key":"YQ=="${padding}}${padding}{"key":"Yg=="}`);
+  t.match(await post('/v3/kv/range', '{"key":"AA==","range_end":"AA=="}'), /"YQ==".*"count":"1"/);
+});
+
 t.test('an incomplete message retains none of its pieces', (t) => {
   const splitter = new JsonSplitter();
   const message = `{"key":"${'a'.repeat(100)}"}`;

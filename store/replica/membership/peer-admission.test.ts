@@ -115,6 +115,8 @@ t.test('a member that has seen authentication stays closed until it has caught u
   await reopened.saved();
   t.equal((await open()).index, 30, 'for a crash that undoes the batch');
   t.equal((await open('other')).index, 0);
+  for (const index of [NaN, Infinity, 30.5, 29]) reopened.note(index);
+  t.equal(reopened.index, 30, 'a hello without a valid, later index changes nothing');
 });
 
 t.test('an old leader that this member does not list needs a peer that vouches', (t) => {

@@ -148,7 +148,24 @@ t.test('after a compaction, only a result that held data is unknown', async (t) 
 
 t.test('a sequence that is reused for another kind of write is rejected', async (t) => {
   const { world, kv, attempts } = await setUp('reused');
-  const [first, repeat] = attempts();
-  await world.run(kv.grantLease(60, first));
-  await t.rejects(world.run(kv.txn(txnOf(put('k', '1')), repeat)), { code: 'STORE_INVALID' });
+  const grant = (attempt: WriteAttempt) => kv.grantLease(60, attempt);
+  const write = (attempt: WriteAttempt) => kv.txn(txnOf(put('k', '1')), attempt);
+  const swap = (attempt: WriteAttempt) => kv.txn(txnOf(put('k', '2', true)), attempt);
+  const revoke = async (attempt: WriteAttempt) =>
+    kv.revokeLease((await kv.grantLease(60)).leaseId, attempt);
+  const compact = (attempt: WriteAttempt) => kv.compact(kv.localRevision(), attempt);
+  const pairs: readonly (readonly ((attempt: WriteAttempt) => Promise<unknown>)[])[] = [
+    [grant, write],
+    [write, grant],
+    [swap, grant],
+    [write, revoke],
+    [write, compact],
+    [revoke, write],
+    [revoke, grant],
+  ];
+  for (const [original, other] of pairs) {
+    const [first, repeat] = attempts();
+    await world.run(original!(first));
+    await t.rejects(world.run(other!(repeat)), { code: 'STORE_INVALID' });
+  }
 });

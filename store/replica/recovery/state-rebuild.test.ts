@@ -87,6 +87,17 @@ t.test('a corrupt state is rebuilt from a peer at the next start (S7)', async (t
   }
 });
 
+t.test('a rebuild puts the damaged state aside, where an operator can still find it', async (t) => {
+  const cluster = await withKeys('aside', 3, 30);
+  const member = await follower(cluster);
+  await cluster.stop(member);
+  rot(member);
+  const { engines } = member;
+  const calls = t.capture(engines, 'putAside', engines.putAside.bind(engines));
+  await cluster.start(member);
+  t.equal(calls().length, 1);
+});
+
 t.test('an empty state is not replayed from the current members (R56)', async (t) => {
   const cluster = await withKeys('emptied', 3, 1);
   const { simulator } = cluster;

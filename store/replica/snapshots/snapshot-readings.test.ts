@@ -4,6 +4,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
 import { Simulator } from '../../../base/test-support/simulator';
 import { MemoryEngine } from '../../engine';
+import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { StateImport, StateStore } from '../../state';
 import { World } from '../../test-support/wire-world';
@@ -60,6 +61,26 @@ t.test('a snapshot is unaffected by concurrent writes', async (t) => {
   t.equal(received.revision(), revision);
   t.ok(pieces > 3, `it came in ${pieces} pieces`);
   t.equal(await codeOf(world.run(reading.next())), 'STORE_STOPPED', 'nothing follows the end');
+});
+
+t.test('a download reports corruption to its member, and no other failure (S7)', async (t) => {
+  const { local, world } = await served('damage', 1);
+  const { clock } = world.simulator.process('member');
+  const corruption = storeError('STORE_CORRUPT', 'corrupt');
+  for (const step of ['meta', 'next']) {
+    for (const error of [corruption, storeError('STORE_STOPPED', 'stopped'), new Error('other')]) {
+      const reported: unknown[] = [];
+      const readings = new SnapshotReadings({
+        clock,
+        exportState: (content) =>
+          Object.assign(local.state.export(content), { [step]: () => Promise.reject(error) }),
+        onDamage: (damage) => reported.push(damage),
+      });
+      await t.rejects(world.run(readings.open().then((reading) => reading.next())), error);
+      t.strictSame(reported, error === corruption ? [error] : [], `${step}: ${error.message}`);
+      readings.stop();
+    }
+  }
 });
 
 t.test('an idle reader holds the state for a bounded time', async (t) => {

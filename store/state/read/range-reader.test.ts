@@ -6,6 +6,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import { SeededRandom } from '../../../base/ports/random';
@@ -17,6 +18,7 @@ import { currentKey, historyKey, revisionLogKey } from '../../mvcc';
 import { StateStore } from '../state-store';
 import { expectSame } from '../sweep/test-support';
 import { ALL, at, Bench, CLUSTER, put, ReadCounter, remove } from '../test-support';
+import { EntryStream } from './entry-stream';
 
 const KEYS = 20;
 const CORRUPT = { code: 'STORE_CORRUPT' };
@@ -259,4 +261,20 @@ t.test('a seek does not hide the damaged version of a key that was deleted since
   engine.corrupt(keyAt(10), undefined);
   await bench.apply(remove(keyOf(1)));
   await t.rejects(store.ranges.list(ALL, { revision: at(10) }), CORRUPT);
+});
+
+t.test('a failed read ahead fails the stream that needs it, and nothing else', async (t) => {
+  const failure = new Error('unreadable');
+  const entry = { key: utf8('a'), value: utf8('1') };
+  const chunks = [[entry]];
+  const next = () => (chunks.length > 0 ? Promise.resolve(chunks.pop()!) : Promise.reject(failure));
+  const iterator = { next, close: () => Promise.resolve() };
+  const stream = new EntryStream({ iterator, decode: (each) => each });
+  await stream.fill();
+  // A rejection without a handler would end the process in this turn.
+  await nextTurn();
+  t.equal(stream.head, entry);
+  stream.advance();
+  await t.rejects(Promise.resolve(stream.fill()), failure);
+  await t.resolves(stream.close());
 });

@@ -6,6 +6,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE } from '../../auth';
 import { MemoryEngine } from '../../engine';
 import type { Revision } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
 import { buildSnapshot, type ForeignState } from './snapshot-builder';
 import { SnapshotCheck } from './snapshot-check';
 
@@ -40,4 +41,20 @@ t.test('keys outlive a lease that is missing, as in etcd', async (t) => {
   for await (const piece of pieces) check.look(piece);
   check.finish();
   t.same([check.keys, missingLeases], [1, [leaseId]]);
+});
+
+t.test('the longest key is converted with its history, and a longer one is rejected', async (t) => {
+  const convert = async (keyBytes: number, ...values: readonly string[]): Promise<Buffer> => {
+    // The history escapes each zero byte.
+    const key = new Uint8Array(keyBytes);
+    const state = stateOf(NO_ID, ...values);
+    const changes = [...state.changes].map((change) => ({
+      ...change,
+      key,
+      pair: change.pair && { ...change.pair, key },
+    }));
+    return buffer((await buildSnapshot({ ...state, changes }, new MemoryEngine(), true)).pieces);
+  };
+  await t.resolves(convert(STORE_LIMITS.keyBytesMax, 'old', 'new'));
+  await t.rejects(convert(STORE_LIMITS.keyBytesMax + 1, 'new'), { code: 'STORE_TOO_LARGE' });
 });
