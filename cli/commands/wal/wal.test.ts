@@ -193,6 +193,18 @@ t.test('the command asks for consent, a member, damage and a store that knows it
   t.match(await run(() => runWalInspect(root)), /no corruption/);
 });
 
+t.test('a repair puts no empty log in the place of a missing one', async (t) => {
+  const { root, disk } = await memberDirectory(t);
+  writeFileSync(
+    join(root, 'member.json'),
+    JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
+  );
+  await addState(root, disk);
+  for (const name of await disk.list('wal')) await disk.remove(`wal/${name}`);
+  t.match(await run(() => runWalRepair(root, { acceptLoss: true })), /No WAL/);
+  t.same(await disk.list('wal'), []);
+});
+
 t.test('--forget takes the IDs that the rejection names', async (t) => {
   const added = ['00000000000000a2', '00000000000000a3'] as MemberId[];
   const { root, disk } = await memberDirectory(t, (index) => {
