@@ -115,6 +115,7 @@ export const ROWS: readonly Row[] = [
   ['bench/', 'base'],
   ['cluster-test/mutants/', 'base'],
   ['tools/coverage/', 'base'],
+  ['tools/mutate/', 'base'],
   ['tools/release/', 'base'],
   ['.github/', 'base'],
   ['tools/test/', 'base'],
