@@ -24,7 +24,10 @@ export interface MemberFounding {
   readonly keys?: number;
   /** A sentence for each member of another founding that it has recently met. */
   readonly conflicts: readonly string[];
-  /** The digest of `--initial-cluster-token`; empty for the default. Only `keelson etcd` has one. */
+  /**
+   * The digest of its `--initial-cluster-token`, or of the option `cluster`. Empty if its cluster
+   * is known to have been founded without one.
+   */
   readonly token?: string;
   /** Why a member without data founds no cluster. */
   readonly objection?: string;

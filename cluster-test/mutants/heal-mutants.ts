@@ -17,8 +17,8 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
   mutant(
     'a silent peer counts as empty',
     'first-start/founders',
-    `const { reports, backup } = view;`,
-    `const { backup } = view; const reports = view.reports.filter((it) => it.status);`,
+    `const { reports, backups } = view;`,
+    `const { backups } = view; const reports = view.reports.filter((it) => it.status);`,
     SEEDS,
   ),
   mutant(

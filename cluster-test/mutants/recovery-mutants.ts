@@ -103,8 +103,8 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'runtime/etcd/member/first-start.ts',
-        old: `stored.members?.length !== 1`,
-        new: `stored.members?.length === 0`,
+        old: `stored.members.length !== 1`,
+        new: `stored.members.length === 0`,
       },
     ],
     killers: [test('runtime/etcd/member/start-member')],

@@ -178,27 +178,9 @@ export function checkHello(
   peerNames: readonly string[],
   isDialled = false,
 ): Refusal | undefined {
-  const refuse = (code: number, condition: string, received: string): Refusal => {
-    const name = REFUSAL_MARKS.get(code);
-    if (name !== undefined) mark(name);
-    return { code, message: `Peer handshake rejected: ${condition} (got ${received})` };
-  };
-  if (hello.versionMin > PROTOCOL_VERSIONS.max || hello.versionMax < PROTOCOL_VERSIONS.min) {
-    const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;
-    return refuse(CLOSE_CODES.version, 'no common protocol version', range);
-  }
-  if (own.formerClusters?.ids().includes(hello.clusterId) === true) {
-    return refuse(CLOSE_CODES.removedMember, 'its cluster was replaced', hello.clusterId);
-  }
-  if (hello.clusterId !== own.identity.clusterId) {
-    return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
-  }
   // Before the proof, which another founding lacks. It would ask for one with root's password.
-  const objection = own.foundings?.objection(hello);
-  if (objection !== undefined) {
-    const code = objection.isProven ? CLOSE_CODES.otherFounding : CLOSE_CODES.otherLog;
-    return { code, message: `Peer handshake rejected: ${objection.text}` };
-  }
+  const foreign = checkCluster(hello, own);
+  if (foreign !== undefined) return foreign;
   const isKnown = peer?.logId !== undefined;
   const isJudged = !isKnown || own.admission?.onUndialled !== undefined;
   const verdict = isJudged ? own.admission?.judge(hello, isDialled, isKnown) : undefined;
@@ -249,4 +231,28 @@ export function checkHello(
   own.keys?.learn(peer.id, hello.publicKeys ?? [], hello.incarnation);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
+}
+
+/** Rejects a sender that is not of this founding of this cluster, whichever member it is. */
+function checkCluster(hello: Hello, own: OwnSide): Refusal | undefined {
+  if (hello.versionMin > PROTOCOL_VERSIONS.max || hello.versionMax < PROTOCOL_VERSIONS.min) {
+    const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;
+    return refuse(CLOSE_CODES.version, 'no common protocol version', range);
+  }
+  if (own.formerClusters?.ids().includes(hello.clusterId) === true) {
+    return refuse(CLOSE_CODES.removedMember, 'its cluster was replaced', hello.clusterId);
+  }
+  if (hello.clusterId !== own.identity.clusterId) {
+    return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
+  }
+  const objection = own.foundings?.objection(hello);
+  if (objection === undefined) return undefined;
+  const code = objection.isProven ? CLOSE_CODES.otherFounding : CLOSE_CODES.otherLog;
+  return { code, message: `Peer handshake rejected: ${objection.text}` };
+}
+
+function refuse(code: number, condition: string, received: string): Refusal {
+  const name = REFUSAL_MARKS.get(code);
+  if (name !== undefined) mark(name);
+  return { code, message: `Peer handshake rejected: ${condition} (got ${received})` };
 }

@@ -66,7 +66,7 @@ export async function startEmpty<T>(
 
 function backupFinder(options: EmptyStartOptions): FirstStartPorts['findBackup'] {
   const { backupDir, intent } = options;
-  if (backupDir === undefined || intent !== 'heal') return undefined;
+  if (backupDir === undefined || (intent !== 'heal' && intent !== 'found')) return undefined;
   const { earlierBackupFinder } =
     require('../cluster/backups/earlier-backups') as typeof import('../cluster/backups/earlier-backups');
   return earlierBackupFinder(backupDir, options);

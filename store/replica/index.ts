@@ -6,7 +6,7 @@ export {
   type FirstStartOptions,
   type FirstStartPorts,
 } from './first-start/first-start';
-export { recordedLogs } from './membership/log-mark';
+export { recordedLogs, tokenDigest } from './membership/log-mark';
 export { Applier } from './applier';
 export type { LeaseJournal } from './leases/lease-journal';
 export { openLocalStore, type LocalStore } from './local/local-store';

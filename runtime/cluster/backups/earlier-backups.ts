@@ -9,7 +9,7 @@ type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
 
 /**
  * Returns a search for the newest backup with data. It can be repeated, since the directory may be
- * mounted late too.
+ * mounted late too. It rejects after an I/O error.
  */
 export function earlierBackupFinder(
   directory: string,
@@ -18,9 +18,9 @@ export function earlierBackupFinder(
   const verdicts = new Map<string, boolean>();
   return async () => {
     const files = await backupFiles(directory).catch((error: unknown) => {
-      if (systemCode(error) === undefined) throw error;
-      // The schedule reports an unusable directory, which must not keep a member from healing.
-      return [];
+      // The member can never have saved a backup there. The schedule reports such a directory.
+      if (['ENOTDIR', 'EACCES'].includes(systemCode(error) ?? '')) return [];
+      throw error;
     });
     for (const file of files.toReversed()) {
       const isEarlier = verdicts.get(file.path) ?? (await isOfCluster(file, settings));

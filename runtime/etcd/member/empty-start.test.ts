@@ -1,5 +1,5 @@
 /** Self-healing members of `keelson etcd` whose disks are all gone, in this process (S68, S69). */
-import { cpSync, existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { deferred } from '../../../base/async/deferred';
@@ -15,9 +15,10 @@ import { etcdCaller, planMembers } from '../../replica/test-support/real-members
 import { startEtcdMember, type EtcdMemberOptions } from './start-member';
 
 const BOTH = [0, 1];
+const parent = t.testdir();
 
 async function setUp(t: Test) {
-  const root = t.testdir();
+  const root = mkdtempSync(join(parent, 'cluster-'));
   const urls = (await planMembers(2)).map(({ address }) => `http://${address}`);
   const backups = { directory: join(root, 'backups'), intervalMs: 1_000, keep: 1 };
   const flagsOf = (index: number) => ({
@@ -36,7 +37,10 @@ async function setUp(t: Test) {
     const member = await startEtcdMember(
       {
         bootstrap: { ...flagsOf(index), isExisting: false, discovery: [] },
-        ports: { peer: { listenUrls: [urls[index]!] }, client: { listenUrls: ['http://127.0.0.1:0'] } },
+        ports: {
+          peer: { listenUrls: [urls[index]!] },
+          client: { listenUrls: ['http://127.0.0.1:0'] },
+        },
         tuning: { raft: RAFT_PROFILES.up },
         ...options,
       },
@@ -89,6 +93,7 @@ t.test('a second founding keeps the backups of the first, and is reported', asyn
   const { root, backups, flagsOf, start, startBoth, logged, moveAside } = await setUp(t);
   const old = readdirSync(backups.directory);
   const second = await startBoth({ backups });
+  await logged(/starting empty beside backups/, 2);
   await logged(/is a backup of another founding/, 2);
   for (const value of '123') await second.etcd.ask(KV.put, { key: utf8('k'), value: utf8(value) });
   await logged(/^backup saved/, 6);
@@ -99,7 +104,9 @@ t.test('a second founding keeps the backups of the first, and is reported', asyn
   moveAside(0, 'second');
   renameSync(join(root, 'volume0'), flagsOf(0).dataDir);
   for (const index of BOTH) await start(index, {});
-  await logged(/another founding of this cluster: it is at revision 4 with 1 key, and m0 at revision 2/);
+  await logged(
+    /another founding of this cluster: it is at revision 4 with 1 key, and m0 at revision 2/,
+  );
   const { responses } = await clusterStatus({ dataDir: flagsOf(0).dataDir });
   t.match(foundingConflicts(responses), [/belong to different foundings/]);
 });

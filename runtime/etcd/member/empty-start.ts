@@ -1,15 +1,14 @@
 /** The identity of a member of `keelson etcd` that starts without data. */
 import { assert } from '../../../base/assert';
-import { hexDigest } from '../../../base/digest';
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
 import type { HeldDirectory } from '../../../base/node/held-directory';
-import type { FirstIdentity } from '../../../store/replica';
+import { tokenDigest, type FirstIdentity } from '../../../store/replica';
 import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../replica/first-start';
 import type { EmptyStartPorts } from '../../replica/first-start';
 import { joinLoginOf } from '../../replica/join-login';
-import { DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from './identity';
+import { clusterIdOf, DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from './identity';
 
 const RECOVERY =
   'To go on with the remaining data, restart one member that has it with --force-new-cluster, ' +
@@ -26,10 +25,15 @@ export interface EmptyBootstrap extends BootstrapFlags {
   readonly backupDir?: string | undefined;
 }
 
-/** What a member's status shows of `--initial-cluster-token`. */
-export function tokenDigestOf({ initialClusterToken = DEFAULT_TOKEN }: BootstrapFlags): string {
-  if (initialClusterToken === DEFAULT_TOKEN) return '';
-  return hexDigest('sha256', `token ${initialClusterToken}`).slice(0, 16);
+/** Undefined for the default, which the settings of an added or recovered member often have. */
+function tokenOf({ initialClusterToken = DEFAULT_TOKEN }: BootstrapFlags): string | undefined {
+  return initialClusterToken === DEFAULT_TOKEN ? undefined : tokenDigest(initialClusterToken);
+}
+
+/** See `MemberFounding.token`. The stored founders show whether the default token gave the ID. */
+export function shownToken(flags: BootstrapFlags, stored: MemberFile): string | undefined {
+  const founders = (stored.members ?? []).map(({ name, address }) => ({ name, address }));
+  return clusterIdOf(DEFAULT_TOKEN, founders) === stored.clusterId ? '' : tokenOf(flags);
 }
 
 /** Founds the listed cluster or joins the running one, and writes `member.json`. */
@@ -47,7 +51,7 @@ export async function identifyEmptyMember(
     name: listed.name,
     members: listed.members.map((it) => ({ ...it, address: it.urls?.join() ?? it.address })),
     clusterId: listed.clusterId,
-    token: tokenDigestOf(bootstrap),
+    token: tokenOf(bootstrap),
     mayFound: !isExisting && !(typeof stored === 'object' && stored.joins === true),
     location: listed.dataDir,
     recovery: RECOVERY,

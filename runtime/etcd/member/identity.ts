@@ -57,10 +57,7 @@ export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
   const listed = [...cluster]
     .map(([each, urls]) => ({ name: each, address: peerAddressOf(urls) }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const clusterId = createHash('sha256')
-    .update(JSON.stringify([flags.initialClusterToken ?? DEFAULT_TOKEN, listed]))
-    .digest('hex')
-    .slice(0, 16);
+  const clusterId = clusterIdOf(flags.initialClusterToken ?? DEFAULT_TOKEN, listed);
   const all = [...cluster.values()].flat();
   const isPlain =
     all.length === cluster.size && all.every(({ scheme }) => scheme === all[0]?.scheme);
@@ -70,6 +67,17 @@ export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
     ...(!isPlain && { urls: (cluster.get(each.name) ?? []).map(formatUrl).sort() }),
   }));
   return { clusterId, memberId: memberIdOf(clusterId, name), name, members, ...etcdPaths(flags) };
+}
+
+/** `founders` are sorted by name. All releases must agree. */
+export function clusterIdOf(
+  token: string,
+  founders: readonly { readonly name: string; readonly address: string }[],
+): string {
+  return createHash('sha256')
+    .update(JSON.stringify([token, founders]))
+    .digest('hex')
+    .slice(0, 16);
 }
 
 /** Where a member's files are. etcd keeps its own in `member`, so the two never mix. */

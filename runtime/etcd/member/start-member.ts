@@ -10,7 +10,7 @@ import { startReplica, type ReplicaTuning, type RunningReplica } from '../../rep
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
-import { tokenDigestOf } from './empty-start';
+import { shownToken } from './empty-start';
 import { establishIdentity, type Bootstrap, type IdentifiedMember } from './first-start';
 import { DEFAULT_NAME, etcdPaths } from './identity';
 import { writePeerAccess, type PeerAccess } from './peer-access';
@@ -54,7 +54,7 @@ async function startIdentified(
   if (identity.hasNotice === true) warnIfWiped(dataDir, context.logger);
   retireEtcd(dataDir, context.logger);
   const formerClusters = formerClustersOf(memberDir, identity, context.logger);
-  const token = tokenDigestOf(bootstrap);
+  const token = shownToken(bootstrap, identity);
   const tuning = { ...options.tuning, formerClusters, token, announcedName: bootstrap.name };
   const firstUrls = Object.fromEntries(
     members.flatMap(({ address, urls }) => (urls ? [[address, urls]] : [])),

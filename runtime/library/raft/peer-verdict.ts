@@ -82,7 +82,8 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
     return term() === 0 || voters === 1 || against > Math.max(1, voters / 2);
   };
   const judge = (): void => {
-    const { rejection } = network;
+    const isEmptyBesideOther = !isStarting && network.hasMetOtherFounding && !hasData();
+    const rejection = network.rejection ?? (isEmptyBesideOther ? '' : undefined);
     if (hasEnded || error !== undefined || rejection === undefined) return;
     if (isOverruled()) {
       refuse((error = saveRejection(member, rejection)));

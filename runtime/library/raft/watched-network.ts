@@ -19,6 +19,8 @@ export class WatchedNetwork implements Network {
   rejection: string | undefined;
   /** A peer has seen a later start of this very log, so the fault cannot be the peer's. */
   isOldCopy = false;
+  /** A caller has claimed to be of another founding. Any program can. */
+  hasMetOtherFounding = false;
   /** The addresses whose last dial ended in a rejection. */
   readonly rejecters = new Set<string>();
   onRejection: () => void = () => undefined;
@@ -79,8 +81,13 @@ export class WatchedNetwork implements Network {
 
   /** If this end closed the link, the same codes are its own verdict on the peer. */
   #closed(link: Link, { code, message }: CloseReason, dialled?: string): void {
-    // Whichever end has noticed another founding, the other would reject it too.
     const isOtherFounding = code === CLOSE_CODES.otherFounding;
+    if (isOtherFounding && link.isClosedHere === true && dialled === undefined) {
+      this.hasMetOtherFounding = true;
+      this.onRejection();
+      return;
+    }
+    // A peer of another founding would reject this member too, had it been the first to notice.
     if (!isOtherFounding && (link.isClosedHere === true || !LOG_REJECTED.includes(code))) return;
     this.rejection = isOtherFounding ? '' : message;
     this.isOldCopy ||= code === CLOSE_CODES.oldIncarnation;

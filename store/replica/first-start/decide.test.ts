@@ -59,7 +59,14 @@ const NO_LEADER = { leaderId: undefined };
 function decision(reports: PeerReport[], own: Partial<EmptyMember> = {}, view: Partial<View> = {}) {
   const emptied = reports.flatMap((it) => (it.status?.role === 'empty' ? it.listed.address : []));
   const members = [A, ...reports.map(({ listed }) => listed)];
-  const seen = { reports, emptied, ownLog: 'a=1', shownLogs: ALL_LOGS, ...view };
+  const seen: View = {
+    reports,
+    backups: { kind: 'none' },
+    emptied,
+    ownLog: 'a=1',
+    shownLogs: ALL_LOGS,
+    ...view,
+  };
   return decide({ ...OWN, members, ...own }, seen);
 }
 
@@ -85,7 +92,7 @@ t.test('nothing is founded by a duplicate, or beside an unlisted member', (t) =>
   const all = [empty(B), empty(C)];
   t.match(decision(all, {}, { misdirection: 'x' }), { kind: 'wait', reason: /not lead to this/ });
   t.match(decision(all, {}, { dialledFrom: 'd' }), { kind: 'wait', reason: /connected from d/ });
-  const founder = running(C, { ...NO_ELECTION, logs: ALL_LOGS });
+  const founder = running(C, { ...NO_ELECTION, logs: ALL_LOGS }, [{ ...A, logId: undefined }]);
   t.equal(kindOf([empty(B), founder], {}, { dialledFrom: 'c' }), 'found');
   t.match(decision([empty(B), empty(C, { name: 'b' })]), { kind: 'wait', reason: /is b, not c/ });
   t.match(decision([]), { kind: 'stop', reason: /list no other member/ });
@@ -106,13 +113,14 @@ t.test('founders wait until all show the same logs', (t) => {
 
 t.test('a member follows a founding only if that has its own log', (t) => {
   const founded = (logs: string[], changes: Changes = NO_ELECTION) => [
-    running(B, { ...changes, logs }),
+    running(B, { ...changes, logs }, [{ ...A, logId: undefined }, B, C]),
     empty(C),
   ];
   t.strictSame(decision(founded(ALL_LOGS)), { kind: 'found', logs: ALL_LOGS });
   t.equal(kindOf(founded(ALL_LOGS, {})), 'found', 'also after the election');
   t.equal(kindOf(founded(ALL_LOGS, {}), { mayFound: false }), 'replace');
   t.not(kindOf(founded(ALL_LOGS, { clusterId: 'other' })), 'found');
+  t.equal(kindOf([running(B, { logs: ALL_LOGS }), empty(C)]), 'replace', 'the log has run');
   const twin = ['a=2', 'b=1', 'c=1'];
   t.match(decision(founded(twin)), { kind: 'wait', reason: /another directory of a/ });
   t.equal(kindOf(founded(twin, {})), 'replace');
@@ -121,7 +129,7 @@ t.test('a member follows a founding only if that has its own log', (t) => {
 
 t.test('backups and settings forbid a founding, but no healing', (t) => {
   const all = [empty(B), empty(C)];
-  const backup = { backup: 'FILE' };
+  const backup = { backups: { kind: 'found', file: 'FILE' } } as const;
   t.match(decision(all, {}, backup), {
     kind: 'stop',
     reason: /snapshot restore FILE. To start empty on purpose, move/,
@@ -136,6 +144,9 @@ t.test('backups and settings forbid a founding, but no healing', (t) => {
   const objecting = [empty(B), empty(C, { objection: 'backups' })];
   t.match(decision(objecting), { kind: 'wait', reason: 'c founds no cluster: backups' });
   t.equal(kindOf([running(B), running(C)], {}, backup), 'replace');
+  const hung = { backups: { kind: 'unknown', reason: 'EIO' } } as const;
+  t.match(decision(all, {}, hung), { kind: 'wait', reason: /cannot be read: EIO/ });
+  t.equal(kindOf([running(B), running(C)], {}, hung), 'replace');
   t.end();
 });
 
@@ -183,11 +194,16 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   for (const token of ['red', '']) t.notOk(joins({ token }), `the token "${token}"`);
   t.notOk(joins({ token: 'red' }, [A, B, C]), 'even with the same names and addresses');
   t.ok(joins({ token: '' }, [A, B, C]), 'a listed member, whose peer has no token');
-  t.ok(joins({}, [A, B, C], { token: '' }), 'or that has none itself');
-  t.ok(joins({ token: 'red' }, [B], { token: undefined }), 'a form without tokens');
-  t.ok(joins({}, [B, C, D]), 'the settings lack a member');
-  t.notOk(joins({}, [B, D]), 'and have another instead');
-  t.ok(joins({}, [A, B, D]), 'unless the cluster lists this one');
+  t.ok(joins({ token: 'red' }, [B], { token: undefined }), 'settings without a token');
+  t.ok(joins({ token: '' }, [B], { healingClusterId: 'other' }), 'it has removed its former ID');
+  const fits = (members: MemberAddress[], own: Partial<EmptyMember> = { token: undefined }) =>
+    kindOf([running(B, { clusterId: 'other', token: 'blue' }, members), silent(C)], own) !== 'wait';
+  t.ok(fits([B, C, D]), 'the settings lack a member');
+  t.notOk(fits([B, D]), 'and have another instead');
+  t.ok(fits([A, B, D]), 'unless the cluster lists this one');
+  t.ok(fits([B, D], {}), 'or has the same token');
+  t.ok(fits([B, D], { token: undefined, intent: 'join' }), 'or the member is told to join');
+  t.ok(fits([B, { ...C, address: 'alias:1' }]), 'an address that is written differently');
   const neighbour = running(C, { clusterId: 'other', name: 'x', term: 9, leaderId: 'c' });
   t.match(decision([running(B), neighbour]), { kind: 'replace', leaderAddress: 'b:1' });
   t.match(decision([silent(B), neighbour]), { reason: /c:1 belongs to another cluster, other/ });

@@ -183,7 +183,8 @@ function lostQuorum(
 }
 
 /** Describes the loss if no listed member has data, though the cluster is known to have run. */
-function lostAll(own: EmptyMember, { reports, emptied, backup }: View): string | undefined {
+function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string | undefined {
+  const backup = backups.kind === 'found' ? backups.file : undefined;
   if (emptied.length < reports.length || (own.mayFound && backup === undefined)) return undefined;
   const loss = 'no member has data. If their volumes are missing, mount them. Otherwise';
   if (backup === undefined) return `${loss} only a backup can help: see keelson snapshot restore`;

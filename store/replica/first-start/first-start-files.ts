@@ -37,19 +37,26 @@ export function writeFirstStart(disk: Disk, record: FirstStartRecord): Promise<v
   return disk.replaceFile(FIRST_START, utf8(`${JSON.stringify(record)}\n`));
 }
 
+/** The cluster in which an earlier start has begun to replace the member. */
+export async function readHealingClusterId(disk: Disk): Promise<string | undefined> {
+  const record = await readRecord(disk);
+  return (await readHealingId(disk)) === undefined ? undefined : record?.clusterId;
+}
+
 /** Ignores a damaged file, and that of another member. */
 export async function readFirstStart(
   disk: Disk,
   { clusterId, memberId }: Pick<FirstStartRecord, 'clusterId' | 'memberId'>,
 ): Promise<FirstStartRecord | undefined> {
-  const bytes = await disk.readFile(FIRST_START);
-  const record = bytes && parseRecord(fromUtf8(bytes));
+  const record = await readRecord(disk);
   return record?.clusterId === clusterId && record.memberId === memberId ? record : undefined;
 }
 
-function parseRecord(text: string): FirstStartRecord | undefined {
+async function readRecord(disk: Disk): Promise<FirstStartRecord | undefined> {
+  const bytes = await disk.readFile(FIRST_START);
+  if (bytes === undefined) return undefined;
   try {
-    const record = JSON.parse(text) as FirstStartRecord;
+    const record = JSON.parse(fromUtf8(bytes)) as FirstStartRecord;
     const isWhole = record.logs.every((mark) => /^[0-9a-f]{16}=[0-9a-f]{16}$/.test(mark));
     return isWhole && /^([0-9a-f]{16})?$/.test(record.unusedLogId ?? '') ? record : undefined;
   } catch {

@@ -5,7 +5,7 @@ import type { Network } from '../../../base/ports/network';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import { firstStart, type FirstStartOptions } from './first-start';
+import { firstStart, type FirstStartOptions, type FirstStartPorts } from './first-start';
 
 const WAIT_MS = 20_000;
 
@@ -30,12 +30,15 @@ async function outcomes(
     listenAt,
     crashAt,
     mountAt,
+    findBackup,
     ...changes
   }: Partial<FirstStartOptions> & {
     address?: string;
     listenAt?: string;
     crashAt?: string;
     mountAt?: string;
+    /** Only the first member has a backup directory. */
+    findBackup?: FirstStartPorts['findBackup'];
   } = {},
 ) {
   const results = members.map(() => 'waits');
@@ -66,6 +69,7 @@ async function outcomes(
         clock: process.clock,
         random: simulator.random.fork(`${name} ${simulator.nowMs}`),
         disk: disk.of(process),
+        findBackup: i === 0 ? findBackup : undefined,
         requireEmpty: () => {
           if (isMounted) throw new Error('data has appeared');
         },
@@ -257,6 +261,40 @@ t.test('a member changes nothing once its directory is no longer empty', async (
     const after = await ids();
     t.equal(after.includes(a.memberId), step === 'healBeforeRemove');
     t.equal(after.length, step === 'healBeforeAdd' ? 2 : 3);
-    t.notOk(a.disk.paths().includes('first-start.json'));
   }
 });
+
+t.test('a healing continues in a cluster that only its former entry identified', async (t) => {
+  const { cluster, leader, a, ids } = await running();
+  cluster.kill(a);
+  const gone = { memberId: '0000000000000099', name: 'gone', address: 'gone:1' };
+  const stale = { clusterId: '00000000000000c2', members: [a, leader, gone] };
+  t.strictSame(await outcomes(cluster, [a], { ...stale, crashAt: 'healBeforeAdd' }), ['waits']);
+  t.equal((await ids()).length, 2);
+  const [memberId = ''] = await outcomes(cluster, [a], stale);
+  t.ok((await ids()).includes(memberId));
+});
+
+t.test(
+  "one member's backups keep all from founding, and a hung search none from healing",
+  async (t) => {
+    const empty = new SimReplicas('backups', 3);
+    const hangs = () => new Promise<undefined>(() => undefined);
+    for (const findBackup of [hangs, () => Promise.reject(new Error('EIO'))]) {
+      t.strictSame(await outcomes(empty, empty.members, { findBackup }), [
+        'waits',
+        'waits',
+        'waits',
+      ]);
+    }
+    const findBackup = () => Promise.resolve('FILE');
+    t.match(await outcomes(empty, empty.members, { findBackup }), [
+      /restore FILE/,
+      'waits',
+      'waits',
+    ]);
+    const { cluster, a } = await running();
+    cluster.kill(a);
+    t.ok(isMeantToVote((await outcomes(cluster, [a], { findBackup: hangs }))[0]!));
+  },
+);

@@ -26,15 +26,24 @@ import type { MemberAddress } from '../../membership';
 import { logMark } from '../membership/log-mark';
 import { joinDenied } from '../membership/peer-admission';
 import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
+import { BackupSearch } from './backup-search';
 import { decide } from './decide';
 import { EmptyListener } from './empty-listener';
 import { readFirstStart, readHealingId, writeFirstStart } from './first-start-files';
-import { writeHealingId } from './first-start-files';
+import { readHealingClusterId, writeHealingId } from './first-start-files';
 import { LastingFacts } from './lasting-facts';
 import { PeerQuestions } from './peer-questions';
 import { decideReplacement, type Replacement } from './replacement';
 import { CONFIRM_MS, logsOf, ownEntry, runningPeers } from './settings';
-import type { Action, Condition, EmptyMember, PeerReport, RunningPeer, View } from './settings';
+import type {
+  Action,
+  Backups,
+  Condition,
+  EmptyMember,
+  PeerReport,
+  RunningPeer,
+  View,
+} from './settings';
 
 const POLL_MS = 250;
 const LOG_INTERVAL_MS = 10_000;
@@ -97,10 +106,11 @@ export async function firstStart(
 }
 
 class FirstStart {
-  readonly #own: FirstStartOptions;
+  #own: FirstStartOptions;
   readonly #ports: FirstStartPorts;
   readonly #ask: PeerQuestions;
   readonly #shown: EmptyListener;
+  readonly #backups: BackupSearch;
   readonly #facts = new LastingFacts();
   readonly #emptied = new Set<string>();
   #logId: string;
@@ -113,16 +123,18 @@ class FirstStart {
     this.#ports = ports;
     this.#ask = new PeerQuestions(ports, own.signal);
     this.#shown = new EmptyListener(own, ports);
+    this.#backups = new BackupSearch(ports.findBackup);
     this.#logId = randomHexId(ports.logRandom ?? ports.random);
   }
 
   /** The others may have founded the cluster with the log ID that it proposed before a crash. */
   async listen(): ReturnType<EmptyListener['listen']> {
-    const { disk, logger, findBackup } = this.#ports;
+    const { disk, logger } = this.#ports;
     const { unusedLogId } = (await readFirstStart(disk, this.#founder())) ?? {};
     this.#logId = unusedLogId ?? this.#logId;
     this.#isLogIdStored = unusedLogId !== undefined;
-    this.#show(await findBackup?.());
+    this.#own = { ...this.#own, healingClusterId: await readHealingClusterId(disk) };
+    this.#show(this.#backups.result);
     const listener = await this.#shown.listen();
     logger?.info('this member has no data; asking its peers');
     return listener;
@@ -149,8 +161,9 @@ class FirstStart {
   async #look(): Promise<View> {
     const { intent, name, members } = this.#own;
     const isHealing = intent === 'heal';
-    const backup = isHealing ? await this.#ports.findBackup?.() : undefined;
-    this.#show(backup);
+    const backups = this.#backups.result;
+    this.#show(backups);
+    if (isHealing) this.#backups.repeat();
     const misdirection = isHealing ? await this.#misdirection() : undefined;
     const others = members.filter((each) => each.name !== name);
     const reports = await Promise.all(others.map((each) => this.#report(each)));
@@ -159,19 +172,21 @@ class FirstStart {
       misdirection,
       emptied: [...this.#emptied],
       dialledFrom: this.#shown.dialledFrom,
-      backup,
+      backups,
       ownLog: this.#ownLog(),
       shownLogs: this.#shown.founding.logs,
     };
   }
 
   /** Only between rounds, which the agreement of `founders.ts` relies on. */
-  #show(backup: string | undefined): void {
-    if (!this.#own.mayFound) return;
-    const ownLog = this.#ownLog();
-    const logs = backup === undefined && this.#proposal.length > 0 ? this.#proposal : [ownLog];
-    const objection = backup !== undefined && { objection: 'it has backups of the cluster' };
-    this.#shown.founding = { logs, conflicts: [], ...objection };
+  #show({ kind }: Backups): void {
+    const proposal = kind === 'none' && this.#proposal.length > 0 ? this.#proposal : undefined;
+    this.#shown.founding = {
+      logs: this.#own.mayFound ? (proposal ?? [this.#ownLog()]) : [],
+      conflicts: [],
+      ...(kind === 'found' && { objection: 'it has backups of the cluster' }),
+      ...(kind === 'unknown' && { objection: 'it has yet to read its backup directory' }),
+    };
   }
 
   async #misdirection(): Promise<string | undefined> {
@@ -204,6 +219,7 @@ class FirstStart {
         return { kind: 'wait', reason: action.reason };
       case 'found':
         if (this.#own.intent === 'heal') await this.#found(action.logs, view);
+        else this.#warnOfBackups();
         return { kind: 'founder' };
       case 'claim': {
         const { status, list } = action.peer;
@@ -225,6 +241,21 @@ class FirstStart {
     // Lets a peer of an older release see the same. One that misses it joins under a new ID.
     await delay(clock, 2 * POLL_MS);
     requireEmpty();
+  }
+
+  /** Without self-healing, the member may be a first start that its administrator wants. */
+  #warnOfBackups(): void {
+    const { findBackup, logger } = this.#ports;
+    const warn = (file: string | undefined): void => {
+      if (file === undefined) return;
+      logger?.warn(
+        'starting empty beside backups of this cluster. If a volume is missing, stop all members ' +
+          'and mount it. If the data is lost, stop them and run keelson snapshot restore',
+        { file },
+      );
+    };
+    // The schedule reports a directory that cannot be read.
+    findBackup?.().then(warn, () => undefined);
   }
 
   async #storeFounder(logs: LogMarks): Promise<void> {
@@ -264,6 +295,9 @@ class FirstStart {
     };
     const { memberId } = entry;
     requireEmpty();
+    this.#own = { ...this.#own, healingClusterId: clusterId };
+    this.#isLogIdStored = false;
+    await writeFirstStart(disk, { clusterId, memberId, logs: logsOf(leader) });
     await writeHealingId(disk, memberId);
     const at = { address: leader.listed.address, clusterId };
     const { members } = await this.#ask.change(at, this.#own.joinLogin, async (cluster) => {
@@ -280,7 +314,6 @@ class FirstStart {
     });
     await faults?.('healAfterAdd');
     requireEmpty();
-    await writeFirstStart(disk, { clusterId, memberId, logs: logsOf(leader) });
     logger?.info('joining as a learner', { memberId });
     return added(clusterId, entry, members);
   }

@@ -20,12 +20,19 @@ import {
 
 /** Undefined if the peers show that the cluster has run, or do not show that it has not. */
 export function decideFounding(own: EmptyMember, view: View): Decision | undefined {
-  const { reports, backup } = view;
+  const { reports, backups } = view;
   if (!own.mayFound) return undefined;
-  // The others have founded the cluster with this log, which has never been used.
   const founder = reports.find((it) => hasFounded(it, own) && logsOf(it).includes(view.ownLog));
-  if (founder !== undefined) return { kind: 'found', logs: logsOf(founder) };
-  if (backup !== undefined || !reports.every((it) => isBeforeElection(it, own))) return undefined;
+  // The log has been used after all if this directory is a copy from before its first start.
+  if (founder !== undefined && !reports.some((it) => hasSeenMember(it, own))) {
+    return { kind: 'found', logs: logsOf(founder) };
+  }
+  if (backups.kind === 'found' || !reports.every((it) => isBeforeElection(it, own))) {
+    return undefined;
+  }
+  if (backups.kind === 'unknown') {
+    return { kind: 'wait', reason: `its backup directory cannot be read: ${backups.reason}` };
+  }
   const [obstacle] = reports.flatMap((each) => obstacleOf(each, own) ?? []);
   if (obstacle !== undefined) return { kind: 'wait', reason: obstacle };
   // A peer without a mark runs an older release, or has no self-healing, and cannot take part.
@@ -48,6 +55,11 @@ export function isEmpty({ status }: PeerReport): boolean {
 
 function hasFounded(report: PeerReport, own: EmptyMember): boolean {
   return report.status?.clusterId === own.clusterId && !isEmpty(report);
+}
+
+function hasSeenMember(report: PeerReport, own: EmptyMember): boolean {
+  const entry = report.list?.members.find(({ memberId }) => memberId === ownEntry(own).memberId);
+  return hasFounded(report, own) && entry?.logId !== undefined;
 }
 
 /**

@@ -13,16 +13,20 @@ export function foreignness(own: EmptyMember, peer: RunningPeer): string | undef
   if (status.clusterId === (own.knownClusterId ?? own.clusterId)) return undefined;
   const other = `belongs to another cluster, ${status.clusterId}`;
   if (own.knownClusterId !== undefined) return other;
-  if (!mayBeNamed(status, listed.name)) return `${other}, and is named ${status.name}`;
+  if (status.clusterId === own.healingClusterId) return undefined;
   const isListed = list.members.some((each) => isEntryOf(ownEntry(own), each));
-  if (tokensDiffer(own.token, status.founding?.token, isListed)) {
-    return `${other}, and has another --initial-cluster-token`;
+  const token = compareTokens(own.token, status.founding?.token);
+  // A cluster without a token may have added this member, which then names one to no effect.
+  if (token === 'other' || (token === 'missing' && !isListed)) {
+    return `${other}, and has another --initial-cluster-token or "cluster"`;
   }
-  if (isListed) return undefined;
+  if (!mayBeNamed(status, listed.name)) return `${other}, and is named ${status.name}`;
+  // A member that is told to join needs no more than one peer in its list.
+  if (isListed || token === 'same' || own.intent === 'join') return undefined;
   // The settings may lack newer members, or list some that have yet to join, but not both.
   const others = own.members.filter(({ name }) => name !== own.name);
-  const hasUnlisted = list.members.some((it) => !own.members.some((each) => isEntryOf(each, it)));
-  const lacksListed = others.some((each) => !list.members.some((it) => isEntryOf(each, it)));
+  const hasUnlisted = list.members.some((it) => !own.members.some((each) => mayBe(each, it)));
+  const lacksListed = others.some((each) => !list.members.some((it) => mayBe(each, it)));
   if (!hasUnlisted || !lacksListed) return undefined;
   return `${other}, whose members are ${list.members.map(({ name }) => name).join(', ')}`;
 }
@@ -36,12 +40,16 @@ function isEntryOf(listed: MemberAddress, entry: MemberAddress): boolean {
   return sharesHost(entry.address, listed.address) && mayBeNamed(entry, listed.name);
 }
 
-/** The settings of an added member often lack the token, since `etcdctl member add` prints none. */
-function tokensDiffer(
+/** One address can be written in several ways. */
+function mayBe(listed: MemberAddress, entry: MemberAddress): boolean {
+  return entry.name === listed.name || isEntryOf(listed, entry);
+}
+
+function compareTokens(
   own: string | undefined,
   theirs: string | undefined,
-  isListed: boolean,
-): boolean {
-  if (own === undefined || theirs === undefined || own === theirs) return false;
-  return !isListed || (own !== '' && theirs !== '');
+): 'same' | 'other' | 'missing' | 'unknown' {
+  if (own === undefined || theirs === undefined) return 'unknown';
+  if (theirs === '') return 'missing';
+  return own === theirs ? 'same' : 'other';
 }

@@ -24,7 +24,9 @@ export interface EmptyMember {
   readonly clusterId: string;
   /** The ID of the cluster that it belongs to, if a file has that. Then no other is its own. */
   readonly knownClusterId?: string | undefined;
-  /** See `MemberFounding.token`. */
+  /** The cluster that it has begun to change. That may no longer list it. */
+  readonly healingClusterId?: string | undefined;
+  /** See `MemberFounding.token`. Undefined for the default. */
   readonly token?: string | undefined;
   /** False if it knows that the cluster has run. */
   readonly mayFound: boolean;
@@ -49,6 +51,12 @@ export interface RunningPeer extends PeerReport {
   readonly list: MemberList;
 }
 
+/** What the member's backup directory has of the cluster that it would found. */
+export type Backups =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'found'; readonly file: string }
+  | { readonly kind: 'unknown'; readonly reason: string };
+
 /** All that one round of questions has shown, and what the member remembers of earlier rounds. */
 export interface View {
   /** One for each other listed member. */
@@ -59,8 +67,7 @@ export interface View {
   readonly emptied: readonly string[];
   /** The source of the last Raft link. Only a member with data opens one. */
   readonly dialledFrom?: string | undefined;
-  /** The newest backup of the cluster that it would found. */
-  readonly backup?: string | undefined;
+  readonly backups: Backups;
   /** The mark of the log that it would create. */
   readonly ownLog: string;
   /** The logs that its status has shown during this whole round. */

@@ -120,6 +120,7 @@ t.test('a member is dismissed only by its own founding', async (t) => {
   await cluster.start(a, { peers: [a, b, c] });
   await simulator.runFor(3_000);
   t.strictSame(cluster.failures, [], 'nor by one that has no log in common with it');
+  t.match(await conflicts(a), [/removed long ago, or is of another founding/]);
 
   cluster.kill(a);
   mountRemoved();

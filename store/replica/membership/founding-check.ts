@@ -22,6 +22,8 @@ const CONFLICT_LASTS_MS = 10_000;
 const LOG_INTERVAL_MS = 60_000;
 /** Any program that reaches the peer port can claim to be a member. */
 const CONFLICTS_MAX = 16;
+const PROVEN = 'another founding';
+const UNPROVEN = 'removed or another founding';
 /** The end of a rejection. A peer's text is not repeated, only its figures. */
 const REJECTER_SIZE = /revision (\d+)(?: with (\d+) keys?)?$/;
 
@@ -33,6 +35,13 @@ export interface FoundingCheckOptions {
   readonly size: () => StoreSize;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+interface OtherMember {
+  readonly memberId: string;
+  readonly address: string;
+  /** False if the two only have no log in common. */
+  readonly isProven: boolean;
 }
 
 interface Conflict {
@@ -78,8 +87,9 @@ export class FoundingCheck implements Foundings {
       ? this.#options.table().removed.has(memberId)
       : relation === 'other';
     if (!isOther) return undefined;
-    this.#report(memberId, address, founding);
-    return { isProven: !isUnrelated, text: `another founding, at ${describeSize(own)}` };
+    const isProven = !isUnrelated;
+    this.#report({ memberId, address, isProven }, founding);
+    return { isProven, text: `${isProven ? PROVEN : UNPROVEN}, at ${describeSize(own)}` };
   }
 
   isAgreedLog(hello: Hello): boolean {
@@ -94,14 +104,17 @@ export class FoundingCheck implements Foundings {
       revision: Number(revision),
       keys: keys === undefined ? undefined : Number(keys),
     };
-    this.#report(memberId, address, size);
+    this.#report({ memberId, address, isProven: !message.includes(UNPROVEN) }, size);
   }
 
-  #report(memberId: string, address: string, theirs: StoreSize): void {
+  #report({ memberId, address, isProven }: OtherMember, theirs: StoreSize): void {
     const { name, size, clock, logger } = this.#options;
+    const relation = isProven
+      ? 'belongs to another founding of this cluster'
+      : 'has no log in common with this one. Either was removed long ago, or is of another founding';
     const text =
-      `the member at ${address} belongs to another founding of this cluster: it is at ` +
-      `${describeSize(theirs)}, and ${name} at ${describeSize(size())}`;
+      `the member at ${address} ${relation}: it is at ${describeSize(theirs)}, and ${name} at ` +
+      describeSize(size());
     const seenMs = clock.monotonicMs();
     let loggedMs = this.#conflicts.get(memberId)?.loggedMs ?? -Infinity;
     if (!this.#conflicts.delete(memberId) && !this.#makeRoom(seenMs)) return;

@@ -1,4 +1,4 @@
-/** Turns log IDs into the marks of `store/founding.ts`. */
+/** Turns log IDs and tokens into the digests of `store/founding.ts`. */
 import { hexDigest } from '../../../base/digest';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { LogMarks } from '../../founding';
@@ -17,4 +17,9 @@ export function logMark({ memberId, logId }: MemberLog): string {
 export function recordedLogs(members: Iterable<MemberLog>): LogMarks {
   const recorded = [...members].filter(({ logId }) => logId !== NO_ID);
   return recorded.map(logMark).sort();
+}
+
+/** What a member's status shows of the token in its settings. */
+export function tokenDigest(token: string): string {
+  return hexDigest('sha256', `token ${token}`).slice(0, 16);
 }

@@ -34,6 +34,7 @@ export async function identifyMember(
       name,
       members,
       clusterId,
+      token: config.token,
       mayFound: options.bootstrap !== false && options.join !== true && config.isJoining !== true,
       location,
       recovery: RECOVERY,

@@ -21,6 +21,7 @@ import {
   type RaftSettings,
 } from '../../../../raft';
 import type { ReplicaConfig } from '../../../../store/replica';
+import { tokenDigest } from '../../../../store/replica/membership/log-mark';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
 import { readKnownPeers } from '../../../replica/known-peers';
@@ -130,6 +131,7 @@ export function planMember(options: DurableOptions): MemberPlan {
       clusterId,
       ...peerOf(id),
       peers: names.map(peerOf),
+      token: cluster === DEFAULT_CLUSTER ? undefined : tokenDigest(cluster),
       isJoining: join || isHealed,
       isLogCreationAllowed: !mustExist,
       isMutuallyAuthenticated: options.tls !== undefined,

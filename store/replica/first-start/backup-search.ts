@@ -1,0 +1,31 @@
+/** Looks for the cluster's backups in the background, so that a hung disk delays only a founding. */
+import { describeThrown } from '../../../base/thrown';
+import type { Backups } from './settings';
+
+/** Repeats a search, one at a time. */
+export class BackupSearch {
+  /** The result of the last search that has ended. */
+  result: Backups;
+  readonly #find: (() => Promise<string | undefined>) | undefined;
+  #isSearching = false;
+
+  /** Without `find`, the member has no backup directory. */
+  constructor(find: (() => Promise<string | undefined>) | undefined) {
+    this.#find = find;
+    this.result = find ? { kind: 'unknown', reason: 'it does not respond' } : { kind: 'none' };
+  }
+
+  /** Starts a search, unless one is running. */
+  repeat(): void {
+    if (this.#find === undefined || this.#isSearching) return;
+    this.#isSearching = true;
+    const end = (result: Backups): void => {
+      this.result = result;
+      this.#isSearching = false;
+    };
+    this.#find().then(
+      (file) => end(file === undefined ? { kind: 'none' } : { kind: 'found', file }),
+      (error: unknown) => end({ kind: 'unknown', reason: describeThrown(error) }),
+    );
+  }
+}
