@@ -95,6 +95,28 @@ t.test('a survivor that the new founding does not list is reported too', async (
   t.match(await conflicts(added), [/it is at revision 1 with 0 keys, and r4 at revision 3/]);
 });
 
+t.test('foundings whose founders were replaced are reported too', async (t) => {
+  const { cluster, simulator, members, found, unmount, conflicts, changeMembers } = setUp(5);
+  const [a, b, c, ofFirst] = members;
+  const ofSecond = cluster.members[4]!;
+  const founders = [a, b, c];
+  await found([...founders, ofFirst], ['x']);
+  await changeMembers('memberAdd', ofFirst);
+  for (const each of [a, c]) await changeMembers('memberRemove', each);
+  cluster.kill(ofFirst);
+  founders.forEach(unmount);
+  await found([...founders, ofSecond], []);
+  await changeMembers('memberAdd', ofSecond);
+  await changeMembers('memberRemove', b);
+  cluster.kill(b);
+  for (const each of [a, c, ofSecond]) cluster.kill(each);
+  await cluster.start(ofSecond, { address: b.address });
+  await cluster.start(ofFirst);
+  await simulator.runFor(3_000);
+  t.match(await conflicts(ofSecond), [/r4:1 belongs to another founding/]);
+  t.match(await conflicts(ofFirst), [/r2:1 belongs to another founding/]);
+});
+
 t.test('a member is dismissed only by its own founding', async (t) => {
   const { cluster, simulator, members, found, unmount, conflicts, changeMembers } = setUp();
   const [a, b, c] = members;

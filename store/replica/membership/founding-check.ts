@@ -80,11 +80,12 @@ export class FoundingCheck implements Foundings {
     if (founding === undefined) return undefined;
     const own = this.announce();
     const relation = compareFoundings(own.logs, founding.logs);
-    // Each founding has the founders' IDs. Without a log in common, nothing shows that the sender
-    // is the one that was removed here, and it must not be dismissed on a guess.
+    // Replacements can leave two foundings without a log in common. Nothing then shows that the
+    // sender is the one that was removed here, so it is not dismissed. Nor is it a member that was
+    // just added, which would know this member's log.
     const isUnrelated = relation === 'unknown' && own.logs.length > 0 && founding.logs.length > 0;
     const isOther = isUnrelated
-      ? this.#options.table().removed.has(memberId)
+      ? !this.#options.table().members.has(memberId)
       : relation === 'other';
     if (!isOther) return undefined;
     const isProven = !isUnrelated;
