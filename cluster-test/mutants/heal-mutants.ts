@@ -1,7 +1,8 @@
 /** Bugs in the first start of a member without data, and in telling foundings apart. */
-import { test, type Killer, type Mutant } from './mutant';
+import { test, type Killer, type Mutant, type Patch } from './mutant';
 
 const SEEDS = test('cluster-test/simulator/self-heal');
+const ADMIN = test('cluster-test/simulator/admin/admin');
 const CASES = test('store/replica/first-start/first-start');
 const DECISIONS = test('store/replica/first-start/decide');
 const FOUNDINGS = test('store/replica/membership/founding-check');
@@ -10,6 +11,11 @@ function mutant(name: string, file: string, old: string, next: string, killer: K
   const patches = [{ file: `store/replica/${file}.ts`, old, new: next }];
   const rule = killer === FOUNDINGS ? 'S69' : 'S68';
   return { name: `self-heal: ${name}`, rule, patches, killers: [killer] };
+}
+
+/** A behaviour of 0.7.0, which the administrator's seeds must notice. */
+function former(name: string, rule: string, ...patches: readonly Patch[]): Mutant {
+  return { name: `self-heal, as in 0.7.0: ${name}`, rule, patches, killers: [ADMIN] };
 }
 
 /** `--only=self-heal` selects them. */
@@ -70,4 +76,55 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
     `false`,
     FOUNDINGS,
   ),
+  mutant(
+    'foundings without a common log pass in silence',
+    'membership/founding-check',
+    `!this.#options.table().members.has(memberId)`,
+    `this.#options.table().removed.has(memberId)`,
+    FOUNDINGS,
+  ),
+  former('a member joins any cluster at a listed address', 'S68', {
+    file: 'store/replica/first-start/own-cluster.ts',
+    old: `status.clusterId === (own.knownClusterId ?? own.clusterId)`,
+    new: `true`,
+  }),
+  former('members found a cluster beside its backups', 'S68', {
+    file: 'store/replica/first-start/first-start.ts',
+    old: `isHealing ? await this.#ports.findBackup?.() : undefined`,
+    new: `undefined`,
+  }),
+  former('a healing goes on after a volume has appeared', 'S68', {
+    file: 'store/replica/first-start/first-start.ts',
+    old: `const { disk, random, logger, faults, requireEmpty } = this.#ports;`,
+    new: `const { disk, random, logger, faults } = this.#ports; const requireEmpty = () => {};`,
+  }),
+  former(
+    'founders do not agree on their logs',
+    'S68',
+    {
+      file: 'store/replica/first-start/founders.ts',
+      old: `const action: Decision = isAgreed`,
+      new: `const action: Decision = true`,
+    },
+    {
+      file: 'store/replica/first-start/first-start.ts',
+      old: `await this.#storeFounder(logs);`,
+      new: `await this.#storeFounder([]);`,
+    },
+  ),
+  former('backups are pruned by their revisions alone', 'S69', {
+    file: 'runtime/cluster/backups/own-backups.ts',
+    old: `ofFounding(newest.logs, older)`,
+    new: `older`,
+  }),
+  former('a member of another founding passes for a wiped one', 'S69', {
+    file: 'store/replica/membership/founding-check.ts',
+    old: `if (founding === undefined) return undefined;`,
+    new: `return undefined;`,
+  }),
+  former('the status passes with two foundings', 'S69', {
+    file: 'runtime/admin/status.ts',
+    old: `each.reachable && each.status.role !== 'empty' ? each.status : []`,
+    new: `[]`,
+  }),
 ];

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { SeedReport } from './run-seed';
+import type { RunReport } from './run-report';
 
 /** Where failures are kept; ignored by git. */
 export const FAILURES = join(process.cwd(), 'cluster-test', 'failures');
@@ -20,7 +20,7 @@ export function commitOf(folder: string): string {
 }
 
 /** Saves a failure report and returns its relative path. */
-export function saveFailure(report: SeedReport): string {
+export function saveFailure(report: RunReport): string {
   const { seed, swarm, failure, digest, marks } = report;
   mkdirSync(FAILURES, { recursive: true });
   const path = join(FAILURES, `${seed.replaceAll(/[^\w.-]/g, '_')}.json`);
@@ -39,7 +39,7 @@ export function saveFailure(report: SeedReport): string {
 }
 
 /** Saves a failure, and formats its first violations and the commands to investigate it. */
-export function showFailure(report: SeedReport): string {
+export function showFailure(report: RunReport): string {
   const { seed, swarm, violations, failure } = report;
   const event = failure?.violations[0]?.event ?? 0;
   return [
@@ -47,7 +47,7 @@ export function showFailure(report: SeedReport): string {
     ...violations.slice(0, 5).map((each) => `  ${each.slice(0, 2_000)}`),
     `  options: ${JSON.stringify(swarm)}`,
     `  replay:  npm run sim -- --seed=${seed} --trace=200`,
-    `  shrink:  npm run sim -- --seed=${seed} --shrink`,
+    ...(failure?.faults ? [`  shrink:  npm run sim -- --seed=${seed} --shrink`] : []),
     `  saved:   ${saveFailure(report)}`,
     '',
   ].join('\n');

@@ -7,10 +7,13 @@ import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { installNativeCrc32 } from '../../base/node';
+import { isAdminSeed } from './admin/plan';
+import { runAdminSeed } from './admin/run-admin-seed';
 import { showFailure } from './failure-report';
 import { cutPowerEverywhere } from './faults/power-cuts';
 import { readSimOptions, type SimOptions } from './options';
-import { runSeed, type SeedReport } from './run-seed';
+import type { RunReport } from './run-report';
+import { runSeed, type RunOptions } from './run-seed';
 import { replayAll } from './shrink/replay';
 import { shrinkSeed } from './shrink/shrink';
 import { SimTotals } from './totals';
@@ -20,10 +23,14 @@ function isRunTwice(i: number): boolean {
   return i % 100 === 0 || (i < 50 && i % 10 === 0);
 }
 
-async function runOnce(seed: string, isTwice: boolean): Promise<SeedReport> {
-  const report = await runSeed(seed);
+function runAnySeed(seed: string, options?: RunOptions): Promise<RunReport> {
+  return isAdminSeed(seed) ? runAdminSeed(seed, options) : runSeed(seed, options);
+}
+
+async function runOnce(seed: string, isTwice: boolean): Promise<RunReport> {
+  const report = await runAnySeed(seed);
   if (!isTwice) return report;
-  const again = await runSeed(seed);
+  const again = await runAnySeed(seed);
   if (again.digest === report.digest) return report;
   const violation = `a seed is deterministic (0): ${report.digest}, then ${again.digest}`;
   return { ...report, violations: [...report.violations, violation] };
@@ -52,7 +59,7 @@ async function supervise(options: SimOptions, base: string): Promise<SimTotals> 
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     createInterface({ input: child.stdout }).on('line', (line) => {
-      totals.add(JSON.parse(line) as SeedReport & { readonly cpuMs: number });
+      totals.add(JSON.parse(line) as RunReport & { readonly cpuMs: number });
     });
     return new Promise<void>((resolve, reject) => {
       child.on('error', reject);
@@ -69,7 +76,7 @@ async function supervise(options: SimOptions, base: string): Promise<SimTotals> 
 /** Runs one seed and prints its trace. */
 async function lookInto(seed: string, { until: untilEvent, trace = 0 }: SimOptions): Promise<void> {
   const lines: string[] = [];
-  const report = await runSeed(seed, {
+  const report = await runAnySeed(seed, {
     ...(untilEvent !== undefined && { untilEvent }),
     onTrace: (line) => {
       lines.push(line);
@@ -120,6 +127,7 @@ async function main(): Promise<void> {
     return;
   }
   if (options.shrink === true) {
+    if (isAdminSeed(base)) throw new Error(`${base} has no list of faults to shrink. Use --trace.`);
     process.exitCode = (await shrinkSeed(base, (line) => process.stdout.write(`${line}\n`)))
       ? 0
       : 1;

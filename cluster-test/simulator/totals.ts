@@ -2,7 +2,7 @@
 import { MARK_NAMES } from '../../base/mark-names';
 import { showFailure } from './failure-report';
 import { NOT_REQUIRED, REQUIRED_MARKS } from './required-marks';
-import type { SeedReport } from './run-seed';
+import type { RunReport } from './run-report';
 
 const SUMMED = [
   'events',
@@ -34,11 +34,11 @@ export class SimTotals {
     return this.#missed().length;
   }
 
-  add(report: SeedReport & { readonly cpuMs: number }): void {
+  add(report: RunReport & { readonly cpuMs: number }): void {
     this.#seeds += 1;
     this.#virtualMs += report.virtualMs;
     this.#cpuMs += report.cpuMs;
-    for (const name of SUMMED) count(this.#sums, name, report[name]);
+    for (const name of SUMMED) count(this.#sums, name, report[name] ?? 0);
     for (const [name, times] of Object.entries(report.faults)) count(this.#faults, name, times);
     for (const [name, times] of Object.entries(report.marks)) count(this.#marks, name, times);
     count(this.#sizes, `${report.swarm.size}`, 1);

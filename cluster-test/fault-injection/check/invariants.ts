@@ -16,6 +16,7 @@ export const INVARIANTS = {
   'every member catches up while writes go on': 0,
   'no needless snapshot': 0,
   'an emptied member votes again': 0,
+  'a repaired cluster is whole': 0,
   'every watch catches up': 0,
   'final states': 0,
   // 1: elections
@@ -86,6 +87,18 @@ export const INVARIANTS = {
   'memory is bounded': 12,
   // 13: hashes
   'the state hash is the hash of the state': 13,
+  // 14: directories and backups
+  'a volume keeps its data': 14,
+  'a member writes only where it holds the lock': 14,
+  'a member without its directory changes no cluster': 14,
+  'no backup of another founding is deleted': 14,
+  'no empty cluster is founded beside backups': 14,
+  // 15: clusters and foundings
+  'no member changes a foreign cluster': 15,
+  'no member is dismissed by another founding': 15,
+  'two foundings never merge': 15,
+  'two foundings are reported': 15,
+  "two disks under a founder's name never serve in one founding": 15,
 } as const;
 
 /** The name of an invariant. */

@@ -1,0 +1,61 @@
+/** Runs fixed seeds in which an administrator mixes up disks, machines and addresses (S68, S69). */
+import t from 'tap';
+import { isLongRun } from '../../../base/test-support/run-size';
+import { runAdminSeed } from './run-admin-seed';
+
+/** Few seeds that have each kind of event between them, and detect the mutants. */
+const QUICK_SEEDS = [11, 13, 18, 22, 28, 33, 34, 37, 41, 42, 52, 53];
+const SEEDS = isLongRun ? Array.from({ length: 150 }, (_, i) => i) : QUICK_SEEDS;
+const EXPECTED = [
+  'crash',
+  'partition',
+  'crashAtFirstWrites',
+  'healBeforeRemove',
+  'healBeforeAdd',
+  'healAfterAdd',
+  'healAfterIdentity',
+  'healBeforePromote',
+  'founded',
+  'healed',
+  'claimed',
+  'refusedToStartEmpty',
+  'dismissed',
+  'lostDisk',
+  'diskDuringFirstStart',
+  'diskAtStep',
+  'diskUnderMember',
+  'diskReturns',
+  'twinFounder',
+  'twin',
+  'neighbourWithSameNames',
+  'neighbourWithOtherNames',
+  'allDisksLost',
+  'allDisksLostWithBackups',
+  'backupsMovedAside',
+  'backupPruned',
+  'olderFoundingsBackupKept',
+  'twoFoundingsReported',
+  'twoClustersReported',
+];
+
+t.setTimeout(isLongRun ? 1_500_000 : 280_000);
+
+t.test('no mistake harms data, changes a foreign cluster or hides a founding', async (t) => {
+  const seen = new Set<string>();
+  for (const i of SEEDS) {
+    const { seed, violations, faults } = await runAdminSeed(`admin.${i}`);
+    t.strictSame(violations, [], seed);
+    for (const kind of Object.keys(faults)) seen.add(kind);
+  }
+  t.strictSame(
+    EXPECTED.filter((kind) => !seen.has(kind)),
+    [],
+    'every kind of event has occurred',
+  );
+});
+
+t.test('a seed replays exactly', async (t) => {
+  const run = async (): Promise<string> =>
+    (await runAdminSeed('admin.0', { untilEvent: 5_000 })).digest;
+  t.equal(await run(), await run());
+});

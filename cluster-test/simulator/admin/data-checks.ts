@@ -1,0 +1,118 @@
+/** Writes a new key each time, and checks that a volume keeps its keys and gets no foreign one. */
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { SimNetwork } from '../../../base/test-support/simulator';
+import { isStoreError } from '../../../store/errors';
+import type { Revision } from '../../../store/kv';
+import { Replica } from '../../../store/replica';
+import { observe } from './checks';
+import type { ProcessView, Site } from './site';
+import type { Volume } from './volume';
+
+const WRITE_EVERY_MS = 500;
+const READ_EVERY_MS = 2_000;
+const ALL = { start: utf8('<'), end: utf8('=') };
+
+/** Writes through random members. A later founding gets more, until it has passed the earlier. */
+export async function writeForever(site: Site): Promise<never> {
+  for (;;) {
+    await site.sleep(WRITE_EVERY_MS);
+    const serving = runningOf(site).filter(({ replica }) => replica?.knowsLeader === true);
+    if (serving.length === 0) continue;
+    const running = site.random.pick(serving);
+    const own = acknowledgedIn(running.volume).length;
+    const isBehind = site.volumes.some((each) => acknowledgedIn(each).length > own);
+    for (let i = 0; i < (isBehind ? 8 : 1); i++) site.spawn(write(site, running));
+  }
+}
+
+async function write({ origins }: Site, { replica, volume }: ProcessView): Promise<void> {
+  const key = `<key ${origins.size}>`;
+  origins.set(key, volume);
+  const result = await replica?.kv
+    .optimisticPut(utf8(key), utf8(''), 0 as Revision)
+    .catch(ignoreStoreError);
+  if (result?.succeeded === true) volume.acknowledged.push(key);
+}
+
+/** Reads each running member's own state. */
+export async function readForever(site: Site): Promise<never> {
+  for (let ms = 0; ; ms += WRITE_EVERY_MS) {
+    await site.sleep(WRITE_EVERY_MS);
+    for (const running of runningOf(site)) {
+      await observe(running);
+      const { replica, volume } = running;
+      if (replica && ms % READ_EVERY_MS === 0) site.spawn(checkKeys(site, volume, replica));
+    }
+  }
+}
+
+/** Opens each volume with keys on a network of its own, and reads it. No machine may be running. */
+export async function auditVolumes(site: Site): Promise<void> {
+  const { simulator } = site;
+  for (const volume of site.volumes) {
+    const { identity: config, engines } = volume;
+    if (config === undefined || volume.keys.size + volume.acknowledged.length === 0) continue;
+    const process = (volume.lockedBy = simulator.process('audit'));
+    const replica = await Replica.open({
+      config,
+      engines,
+      clock: process.clock,
+      random: simulator.random.fork(`audit ${volume.name}`),
+      disk: volume.disk.of(process),
+      network: new SimNetwork(simulator).of(process),
+    });
+    if (!(await checkKeys(site, volume, replica))) {
+      site.complaints.add('a volume keeps its data', { volume: volume.name, isReadable: false });
+    }
+    process.kill();
+  }
+}
+
+/** The acknowledged writes of the member's founding that a linearizable read lacks. */
+export async function lostWrites({ replica, volume }: ProcessView): Promise<string[] | undefined> {
+  const due = acknowledgedIn(volume);
+  const keys = replica && (await keysOf(replica, false));
+  return keys && due.filter((key) => !keys.has(key));
+}
+
+/** False if the member serves no reads. */
+async function checkKeys(site: Site, volume: Volume, replica: Replica): Promise<boolean> {
+  const due = [...volume.keys, ...volume.acknowledged];
+  const keys = await keysOf(replica, true);
+  if (keys === undefined) return false;
+  // After a power cut, the end of the log is applied only once a leader has confirmed it.
+  const lost = due.filter((key) => !keys.has(key) && !isInFiles(volume, key));
+  if (lost.length > 0)
+    site.complaints.add('a volume keeps its data', { volume: volume.name, lost });
+  const foreign = [...keys].filter((key) => site.origins.get(key)?.founding !== volume.founding);
+  if (foreign.length > 0) {
+    site.complaints.add('no member changes a foreign cluster', { volume: volume.name, foreign });
+  }
+  for (const key of keys) volume.keys.add(key);
+  return true;
+}
+
+async function keysOf({ kv }: Replica, serializable: boolean): Promise<Set<string> | undefined> {
+  const listed = await kv.list(ALL, { serializable, keysOnly: true }).catch(ignoreStoreError);
+  return listed && new Set(listed.keyValues.map(({ key }) => fromUtf8(key)));
+}
+
+function isInFiles({ disk }: Volume, key: string): boolean {
+  return disk.paths().some((path) => {
+    const { buffer, byteOffset, length } = disk.inode(path).current;
+    return Buffer.from(buffer, byteOffset, length).includes(key);
+  });
+}
+
+function acknowledgedIn({ founding }: Volume): string[] {
+  return [...founding].flatMap(({ acknowledged }) => acknowledged);
+}
+
+function runningOf({ machines }: Site): ProcessView[] {
+  return machines.flatMap(({ running }) => running ?? []);
+}
+
+function ignoreStoreError(error: unknown): undefined {
+  if (!isStoreError(error)) throw error;
+  return undefined;
+}

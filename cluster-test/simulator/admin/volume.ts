@@ -1,0 +1,57 @@
+/** A member's directory, which the administrator may mount anywhere, and never deletes. */
+import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
+import type { SimProcess, Simulator } from '../../../base/test-support/simulator';
+import { MemoryEngineSet } from '../../../store/engine';
+import type { MemberInfo } from '../../../store/membership';
+import type { ReplicaConfig } from '../../../store/replica';
+import type { ClusterSettings } from './plan';
+
+/** Stands for `member.json`. */
+export type Identity = Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'name' | 'address'> &
+  Pick<ReplicaConfig, 'peers' | 'isJoining' | 'token' | 'walSegmentBytes'>;
+
+/** The files of one directory, and what the checks know about it. */
+export class Volume {
+  readonly name: string;
+  /** The cluster and the member that it was made for. */
+  readonly settings: ClusterSettings;
+  readonly address: string;
+  readonly disk: SimDisk;
+  engines: MemoryEngineSet;
+  identity: Identity | undefined;
+  /** Whether it has `wal/` or `state/`. */
+  hasData = false;
+  /** Stands for the file `removed`. */
+  isDismissed = false;
+  lockedBy: SimProcess | undefined;
+
+  /** The volumes whose members have exchanged Raft messages, even indirectly, share this set. */
+  founding: Set<Volume> = new Set([this]);
+  /** The highest index that it was seen to apply, and its members then. */
+  appliedIndex = 0;
+  members: readonly MemberInfo[] = [];
+  /** The writes that its member has acknowledged. */
+  readonly acknowledged: string[] = [];
+  /** The keys that were read from it. None is ever deleted. */
+  readonly keys = new Set<string>();
+  /** Whether a process has started on it while the machine had no backup with keys. */
+  hasStartedWithoutBackups = false;
+
+  constructor(simulator: Simulator, name: string, settings: ClusterSettings, address: string) {
+    this.name = name;
+    this.settings = settings;
+    this.address = address;
+    this.disk = new SimDisk(simulator, this.name);
+    this.engines = new MemoryEngineSet({ location: this.name });
+  }
+
+  /** Whether its founding has committed anything. */
+  get isEstablished(): boolean {
+    return [...this.founding].some(({ appliedIndex }) => appliedIndex > 0);
+  }
+
+  /** The members of its founding, according to the volume that is furthest ahead. */
+  get currentMembers(): readonly MemberInfo[] {
+    return [...this.founding].reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a)).members;
+  }
+}
