@@ -76,7 +76,7 @@ export class MemberProcess implements ProcessView {
         name: listed.name,
         members,
         clusterId,
-        token,
+        token: token === '' ? undefined : token,
         mayFound: !isExisting && volume.identity?.isJoining !== true,
         location: volume.name,
         recovery: '',

@@ -1,13 +1,14 @@
 /** What a seed such as `admin.17` draws before it starts: the settings of two clusters. */
 import { SeededRandom, type Random } from '../../../base/ports/random';
-import { tokenDigestOf } from '../../../runtime/etcd/member/empty-start';
+import { shownToken } from '../../../runtime/etcd/member/empty-start';
 import { DEFAULT_TOKEN, etcdIdentityOf } from '../../../runtime/etcd/member/identity';
 import type { MemberAddress } from '../../../store/membership';
 
 /** The flags of `keelson etcd` that all members of a cluster share, and the IDs that follow. */
 export interface ClusterSettings {
   readonly clusterId: string;
-  readonly token: string;
+  /** As the status shows it: empty for the default. */
+  readonly token: string | undefined;
   readonly members: readonly MemberAddress[];
   readonly isSelfHealing: boolean;
   readonly hasBackups: boolean;
@@ -68,6 +69,7 @@ function identitiesOf(
     initialCluster: entries.map(({ name, url }) => `${name}=${url}`).join(),
     initialClusterToken,
   };
-  const { clusterId, members } = etcdIdentityOf(flags);
-  return { clusterId, members, token: tokenDigestOf(flags) };
+  const identity = etcdIdentityOf(flags);
+  const { clusterId, members } = identity;
+  return { clusterId, members, token: shownToken(flags, identity) };
 }
