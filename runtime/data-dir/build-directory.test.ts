@@ -2,6 +2,7 @@ import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
+import { lockDirectory } from '../../base/node';
 import { buildDirectory, buildingPath } from './build-directory';
 
 const restore = (root: string): Promise<void> =>
@@ -38,6 +39,23 @@ t.test('an empty directory is filled in place, also through a link', async (t) =
   await restore(join(parent, 'link'));
   t.same(readdirSync(join(parent, 'volume')).sort(), ['cluster.json', 'lost+found']);
   await t.rejects(restore(join(parent, 'link')), /is not empty/);
+});
+
+t.test('a build replaces what a first start has left, unless that still runs', async (t) => {
+  const left = { lock: 'process 1, started then\n', 'first-start.json': '{}' };
+  const parent = t.testdir({
+    killed: left,
+    running: { ...left },
+    foreign: { lock: 'mine' },
+    more: { ...left, notes: '' },
+  });
+  await restore(join(parent, 'killed'));
+  t.same(readdirSync(join(parent, 'killed')), ['cluster.json']);
+  const lock = await lockDirectory(join(parent, 'running'));
+  await t.rejects(restore(join(parent, 'running')), /locked by a running replica/);
+  if ('release' in lock) await lock.release();
+  for (const name of ['foreign', 'more']) await t.rejects(restore(join(parent, name)), /not empty/);
+  t.same(readdirSync(join(parent, 'more')).sort(), ['first-start.json', 'lock', 'notes']);
 });
 
 t.test('a build takes back what an interrupted one has moved, unless that was all', async (t) => {

@@ -15,9 +15,10 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { move, syncDirectory } from '../../base/files/durable';
-import { HeldDirectory, lockDirectory } from '../../base/node';
+import { HeldDirectory, lockDirectory, RealDisk } from '../../base/node';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { dataPaths, holdDirectory, makePrivateDirectory, type DataPaths } from './data-directory';
+import { leftByFirstStart, lockMemberDirectory } from './member-file';
 
 const SUFFIXES = { init: 'initializing', restore: 'restoring' } as const;
 /** Shows that a directory holds only an unfinished build, which the next one may delete. */
@@ -69,6 +70,7 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
   const { root, operation, isInPlace, parent } = build;
   const target = join(parent.anchored, isInPlace ? '' : basename(root));
   const path = buildingPath(isInPlace ? join(target, 'keelson') : target, operation);
+  if (isInPlace) await clearFirstStart(parent);
   const ignored = isInPlace ? ['lost+found', basename(path), ...movedUp(path)] : [];
   if (existsSync(target) && readdirSync(target).some((name) => !ignored.includes(name))) {
     throw new CommandError(
@@ -97,6 +99,18 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
     throw error;
   } finally {
     await lock.release().finally(() => building.close());
+  }
+}
+
+/** A member that waited for its peers has left files, but no data. */
+async function clearFirstStart(root: HeldDirectory): Promise<void> {
+  if (root.useSync(leftByFirstStart).length === 0) return;
+  const disk = RealDisk.on(root);
+  const lock = await lockMemberDirectory(disk, root.path, 'fill', 'Stop it first.');
+  try {
+    for (const name of root.useSync(leftByFirstStart)) if (name !== LOCK) await disk.remove(name);
+  } finally {
+    await lock.release();
   }
 }
 

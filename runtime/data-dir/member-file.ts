@@ -149,6 +149,13 @@ export function checkMemberDirectory(directory: string, otherFiles: OtherFiles):
   );
 }
 
+/** The files of a first start that ended before it had an identity, if there is nothing else. */
+export function leftByFirstStart(directory: string): readonly string[] {
+  const entries = readdirSync(directory).filter((entry) => entry !== 'lost+found');
+  const isLeft = (entry: string): boolean => IN_EMPTY_DIRECTORY.test(entry) && isMemberEntry(entry);
+  return entries.every(isLeft) && !hasForeignLock(directory) ? entries : [];
+}
+
 function hasForeignLock(directory: string): boolean {
   try {
     return !/^(process \d+, .*\n|\0*)$/.test(readFileSync(join(directory, 'lock'), 'utf8'));

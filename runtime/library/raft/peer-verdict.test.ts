@@ -121,3 +121,13 @@ t.test('a request that waits for the peers can be aborted, or finish in stop', a
   await cluster.run(member.stop());
   t.equal(await pending, 2);
 });
+
+t.test('a caller from another founding stops only a member without data (S69)', async (t) => {
+  for (const hasData of [true, false]) {
+    const { network, stopsWithin } = judged(t, { term: 1, voters: 1, hasData });
+    t.notOk(await stopsWithin(5_000));
+    network.hasMetOtherFounding = true;
+    network.onRejection();
+    t.equal(await stopsWithin(1), !hasData);
+  }
+});
