@@ -194,14 +194,18 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   for (const token of ['red', '']) t.notOk(joins({ token }), `the token "${token}"`);
   t.notOk(joins({ token: 'red' }, [A, B, C]), 'even with the same names and addresses');
   t.ok(joins({ token: '' }, [A, B, C]), 'a listed member, whose peer has no token');
-  t.ok(joins({ token: 'red' }, [B], { token: undefined }), 'settings without a token');
+  const unnamed = { token: undefined };
+  t.ok(joins({ token: 'red' }, [A, B], unnamed), 'settings without a token');
+  t.ok(joins({ token: '' }, [B], unnamed), 'neither has a token');
   t.ok(joins({ token: '' }, [B], { healingClusterId: 'other' }), 'it has removed its former ID');
-  const fits = (members: MemberAddress[], own: Partial<EmptyMember> = { token: undefined }) =>
-    kindOf([running(B, { clusterId: 'other', token: 'blue' }, members), silent(C)], own) !== 'wait';
+  const fits = (members: MemberAddress[], own: Partial<EmptyMember> = unnamed, token = '') =>
+    kindOf([running(B, { clusterId: 'other', token }, members), silent(C)], own) !== 'wait';
+  t.notOk(fits([B], unnamed, 'red'), 'only the cluster has a token, and it lacks the member');
+  t.ok(fits([B], { ...unnamed, intent: 'join' }, 'red'), 'which may still be told to join');
   t.ok(fits([B, C, D]), 'the settings lack a member');
   t.notOk(fits([B, D]), 'and have another instead');
   t.ok(fits([A, B, D]), 'unless the cluster lists this one');
-  t.ok(fits([B, D], {}), 'or has the same token');
+  t.ok(fits([B, D], {}, 'blue'), 'or has the same token');
   t.ok(fits([B, D], { token: undefined, intent: 'join' }), 'or the member is told to join');
   t.ok(fits([B, { ...C, address: 'alias:1' }]), 'an address that is written differently');
   const neighbour = running(C, { clusterId: 'other', name: 'x', term: 9, leaderId: 'c' });

@@ -16,8 +16,9 @@ export function foreignness(own: EmptyMember, peer: RunningPeer): string | undef
   if (status.clusterId === own.healingClusterId) return undefined;
   const isListed = list.members.some((each) => isEntryOf(ownEntry(own), each));
   const token = compareTokens(own.token, status.founding?.token);
-  // A cluster without a token may have added this member, which then names one to no effect.
-  if (token === 'other' || (token === 'missing' && !isListed)) {
+  // An added member may lack its cluster's token, or name one to no effect. Its entry shows that.
+  const isOneSided = token === 'missing' || (token === 'unnamed' && own.intent === 'heal');
+  if (token === 'other' || (isOneSided && !isListed)) {
     return `${other}, and has another --initial-cluster-token or "cluster"`;
   }
   if (!mayBeNamed(status, listed.name)) return `${other}, and is named ${status.name}`;
@@ -48,8 +49,9 @@ function mayBe(listed: MemberAddress, entry: MemberAddress): boolean {
 function compareTokens(
   own: string | undefined,
   theirs: string | undefined,
-): 'same' | 'other' | 'missing' | 'unknown' {
-  if (own === undefined || theirs === undefined) return 'unknown';
+): 'same' | 'other' | 'missing' | 'unnamed' | 'unknown' {
+  if (theirs === undefined) return 'unknown';
+  if (own === undefined) return theirs === '' ? 'unknown' : 'unnamed';
   if (theirs === '') return 'missing';
   return own === theirs ? 'same' : 'other';
 }
