@@ -90,8 +90,8 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
   }),
   former('members found a cluster beside its backups', 'S68', {
     file: 'store/replica/first-start/first-start.ts',
-    old: `isHealing ? await this.#ports.findBackup?.() : undefined`,
-    new: `undefined`,
+    old: `new BackupSearch(ports.findBackup)`,
+    new: `new BackupSearch(undefined)`,
   }),
   former('a healing goes on after a volume has appeared', 'S68', {
     file: 'store/replica/first-start/first-start.ts',
