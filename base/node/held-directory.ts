@@ -212,8 +212,17 @@ export class HeldDirectory {
 
   #findLoss(): DirectoryLoss | undefined {
     const found = idAt(this.path);
-    if (found === 'unknown') return undefined;
-    // Read anew, because overlayfs may renumber a directory when it copies it up.
+    try {
+      return found === 'unknown' ? undefined : this.#compareWith(found);
+    } catch (error) {
+      // On NFS, the descriptor of a directory that another machine has deleted is stale.
+      const isGone = /^(ESTALE|ENOENT)$/.test(systemCode(error) ?? '');
+      return isGone ? lossOf(this.path, DELETED) : undefined;
+    }
+  }
+
+  #compareWith(found: ReturnType<typeof idAt>): DirectoryLoss | undefined {
+    // Read again, because overlayfs may renumber a directory when it copies it up.
     const own = fstatSync(this.#fd, { bigint: true });
     if (found === idOf(own)) return undefined;
     if (own.nlink === 0n) return lossOf(this.path, DELETED);

@@ -24,7 +24,7 @@ const say = (word) => require('node:fs').writeSync(1, word);
 process.stdin.on('close', end).resume();
 say('<loaded>');
 (async () => {
-  const database = new Level(directory, { keyEncoding: 'view' });
+  const database = new Level(directory, { keyEncoding: 'view', createIfMissing: false });
   const keys = database.keys();
   while ((await keys.nextv(1000)).length > 0);
   const last = new Uint8Array(33).fill(0xff);

@@ -151,7 +151,9 @@ async function assemble(
   const sizes = bufferSizes(options.retainedLogBytes);
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
-  const replica = await openReplica({
+  // A start can wait long, for a rebuild or for disk space.
+  const lost = held.whenLost(clock);
+  const opening = openReplica({
     config: {
       ...config,
       ...proofsOf(options, membership),
@@ -190,7 +192,9 @@ async function assemble(
     waitsForSpace: true,
     logger,
   });
+  const replica = await unlessLostFirst(opening, lost);
   defer(() => replica.close());
+  held.confirm();
   defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
   defer(await followCluster(replica, membership, ports, known, context));
@@ -215,7 +219,7 @@ async function assemble(
     addresses: [replica.address],
     ...(clientUrls && { clientUrls: clientUrls() }),
     ...(metricsAddress !== undefined && { metrics: metricsAddress }),
-    ended: Promise.race([replica.run(), held.whenLost(clock)]),
+    ended: Promise.race([replica.run(), lost]),
     renewCertificates: () => certificates.check(),
     reportBackups: backups.update,
   };
@@ -292,6 +296,15 @@ function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...historyOf(options),
   };
+}
+
+/** A start cannot be interrupted, so a replica that opens after the loss is closed then. */
+function unlessLostFirst(opening: Promise<Replica>, lost: Promise<never>): Promise<Replica> {
+  return Promise.race([opening, lost]).catch((error: unknown) => {
+    // The caller reports the first error.
+    opening.then((replica) => replica.close()).catch(() => undefined);
+    throw error;
+  });
 }
 
 async function openReplica(options: Parameters<typeof openOnFullDisk>[0]): Promise<Replica> {

@@ -14,4 +14,4 @@ export {
 } from './auth-table';
 export { KeySet } from './key-set';
 export { refusedAsAdmin, rightsOf, withoutKeys, type Rights } from './rights';
-export { withoutFinalNewline } from './root-password';
+export { passwordForms, withoutFinalNewline } from './root-password';

@@ -34,7 +34,7 @@ import { LevelGuard } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
 import { pollLogs } from './level-logs';
 import { LevelManifest } from './level-manifest';
-import { prepareLevelFiles, type PrepareOptions } from './level-prepare';
+import { mustCreate, prepareLevelFiles, type PrepareOptions } from './level-prepare';
 import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
 import { repairSplitKeys } from './level-split-keys';
@@ -107,7 +107,9 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
   } = options;
   shareChecksumAddon();
   const split = await prepareLevelFiles(options);
+  const createIfMissing = await mustCreate(options);
   const database = new Level<Uint8Array, Uint8Array>(pinned?.path ?? directory, {
+    createIfMissing,
     keyEncoding: 'view',
     valueEncoding: 'view',
     writeBufferSize: writeBufferBytes,

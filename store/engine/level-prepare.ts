@@ -48,6 +48,16 @@ export async function prepareLevelFiles(
   return split;
 }
 
+/**
+ * Whether LevelDB must create the database. Only then does `level` call Node's recursive `mkdir`,
+ * which never returns below a deleted directory. This rejects for such a one instead.
+ */
+export async function mustCreate({ files }: PrepareOptions): Promise<boolean> {
+  if ((await files?.names())?.includes('CURRENT') === true) return false;
+  await files?.makeDirectory();
+  return true;
+}
+
 /** Recovery must not cut files that are in use. This open takes LevelDB's lock, and then fails. */
 async function rejectLocked(directory: string, path: string): Promise<void> {
   try {

@@ -102,6 +102,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const seeds = (): typeof config.peers => currentSeeds(state.current.members(), config.peers);
   const foundings = new FoundingCheck({
     name: config.announcedName ?? config.name,
+    identity: wal.identity,
     table: () => state.current.members(),
     agreedLogs: opened.agreedLogs,
     size: () => ({ revision: state.current.revision(), keys: state.current.counter.total }),

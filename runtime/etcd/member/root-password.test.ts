@@ -169,7 +169,12 @@ t.test('a final newline is dropped, unless the stored password has it', async (t
     const first = await start(0, 'pw\n', 1);
     await first.serving;
     const other = stored === 'pw' ? 'pw\n' : 'pw';
-    t.match(await first.asRoot(other, 'kv/put', KEY), /authentication failed/);
+    const expected = stored === 'pw' ? /^200/ : /authentication failed/;
+    t.match(
+      await first.asRoot(other, 'kv/put', KEY),
+      expected,
+      'a client may have the same secret',
+    );
     const added = { peerURLs: [`http://${first.addresses[1]!}`] };
     t.match(await first.asRoot(stored, 'cluster/member/add', added), /^200/);
     const joiner = await start(1, 'pw\n', 2, true);

@@ -3,6 +3,7 @@ import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import {
   ROOT,
   sortedNames,
+  passwordForms,
   type AuthChange,
   type Permission as StoredPermission,
   type PermissionKind,
@@ -75,7 +76,10 @@ async function logIn(
     const user = auth.users.get(name);
     if (user === undefined) throw refusal('authFailed');
     if (user.passwordHash === '') throw new GrpcError('unknown', NO_PASSWORD);
-    const isRight = await passwords.isRight(password, user.passwordHash);
+    let isRight = false;
+    for (const form of passwordForms(name, password)) {
+      isRight ||= await passwords.isRight(form, user.passwordHash);
+    }
     // The password may have changed during the check (S51).
     const present = store.auth();
     if (present.users.get(name)?.passwordHash !== user.passwordHash) continue;

@@ -2,9 +2,12 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { nullLogger } from '../../../base/ports/logger';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import { newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { writeFirstStart } from '../first-start/first-start-files';
+import { FoundingCheck } from './founding-check';
 import { logMark } from './log-mark';
 
 function setUp(count = 3) {
@@ -180,4 +183,25 @@ t.test('before its first election, a founder accepts only the agreed logs', asyn
     await cluster.start(Object.assign(each, { disk }));
   }
   t.ok(await cluster.leader(), 'the agreement ends with the logs');
+});
+
+t.test('a member that knows only former members accepts one that knows its log', (t) => {
+  const identity = { memberId: '0000000000000003', logId: '00000000000000a3' };
+  const check = new FoundingCheck({
+    name: 'late',
+    identity,
+    table: () => ({ members: new Map(), removed: new Map() }),
+    agreedLogs: [logMark({ memberId: '0000000000000001', logId: '00000000000000a1' })],
+    size: () => ({ revision: 1 }),
+    clock: new ManualClock(),
+    logger: nullLogger,
+  });
+  const leader = { memberId: '0000000000000002', logId: '00000000000000a2' };
+  const objection = (logs: string[]) => {
+    const hello = { ...leader, address: 'r2:1', founding: { logs, revision: 9 } };
+    return check.objection(hello as unknown as Parameters<typeof check.objection>[0]);
+  };
+  t.equal(objection([logMark(leader), logMark(identity)]), undefined);
+  t.match(objection([logMark(leader)]), { isProven: false });
+  t.end();
 });

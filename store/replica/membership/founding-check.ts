@@ -29,6 +29,7 @@ const REJECTER_SIZE = /revision (\d+)(?: with (\d+) keys?)?$/;
 
 export interface FoundingCheckOptions {
   readonly name: string;
+  readonly identity: { readonly memberId: string; readonly logId: string };
   readonly table: () => MemberTable;
   /** The logs that this member agreed to at its first start, until the table has them. */
   readonly agreedLogs: LogMarks;
@@ -53,11 +54,14 @@ interface Conflict {
 /** One member's view of its founding. */
 export class FoundingCheck implements Foundings {
   readonly #options: FoundingCheckOptions;
+  /** Its own table lacks this mark until it has applied its first contact. */
+  readonly #ownLog: string;
   /** By the other member's ID, the most recent last. */
   readonly #conflicts = new Map<string, Conflict>();
 
   constructor(options: FoundingCheckOptions) {
     this.#options = options;
+    this.#ownLog = logMark(options.identity);
   }
 
   announce(): StoreSize & { readonly logs: LogMarks } {
@@ -85,7 +89,7 @@ export class FoundingCheck implements Foundings {
     // just added, which would know this member's log.
     const isUnrelated = relation === 'unknown' && own.logs.length > 0 && founding.logs.length > 0;
     const isOther = isUnrelated
-      ? !this.#options.table().members.has(memberId)
+      ? !this.#options.table().members.has(memberId) && !founding.logs.includes(this.#ownLog)
       : relation === 'other';
     if (!isOther) return undefined;
     const isProven = !isUnrelated;

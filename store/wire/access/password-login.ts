@@ -3,7 +3,7 @@
  * and again whenever the user's hash changes. So there is no token to expire, and a connection
  * follows the store when authentication is enabled, the user is added, or the password is changed.
  */
-import { ROOT, withoutFinalNewline, type AuthTable } from '../../auth';
+import { passwordForms, type AuthTable } from '../../auth';
 import type { Identified } from './identity';
 import type { Passwords } from './passwords';
 
@@ -39,10 +39,8 @@ export class PasswordLogin {
   }
 
   async #check(hash: string): Promise<void> {
-    // A member joins with `ETCD_ROOT_PASSWORD` as it is set, and cannot know which form is stored.
-    const trimmed = this.#user === ROOT ? withoutFinalNewline(this.#password) : this.#password;
     let isRight = false;
-    for (const password of hash === '' ? [] : new Set([this.#password, trimmed])) {
+    for (const password of hash === '' ? [] : passwordForms(this.#user, this.#password)) {
       isRight ||= await this.#passwords.isRight(password, hash);
     }
     this.#checked = { hash, isRight };

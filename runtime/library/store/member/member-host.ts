@@ -148,6 +148,7 @@ export class MemberHost {
     });
     network.rejectsClients = true;
     defer(() => replica.close());
+    held.confirm();
     defer(disk.waitForDescriptors({ clock, logger }));
     this.#password = replica.keys?.sign(MEMBER_LOGIN) ?? '';
     if (plan.network === undefined) await this.#checkMembers(plan, replica);
