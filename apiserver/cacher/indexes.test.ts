@@ -248,3 +248,20 @@ t.test('a cache that is filled again keeps no object of its earlier list', (t) =
   t.strictSame([store.size, store.get('ns/gone')], [1, undefined]);
   t.end();
 });
+
+t.test('K23: a list by an indexed field lacks what has left it, or was deleted', (t) => {
+  const store = new WatchStore({ isNamespaced: true, selectable: POD_FIELDS });
+  // With so many others, the index is cheaper than a walk.
+  for (let i = 0; i < 200; i++) store.set(entryOf(`ns/other-${i}`, 2, { node: 'large' }));
+  for (const name of ['deleted', 'moved', 'stays'])
+    store.set(entryOf(`ns/${name}`, 3, { node: 'small' }));
+  store.delete('ns/deleted');
+  store.set(entryOf('ns/moved', 4, { node: 'new' }));
+  const pathsOn = (node: string): string[] => {
+    const predicate = selecting('', `spec.nodeName=${node}`);
+    const work = store.select({ scope: EVERYWHERE, predicate, startPath: undefined, limit: 0 });
+    return finish(work).objects.map(({ path }) => path);
+  };
+  t.same([pathsOn('small'), pathsOn('new')], [['ns/stays'], ['ns/moved']]);
+  t.end();
+});

@@ -49,3 +49,15 @@ t.test('the log ends before a segment that has no header, or is missing', async 
     t.same([damage !== undefined, log.lastIndex(), highest.index], [true, 3, 9]);
   }
 });
+
+t.test('a missing segment is damage even if the one before it looks whole', async (t) => {
+  const { machine, inspect, intact } = await written();
+  const [first, middle, last] = intact.segments;
+  const files = machine.disk.snapshot();
+  const whole = new Uint8Array(first!.header!.bytes);
+  whole.set(files.get(`wal/${first!.name}`)!);
+  files.set(`wal/${first!.name}`, whole);
+  files.delete(`wal/${middle!.name}`);
+  machine.disk.restore(files);
+  t.match((await inspect()).damage, { name: last!.name, what: /previous segment \d+ is missing/ });
+});

@@ -201,7 +201,10 @@ t.test('a repair puts no empty log in the place of a missing one', async (t) => 
   );
   await addState(root, disk);
   for (const name of await disk.list('wal')) await disk.remove(`wal/${name}`);
-  t.match(await run(() => runWalRepair(root, { acceptLoss: true })), /No WAL/);
+  t.match(
+    await run(() => runWalRepair(root, { acceptLoss: true })),
+    /No WAL segments found.*nothing to repair/,
+  );
   t.same(await disk.list('wal'), []);
 });
 

@@ -1,9 +1,9 @@
-/** Tests `KV.RangeStream` on a real port. */
+/** Tests `KV.RangeStream` and comparisons on a real port. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Revision } from '../../kv';
 import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
-import { KV, SORT_ORDERS, SORT_TARGETS, type Of } from '../proto';
+import { COMPARE_RESULTS, COMPARE_TARGETS, KV, SORT_ORDERS, SORT_TARGETS, type Of } from '../proto';
 
 t.test('a streamed range accepts ascending key order, and no other order or filter', async (t) => {
   const { caller } = await withEtcd(t);
@@ -35,3 +35,23 @@ t.test(
     t.match(parts[0], { rangeResponse: { header: { revision: 1 }, more: false, count: 0 } });
   },
 );
+
+t.test('a comparison with zero or a negative number has its arithmetic result', async (t) => {
+  const { caller } = await withEtcd(t);
+  await caller.ask(KV.put, { key: utf8('present') });
+  const { EQUAL, NOT_EQUAL, GREATER, LESS } = COMPARE_RESULTS;
+  for (const [name, actual] of [
+    ['absent', 0],
+    ['present', 1],
+  ] as const) {
+    for (const version of [-1, 0, 1]) {
+      const found = [];
+      for (const result of [EQUAL, NOT_EQUAL, GREATER, LESS]) {
+        const compare = [{ key: utf8(name), target: COMPARE_TARGETS.VERSION, result, version }];
+        found.push((await caller.ask(KV.txn, { compare })).succeeded);
+      }
+      const expected = [actual === version, actual !== version, actual > version, actual < version];
+      t.same(found, expected, `${name} against ${version}`);
+    }
+  }
+});
