@@ -94,7 +94,7 @@ export function foundingConflicts(responses: readonly EndpointStatus[]): readonl
   );
   if (pairs.length > 0) return pairs;
   // A member also meets those that are not listed here.
-  return statuses.flatMap(({ founding }) => founding?.conflicts ?? []);
+  return [...new Set(statuses.flatMap(({ founding }) => founding?.conflicts ?? []))];
 }
 
 function conflictOf(a: MemberStatus, b: MemberStatus): string | undefined {

@@ -246,6 +246,11 @@ t.test('an empty member finds the backups of its cluster (S68)', async (t) => {
   t.equal(await found({ name: 'm2' }), own, "another member's");
   const clusterId = 'f'.repeat(16);
   t.equal(await found({ clusterId }), own, 'the cluster has grown');
+  const renamed = [
+    { ...MEMBER, name: 'm2' },
+    { ...MEMBER, address: 'other:2380' },
+  ];
+  t.equal(await found({ clusterId, name: 'm2', members: renamed }), own, 'all name one file');
   const members = [{ ...MEMBER, address: 'other:2380' }];
   t.equal(await found({ clusterId, members }), 'none', 'another cluster with the same names');
   writeFileSync(join(directory, named('120000', `${CLUSTER}-m3`)), 'damaged');

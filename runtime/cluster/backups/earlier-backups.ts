@@ -37,7 +37,8 @@ async function isOfCluster(
   { clusterId, name, members }: Settings,
 ): Promise<boolean> {
   const hasClusterId = owner.startsWith(`${clusterId}-`);
-  if (isPartial || !(hasClusterId || owner.endsWith(`-${encodeURIComponent(name)}`))) return false;
+  const isOfMember = members.some((each) => owner.endsWith(`-${encodeURIComponent(each.name)}`));
+  if (isPartial || !(hasClusterId || isOfMember)) return false;
   const content = await readBackup(path);
   // A file that cannot be read may still have the data.
   if (content === undefined) return hasClusterId;

@@ -53,7 +53,7 @@ t.test('each side reports the other, with both revisions and numbers of keys', a
   const [mount] = members.map(unmount);
   await found(members, ['new']);
   t.strictSame(await conflicts(b), []);
-  cluster.kill(a);
+  const mountSecond = unmount(a);
   mount!();
   await cluster.start(a);
   await simulator.runFor(3_000);
@@ -66,6 +66,14 @@ t.test('each side reports the other, with both revisions and numbers of keys', a
   cluster.kill(a);
   await simulator.runFor(11_000);
   t.strictSame(await conflicts(b), [], 'the report ends with the other member');
+  await cluster.start(a);
+  await simulator.runFor(3_000);
+  t.equal((await conflicts(b))?.length, 1);
+  cluster.kill(a);
+  mountSecond();
+  await cluster.start(a);
+  await simulator.runFor(3_000);
+  t.strictSame(await conflicts(b), [], 'or at once, if one of this founding takes its place');
 });
 
 t.test("members that have never seen each other's log do not mix foundings", async (t) => {

@@ -1,4 +1,5 @@
 /** Keeps the members of another founding out of Raft, and reports them (S69). */
+import { sharesHost } from '../../../base/peer-address';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { PeerTransportOptions } from '../../../raft';
@@ -46,6 +47,7 @@ interface OtherMember {
 }
 
 interface Conflict {
+  readonly address: string;
   readonly text: string;
   readonly seenMs: number;
   readonly loggedMs: number;
@@ -91,6 +93,7 @@ export class FoundingCheck implements Foundings {
     const isOther = isUnrelated
       ? !this.#options.table().members.has(memberId) && !founding.logs.includes(this.#ownLog)
       : relation === 'other';
+    if (relation === 'same') this.#forget(address);
     if (!isOther) return undefined;
     const isProven = !isUnrelated;
     this.#report({ memberId, address, isProven }, founding);
@@ -127,7 +130,14 @@ export class FoundingCheck implements Foundings {
       logger.error(`${text}. ${TWO_FOUNDINGS_REMEDY}`);
       loggedMs = seenMs;
     }
-    this.#conflicts.set(memberId, { text, seenMs, loggedMs });
+    this.#conflicts.set(memberId, { address, text, seenMs, loggedMs });
+  }
+
+  /** A member of this founding has taken the address. */
+  #forget(address: string): void {
+    for (const [memberId, conflict] of this.#conflicts) {
+      if (sharesHost(conflict.address, address)) this.#conflicts.delete(memberId);
+    }
   }
 
   /** Only an entry that could be logged again gives way, which bounds the rate of log lines. */
