@@ -24,7 +24,7 @@ function setUp(t: Test, path = 'own') {
   return { at, held, swap, disk: RealDisk.on(held) };
 }
 
-t.test('a renamed directory keeps its writes, and says where it is', ANCHORED, async (t) => {
+t.test('a renamed directory keeps its writes, and says where it is (S70)', ANCHORED, async (t) => {
   const { at, held, swap, disk } = setUp(t);
   held.confirm();
   swap();

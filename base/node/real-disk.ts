@@ -34,7 +34,7 @@ const FILE_MODE = 0o600;
 const READ_BYTES = 256 * 1024;
 /** The suffix of the temporary file that {@link RealDisk.replaceFile} writes first. */
 const ASIDE = '.tmp';
-/** The folders that are held too. Users may delete the others, such as the copy of a damaged WAL. */
+/** The folders that are held too. Users may delete the others, such as a damaged WAL's copy. */
 const HELD_FOLDERS = ['wal', 'state'];
 
 /** Hooks for disk metrics. */

@@ -2,7 +2,7 @@
 
 /** What a member says of authentication, once it knows that it is enabled. */
 export interface MemberAuthentication {
-  /** It has yet to apply `auth enable`, and rejects clients until then. */
+  /** The member has yet to apply `auth enable`, and rejects clients until then. */
   readonly isMissed: boolean;
   /** The names of the peers that it does not know to have it. */
   readonly unconfirmed: readonly string[];
@@ -20,7 +20,7 @@ export function membersWithoutAuthentication(statuses: readonly Reporter[]): rea
   const enabled = statuses.filter((each) => each.authentication?.isMissed === false);
   const [first = [], ...others] = enabled.map((each) => each.authentication?.unconfirmed ?? []);
   const unconfirmed = first.filter((name) => others.every((names) => names.includes(name)));
-  // A peer that is further on is not behind: it has applied `auth disable`, or is of an old release.
+  // A peer that is further on is not behind: it has applied `auth disable`, or is an old release.
   const enabledIndex = Math.max(...enabled.map(({ appliedIndex }) => appliedIndex));
   const isAhead = (name: string): boolean =>
     statuses.some((each) => each.name === name && each.appliedIndex >= enabledIndex);

@@ -1,4 +1,4 @@
-/** Looks for the cluster's backups in the background, so that a hung disk delays only a founding. */
+/** Looks for backups in the background, so that a hung disk delays only a founding. */
 import { describeThrown } from '../../../base/thrown';
 import type { Backups } from './settings';
 

@@ -124,8 +124,8 @@ t.test('foundings whose founders were replaced are reported too', async (t) => {
   await cluster.start(ofSecond, { address: b.address });
   await cluster.start(ofFirst);
   await simulator.runFor(3_000);
-  t.match(await conflicts(ofSecond), [/r4:1 belongs to another founding/]);
-  t.match(await conflicts(ofFirst), [/r2:1 belongs to another founding/]);
+  t.match(await conflicts(ofSecond), [/r4:1 has no log in common .* another founding/]);
+  t.match(await conflicts(ofFirst), [/r2:1 has no log in common .* another founding/]);
 });
 
 t.test('a member is dismissed only by its own founding', async (t) => {

@@ -56,7 +56,7 @@ interface Conflict {
 /** One member's view of its founding. */
 export class FoundingCheck implements Foundings {
   readonly #options: FoundingCheckOptions;
-  /** Its own table lacks this mark until it has applied its first contact. */
+  /** The member's table lacks this mark until it has applied its first contact. */
   readonly #ownLog: string;
   /** By the other member's ID, the most recent last. */
   readonly #conflicts = new Map<string, Conflict>();

@@ -23,7 +23,7 @@ import { ListParts } from './list-parts';
 
 /** The owner's callbacks. None is called after `onGone`. */
 export interface ClientConnectionOwner {
-  /** If set, a replica of another cluster is left at its hello. It gets no frame, so no password. */
+  /** If set, a replica of another cluster is left at its hello. It gets no frame or password. */
   readonly expectedClusterId?: string | undefined;
   /** The replica introduced itself: requests may be sent. */
   onReady(connection: ClientConnection): void;

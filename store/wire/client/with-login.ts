@@ -18,8 +18,8 @@ interface SharedLogin {
 }
 
 /**
- * Logs in on each dialled link. A password goes to one cluster: `clusterId`, or else the first whose
- * hello a connection accepts. A link to any other looks to its owner like a dial that has failed.
+ * Logs in on each dialled link. A password goes to one cluster: `clusterId`, or else the first
+ * whose hello a connection accepts. A link to any other looks to its owner like a failed dial.
  *
  * The login leaves with the owner's first frame, so a replica that the owner rejects never gets it.
  * Nor does an older replica, which would close the connection, or a member without data.

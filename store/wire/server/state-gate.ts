@@ -16,7 +16,7 @@ export interface StateGate {
   afterPause(run: () => void): void;
 }
 
-/** These describe the member itself, or wait for the leader. */
+/** The requests that describe the member itself, or wait for the leader. */
 const WITHOUT_STATE: readonly ClientBody['kind'][] = ['status', 'load', 'currentRevision'];
 
 const RULES: Record<Gap, { readonly reason: string; readonly served: typeof WITHOUT_STATE }> = {
