@@ -11,7 +11,7 @@
  */
 import type { Brand } from '../base/brand';
 import type { Alarms, QuotaExemption } from './alarm';
-import type { MemberAuthentication } from './auth';
+import type { MemberAuthentication } from './member-authentication';
 import type { MemberFounding } from './founding';
 import type { MemberFormat } from './membership';
 

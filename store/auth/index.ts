@@ -13,6 +13,5 @@ export {
   type User,
 } from './auth-table';
 export { KeySet } from './key-set';
-export { membersWithoutAuthentication, type MemberAuthentication } from './member-authentication';
 export { refusedAsAdmin, rightsOf, withoutKeys, type Rights } from './rights';
 export { passwordForms, withoutFinalNewline } from './root-password';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
-import { membersWithoutAuthentication } from '../auth';
+import { membersWithoutAuthentication } from '../member-authentication';
 import type { Revision } from '../kv';
 import { NATIVE_CALLS } from '../test-support/call-decisions';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';

@@ -6,7 +6,7 @@ import { undecodableObjects } from '../../../runtime/client/control/undecodable'
 import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
 import type { StoreOptions } from '../../../runtime/options';
 import type { Alarm, Alarms, MemberFormat } from '../../../store';
-import { membersWithoutAuthentication } from '../../../store/auth';
+import { membersWithoutAuthentication } from '../../../store/member-authentication';
 import { TWO_FOUNDINGS_REMEDY } from '../../../store/founding';
 import type { EndpointStatus } from '../../../store/wire';
 import { print, printJson, printTable } from '../../output/print';

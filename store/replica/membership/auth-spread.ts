@@ -5,7 +5,7 @@
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { delay } from '../../../base/ports/clock';
 import type { PeerTransport } from '../../../raft';
-import type { MemberAuthentication } from '../../auth';
+import type { MemberAuthentication } from '../../member-authentication';
 import type { StateStore } from '../../state';
 import { askEndpoint, withLogin } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
