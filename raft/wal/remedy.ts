@@ -3,10 +3,10 @@ import { quoteForShell } from '../../base/encoding/shell';
 
 /** The operator's recovery options, safest first. */
 export const REPLACE_MEMBER =
-  'Back up the directory. Restore an intact copy if you have one, or leave this member stopped ' +
-  '(the cluster stays available while it has quorum) and replace it: keelson member remove, ' +
-  'then keelson member add with a new name. In a single-member cluster, keelson wal repair ' +
-  '--accept-loss keeps the readable part';
+  'If a volume is missing, mount it. Back up the directory. Restore an intact copy if you have ' +
+  'one, or leave this member stopped (the cluster stays available while it has quorum) and ' +
+  'replace it: keelson member remove, then keelson member add with a new name. In a ' +
+  'single-member cluster, keelson wal repair --accept-loss keeps the readable part';
 
 /** For a single member, whose missing entries no peer has. */
 export function acceptLossRemedy(location: string): string {

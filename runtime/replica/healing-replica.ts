@@ -16,6 +16,7 @@ import { pkiPaths } from '../pki/pki';
 import type { ServiceContext } from '../service';
 import { startEmpty, type EmptyStartOptions } from './first-start';
 import { sharedPort } from './member-network';
+import { isUnusedRestore, setAsideIfReused } from './reused-bundle';
 import { startReplica, type RunningReplica, type StartReplicaOptions } from './start-replica';
 
 const RECOVERY =
@@ -57,7 +58,7 @@ async function identifyIfEmpty(
   const cluster = requireClusterFile(paths);
   const own = cluster.members.find((each) => each.name === name);
   const directory = paths.member(name);
-  if (own === undefined || !lacksData(directory)) return undefined;
+  if (own === undefined || !(lacksData(directory) || isUnusedRestore(directory))) return undefined;
   const hasStarted = own.hasStarted || existing === true;
   // `up` knows a first start. A bundle may be a fresh copy for a machine that has run before.
   if (!hasStarted && cluster.bundleOf === undefined) return undefined;
@@ -66,6 +67,10 @@ async function identifyIfEmpty(
   const pki = pkiPaths(paths.pki);
   const tls = { pair: pki.member(name), authority: pki.storeAuthority.certificate };
   const { network } = sharedPort({ config, tls, listenAddress: listen }, loadOnce);
+  if (isUnusedRestore(directory)) {
+    await setAsideIfReused({ cluster, own, directory, backupDir, network }, context);
+    if (!lacksData(directory)) return undefined;
+  }
   const settings: EmptyStartOptions = {
     ...config,
     intent: 'heal',

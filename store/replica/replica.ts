@@ -258,7 +258,8 @@ export class Replica {
     this.#parts.fail(
       storeError(
         'STORE_MEMBER_REMOVED',
-        'This member was removed from the cluster and cannot rejoin with the same ID',
+        'This member was removed from the cluster and cannot rejoin with the same ID. Move its ' +
+          'directory aside before it joins again',
       ),
     );
   }

@@ -53,7 +53,9 @@ t.test("Bitnami's root password comes from a variable or a file", (t) => {
   };
   const given = { ETCD_ROOT_PASSWORD: 'a b' };
   const fromFile = (text: string) => read({ ...given, ETCD_ROOT_PASSWORD_FILE: fileWith(text) });
-  t.equal(read({ ETCD_ROOT_PASSWORD_FILE: '' }), undefined);
+  t.throws(() => read({ ETCD_ROOT_PASSWORD_FILE: '' }), /ETCD_ROOT_PASSWORD_FILE is empty/);
+  t.equal(read({ ETCD_ROOT_PASSWORD_FILE: '', ALLOW_NONE_AUTHENTICATION: 'yes' }), undefined);
+  t.equal(read({ ...given, ETCD_ROOT_PASSWORD_FILE: '' }), 'a b');
   for (const ETCD_ROOT_PASSWORD of ['', '\n']) {
     const allowing = (ALLOW_NONE_AUTHENTICATION: string) =>
       read({ ETCD_ROOT_PASSWORD, ALLOW_NONE_AUTHENTICATION });

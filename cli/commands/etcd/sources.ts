@@ -68,8 +68,9 @@ export function readSettings(args: readonly string[], environment: Environment):
 
 /** As in Bitnami's image, the file comes first. A bad one must not leave the store open. */
 function rootPasswordOf(environment: Environment): string | undefined {
-  const { [ROOT_PASSWORD]: given, [`${ROOT_PASSWORD}_FILE`]: path = '' } = environment;
-  if (path === '') return checkedVariable(given, environment);
+  const { [ROOT_PASSWORD]: given, [`${ROOT_PASSWORD}_FILE`]: path } = environment;
+  if (path === '' && given === undefined) return rejectEmpty(`${ROOT_PASSWORD}_FILE`, environment);
+  if (path === undefined || path === '') return checkedVariable(given, environment);
   let password: string;
   try {
     password = withoutFinalNewline(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''));
@@ -81,12 +82,17 @@ function rootPasswordOf(environment: Environment): string | undefined {
   throw new CommandError(`${ROOT_PASSWORD}_FILE must have one line of UTF-8: ${path}.`);
 }
 
-/** An empty value usually comes from a missing secret. The member itself drops a final newline. */
+/** The member itself drops a final newline. */
 function checkedVariable(given: string | undefined, environment: Environment): string | undefined {
   if (given === undefined || withoutFinalNewline(given) !== '') return given;
+  return rejectEmpty(ROOT_PASSWORD, environment);
+}
+
+/** An empty value usually comes from a missing secret. */
+function rejectEmpty(variable: string, environment: Environment): string | undefined {
   if (/^(yes|true|1)$/i.test(environment[ALLOW_NONE] ?? '')) return undefined;
   throw new CommandError(
-    `${ROOT_PASSWORD} is empty. Give it a password. To run without one, unset it, or set ${ALLOW_NONE}=yes.`,
+    `${variable} is empty. Give it a value. To run without a password, unset it, or set ${ALLOW_NONE}=yes.`,
   );
 }
 

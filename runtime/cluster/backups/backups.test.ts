@@ -255,6 +255,10 @@ t.test('an empty member finds the backups of its cluster (S68)', async (t) => {
   t.equal(await found({ clusterId, members }), 'none', 'another cluster with the same names');
   writeFileSync(join(directory, named('120000', `${CLUSTER}-m3`)), 'damaged');
   t.equal(await found(), named('120000', `${CLUSTER}-m3`));
+  const link = join(directory, 'link');
+  t.equal(await earlierBackupFinder(link, settings)(), undefined);
+  symlinkSync('unmounted', link);
+  await t.rejects(earlierBackupFinder(link, settings)(), /link whose target is missing/);
 });
 
 t.test('an unusable directory is reported until it is repaired', async (t) => {

@@ -1,4 +1,7 @@
 /** Finds the backups that show a member without data that its cluster has run (S68). */
+import { existsSync } from 'node:fs';
+import { lstat } from 'node:fs/promises';
+import { CommandError } from '../../../base/failure';
 import { systemCode } from '../../../base/node';
 import { sharesHost } from '../../../base/peer-address';
 import type { FirstStartOptions } from '../../../store/replica';
@@ -22,6 +25,7 @@ export function earlierBackupFinder(
       if (['ENOTDIR', 'EACCES'].includes(systemCode(error) ?? '')) return [];
       throw error;
     });
+    if (files.length === 0) await rejectBrokenLink(directory);
     for (const file of files.toReversed()) {
       const isEarlier = verdicts.get(file.path) ?? (await isOfCluster(file, settings));
       verdicts.set(file.path, isEarlier);
@@ -29,6 +33,13 @@ export function earlierBackupFinder(
     }
     return undefined;
   };
+}
+
+/** A missing target is probably a volume that is not mounted yet. */
+async function rejectBrokenLink(directory: string): Promise<void> {
+  const isLink = (await lstat(directory).catch(() => undefined))?.isSymbolicLink() === true;
+  if (!isLink || existsSync(directory)) return;
+  throw new CommandError(`${directory} is a link whose target is missing`);
 }
 
 /** The cluster has another ID than its settings give if it has grown, or was recovered. */

@@ -189,8 +189,8 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
   const loss = 'no member has data. If their volumes are missing, mount them. Otherwise';
   if (backup === undefined) return `${loss} only a backup can help: see keelson snapshot restore`;
   const restore =
-    `${loss} restore all members from one and the same file. Add the flags that ` +
-    `docs/store/self-healing.md names to keelson snapshot restore ${backup}`;
+    `${loss} restore all members from one and the same file, the newest that any of them names. ` +
+    `Add the flags that docs/store/self-healing.md names to keelson snapshot restore ${backup}`;
   if (!own.mayFound) return restore;
   return (
     `${restore}. To start empty on purpose, move the cluster's backups aside, or set another ` +

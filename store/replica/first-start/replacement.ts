@@ -47,7 +47,8 @@ export function decideReplacement(
     return cannotHeal(
       own,
       `it has the address ${address}, but the cluster lists ${other.name} at ${other.address}. ` +
-        `Correct the settings, or remove member ${other.memberId}`,
+        `Check that ${leader.listed.address} is a member of its own cluster. Then correct the ` +
+        `settings, or remove member ${other.memberId}`,
     );
   }
   const lastId = former?.memberId ?? healingId;

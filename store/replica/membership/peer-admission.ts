@@ -206,7 +206,8 @@ export function joinDenied(user: string | undefined, denial: string): Error {
   return storeError(
     'STORE_AUTH_REFUSED',
     `Cannot join the cluster${user === undefined ? '' : ` as ${user}`}: ${cause}. Name a user with ` +
-      'the root role: pass --join-user NAME:PASSWORD, or "joinUser" and "joinPassword" to openStore.',
+      'the root role: pass --join-user NAME:PASSWORD, or "joinUser" and "joinPassword" to ' +
+      'openStore. Without that flag, keelson etcd joins as root with ETCD_ROOT_PASSWORD.',
   );
 }
 
