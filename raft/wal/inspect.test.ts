@@ -45,8 +45,27 @@ t.test('the log ends before a segment that has no header, or is missing', async 
   const unreadable = await inspect();
   t.same(unreadable.segments[1]?.damage, { name, at: 0, what: 'unreadable segment header' });
   await machine.simulator.runUntilSettled(disk.remove(`wal/${name}`));
-  for (const { damage, log, highest } of [unreadable, await inspect()]) {
-    t.same([damage !== undefined, log.lastIndex(), highest.index], [true, 3, 9]);
+  const missing = await inspect();
+  t.same(unreadable.damage, unreadable.segments[1]?.damage);
+  t.match(missing.damage, { name: intact.segments[2]!.name, what: /segment \d+ is missing/ });
+  for (const { segments, log, highest } of [unreadable, missing]) {
+    t.strictSame([segments[0]!.damage, log.lastIndex(), highest.index], [undefined, 3, 9]);
+  }
+});
+
+t.test('a segment that no start has trimmed to its length is truncated', async (t) => {
+  const { machine, inspect, intact } = await written();
+  const [first, middle, last] = intact.segments;
+  const whole = machine.disk.snapshot();
+  for (const [{ name }, at] of [
+    [last!, last!.end],
+    [first!, first!.bytes - 8],
+    [first!, first!.batches[0]!.start],
+  ] as const) {
+    const files = new Map(whole).set(`wal/${name}`, whole.get(`wal/${name}`)!.slice(0, at));
+    if (name === first!.name) files.delete(`wal/${middle!.name}`);
+    machine.disk.restore(files);
+    t.match((await inspect()).damage, { name, at, what: /truncated/ });
   }
 });
 

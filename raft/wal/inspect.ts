@@ -70,7 +70,7 @@ export async function inspectLog(disk: Disk, directory: string): Promise<LogRepo
   let damage: LogDamage | undefined;
   for (const [i, name] of names.entries()) {
     const next = names[i + 1];
-    const after = next && headers.get(next.name);
+    const after = next && { header: headers.get(next.name) };
     const bytes = (await disk.readFile(`${directory}/${name.name}`)) ?? new Uint8Array(0);
     const report = inspectSegment(bytes, name, headers.get(name.name), after);
     segments.push(report);
@@ -98,7 +98,7 @@ function inspectSegment(
   bytes: Uint8Array,
   { name, sequence, isCut }: SegmentName,
   header: SegmentHeader | undefined,
-  after: SegmentHeader | undefined,
+  next: Pick<SegmentReport, 'header'> | undefined,
 ): SegmentReport {
   const base = { name, bytes: bytes.length, header };
   const damaged = (at: number, what: string): LogDamage => ({ name, at, what });
@@ -106,6 +106,7 @@ function inspectSegment(
     const damage = damaged(0, 'unreadable segment header');
     return { ...base, batches: [], end: 0, isTorn: false, damage };
   }
+  const after = next?.header;
   const isLinked = after?.previousSequence === sequence;
   const limit = isLinked ? after.prevEnd : bytes.length;
   const scan = scanSegment(bytes, header, { limit, keepAbove: 0 });
@@ -119,6 +120,8 @@ function inspectSegment(
     );
     return { ...found, damage };
   }
+  // A start trims the previous segment to its last batch, so the fault lies with the successor.
+  if (next !== undefined && batches.length > 0 && end === bytes.length) return found;
   if (bytes.length < header.bytes && !isCut) {
     return {
       ...found,
