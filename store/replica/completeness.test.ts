@@ -1,25 +1,27 @@
 /** A member that knows its state to be incomplete serves no client, and its peers name one that cannot know. */
 import t from 'tap';
+import { deferred } from '../../base/async/deferred';
 import { utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
+import { delay } from '../../base/ports/clock';
 import { membersWithoutAuthentication } from '../member-authentication';
 import type { Revision } from '../kv';
 import { NATIVE_CALLS } from '../test-support/call-decisions';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import type { ReplicaConfig } from './replica-options';
-import { withLogin } from '../wire';
+import { serveStatusOnly, withLogin } from '../wire';
 import { ClientConnection } from '../wire/client/client-connection';
 
 const key = utf8('a/b');
 const nothing = (): void => undefined;
 const credentials = realCredentials(4);
 
-/** Three founders with a key, and the configuration of `more` members that have yet to join. */
-async function started(seed: string, more = 0, config: Partial<ReplicaConfig> = {}) {
+/** Three founders with a key, of which `running` start, and `more` members yet to join. */
+async function started(seed: string, more = 0, config: Partial<ReplicaConfig> = {}, running = 3) {
   const cluster = new SimReplicas(seed, 3 + more, config, { initial: 3 });
   cluster.credentials = credentials;
   const founders = cluster.members.slice(0, 3);
-  for (const member of founders) await cluster.start(member);
+  for (const member of founders.slice(0, running)) await cluster.start(member);
   const leader = await cluster.leader();
   const { simulator } = cluster;
   const run = <T>(work: Promise<T>): Promise<T> => simulator.runUntilSettled(work);
@@ -28,7 +30,7 @@ async function started(seed: string, more = 0, config: Partial<ReplicaConfig> = 
   await simulator.runFor(1_000);
   const network = withLogin(cluster.network.of(simulator.process('anonymous')), {});
   /** The kinds of request that the member does not reject for its gap. */
-  const servedAt = async ({ address }: SimMember): Promise<string[]> => {
+  const servedAt = async ({ address }: Pick<SimMember, 'address'>): Promise<string[]> => {
     const served = new Set<string>();
     for (const [, body] of NATIVE_CALLS) {
       const response = new Promise<string>((resolve) => {
@@ -178,4 +180,91 @@ t.test('a member that lags behind auth disable accuses no peer', (t) => {
   t.same(membersWithoutAuthentication([stale, { name: 'b', appliedIndex: 5 }]), []);
   t.same(membersWithoutAuthentication([stale, { name: 'b', appliedIndex: 4 }]), ['b']);
   t.end();
+});
+
+t.test('a new member that crashes halfway through its catch-up still serves no keys', async (t) => {
+  const { cluster, simulator, founders, kv, run, servedAt } = await started('halfway', 1);
+  const joiner = cluster.members[3]!;
+  const { memberId, name, address } = joiner;
+  await run(kv.membership.memberAdd({ memberId, name, address }));
+  let isInstalling = false;
+  joiner.faults = (step) => {
+    isInstalling ||= step === 'installBeforeSwitch';
+    return isInstalling ? new Promise(nothing) : undefined;
+  };
+  await cluster.start(joiner);
+  await simulator.runUntil('has received a snapshot', () => isInstalling);
+  for (const member of cluster.members) cluster.kill(member);
+  joiner.faults = () => undefined;
+  await cluster.start(joiner);
+  t.same(await servedAt(joiner), ['load', 'ping', 'status']);
+
+  for (const member of founders) await cluster.start(member);
+  await simulator.runUntil('serves', () => joiner.replica!.mayServe);
+  t.equal(joiner.replica!.kv.localRevision(), 2);
+  t.same(cluster.failures, []);
+});
+
+for (const mishap of ['broken transfer', 'slow installation']) {
+  t.test(`a late founder serves no keys before its first snapshot: ${mishap}`, async (t) => {
+    const retention = { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 2 ** 30 };
+    const world = await started('late', 0, { retention, flushEntries: 10 }, 2);
+    const { cluster, simulator, founders, kv, run, servedAt } = world;
+    const late = founders[2]!;
+    const others = founders.slice(0, 2);
+    await simulator.runFor(3_000);
+    for (let i = 0; i < 50; i++) await run(kv.optimisticPut(utf8(`k${i}`), key, 0 as Revision));
+    const installation = deferred();
+    late.faults = (step) => (step === 'installBeforeSwitch' ? installation.promise : undefined);
+    await cluster.start(late);
+    const replica = late.replica!;
+    await simulator.runUntil('receives', () => replica.figures().isReceivingSnapshot);
+    t.equal(replica.gap, 'joining');
+    if (mishap === 'broken transfer') for (const member of others) cluster.kill(member);
+    else await simulator.runUntil('has it all', () => !replica.figures().isReceivingSnapshot);
+    t.same(await servedAt(late), ['load', 'ping', 'status']);
+
+    installation.resolve();
+    if (mishap === 'broken transfer') for (const member of others) await cluster.start(member);
+    await simulator.runUntil('serves', () => replica.mayServe);
+    t.equal(replica.kv.localRevision(), 52);
+    t.same(cluster.failures, []);
+  });
+}
+
+t.test('a member without a state rejects all but status requests and pings', async (t) => {
+  const { cluster, simulator, kv, run, servedAt } = await started('stateless');
+  const status = await run(kv.status());
+  const process = simulator.process('empty');
+  const address = 'empty:1';
+  const network = cluster.network.of(process);
+  await run(
+    network.listen(address, (link) => serveStatusOnly(link, process.clock, status, () => true)),
+  );
+  t.same(await servedAt({ address }), ['ping', 'status']);
+});
+
+t.test('a stop waits until a slow disk has the note of a missed auth enable', async (t) => {
+  const { cluster, simulator, leader, followers, enable } = await started('slow note');
+  const [late, other] = followers;
+  await cluster.stop(late);
+  await enable();
+  await simulator.runFor(500);
+  cluster.kill(leader);
+  const diskOf = late.disk.of.bind(late.disk);
+  late.disk.of = (process) => {
+    const disk = diskOf(process);
+    const replaceFile = disk.replaceFile.bind(disk);
+    disk.replaceFile = async (path, bytes) => {
+      if (path === 'auth-seen.json') await delay(process.clock, 10_000);
+      await replaceFile(path, bytes);
+    };
+    return disk;
+  };
+  await cluster.start(late);
+  await simulator.runUntil('knows', () => late.replica!.gap === 'missedAuthentication');
+  cluster.kill(other);
+  await cluster.stop(late);
+  await cluster.start(late);
+  t.equal(late.replica!.gap, 'missedAuthentication');
 });

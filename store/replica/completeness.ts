@@ -18,7 +18,7 @@ interface CompletenessParts {
   readonly clock: Clock;
   readonly state: {
     readonly current: Pick<StateStore, 'auth' | 'members' | 'applied'>;
-    readonly isReceiving: boolean;
+    readonly wasOfferedSnapshot: boolean;
   };
   readonly evidence: Pick<AuthEvidence, 'index' | 'isAwaiting' | 'isAheadOf'>;
   /** A linearizable read. */
@@ -44,7 +44,7 @@ export class Completeness implements StateGate {
     const { state, evidence } = this.#parts;
     if (evidence.isAwaiting(state.current)) return 'awaitsAuthentication';
     // A founder that starts late knows nothing of the cluster's data until a snapshot begins.
-    if (state.isReceiving && state.current.applied().index === 0) return 'joining';
+    if (state.wasOfferedSnapshot && state.current.applied().index === 0) return 'joining';
     this.#hasJoined ||= this.#showsJoin();
     if (this.#hasJoined && !this.lacksUsers()) return undefined;
     this.#confirmInBackground();

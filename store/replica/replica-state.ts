@@ -68,6 +68,7 @@ export class ReplicaState implements ServedState {
   #receiving: SnapshotReceiver | undefined;
   /** Completely received, and not installed yet. */
   #received: SnapshotReceiver[] = [];
+  #wasOfferedSnapshot = false;
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
@@ -90,6 +91,11 @@ export class ReplicaState implements ServedState {
 
   get isReceiving(): boolean {
     return this.#receiving?.isDiscarded === false;
+  }
+
+  /** Whether a transfer has begun since the start, even one that has failed or is not installed. */
+  get wasOfferedSnapshot(): boolean {
+    return this.#wasOfferedSnapshot;
   }
 
   apply(
@@ -144,6 +150,7 @@ export class ReplicaState implements ServedState {
   }
 
   async receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
+    this.#wasOfferedSnapshot = true;
     await this.#receiving?.abort();
     const { engines, store } = this.#options;
     const receiver = await SnapshotReceiver.begin({
