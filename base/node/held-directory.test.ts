@@ -113,3 +113,19 @@ t.test('without /proc, each call checks the path first', async (t) => {
   await t.rejects(disk.remove('wal'), LOST);
   t.same(fs.readdirSync(at('own'), { recursive: true }), ['wal']);
 });
+
+t.test('a stale descriptor means a deletion, and another failure means nothing', (t) => {
+  for (const code of ['ESTALE', 'ENOENT', 'EIO']) {
+    const held = HeldDirectory.hold(__dirname);
+    // Only a network file system fails like this.
+    const { restore } = t.capture(fs, 'fstatSync', () => {
+      throw Object.assign(new Error(code), { code, syscall: 'fstat' });
+    });
+    const loss = held.loss();
+    restore();
+    held.close();
+    if (code === 'EIO') t.equal(loss, undefined);
+    else t.match(loss, { ...LOST, details: { isDeleted: true } }, code);
+  }
+  t.end();
+});

@@ -1,9 +1,13 @@
 /** A member whose settings list only itself, after others have joined it. */
-import { existsSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import { deferred } from '../../base/async/deferred';
 import { utf8 } from '../../base/encoding/bytes';
-import { turnUntil } from '../../base/test-support/wait';
+import { nullLogger } from '../../base/ports/logger';
+import { pollUntil, turnUntil, withTimeout } from '../../base/test-support/wait';
 import type { Revision } from '../../store';
 import type { RunningReplica } from './start-replica';
 import { planMembers, startMember } from './test-support/real-members';
@@ -35,4 +39,40 @@ t.test('it rebuilds a lost state from the members that were added (S7)', async (
   const rebuilt = await startMember(t, alone);
   t.ok((await rebuilt.replica.status()).rebuiltMs > 0);
   await hasKey(rebuilt);
+});
+
+async function isListening(address: string): Promise<boolean> {
+  const { hostname, port } = new URL(`http://${address}`);
+  const socket = connect(Number(port), hostname);
+  const [result] = await Promise.allSettled([once(socket, 'connect')]);
+  socket.destroy();
+  return result.status === 'fulfilled';
+}
+
+t.test('a start that waits for a peer stops when its directory is replaced (S70)', async (t) => {
+  const members = await planMembers(2);
+  const common = { dataDir: join(directory, 'replaced'), insecurePlaintext: true, members };
+  const both = await Promise.all(members.map(({ name }) => startMember(t, { ...common, name })));
+  await pollUntil(() => both.every(({ replica }) => replica.figures().appliedIndex > 0));
+  await Promise.all(both.map((member) => member.close()));
+  const own = join(common.dataDir, 'm0');
+  rmSync(join(own, 'state', 'CURRENT-STATE'));
+
+  const waiting = deferred();
+  const warn = (message: string): void => {
+    if (message.startsWith('waiting for a healthy peer')) waiting.resolve();
+  };
+  const starting = startMember(t, { ...common, name: 'm0' }, { ...nullLogger, warn });
+  await Promise.race([waiting.promise, starting]);
+  renameSync(own, `${own}.aside`);
+  mkdirSync(own);
+  await t.rejects(
+    withTimeout(starting, () => 'the start ends'),
+    { code: 'DIRECTORY_LOST' },
+  );
+
+  // The abandoned rebuild ends only once a peer responds.
+  await startMember(t, { ...common, name: 'm1' });
+  await pollUntil(async () => !(await isListening(members[0]!.address)));
+  t.same(readdirSync(own), []);
 });

@@ -51,6 +51,7 @@ interface Condition {
   alarms: Alarms;
   readError?: Error;
   isEtcdMember?: boolean;
+  mayServe?: boolean;
   results?: boolean[];
 }
 
@@ -63,7 +64,7 @@ async function withListener(t: Test, now: Condition): Promise<(path: string) => 
       figures: () => now.figures,
       status: () => Promise.resolve({ alarms: now.alarms } as MemberStatus),
       kv: { currentRevision },
-      mayServe: true,
+      mayServe: now.mayServe ?? true,
     },
     scrape: () => Promise.resolve(''),
     isEtcdMember: now.isEtcdMember === true,
@@ -148,6 +149,20 @@ t.test('/readyz of keelson etcd responds with 503 wherever etcd does', async (t)
     '200 ok',
     'scripts wait for this before they promote a replica',
   );
+});
+
+t.test('a member with an incomplete state is alive, but not ready', async (t) => {
+  for (const isEtcdMember of [false, true]) {
+    const now = { figures: HEALTHY, alarms: [], isEtcdMember, mayServe: false };
+    const ask = await withListener(t, now);
+    t.match(await ask('/readyz'), /^503 .*\[-]state failed/s);
+    for (const name of ['state', 'serializable_read', 'linearizable_read']) {
+      t.match(await ask(`/readyz/${name}`), /^503 .*NOT SERVING CLIENTS YET/s, name);
+    }
+    t.match(await ask('/healthz'), /^500 /);
+    t.match(await ask('/health'), /^503 /);
+    for (const path of ['/livez', '/livez/serializable_read']) t.equal(await ask(path), '200 ok');
+  }
 });
 
 t.test('health has named checks; only what a restart mends is asked by /livez', async (t) => {

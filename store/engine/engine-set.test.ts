@@ -1,11 +1,11 @@
 /** Runs the conformance suite on both engine sets, then tests what is specific to each. */
-import { mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { RealDisk } from '../../base/node';
+import { HeldDirectory, RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { engineSetConformance } from './engine-set-conformance';
 import { LevelEngineSet, POINTER_FILE } from './level-engine-set';
@@ -112,4 +112,17 @@ t.test('a pre-release layout is rejected with a clear message', async (t) => {
     code: 'STORE_INVALID',
     message: /unsupported pre-release layout/,
   });
+});
+
+t.test('an open fails, and does not hang, if state/ is deleted at the last moment', async (t) => {
+  const directory = join(root, 'deleted');
+  const state = join(directory, 'state');
+  await mkdir(directory);
+  const held = HeldDirectory.hold(directory);
+  t.teardown(() => held.close());
+  // The probe is the last step before LevelDB opens.
+  const probe = () => rm(state, { recursive: true }).then(() => undefined);
+  const engines = new LevelEngineSet({ disk: RealDisk.on(held), root: directory, probe });
+  await t.rejects(engines.open({ isSuspect: true }), { code: 'DIRECTORY_LOST' });
+  t.notOk(existsSync(state));
 });

@@ -16,7 +16,7 @@ import { observeRebuilds } from './observe-rebuilds';
 import { RAFT_UP } from '../../raft';
 import { MemoryEngineSet } from '../engine';
 import type { MemberStatus } from '../kv';
-import { Replica, type ReplicaConfig } from '../replica';
+import { Replica, type LeaseJournal, type ReplicaConfig } from '../replica';
 import { createKvClient, type AbortableKvClient } from '../wire';
 import { checkEveryStep } from '../../raft/test-support/check-every-step';
 
@@ -32,6 +32,7 @@ export interface SimMember {
   lives: number;
   /** Can stall the running replica at a named step. */
   faults?: FaultPoint;
+  leaseJournal?: LeaseJournal;
   /** Sees its log lines of that level. */
   onInfo?: Logger['info'];
   onWarn?: Logger['warn'];
@@ -112,6 +113,7 @@ export class SimReplicas {
       disk: member.disk.of(process),
       network: network.of(process),
       engines: member.engines,
+      leaseJournal: member.leaseJournal,
       ...(this.credentials && { credentials: this.credentials }),
       faults: (step) => member.faults?.(step),
       hasDirectClients: () => this.hasDirectClients,

@@ -346,3 +346,22 @@ t.test('an expiry that the log rejects is tried again', async (t) => {
   await simulator.runFor(1_500);
   t.notOk(await has('key'));
 });
+
+t.test('a rejected revoke does not keep the next lease of its id out of the journal', async (t) => {
+  const cluster = new SimReplicas(t.name, 1);
+  const { simulator } = cluster;
+  const recorded = new Map<string, number>();
+  cluster.members[0]!.leaseJournal = {
+    recover: () => new Map(),
+    begin: () => undefined,
+    extend: (id, leftMs) => recorded.set(id, leftMs),
+    forget: (id) => recorded.delete(id),
+    onExpiry: () => undefined,
+  };
+  await cluster.startAll();
+  const { kv } = (await cluster.leader()).replica!;
+  const revoking = simulator.runUntilSettled(kv.revokeLease(leaseId));
+  await t.rejects(revoking, { code: 'STORE_LEASE_NOT_FOUND' });
+  await simulator.runUntilSettled(kv.grantLease(60, { leaseId }));
+  t.same([...recorded], [[leaseId, 60_000]]);
+});

@@ -176,6 +176,15 @@ t.test('a corrupt member that started alone exits once it has a peer (S7)', asyn
   t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
 });
 
+t.test('a corrupt new member exits even before its state lists a voter (S7)', async (t) => {
+  const cluster = new SimReplicas('unmet', 4, {}, { initial: 3 });
+  const joiner = cluster.members[3]!;
+  await cluster.start(joiner);
+  failTableChecks(joiner, storeError('STORE_CORRUPT', 'bad block'));
+  await cluster.simulator.runFor(5_100);
+  t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message: 'bad block' }]);
+});
+
 t.test('a single member with a corrupt table serves only serializable reads (S7)', async (t) => {
   const cluster = new SimReplicas('corrupt and alone', 1);
   const { simulator } = cluster;

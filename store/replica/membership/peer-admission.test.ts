@@ -6,6 +6,7 @@ import type { Hello } from '../../../raft/transport/codec';
 import { EMPTY_AUTH_TABLE } from '../../auth';
 import { initialMemberTable } from '../../mvcc';
 import type { StateStore } from '../../state';
+import { SimReplicas } from '../../test-support/sim-replicas';
 import { MemberKeys } from '../../wire';
 import { AuthEvidence } from './auth-evidence';
 import { MemberAdmission } from './peer-admission';
@@ -42,7 +43,7 @@ function member(
     fail: (error) => t.error(error),
   });
   const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof('b') } as Hello;
-  return { admission, keys, hello, now, config };
+  return { admission, keys, hello, now, config, options };
 }
 
 const ofOldRelease = (memberId: string) => ({ memberId, logId: `log-${memberId}` }) as Hello;
@@ -179,4 +180,33 @@ t.test('a member with TLS takes no certificate for granted at a plaintext URL', 
     ['admitted', 'admitted', 'unproven'],
   );
   t.end();
+});
+
+t.test('a new member that got a ticket admits no stranger, whatever a peer says', async (t) => {
+  const cluster = new SimReplicas('ticket', 1);
+  const { simulator } = cluster;
+  // Real hashing runs on another thread, outside of virtual time.
+  const isPassword = (password: string, hash: string) => Promise.resolve(password === hash);
+  cluster.credentials = Object.assign(realCredentials(), { isPassword });
+  await cluster.startAll();
+  const { replica, address } = await cluster.leader();
+  for (const change of [
+    { kind: 'userAdd', user: 'root', passwordHash: 'x' },
+    { kind: 'userGrantRole', user: 'root', role: 'root' },
+    { kind: 'enable', tokenSecret: 'secret' },
+  ] as const) {
+    await simulator.runUntilSettled(replica!.kv.changeAuth(change));
+  }
+  const { admission, config, options } = member('00000000000000ee', '');
+  const process = simulator.process('new');
+  const joinLogin = { user: 'root', password: 'x' };
+  Object.assign(config, { clusterId: '00000000000000c1', isJoining: true, joinLogin });
+  Object.assign(options, { network: cluster.network.of(process), clock: process.clock });
+  const stranger = member('new', '').hello;
+  t.equal(admission.judge(stranger, false), 'unproven', 'before it has met a peer');
+  admission.onAccepted(member('b', '').hello);
+  t.equal(admission.judge(stranger, false), 'admitted', 'a peer has demanded no ticket');
+  admission.onUnproven(address);
+  await simulator.runUntil('has a ticket', () => !admission.proof('b').startsWith(' '));
+  t.equal(admission.judge(stranger, false), 'unproven');
 });
