@@ -1,6 +1,6 @@
 /** The processes of a cluster as the supervisor starts them: arguments, environment, log file. */
 import { availableParallelism } from 'node:os';
-import { extname, join } from 'node:path';
+import { extname, join, resolve } from 'node:path';
 import { argumentsOf, type GivenOptions } from '../../base/arguments/settings';
 import { AUDIT_TO_STDOUT } from '../apiserver/audit-options';
 import { LOG_SETTINGS } from '../cluster-settings';
@@ -37,9 +37,11 @@ export function replicaSpec(
     metricsListen: '127.0.0.1:0',
   },
 ): ChildSpec {
+  const { backupDir } = context.options;
   return processSpec(context, name, 'replica', () => [
     `--name=${name}`,
     ...(hasStarted() ? ['--existing'] : []),
+    ...(backupDir === undefined ? [] : [`--backup-dir=${resolve(backupDir)}`]),
     ...argumentsOf(REPLICA_NETWORK_SETTINGS, network),
     ...argumentsOf(RETENTION_SETTINGS, context.options),
     ...argumentsOf(SLOW_SETTINGS, context.options),

@@ -51,6 +51,7 @@ export class BackupDirectory {
           'by mistake, stop it, and run keelson snapshot restore with that file',
       );
     }
+    if (all.length === 0) await this.#warnOfOtherCluster();
     return own.map(({ path, timeMs, bytes }) => ({ file: path, time: isoSeconds(timeMs), bytes }));
   }
 
@@ -100,6 +101,19 @@ export class BackupDirectory {
       if (content?.clusterId === this.#options.clusterId) backups.push({ ...file, ...content });
     }
     return backups;
+  }
+
+  /** `keelson up` gets a new ID with a new data directory, so no file can show that it has run. */
+  async #warnOfOtherCluster(): Promise<void> {
+    const { directory, owner, clusterId, warn } = this.#options;
+    if (owner !== clusterId) return;
+    const files = await backupFiles(directory);
+    const other = files.findLast((each) => !each.isPartial && each.owner !== owner);
+    if (other === undefined) return;
+    warn(
+      `this cluster has no backup yet, but ${other.path} is one of another. If this one has ` +
+        'started empty by mistake, stop it, and mount its volume or restore that file',
+    );
   }
 
   async #ownFiles(): Promise<readonly BackupFile[]> {

@@ -47,7 +47,7 @@ async function isOfCluster(
   { path, owner, isPartial }: BackupFile,
   { clusterId, name, members }: Settings,
 ): Promise<boolean> {
-  const hasClusterId = owner.startsWith(`${clusterId}-`);
+  const hasClusterId = `${owner}-`.startsWith(`${clusterId}-`);
   const isOfMember = members.some((each) => owner.endsWith(`-${encodeURIComponent(each.name)}`));
   if (isPartial || !(hasClusterId || isOfMember)) return false;
   const content = await readBackup(path);

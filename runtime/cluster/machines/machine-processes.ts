@@ -1,6 +1,4 @@
 /** The command lines of a machine's two processes. Both log to the supervisor's stderr. */
-import { resolve } from 'node:path';
-import type { BackupOptions } from '../backups/options';
 import { LOOPBACK, type ClusterOptions } from '../options';
 import { apiServerSpec, replicaSpec, type ClusterContext } from '../processes';
 import { dataPaths, type ClusterMember } from '../../data-dir/data-directory';
@@ -12,7 +10,6 @@ import { apiAddressOf, apiServerNameOf, defaultListenAddress } from './plan';
 export interface MachineOptions
   extends
     Omit<ClusterOptions, 'port' | 'bindAddress' | 'restart'>,
-    Pick<BackupOptions, 'backupDir'>,
     Pick<StartReplicaOptions, 'listen' | 'metricsListen' | 'profile'> {
   readonly apiListen?: string;
 }
@@ -42,10 +39,9 @@ export function machineReplica(
   { name, address }: ClusterMember,
   hasStarted: () => boolean,
 ): ChildSpec {
-  const { listen = defaultListenAddress(address), backupDir } = context.options;
+  const { listen = defaultListenAddress(address) } = context.options;
   const spec = replicaSpec(context, name, hasStarted, { ...context.options, listen });
-  const backups = backupDir === undefined ? [] : [`--backup-dir=${resolve(backupDir)}`];
-  return { ...spec, args: () => [...spec.args(), ...backups], logFile: undefined };
+  return { ...spec, logFile: undefined };
 }
 
 export function machineApiServer(context: MachineContext, member: ClusterMember): ChildSpec {
