@@ -9,12 +9,14 @@ import type { Clock } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
 import { recordedLogs } from '../../../store/replica';
+import type { MemberStatus } from '../../../store';
 import { Bench, CLUSTER, put } from '../../../store/state/test-support';
 import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
 import { earlierBackupFinder } from './earlier-backups';
 import { displacedBy } from './own-backups';
 import { backupScheduleOf } from './options';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
+import { backupSources } from './start-backups';
 import type { BackupStatus } from './status';
 
 const MINUTE = 60_000;
@@ -237,6 +239,16 @@ t.test(
     t.equal(await find(), join(bench.directory, named('110000', CLUSTER)));
   },
 );
+
+t.test('a machine does not back up another founding under its name (S69)', (t) => {
+  const sources = (...conflicts: string[]) => {
+    const status = { founding: { logs: [], conflicts } } as unknown as MemberStatus;
+    return backupSources({ address: 'b', reachable: true, status }, ['a', 'b']);
+  };
+  t.strictSame([sources(), sources('a conflict')], [['b', 'a'], ['b']]);
+  t.strictSame(backupSources({ address: 'b', reachable: false, reason: '' }, ['a']), ['b', 'a']);
+  t.end();
+});
 
 t.test('a backup is displaced only by a later state of its own founding', (t) => {
   const newest = { revision: 9, logs: ['c=1', 'd=1'] };

@@ -7,7 +7,7 @@ import { delay } from '../../../base/ports/clock';
 import { downloadSnapshot, saveReading } from '../../../store/backup/save';
 import type { LogMarks } from '../../../store/founding';
 import type { Replica } from '../../../store/replica';
-import { createKvClient } from '../../../store/wire';
+import { askEndpoint, createKvClient, type EndpointStatus } from '../../../store/wire';
 import { instanceId } from '../../data-dir/copies';
 import { requireClusterFile, type DataPaths } from '../../data-dir/data-directory';
 import { confirmOwnPath } from '../../data-dir/own-directories';
@@ -28,6 +28,7 @@ export interface RunningBackups {
 
 /** A hung backup disk must not delay a shutdown. The next start removes the partial file. */
 const STOP_WAIT_MS = 500;
+const STATUS_TIMEOUT_MS = 5_000;
 
 /** Starts the schedule for the cluster in a data directory that the caller has locked. */
 export function startBackups(options: StartBackupsOptions): RunningBackups {
@@ -35,11 +36,13 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
   const cluster = requireClusterFile(paths);
   const { bundleOf, clusterId } = cluster;
   // Read for each call, because members and certificates change.
-  const access = (): Pick<StoreAccess, 'network' | 'endpoints'> => {
+  const access = async (): Promise<Pick<StoreAccess, 'network' | 'endpoints'>> => {
     const { network, endpoints } = openStoreAccess({ dataDir: paths.root });
     // Another directory would lead to another cluster, whose data is no backup of this one.
     confirmOwnPath(paths.root);
-    return { network, endpoints: [...new Set([preferredEndpoint ?? [], endpoints].flat())] };
+    if (preferredEndpoint === undefined) return { network, endpoints };
+    const own = await askEndpoint({ network, clock }, preferredEndpoint, STATUS_TIMEOUT_MS);
+    return { network, endpoints: backupSources(own, endpoints) };
   };
   const files = new BackupDirectory({
     directory: schedule.directory,
@@ -47,14 +50,20 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
     owner: bundleOf === undefined ? instanceId(cluster) : `${clusterId}-${bundleOf}`,
     clusterId,
     logs: async () => {
-      const client = createKvClient({ ...access(), clock, random: systemRandom().random });
+      const client = createKvClient({ ...(await access()), clock, random: systemRandom().random });
       return logsOf(client).finally(() => client.close());
     },
-    download: (path, onProgress) =>
-      downloadSnapshot(path, { ...access(), clock, serializable: false, onProgress }),
+    download: async (path, onProgress) =>
+      downloadSnapshot(path, { ...(await access()), clock, serializable: false, onProgress }),
     warn: (line) => options.log('warn', line),
   });
   return runScheduler({ ...options, files });
+}
+
+/** A machine's own replica comes first. No other stands in while it may be of another founding. */
+export function backupSources(own: EndpointStatus, all: readonly string[]): readonly string[] {
+  const hasConflict = own.reachable && (own.status.founding?.conflicts.length ?? 0) > 0;
+  return hasConflict ? [own.address] : [...new Set([own.address, ...all])];
 }
 
 /** Starts the schedule in a member's own process, where it needs no certificate or password. */
