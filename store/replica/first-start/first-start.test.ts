@@ -6,6 +6,7 @@ import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { firstStart, type FirstStartOptions, type FirstStartPorts } from './first-start';
+import { readFirstStart } from './first-start-files';
 
 const WAIT_MS = 20_000;
 
@@ -248,6 +249,9 @@ t.test('two directories of one founder never both serve (S68)', async (t) => {
 
   cluster.kill(b);
   const files = b.disk.of(cluster.simulator.process('operator'));
+  const stored = readFirstStart(files, { ...b, clusterId: '00000000000000c1' });
+  const record = await cluster.simulator.runUntilSettled(stored);
+  t.strictSame([record?.logs.length, record?.unusedLogId], [3, undefined]);
   await cluster.simulator.runUntilSettled(files.remove('wal'));
   const [outcome = ''] = await outcomes(cluster, [b]);
   t.ok(isMeantToVote(outcome), 'a log ID is used once, even if only the WAL and state are lost');
