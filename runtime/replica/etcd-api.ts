@@ -98,6 +98,7 @@ export class EtcdFace implements WebHandler {
       quotaBytes: replica.figures().quotaBytes,
       heldBytesMax: config.memory?.etcdClientBytes,
       requestBytesMax: config.limits?.requestBytesMax,
+      operationsPerTxnMax: config.limits?.operationsPerTxnMax,
       scheme,
       peerUrlsOf: options.peerUrlsOf,
       membership: replica.membership,

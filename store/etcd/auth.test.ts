@@ -347,3 +347,12 @@ t.test('a certificate names its user; the store’s own client may do everything
   await t.rejects(own.ask(KV.put, { key: utf8('x') }, token), denied, 'a token comes first');
   t.equal(fromUtf8((await eve.ask(KV.range, { key })).kvs[0]!.key), 'own/a');
 });
+
+t.test('an invalid transaction is reported before a missing permission', async (t) => {
+  const { caller } = await withEtcd(t);
+  await addUsers(caller);
+  const eve = await logIn(caller, 'eve', 'apple');
+  const put = { requestPut: { key: utf8('other') } };
+  await t.rejects(caller.ask(KV.txn, { success: [put] }, eve), /permission denied/);
+  await t.rejects(caller.ask(KV.txn, { success: [put, put] }, eve), /duplicate key/);
+});

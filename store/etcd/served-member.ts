@@ -57,8 +57,9 @@ export interface ServedMember {
   readonly quotaBytes: number;
   /** The memory for all clients' partial requests and unsent responses. */
   readonly heldBytesMax?: number | undefined;
-  /** The member's own limit, if it has one. */
+  /** The member's own limits, if it has any. */
   readonly requestBytesMax?: number | undefined;
+  readonly operationsPerTxnMax?: number | undefined;
   /** The scheme of member URLs: `http` or `https`. */
   readonly scheme: string;
   /** The URLs that a member's address stands for. Absent if peers and clients share a port. */

@@ -1,9 +1,10 @@
-/** Tests `KV.RangeStream` and comparisons on a real port. */
+/** Tests `KV.RangeStream` and transactions on a real port. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Revision } from '../../kv';
 import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
-import { COMPARE_RESULTS, COMPARE_TARGETS, KV, SORT_ORDERS, SORT_TARGETS, type Of } from '../proto';
+import { COMPARE_RESULTS, COMPARE_TARGETS, KV, SORT_ORDERS, SORT_TARGETS, toJson } from '../proto';
+import type { Given, Of, RequestOp } from '../proto';
 
 t.test('a streamed range accepts ascending key order, and no other order or filter', async (t) => {
   const { caller } = await withEtcd(t);
@@ -54,4 +55,32 @@ t.test('a comparison with zero or a negative number has its arithmetic result', 
       t.same(found, expected, `${name} against ${version}`);
     }
   }
+});
+
+t.test('an inner header has the revision that its operation saw or made', async (t) => {
+  const { caller } = await withEtcd(t);
+  const key = utf8('a');
+  const read = { requestRange: { key } };
+  const nested = { requestTxn: { success: [read, { requestPut: { key } }] } };
+  const deleteAbsent = (name: string) => ({ requestDeleteRange: { key: utf8(name) } });
+  const revisionsOf = async (...success: Given<RequestOp>[]): Promise<number[]> => {
+    const json = JSON.stringify(toJson(KV.txn.response, await caller.ask(KV.txn, { success })));
+    return [...json.matchAll(/"revision":"(\d+)"/g)].map(([, revision]) => Number(revision));
+  };
+  const around = [read, deleteAbsent('b'), nested, read, deleteAbsent('c')];
+  t.strictSame(await revisionsOf(...around), [2, 1, 1, 1, 2, 2, 2]);
+  t.strictSame(await revisionsOf(read, deleteAbsent('b')), [2, 2, 2]);
+  t.strictSame(await revisionsOf(read, { requestDeleteRange: { key } }, read), [3, 2, 3, 3]);
+});
+
+t.test('a negative minimum revision makes a sort consider all pairs, as in etcd', async (t) => {
+  const { caller } = await withEtcd(t);
+  for (const key of ['c', 'b', 'a']) await caller.ask(KV.put, { key: utf8(key) });
+  const firstWith = async (bounds: object): Promise<string> => {
+    const request = { ...ALL_KEYS, sortTarget: SORT_TARGETS.MOD, limit: 1, ...bounds };
+    return String((await caller.ask(KV.range, request)).kvs[0]?.key);
+  };
+  t.equal(await firstWith({}), 'b');
+  t.equal(await firstWith({ minModRevision: -1 }), 'c');
+  t.equal(await firstWith({ minCreateRevision: -1 }), 'c');
 });

@@ -2,6 +2,8 @@
 import { assertNever } from '../../../base/assert';
 import { pairBytes } from '../../answer-size';
 import type { KeyValue, Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
+import { checkTxn } from '../../mvcc';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
@@ -99,11 +101,15 @@ export function kvCalls(
       }),
     ),
     onUnary(KV.txn, (request, call) => {
-      const respond = ({ succeeded, results, revision }: TxnResult) => {
-        const responses = results.map((each) => toResponse(each, revision));
-        return { header: headerOf(member, revision), succeeded, responses };
+      const respond = (result: TxnResult) => {
+        const { succeeded, revision } = result;
+        return { header: headerOf(member, revision), succeeded, responses: toResponses(result) };
       };
-      return run(call, toTxn(request), respond, { serializable: isSerializable(request) });
+      const txn = toTxn(request, member.operationsPerTxnMax ?? STORE_LIMITS.operationsPerTxnMax);
+      // As in etcd, an invalid request is reported before a missing permission.
+      const invalid = checkTxn(txn);
+      if (invalid !== undefined) throw invalid;
+      return run(call, txn, respond, { serializable: isSerializable(request) });
     }),
     onUnary(KV.compact, async (request, call) => {
       const wanted = Math.max(0, request.revision) as Revision;
@@ -161,24 +167,36 @@ function toRange({ keyValues, more, count }: Omit<Answer<'range'>, 'kind'>): {
   return { kvs: keyValues, more, count };
 }
 
-/** The response to one operation of a transaction. Its header has only the revision. */
-function toResponse(result: OperationResult, revision: Revision): Given<ResponseOp> {
-  const header = { revision };
-  switch (result.kind) {
-    case 'put':
-      return { responsePut: { header, prevKv: result.previous } };
-    case 'deleteRange': {
-      const { deleted, previous: prevKvs } = result;
-      return { responseDeleteRange: { header, deleted, prevKvs } };
+/**
+ * The responses to a transaction's operations. Each header has only the revision that the operation
+ * saw or made. With a later one, a client that watches from a read's revision would miss the write.
+ */
+function toResponses({ revision: last, results }: TxnResult): Given<ResponseOp>[] {
+  let revision = (results.some(hasChanged) ? last - 1 : last) as Revision;
+  const toResponse = (result: OperationResult): Given<ResponseOp> => {
+    if (result.kind !== 'txn' && hasChanged(result)) revision = last;
+    const header = { revision };
+    switch (result.kind) {
+      case 'put':
+        return { responsePut: { header, prevKv: result.previous } };
+      case 'deleteRange': {
+        const { deleted, previous: prevKvs } = result;
+        return { responseDeleteRange: { header, deleted, prevKvs } };
+      }
+      case 'range':
+        return { responseRange: { header, ...toRange(result) } };
+      case 'txn': {
+        const { succeeded, results: nested } = result.result;
+        return { responseTxn: { header: {}, succeeded, responses: nested.map(toResponse) } };
+      }
+      default:
+        return assertNever(result);
     }
-    case 'range':
-      return { responseRange: { header, ...toRange(result) } };
-    case 'txn': {
-      const { succeeded, results } = result.result;
-      const responses = results.map((each) => toResponse(each, revision));
-      return { responseTxn: { header: {}, succeeded, responses } };
-    }
-    default:
-      return assertNever(result);
-  }
+  };
+  return results.map(toResponse);
+}
+
+function hasChanged(result: OperationResult): boolean {
+  if (result.kind === 'txn') return result.result.results.some(hasChanged);
+  return result.kind === 'put' || (result.kind === 'deleteRange' && result.deleted > 0);
 }

@@ -101,12 +101,17 @@ export function toDeletion({ key, rangeEnd, prevKv }: Of<typeof DeleteRangeReque
   return { kind: 'deleteRange', range: toKeyRange(key, rangeEnd), withPrevious: prevKv };
 }
 
-/** Validates a `TxnRequest` and converts it to a transaction. */
-export function toTxn({ compare, success, failure }: TxnRequest): Txn {
+/**
+ * Validates a `TxnRequest` and converts it to a transaction. The store counts the operations too,
+ * but of several faults, etcd reports the one that comes first in this walk.
+ */
+export function toTxn({ compare, success, failure }: TxnRequest, operationsMax: number): Txn {
+  const left = operationsMax - Math.max(compare.length, success.length, failure.length);
+  if (left < 0) throw refusal('tooManyOperations');
   return {
     compare: compare.map(toCompare),
-    success: success.map(toOperation),
-    failure: failure.map(toOperation),
+    success: success.map((each) => toOperation(each, left)),
+    failure: failure.map((each) => toOperation(each, left)),
   };
 }
 
@@ -116,12 +121,12 @@ export function isSerializable({ success, failure }: TxnRequest): boolean {
   return operations.length > 0 && operations.every((each) => each.requestRange?.serializable);
 }
 
-function toOperation(request: RequestOp): Operation {
+function toOperation(request: RequestOp, operationsMax: number): Operation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = request;
   if (requestRange !== undefined) return toRangeOperation(requestRange);
   if (requestPut !== undefined) return toPut(requestPut);
   if (requestDeleteRange !== undefined) return toDeletion(requestDeleteRange);
-  if (requestTxn !== undefined) return { kind: 'txn', txn: toTxn(requestTxn) };
+  if (requestTxn !== undefined) return { kind: 'txn', txn: toTxn(requestTxn, operationsMax) };
   throw refusal('keyNotFound');
 }
 
@@ -134,6 +139,11 @@ function toSelection(request: Range): Selection | undefined {
     ...(order !== undefined && { order }),
     ...(request.minModRevision > 0 && { minModRevision: request.minModRevision }),
     ...(request.minCreateRevision > 0 && { minCreateRevision: request.minCreateRevision }),
+    // A negative minimum admits every pair, but like any bound makes a sort consider all of them.
+    ...(sortBy !== 'key' &&
+      Math.min(request.minModRevision, request.minCreateRevision) < 0 && {
+        order: order ?? 'ascending',
+      }),
     ...(request.maxModRevision !== 0 && { maxModRevision: upperBound(request.maxModRevision) }),
     ...(request.maxCreateRevision !== 0 && {
       maxCreateRevision: upperBound(request.maxCreateRevision),
@@ -146,32 +156,36 @@ function upperBound(revision: Revision): Revision {
   return revision < 0 ? BEFORE_ALL : revision;
 }
 
+/** As in etcd, an unknown operator holds for any operands, and an unknown target is equal. */
 function toCompare(request: Comparison): StoreCompare {
   requireKey(request.key);
-  const operator = OPERATORS.get(request.result);
-  // etcd treats an unknown operator as true, which would silently skip the comparison.
-  if (operator === undefined) throw refusal('keyNotFound');
   const range = toKeyRange(request.key, request.rangeEnd);
-  const target = NUMBERS.get(request.target);
-  if (target !== undefined) return toNumberCompare(range, operator, target, request[target] ?? 0);
+  const operator = OPERATORS.get(request.result);
   if (request.target === COMPARE_TARGETS.VALUE) {
+    // A missing key still fails every comparison of its value (S24).
+    if (operator === undefined) return { range, operator: 'greater', target: 'version', number: 0 };
     return { range, operator, target: 'value', value: request.value ?? new Uint8Array(0) };
   }
-  if (request.target !== COMPARE_TARGETS.LEASE) throw refusal('keyNotFound');
-  return { range, operator, target: 'leaseId', leaseId: request.leaseId ?? NO_ID };
+  if (operator === undefined) return constantCompare(range, true);
+  if (request.target === COMPARE_TARGETS.LEASE) {
+    return { range, operator, target: 'leaseId', leaseId: request.leaseId ?? NO_ID };
+  }
+  const target = NUMBERS.get(request.target);
+  if (target === undefined) return constantCompare(range, operator === 'equal');
+  const number = request[target] ?? 0;
+  if (number >= 0) return { range, operator, target, number };
+  // The store takes no negative numbers, and has none.
+  return constantCompare(range, operator === 'greater' || operator === 'notEqual');
 }
 
-/** The store takes no negative numbers, so such a comparison becomes always or never true. */
-function toNumberCompare(
-  range: StoreCompare['range'],
-  operator: StoreCompare['operator'],
-  target: 'version' | 'createRevision' | 'modRevision',
-  number: number,
-): StoreCompare {
-  if (number >= 0) return { range, operator, target, number };
-  const never = { range, operator: 'less', target, number: 0 } as const;
-  const always = { range, operator: 'notEqual', target, number: Number.MAX_SAFE_INTEGER } as const;
-  return operator === 'equal' || operator === 'less' ? never : always;
+/** A comparison with a fixed result. It keeps the range, which the user must be allowed to read. */
+function constantCompare(range: StoreCompare['range'], holds: boolean): StoreCompare {
+  return {
+    range,
+    operator: 'less',
+    target: 'version',
+    number: holds ? Number.MAX_SAFE_INTEGER : 0,
+  };
 }
 
 /** Rejects an empty key with etcd's specific error. The store would report `STORE_INVALID`. */
