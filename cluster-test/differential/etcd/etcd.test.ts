@@ -8,6 +8,7 @@ import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
 import { runSteps } from './run';
+import { compareTransactions } from './txn-comparison';
 
 t.setTimeout(600_000);
 
@@ -29,6 +30,25 @@ for (const face of ['wire', 'grpc'] as const) {
     }
   });
 }
+
+t.test(
+  'generated transactions get the same responses from etcd, inner headers included',
+  { skip: whyUnusable('etcd') ?? false },
+  async (t) => {
+    const operations = isLongRun ? 5_000 : 400;
+    const report = await compareTransactions({
+      etcd: 'etcd',
+      seed: 'test',
+      face: 'grpc',
+      operations,
+    });
+    t.equal(report.difference, undefined);
+    const outcomes = [...report.outcomes.keys()].join();
+    for (const outcome of [/wrote/, /read/, /duplicate/, /too many/, /future/, /lease not found/]) {
+      t.match(outcomes, outcome);
+    }
+  },
+);
 
 t.test(
   'a follower responds to every method as a follower of etcd does',

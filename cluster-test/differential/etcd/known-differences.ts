@@ -31,7 +31,6 @@ const FAULTS_SEEN_FIRST: readonly (readonly [keelson: string, etcd: RegExp])[] =
   ['duplicate key', /(key is not|value is|lease is) provided/],
   ['mvcc: required revision', /(lease|key) not found/],
   ['key not found', /lease not found/],
-  ['permission denied', /duplicate key|too many operations|(value|lease) is provided/],
 ];
 
 /** The differences that do not fail a run. */
@@ -43,7 +42,8 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       'delete up to the end of all keys for an empty one, and does not hold the puts of a nested ' +
       'transaction against the deletes of the next one.',
     versions: /^3\./,
-    explains: ({ keelson, etcd }) => keelson.includes('duplicate key') && etcd.startsWith('at '),
+    explains: ({ keelson, etcd }) =>
+      keelson.includes('duplicate key') && /^at |permission denied$/.test(etcd),
   },
   {
     name: 'which of two faults is named',

@@ -11,8 +11,9 @@ import { installNativeCrc32 } from '../../../base/node';
 import { integerFrom } from '../../fault-injection/harness/number-flags';
 import { etcdVersion, whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
-import { describe, runRound, runSteps } from './run';
+import { describe, runRound, runSteps, type RunOptions } from './run';
 import type { Step } from './step';
+import { compareTransactions } from './txn-comparison';
 
 const FAILURES = join(process.cwd(), 'cluster-test', 'failures');
 
@@ -22,6 +23,7 @@ interface Flags {
   readonly face: 'grpc' | 'wire' | 'follower';
   readonly operations: number;
   readonly from: number;
+  readonly transactions?: true;
   readonly replay?: string;
 }
 
@@ -37,6 +39,7 @@ function readFlags(): Flags {
       ),
     )
     .option('--from <n>', 'skip this many operations, a multiple of 5000', count, 0)
+    .option('--transactions', 'send only transactions, from a grammar of valid and invalid ones')
     .option('--replay <file>', 'run the steps that a failure has saved')
     .option('--etcd <path>', 'the etcd program', 'etcd')
     .addOption(
@@ -55,9 +58,15 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
+function sayOutcomes(outcomes: ReadonlyMap<string, number>): void {
+  for (const [outcome, count] of [...outcomes].sort()) {
+    say(`${String(count).padStart(8)} ${outcome}`);
+  }
+}
+
 async function main(): Promise<boolean> {
   installNativeCrc32();
-  const { etcd, seed, face, operations, from, replay } = readFlags();
+  const { etcd, seed, face, operations, from, replay, transactions } = readFlags();
   const reason = whyUnusable(etcd);
   if (reason !== undefined) throw new Error(`Cannot compare with etcd: ${reason}`);
   if (replay !== undefined) {
@@ -67,19 +76,26 @@ async function main(): Promise<boolean> {
     return failure === undefined;
   }
   say(`etcd ${etcdVersion(etcd) ?? ''}, ${operations} operations, --seed=${seed} --face=${face}`);
+  const onProgress = (done: number): void =>
+    say(`${done} operations without an unexplained difference`);
+  const options = { etcd, seed, face, operations, from, onProgress };
+  return transactions === true ? runTransactions(options) : runOperations(options);
+}
+
+async function runTransactions(options: RunOptions): Promise<boolean> {
+  const { difference, outcomes } = await compareTransactions(options);
+  sayOutcomes(outcomes);
+  say(difference === undefined ? 'no unexplained difference' : `FAILED ${difference}`);
+  return difference === undefined;
+}
+
+async function runOperations(options: RunOptions): Promise<boolean> {
+  const { etcd, seed } = options;
   const throughFollower = await compareFollowers(etcd);
   for (const difference of throughFollower) say(difference);
   say(`every method through a follower: ${throughFollower.length} differences`);
-  const { complaints, outcomes, failing } = await runSteps({
-    etcd,
-    seed,
-    face,
-    operations,
-    from,
-    onProgress: (done) => say(`${done} operations without an unexplained difference`),
-  });
-  for (const [outcome, count] of [...outcomes].sort())
-    say(`${String(count).padStart(8)} ${outcome}`);
+  const { complaints, outcomes, failing } = await runSteps(options);
+  sayOutcomes(outcomes);
   for (const complaint of complaints) say(complaint);
   if (failing.length > 0) {
     mkdirSync(FAILURES, { recursive: true });

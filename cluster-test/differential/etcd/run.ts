@@ -117,7 +117,15 @@ export async function runRound(
 }
 
 async function startSubject(face: RunOptions['face'], random: Random): Promise<Subject> {
-  if (face === 'wire') return KeelsonStore.start(random);
+  return face === 'wire' ? KeelsonStore.start(random) : startGrpcSubject(face, random);
+}
+
+/** Starts an empty store behind etcd's API. */
+export async function startGrpcSubject(
+  face: RunOptions['face'],
+  random: Random,
+): Promise<GrpcSubject> {
+  if (face === 'wire') throw new Error('The native protocol cannot carry the messages of etcd');
   if (face === 'grpc') return startServedStore(random);
   const follower = await startKeelsonFollower(random);
   return new GrpcSubject(follower.address, () => follower.close());
