@@ -29,7 +29,11 @@ export interface ApplyListener {
   /** Events, in order; before anything else of a batch. */
   onOutcome(outcome: BatchResult): void;
   /** Each command with its result, in log order, regardless of which member proposed it. */
-  onCommand(command: Command, outcome: NonNullable<BatchResult['results'][number]>): void;
+  onCommand(
+    command: Command,
+    outcome: NonNullable<BatchResult['results'][number]>,
+    index: number,
+  ): void;
   /** A command that was appended in a later term than it was proposed in, and had no effect. */
   onFencedOut(command: Command, term: number): void;
   /** After the commands of a batch: no entry of an earlier term follows. */
@@ -93,12 +97,14 @@ export class Applier implements AnyStateMachine {
     this.#count(outcome);
     listener.onOutcome(outcome);
     for (let i = 0; i < entries.length; i++) {
-      const { command, fencedOut } = entries[i] as StateEntry;
+      const { command, fencedOut, index } = entries[i] as StateEntry;
       const result = results[i];
       if (fencedOut !== undefined) {
         if (fencedOut.command.kind === 'leaseExpire') mark('old leader revoke ignored');
         listener.onFencedOut(fencedOut.command, fencedOut.term);
-      } else if (command !== undefined && result !== undefined) listener.onCommand(command, result);
+      } else if (command !== undefined && result !== undefined) {
+        listener.onCommand(command, result, index);
+      }
     }
     // After the results, so that an earlier term's command in this batch is not taken as lost.
     listener.onTerm((entries.at(-1) as StateEntry).term);

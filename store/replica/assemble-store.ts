@@ -208,9 +208,9 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       applyingSinceMs = clock.monotonicMs();
     },
     onOutcome: (outcome) => feed.publish(outcome),
-    onCommand: (command, result) => {
+    onCommand: (command, result, index) => {
       leases.applied(command, result);
-      turns.applied(command, result);
+      turns.claims.applied(command, result, index);
       const { requestId } = command;
       if (requestId.memberId !== memberId || requestId.incarnation !== incarnation) return;
       proposals.applying(requestId.counter, applyingSinceMs);
@@ -283,7 +283,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       leaderRounds.stop();
       restart.end();
       feed.stop();
-      turns.stop();
+      turns.claims.stop();
       readings.stop();
     },
   };

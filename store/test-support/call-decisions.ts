@@ -151,6 +151,8 @@ const NATIVE: {
   ping: [['none', {}]],
   // It never fails. The member's table decides whether the turn is granted.
   takeTurn: [],
+  // It never fails, and leaves out the keys that the user may not write.
+  claim: [],
   // These act only on their own connection, or on what an authorized call has opened there.
   logIn: [],
   endTurn: [],

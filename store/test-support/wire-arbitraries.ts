@@ -161,6 +161,7 @@ export const clientBody = fc.oneof(
   }),
   fc.record({ kind: kind('optimisticDelete'), key: bytes, expectedModRevision: revision }),
   fc.record({ kind: kind('txn'), txn }),
+  fc.record({ kind: kind('txn'), txn, turnId: fc.nat() }),
   fc.record({ kind: kind('compact'), revision }),
   fc.record({ kind: kind('currentRevision') }),
   fc.record({ kind: kind('openSession') }),
@@ -172,6 +173,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('status') }),
   fc.record({ kind: kind('ping') }),
   fc.record({ kind: kind('takeTurn'), key: bytes, otherKeys: fc.array(bytes, { maxLength: 3 }) }),
+  fc.record({ kind: kind('claim'), keys: fc.array(bytes, { maxLength: 3 }), holdMs: fc.nat() }),
   fc.record({ kind: kind('endTurn') }),
   fc.record({
     kind: kind('watch'),
@@ -278,6 +280,7 @@ export const serverBody = fc.oneof(
   }),
   fc.record({ kind: kind('pong') }),
   fc.record({ kind: kind('turn'), isGranted: fc.boolean() }),
+  fc.record({ kind: kind('gaveWay') }),
   fc.record({ kind: kind('watchStarted'), startRevision: revision }),
   fc.record({
     kind: kind('events'),

@@ -46,6 +46,19 @@ export interface TurnKeys {
   readonly otherKeys: readonly Uint8Array[];
 }
 
+/** The keys that a turn reserves on all members, and for how long after the response. */
+export interface ClaimRequest {
+  readonly keys: readonly Uint8Array[];
+  readonly holdMs: number;
+}
+
+/** The response to a request for a turn or a claim. */
+export interface TurnGrant {
+  readonly isGranted: boolean;
+  /** An older claim has had one of the claim's keys since the previous response. */
+  readonly wasOvertaken?: boolean;
+}
+
 /** A client's request, without its id. */
 export type ClientBody =
   | { readonly kind: 'get'; readonly key: Uint8Array; readonly read: WireRead }
@@ -73,7 +86,8 @@ export type ClientBody =
       readonly key: Uint8Array;
       readonly expectedModRevision: Revision;
     }
-  | { readonly kind: 'txn'; readonly txn: Txn }
+  /** With `turnId`, which is 0 for a client without a turn, it gives way to older claims. */
+  | { readonly kind: 'txn'; readonly txn: Txn; readonly turnId?: number }
   | { readonly kind: 'compact'; readonly revision: Revision }
   | { readonly kind: 'currentRevision' }
   /** With `NO_ID`, the replica picks a random ID. */
@@ -102,8 +116,10 @@ export type ClientBody =
   /** Only as the first message, to a replica whose hello has `takesLogin`. */
   | ({ readonly kind: 'logIn' } & Login)
   /** Only to a replica whose hello has `hasTurns`. */
-  | ({ readonly kind: 'takeTurn' } & TurnKeys)
+  | ({ readonly kind: 'takeTurn'; readonly givesWay?: boolean } & TurnKeys)
   | { readonly kind: 'endTurn' }
+  /** Only to a replica whose hello has `hasClaims`. It has the id of its turn. */
+  | ({ readonly kind: 'claim' } & ClaimRequest)
   /** Only to a replica whose hello has `hasSizes`. */
   | ({ readonly kind: 'sizes' } & SizesRequest)
   /** Only to a replica whose hello has `hasLoad`. */
@@ -169,6 +185,7 @@ export type ServerBody =
       readonly hasSessions?: boolean;
       readonly takesLogin?: boolean;
       readonly hasTurns?: boolean;
+      readonly hasClaims?: boolean;
       readonly hasSizes?: boolean;
       readonly hasLoad?: boolean;
       readonly electionTimeoutMs?: number;
@@ -184,7 +201,8 @@ export type ServerBody =
       readonly keyValue: KeyValue | undefined;
       readonly isContended?: boolean;
     }
-  | { readonly kind: 'turn'; readonly isGranted: boolean }
+  | ({ readonly kind: 'turn' } & TurnGrant)
+  | { readonly kind: 'gaveWay' }
   | {
       readonly kind: 'list';
       readonly revision: Revision;

@@ -44,14 +44,14 @@ t.test('a turn with too many keys, or too large ones, is not granted', async (t)
 
 t.test('a turn that has ended does not wait for a claim', async (t) => {
   const { world, kv, client } = await setUp(t);
-  await world.run(client.txn(claimTxn(key, true)));
-  const released = new Promise<void>((resolve) => kv.turns.take(key, [], resolve)());
+  await world.run(client.txn(claimTxn({ keys: [key], isHeld: true })));
+  const released = new Promise<void>((resolve) => kv.turns.take({ key, otherKeys: [] }, resolve)());
   await t.resolves(world.run(released, LAPSE_MS / 2));
 });
 
 t.test('a client waits for no turn at a member that has said goodbye', async (t) => {
   const { world, server, client } = await setUp(t);
-  await world.run(client.txn(claimTxn(key, true)));
+  await world.run(client.txn(claimTxn({ keys: [key], isHeld: true })));
   const turn = client.takeTurn({ key, otherKeys: [] })!;
   void server.drain(Promise.resolve());
   t.equal(await world.run(turn.isGranted), false);

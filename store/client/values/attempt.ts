@@ -1,6 +1,7 @@
 /**
  * One run of an optimistic transaction. It reads at the revision of its first read, collects its
- * writes, and commits them only if no key that it read has changed.
+ * writes, and commits them only if no key that it read has changed. Under a claim, it may move to
+ * a later revision at which all its reads so far are still current.
  */
 import { abortable } from '../../../base/async/abortable';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -19,6 +20,10 @@ const LEASE_TRIES = 3;
 export interface AttemptOptions {
   /** The store, with requests that end when `signal` aborts. */
   readonly kv: Pick<AbortableKvClient, 'get' | 'txn'>;
+  /** Sends the commit. Resolves with undefined if that has given way to a claim. */
+  readonly commit: (txn: Txn) => Promise<TxnResult | undefined>;
+  /** Adds a key to the call's claim, unless it has none or has the key. Keys may share a promise. */
+  readonly claim: (path: string) => Promise<void> | undefined;
   readonly leases: ExpiryLeases;
   readonly signal: AbortSignal | undefined;
   readonly fence: Compare | undefined;
@@ -29,6 +34,10 @@ export interface Read {
   readonly revision: Revision;
   readonly keyValue: (Pick<KeyValue, 'value' | 'modRevision'> & Partial<KeyValue>) | undefined;
 }
+
+type AtRevision = Promise<Pick<Read, 'revision'>>;
+
+const GAVE_WAY: TxnResult = { revision: 0 as Revision, succeeded: false, results: [] };
 
 interface Write extends ExpiryOptions {
   /** Undefined deletes the key. */
@@ -41,7 +50,10 @@ export class Attempt {
   readonly #reads = new Map<string, Promise<Read>>();
   readonly #writes = new Map<string, Write>();
   readonly #contended = new Set<string>();
-  #first: Promise<Read> | undefined;
+  readonly #readAt = new Map<string, AtRevision>();
+  /** The revision of the next read. */
+  #at: AtRevision | undefined;
+  #claiming: Promise<void> | undefined;
   #isCompacted = false;
   #hasEnded = false;
 
@@ -52,6 +64,10 @@ export class Attempt {
   /** Whether a read has failed because the attempt's revision was compacted. */
   get isCompacted(): boolean {
     return this.#isCompacted;
+  }
+
+  get readPaths(): string[] {
+    return [...this.#reads.keys()];
   }
 
   /** The keys that it has both read and written. */
@@ -66,8 +82,7 @@ export class Attempt {
 
   /** Takes the place of its first read. The commit compares it like any other. */
   assume(path: string, read: Read): void {
-    this.#first = Promise.resolve(read);
-    this.#reads.set(path, this.#first);
+    this.#addRead(path, Promise.resolve(read));
   }
 
   /** What a read would give for a key that it has put, after its commit at `revision`. */
@@ -79,8 +94,8 @@ export class Attempt {
 
   /** Whether it has read the key as it was before `revision`. */
   async hasReadBefore(path: string, revision: Revision): Promise<boolean> {
-    const first = await this.#first;
-    return this.#reads.has(path) && first !== undefined && first.revision < revision;
+    const at = await this.#readAt.get(path);
+    return at !== undefined && at.revision < revision;
   }
 
   /** The key's value, with the attempt's own writes applied. */
@@ -137,7 +152,7 @@ export class Attempt {
 
   /** After a conflict, a key that has changed since it was read. */
   async changedPath(): Promise<string | undefined> {
-    const paths = [...this.#reads.keys()];
+    const paths = this.readPaths;
     if (paths.length <= 1) return paths[0];
     const { kv, signal } = this.#options;
     const hasChanged = await Promise.all(
@@ -150,25 +165,51 @@ export class Attempt {
   }
 
   async #stored(path: string): Promise<Uint8Array | undefined> {
-    const read = this.#reads.get(path) ?? this.#read(path);
-    this.#first ??= read;
-    this.#reads.set(path, read);
+    const read = this.#reads.get(path) ?? this.#addRead(path, this.#read(path));
     return (await read).keyValue?.value;
   }
 
+  #addRead(path: string, read: Promise<Read>): Promise<Read> {
+    this.#at ??= read;
+    this.#readAt.set(path, this.#at);
+    this.#reads.set(path, read);
+    return read;
+  }
+
+  /** A key may have changed just before it was claimed, and an older read of it could not commit. */
+  async #advance(claiming: Promise<void>): AtRevision {
+    const from = this.#at;
+    const earlier = [...this.#reads];
+    await claiming;
+    const { kv } = this.#options;
+    if (from === undefined) return kv.txn({ compare: [], success: [], failure: [] });
+    const compares = earlier.map(([path, read]) => unchanged(path, read, 'modRevision'));
+    // The old revision is always right, and the read reports what is wrong with the store.
+    const now = await Promise.all(compares)
+      .then((compare) => kv.txn({ compare, success: [], failure: [] }))
+      .catch(() => undefined);
+    return now?.succeeded === true ? now : from;
+  }
+
   async #send(txn: Txn): Promise<TxnResult> {
-    const { kv, fence } = this.#options;
-    if (fence === undefined) return kv.txn(txn);
+    const { commit, fence } = this.#options;
+    if (fence === undefined) return (await commit(txn)) ?? GAVE_WAY;
     // Nested, to tell a lost lock from a conflict.
-    const fenced = await kv.txn({ compare: [fence], success: [{ kind: 'txn', txn }], failure: [] });
+    const fenced = await commit({ compare: [fence], success: [{ kind: 'txn', txn }], failure: [] });
+    if (fenced === undefined) return GAVE_WAY;
     const [inner] = fenced.results;
     if (inner?.kind === 'txn') return { ...inner.result, revision: fenced.revision };
     throw storeError('STORE_KEY_NOT_FOUND', 'Nothing was written: the lock of "fence" is not held');
   }
 
   async #read(path: string): Promise<Read> {
-    const revision = this.#first === undefined ? (0 as Revision) : (await this.#first).revision;
-    const { kv, signal } = this.#options;
+    const { kv, signal, claim } = this.#options;
+    const claiming = claim(path);
+    if (claiming !== undefined && claiming !== this.#claiming) {
+      this.#claiming = claiming;
+      this.#at = this.#advance(claiming);
+    }
+    const revision = this.#at === undefined ? (0 as Revision) : (await this.#at).revision;
     try {
       const read = await kv.get(utf8(path), { revision, ...(signal && { signal }) });
       if (read.isContended) this.#contended.add(path);

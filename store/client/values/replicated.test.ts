@@ -1,64 +1,14 @@
 /** Typed values on three simulated members: through a follower, with users, and across failovers. */
-import t, { type Test } from 'tap';
-import { deferred } from '../../../base/async/deferred';
-import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
-import { realCredentials } from '../../../base/node';
+import t from 'tap';
 import { delay } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import type { AuthChange } from '../../auth';
 import { isStoreError } from '../../errors';
-import { SimReplicas } from '../../test-support/sim-replicas';
-import { claimTxn, createKvClient, withLogin } from '../../wire';
-import { StoreClient } from '../store-client';
+import type { StoreClient } from '../store-client';
 import { ExpiryLeases } from './expiry-leases';
-import { readerOf } from './test-support';
-
-/** Authentication is on. Eve may use the keys below `/own/`. */
-async function setUp(t: Test) {
-  const cluster = new SimReplicas(t.name, 3);
-  const { simulator, network } = cluster;
-  // A real hash is checked on another thread, for which virtual time does not wait.
-  cluster.credentials = { ...realCredentials(4), isPassword: () => Promise.resolve(true) };
-  await cluster.startAll();
-  const leader = await cluster.leader();
-  const follower = cluster.members.find((each) => each !== leader)!;
-  const run = <T>(work: Promise<T>) => simulator.runUntilSettled(work, 120_000);
-  const range = { start: utf8('/own/'), end: prefixRangeEnd(utf8('/own/')) };
-  const changes: AuthChange[] = [
-    { kind: 'roleAdd', role: 'eve' },
-    { kind: 'roleGrantPermission', role: 'eve', permission: { kind: 'readWrite', range } },
-    ...['root', 'eve'].flatMap((user): AuthChange[] => [
-      { kind: 'userAdd', user, passwordHash: 'word' },
-      { kind: 'userGrantRole', user, role: user },
-    ]),
-    { kind: 'enable', tokenSecret: 'secret' },
-  ];
-  for (const change of changes) await run(leader.replica!.kv.changeAuth(change));
-  let clients = 0;
-  const connect = (user: string, endpoints = cluster.endpoints) => {
-    const process = simulator.process(`${user}${++clients}`);
-    const kv = createKvClient({
-      network: withLogin(network.of(process), { user, password: 'word' }),
-      clock: process.clock,
-      random: simulator.random.fork(`client ${clients}`),
-      endpoints,
-    });
-    return Object.assign(new StoreClient(kv, process.clock), { kv, process });
-  };
-  return { cluster, simulator, leader, follower, run, connect };
-}
-
-/** Adds one to `/own/n` in a transaction, which calls `during` after its read. */
-function increment(store: StoreClient, during: () => unknown = () => undefined): Promise<void> {
-  const view = store.values<number>('/own/');
-  return store.transaction(async (tx) => {
-    tx.set(view, 'n', ((await tx.get(view, 'n')) ?? 0) + 1);
-    await during();
-  });
-}
+import { increment, readerOf, startCluster } from './test-support';
 
 t.test('a user needs permission only for its own keys', async (t) => {
-  const { follower, run, connect } = await setUp(t);
+  const { follower, run, connect } = await startCluster(t);
   const root = connect('root');
   const eve = connect('eve', [follower.address]);
   const own = eve.values<number>('/own/');
@@ -84,7 +34,7 @@ t.test('a user needs permission only for its own keys', async (t) => {
 });
 
 t.test('each transaction counts once, and a live view follows, while leaders die', async (t) => {
-  const { cluster, simulator, run, connect } = await setUp(t);
+  const { cluster, simulator, run, connect } = await startCluster(t);
   const states: Record<string, number>[] = [];
   const follow = async () => {
     for await (const { entries } of connect('eve').values<number>('/own/').live()) {
@@ -117,7 +67,7 @@ t.test('each transaction counts once, and a live view follows, while leaders die
 });
 
 t.test('a failover delays an expiry by at most the TTL, and never hastens it', async (t) => {
-  const { cluster, simulator, leader, follower, run, connect } = await setUp(t);
+  const { cluster, simulator, leader, follower, run, connect } = await startCluster(t);
   const writer = connect('eve', [follower.address]);
   await run(writer.values('/own/').set('key', 1, { ttlSeconds: 20 }));
   await run(writer[Symbol.asyncDispose]());
@@ -131,7 +81,7 @@ t.test('a failover delays an expiry by at most the TTL, and never hastens it', a
 });
 
 t.test('after the pause of a virtual machine, a key gets a lease with its full TTL', async (t) => {
-  const { run, connect } = await setUp(t);
+  const { run, connect } = await startCluster(t);
   const clock = new ManualClock();
   const leases = new ExpiryLeases(connect('eve'), clock);
   const take = () => run(leases.take(86_400));
@@ -143,7 +93,7 @@ t.test('after the pause of a virtual machine, a key gets a lease with its full T
 });
 
 t.test('a live view catches up after its member was down during a compaction', async (t) => {
-  const { cluster, simulator, follower, run, connect } = await setUp(t);
+  const { cluster, simulator, follower, run, connect } = await startCluster(t);
   const root = connect('root');
   const view = root.values<number>('/own/');
   for (const key of ['same', 'deleted']) await run(view.set(key, 1));
@@ -164,7 +114,7 @@ t.test('a live view catches up after its member was down during a compaction', a
 });
 
 t.test('queued calls count once in a failover, and transactions fail together', async (t) => {
-  const { cluster, leader, run, connect } = await setUp(t);
+  const { cluster, leader, run, connect } = await startCluster(t);
   const clients = [connect('eve'), connect('eve')];
   const views = clients.map((client) => client.values<number>('/own/'));
   const transact = (i: number) =>
@@ -188,7 +138,7 @@ t.test('queued calls count once in a failover, and transactions fail together', 
 });
 
 t.test('attempts and log entries grow in line with the number of clients', async (t) => {
-  const { cluster, leader, run, connect } = await setUp(t);
+  const { cluster, leader, run, connect } = await startCluster(t);
   const status = () => run(leader.replica!.kv.status());
   // Clients, their members, and the most attempts and entries for each. One entry opens a session.
   const rows = [
@@ -212,85 +162,8 @@ t.test('attempts and log entries grow in line with the number of clients', async
   }
 });
 
-t.test('a slow transaction commits against fast updates on every member', async (t) => {
-  const { cluster, follower, run, connect } = await setUp(t);
-  const slow = connect('eve', [follower.address]);
-  let isDone = false;
-  const fast = cluster.endpoints.map(async (endpoint, i) => {
-    const view = connect('eve', [endpoint]).values<number>('/own/');
-    while (!isDone) {
-      await view.update(i === 0 ? 'm' : 'n', (n = 0) => n + 1);
-      await delay(slow.process.clock, 100);
-    }
-  });
-  let attempts = 0;
-  const view = slow.values<number>('/own/');
-  const summing = slow.transaction(async (tx) => {
-    if (++attempts > 6) throw new Error('It starves');
-    const m = (await tx.get(view, 'm')) ?? 0;
-    const n = (await tx.get(view, 'n')) ?? 0;
-    await delay(slow.process.clock, 1_500);
-    tx.set(view, 'sum', m + n);
-  });
-  await t.resolves(run(Promise.all([summing.finally(() => (isDone = true)), ...fast])));
-});
-
-t.test('a client that stops in its turn, or under its claim, delays others briefly', async (t) => {
-  const { cluster, simulator, follower, run, connect } = await setUp(t);
-  const other = connect('eve', [follower.address]);
-  for (const losses of [1, 2]) {
-    for (const fault of ['kill', 'silence', 'close', 'hang'] as const) {
-      const holder = connect('eve', [follower.address]);
-      const stuck = deferred();
-      let attempts = 0;
-      void increment(holder, async () => {
-        if (++attempts <= losses) return other.put('/own/n', '0');
-        stuck.resolve();
-        return deferred().promise;
-      });
-      await run(stuck.promise);
-      t.ok((await run(other.kv.get(utf8('/own/n')))).isContended);
-      if (fault === 'close') holder.close();
-      if (fault === 'kill') holder.process.kill();
-      if (fault === 'silence') cluster.network.clog(holder.process.name, follower.name);
-      await t.resolves(simulator.runUntilSettled(increment(other), 1_000), fault);
-    }
-  }
-});
-
-t.test('a closed client stops renewing its claim', async (t) => {
-  const { simulator, run, connect } = await setUp(t);
-  const holder = connect('eve');
-  const other = connect('eve');
-  const stuck = deferred();
-  let attempts = 0;
-  void increment(holder, async () => {
-    if (++attempts === 1) return delay(other.process.clock, 1_000).then(() => increment(other));
-    stuck.resolve();
-    return deferred().promise;
-  });
-  await run(stuck.promise);
-  holder.close();
-  const claims = t.capture(holder.kv, 'txn', holder.kv.txn.bind(holder.kv));
-  await simulator.runFor(1_000);
-  t.equal(claims.calls.length, 1);
-});
-
-t.test('a turn or a claim needs the permission to write', async (t) => {
-  const { leader, run, connect } = await setUp(t);
-  const key = utf8('/readable');
-  const permission = { kind: 'read', range: { key } } as const;
-  await run(
-    leader.replica!.kv.changeAuth({ kind: 'roleGrantPermission', role: 'eve', permission }),
-  );
-  const { kv } = connect('eve');
-  await t.rejects(run(kv.txn(claimTxn(key, true))), { code: 'STORE_AUTH_REFUSED' });
-  t.equal(await run(kv.takeTurn({ key, otherKeys: [] })!.isGranted), false);
-  t.notOk((await run(kv.get(key))).isContended);
-});
-
 t.test('clients that wait for a turn fail together without a quorum', async (t) => {
-  const { cluster, simulator, follower, run, connect } = await setUp(t);
+  const { cluster, simulator, follower, run, connect } = await startCluster(t);
   const calls = Array.from({ length: 40 }, () => increment(connect('eve', [follower.address])));
   await run(Promise.race(calls));
   for (const each of cluster.members) if (each !== follower) cluster.kill(each);
@@ -299,7 +172,7 @@ t.test('clients that wait for a turn fail together without a quorum', async (t) 
 
 for (let seed = 0; seed < 2; seed++) {
   t.test(`no update is lost, doubled or reordered under faults, seed ${seed}`, async (t) => {
-    const { cluster, simulator, run, connect } = await setUp(t);
+    const { cluster, simulator, run, connect } = await startCluster(t);
     const random = simulator.random.fork('calls');
     const clients = [1, 2, 3, 4].map(() => connect('eve'));
     const failure = new Error('The function failed');

@@ -6,7 +6,7 @@ import { abortable } from '../../../base/async/abortable';
 import { hasCode } from '../../../base/error';
 import type { Clock } from '../../../base/ports/clock';
 import { SeededRandom } from '../../../base/ports/random';
-import type { Revision, Txn } from '../../kv';
+import type { Revision, Txn, TxnResult } from '../../kv';
 import { Turns, type AbortableKvClient } from '../../wire';
 import { asBuffer } from '../buffers';
 import { isTransient } from '../retry';
@@ -97,26 +97,29 @@ export class Transactions {
     this.#host = { kv, clock, random };
   }
 
-  /** An attempt on its own, for calls that have no function to repeat. */
-  begin({ signal, fence }: TransactionOptions): Attempt {
+  /** Starts an attempt. Without a `contender`, it neither gives way to claims nor makes any. */
+  begin({ signal, fence }: TransactionOptions, contender?: Contender): Attempt {
     signal?.throwIfAborted();
-    const store = this.#kv.withSignal(signal);
-    const kv = {
-      get: store.get.bind(store),
-      txn: (txn: Txn) => this.recording(store.txn(txn), (result) => keysPutBy(txn, result)),
+    const kv = this.#kv.withSignal(signal);
+    const commit = (txn: Txn): Promise<TxnResult | undefined> => {
+      const turnId = contender?.turnId;
+      const write = turnId === undefined ? kv.txn(txn) : kv.txnInTurn(txn, turnId);
+      return this.recording(write, (result) => keysPutBy(txn, result));
     };
+    const claim = (path: string): Promise<void> | undefined => contender?.claimAlso(path);
     const compare = fence === undefined ? undefined : toCompare('fence', fence);
-    return new Attempt({ kv, leases: this.#leases, signal, fence: compare });
+    return new Attempt({ kv, commit, claim, leases: this.#leases, signal, fence: compare });
   }
 
   /** Passes on a write, and records it if the function of an update or a transaction makes it. */
-  recording<R extends { readonly revision: Revision }>(
+  recording<R extends { readonly revision: Revision } | undefined>(
     write: Promise<R>,
-    keysOf: (result: R) => Uint8Array[],
+    keysOf: (result: NonNullable<R>) => Uint8Array[],
   ): Promise<R> {
     const runs = this.#scopes.enclosing;
     if (runs.length === 0) return write;
     return write.then((result) => {
+      if (result === undefined) return result;
       for (const key of keysOf(result)) {
         for (const { written } of runs) written.set(asBuffer(key).toString(), result.revision);
       }
@@ -173,8 +176,8 @@ export class Transactions {
     let ownConflicts = 0;
     try {
       for (let earlierLosses = 0; ; earlierLosses++) {
-        const startMs = this.#clock.monotonicMs();
-        const attempt = this.begin(call.options);
+        call.contender.startRun();
+        const attempt = this.begin(call.options, call.isNested ? undefined : call.contender);
         const ending = await this.#attempt(attempt, call, earlierLosses === 0);
         if ('result' in ending) return ending;
         conflict = ending.conflict ?? conflict;
@@ -183,9 +186,8 @@ export class Transactions {
           throw selfConflict(call.path === undefined ? 'transaction' : 'update', conflict);
         }
         const path = call.isNested ? undefined : conflict;
-        const tookMs = this.#clock.monotonicMs() - startMs;
-        const { updatedPaths } = attempt;
-        await call.contender.wait({ path, updatedPaths, tookMs, earlierLosses }, signal);
+        const { readPaths, updatedPaths } = attempt;
+        await call.contender.wait({ path, readPaths, updatedPaths, earlierLosses }, signal);
       }
     } catch (error) {
       // In an outage, the waiting transactions would time out one after another.
@@ -228,7 +230,8 @@ export class Transactions {
       for (const [conflict, revision] of run.written) {
         if (await attempt.hasReadBefore(conflict, revision)) return { conflict, isOwn: true };
       }
-      return { conflict: await attempt.changedPath() };
+      // No key has changed if the commit gave way to a claim.
+      return { conflict: (await attempt.changedPath()) ?? attempt.updatedPaths[0] };
     } catch (error) {
       attempt.end();
       if (attempt.isCompacted) return {};

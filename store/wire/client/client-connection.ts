@@ -12,9 +12,11 @@ import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
 import {
   PROTOCOL_VERSION,
+  type ClaimRequest,
   type ClientBody,
   type LeaderView,
   type ServerMessage,
+  type TurnGrant,
   type TurnKeys,
 } from '../messages';
 import { readServerFrame } from '../codec/server-codec';
@@ -40,10 +42,15 @@ export interface ClientConnectionOwner {
 
 /** A place in a member's queue. Its owner must end it, whether or not it was granted. */
 export interface MemberTurn {
+  readonly id: number;
   /** Resolves when the caller may proceed, with false if it has to do so without a turn. */
   readonly isGranted: Promise<boolean>;
+  /** Makes or changes its claim, one call at a time. Undefined at a member of release 0.7.0. */
+  readonly claim: ((request: ClaimRequest) => Promise<TurnGrant>) | undefined;
   readonly end: () => void;
 }
+
+const NOT_GRANTED: TurnGrant = { isGranted: false };
 
 /** A connection from dialling to its end. */
 export class ClientConnection implements LinkHandler {
@@ -53,7 +60,8 @@ export class ClientConnection implements LinkHandler {
   readonly #listParts = new ListParts();
   readonly #cork: FrameCork;
   /** Unlike requests, turns have no deadline, and do not move to another replica. */
-  readonly #turns = new Map<number, (isGranted: boolean) => void>();
+  readonly #turns = new Map<number, (grant: TurnGrant) => void>();
+  #hasSaidGoodbye = false;
   #state: 'dialling' | 'ready' | 'gone' = 'dialling';
   #hello: Hello | undefined;
   #hasLeader = false;
@@ -158,12 +166,19 @@ export class ClientConnection implements LinkHandler {
 
   /** Undefined if the replica cannot give turns. */
   takeTurn(id: number, keys: TurnKeys): MemberTurn | undefined {
-    if (!this.isReady || this.#hello?.hasTurns !== true || !this.#hasLeader) return undefined;
-    if (!this.write(id, { kind: 'takeTurn', ...keys })) return undefined;
+    if (this.#hello?.hasTurns !== true) return undefined;
+    const granting = this.#askForTurn(id, { kind: 'takeTurn', ...keys, givesWay: true });
+    if (granting === undefined) return undefined;
+    const claim = async (request: ClaimRequest): Promise<TurnGrant> => {
+      if (!this.#turns.has(id)) return NOT_GRANTED;
+      return this.#askForTurn(id, { kind: 'claim', ...request }) ?? NOT_GRANTED;
+    };
     const end = (): void => {
+      this.#turns.get(id)?.(NOT_GRANTED);
       if (this.#turns.delete(id) && this.isReady) this.write(id, { kind: 'endTurn' });
     };
-    return { isGranted: new Promise((resolve) => this.#turns.set(id, resolve)), end };
+    const isGranted = granting.then((grant) => grant.isGranted);
+    return { id, isGranted, claim: this.#hello.hasClaims === true ? claim : undefined, end };
   }
 
   /** Schedules a flush, so that the owner's `beforeFlush` runs in this turn. */
@@ -215,18 +230,25 @@ export class ClientConnection implements LinkHandler {
       if (!body.hasLeader) this.#giveUpTurns();
       this.#owner.onHealth(this);
     } else if (body.kind === 'goodbye') this.#onGoodbye();
-    else if (body.kind === 'turn') this.#turns.get(message.id)?.(body.isGranted);
+    else if (body.kind === 'turn') this.#turns.get(message.id)?.(body);
     else this.#owner.onMessage(this, message);
   }
 
+  #askForTurn(id: number, body: ClientBody): Promise<TurnGrant> | undefined {
+    if (!this.isReady || !this.#hasLeader || this.#hasSaidGoodbye) return undefined;
+    if (!this.write(id, body)) return undefined;
+    return new Promise((resolve) => this.#turns.set(id, resolve));
+  }
+
   #onGoodbye(): void {
+    this.#hasSaidGoodbye = true;
     // The link gets no more pings, so a replica that froze now would go unnoticed.
     this.#giveUpTurns();
     this.#owner.onGoodbye(this);
   }
 
   #giveUpTurns(): void {
-    for (const resolve of this.#turns.values()) resolve(false);
+    for (const resolve of this.#turns.values()) resolve(NOT_GRANTED);
   }
 
   #greet(hello: Hello): void {

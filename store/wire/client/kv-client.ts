@@ -77,11 +77,16 @@ export interface KvClient extends TxnKv, Membership {
 /** A {@link KvClient} whose requests its owner can end early. */
 export interface AbortableKvClient extends KvClient {
   /** A view of this client whose requests end when `signal` aborts. */
-  withSignal(signal: AbortSignal | undefined): KvClient;
+  withSignal(signal: AbortSignal | undefined): AbortableKvClient;
   /** `isContended` says that clients are taking turns on the key. */
   get(key: Uint8Array, options?: ReadOptions): Promise<GetResult & { readonly isContended?: true }>;
   /** Queues for an advisory turn. Undefined unless a connected replica gives turns. */
   takeTurn(keys: TurnKeys): MemberTurn | undefined;
+  /**
+   * Like `txn`, but does nothing and resolves with undefined if it would update a key that is
+   * claimed ahead of the turn `turnId`. That is 0 for a caller without a turn.
+   */
+  txnInTurn(txn: Txn, turnId: number): Promise<TxnResult | undefined>;
   /** @internal `memberListAt` for an advertised address: another cluster is not asked. */
   ownMemberListAt(address: string): Promise<MemberList | undefined>;
   /** With a `failure`, all requests and watches throw that, now and later. */
@@ -124,7 +129,7 @@ class WireClient implements AbortableKvClient {
     this.#groups = groupsWrites === true ? new WriteGroups(clock, isBusy) : undefined;
   }
 
-  withSignal(signal: AbortSignal | undefined): KvClient {
+  withSignal(signal: AbortSignal | undefined): AbortableKvClient {
     return signal === undefined ? this : new WireClient(this.#options, this, signal);
   }
 
@@ -187,6 +192,12 @@ class WireClient implements AbortableKvClient {
     const body = { kind: 'txn', txn } as const;
     const answer = await (isReadOnly(txn) ? this.#ask(body, 'txn') : this.#write(body));
     return expectAnswer(answer, 'txn').result;
+  }
+
+  async txnInTurn(txn: Txn, turnId: number): Promise<TxnResult | undefined> {
+    if (isReadOnly(txn)) return this.txn(txn);
+    const response = await this.#write({ kind: 'txn', txn, turnId });
+    return response.kind === 'gaveWay' ? undefined : expectAnswer(response, 'txn').result;
   }
 
   async grantLease(

@@ -32,6 +32,7 @@ const CALLS: Record<Exclude<keyof AbortableKvClient, 'close' | 'takeTurn'>, Call
   count: (kv) => kv.count(range),
   watch: (kv) => kv.watch(range)[Symbol.asyncIterator]().next(),
   txn: (kv) => kv.txn({ compare: [], success: [], failure: [] }),
+  txnInTurn: (kv) => kv.txnInTurn({ compare: [], success: [], failure: [] }, 0),
   optimisticPut: (kv) => kv.optimisticPut(key, key, revision),
   optimisticDelete: (kv) => kv.optimisticDelete(key, revision),
   compact: (kv) => kv.compact(revision),

@@ -47,7 +47,7 @@ function bodyToProto(body: ClientBody): Given<ProtoBody> {
     case 'count':
       return isLatest(body.read) ? { ...body, read: undefined } : body;
     case 'txn':
-      return txnToProto(body.txn);
+      return { ...txnToProto(body.txn), turnId: body.turnId };
     case 'watch':
       return { ...body.filter, ...body };
     default:
@@ -63,8 +63,10 @@ function bodyFromProto(body: ProtoBody): ClientBody {
     case 'list':
     case 'count':
       return { ...body, range: body.range ?? ALL_KEYS, read: body.read ?? LATEST };
-    case 'txn':
-      return { kind, txn: txnFromProto(body) };
+    case 'txn': {
+      const { turnId } = body;
+      return { kind, txn: txnFromProto(body), ...(turnId !== undefined && { turnId }) };
+    }
     case 'watch': {
       const { range = ALL_KEYS, startRevision, fragments, noPuts, noDeletes, noPrevious } = body;
       return { kind, range, startRevision, fragments, filter: { noPuts, noDeletes, noPrevious } };

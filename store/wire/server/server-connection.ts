@@ -56,8 +56,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       beforeFlush: () => this.#outbox.flush(),
     });
     this.#outbox = new WatchOutbox(this.#cork.writer);
-    this.#turns = new ServedTurns(context.store.turns, (id, isGranted) =>
-      this.write(id, { kind: 'turn', isGranted }),
+    this.#turns = new ServedTurns(context, (id, grant) =>
+      this.write(id, { kind: 'turn', ...grant }),
     );
     this.write(0, context.hello());
   }
@@ -185,11 +185,11 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.write(id, { kind: 'watchEnded', failure: undefined });
         return;
       case 'takeTurn':
-        this.#turns.take(id, body, this.#context.access.user);
-        return;
+        return this.#turns.take(id, body);
+      case 'claim':
+        return this.#turns.claim(id, body);
       case 'endTurn':
-        this.#turns.end(id);
-        return;
+        return this.#turns.end(id);
       case 'credit':
         return this.#watches.get(id)?.credit(body.bytes);
       case 'progress': {
@@ -296,6 +296,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'leaseList':
         return callLease(store, body);
       default:
+        if (this.#turns.mustGiveWay(body, attempt)) return Promise.resolve({ kind: 'gaveWay' });
         return callWrite(store, body, attempt, trace);
     }
   }
