@@ -52,6 +52,12 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     killers: [test('store/client/lock')],
   },
   {
+    name: 'a callback whose lock was just deleted succeeds',
+    rule: 'S47',
+    patches: [{ file: 'store/client/lease.ts', old: `await section.throwIfDeleted();`, new: `` }],
+    killers: [test('store/client/section')],
+  },
+  {
     name: 'a renewal counts from when its response is read',
     rule: 'S47',
     patches: [

@@ -8,7 +8,6 @@
  */
 import { abortable } from '../../base/async/abortable';
 import { checkBeforeReads } from '../../base/async/checked-signal';
-import { deferred } from '../../base/async/deferred';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
@@ -16,6 +15,7 @@ import { isStoreError, storeError, type StoreError } from '../errors';
 import type { LeaseGrant, TxnKv } from '../kv';
 import { LIFELONG_TTL_SECONDS } from '../limits';
 import { retryUnknown, retryUntilAborted } from './retry';
+import { Section, type HeldLock } from './section';
 
 /** Renewing after a third of the TTL leaves time for a failover. */
 const RENEW_AFTER = 1 / 3;
@@ -48,15 +48,6 @@ export interface LockTracker {
 
 type LeaseStore = Pick<TxnKv, 'grantLease' | 'keepAliveLease' | 'revokeLease'>;
 
-/** A callback that runs under a lock. */
-interface Section {
-  readonly lease: RenewedLease;
-  readonly key: Uint8Array | undefined;
-  readonly finished: Promise<void>;
-  /** This client has deleted the lock's key, or revoked its lease. */
-  isGivenUp: boolean;
-}
-
 /** The leases of one client. */
 export class Leases {
   readonly #kv: LeaseStore;
@@ -87,19 +78,21 @@ export class Leases {
     });
   }
 
-  /** Runs `work`, and rejects if the lease was lost before it returned. `drain` waits for it. */
-  async hold<T>(lease: RenewedLease, work: () => T, key?: Uint8Array): Promise<Awaited<T>> {
+  /** Runs `work`, and rejects if the lock was lost before it returned. `drain` waits for it. */
+  async hold<T>(lease: RenewedLease, lock: HeldLock, work: () => T): Promise<Awaited<T>> {
     lease.signal.throwIfAborted();
-    const { promise: finished, resolve: finish } = deferred();
-    const section = { lease, key, finished, isGivenUp: false };
+    const section = new Section(lease, lock, this.#clock);
     this.#running.set(lease.leaseId, section);
+    lease.beforeRevoke = () => section.inspect();
     try {
       const result = await work();
       if (!this.#isOwnAct(section)) lease.throwIfLost();
+      await section.throwIfDeleted();
       return result;
     } finally {
+      lease.beforeRevoke = undefined;
       this.#running.delete(lease.leaseId);
-      finish();
+      section.finished.resolve();
     }
   }
 
@@ -113,10 +106,12 @@ export class Leases {
     const sections =
       leaseIds?.flatMap((id) => this.#running.get(id) ?? []) ?? this.#running.values();
     const held = [...sections].filter(({ lease }) => !lease.kept.aborted);
-    return write.then((result) => {
+    const noted = write.then((result) => {
       for (const section of held) section.isGivenUp ||= ends(result, section);
       return result;
     });
+    for (const section of held) section.expect(noted);
+    return noted;
   }
 
   /**
@@ -137,7 +132,7 @@ export class Leases {
     for (const lease of this.#open) lease.notify(reason);
     if (this.#running.size > 0) {
       const finished = new AbortController();
-      void Promise.all([...this.#running.values()].map((each) => each.finished)).then(() =>
+      void Promise.all([...this.#running.values()].map((each) => each.finished.promise)).then(() =>
         finished.abort(),
       );
       await delay(this.#clock, CALLBACKS_MS, finished.signal);
@@ -217,6 +212,8 @@ interface LeaseHost {
 export class RenewedLease implements Lease {
   readonly leaseId: string;
   readonly ttlSeconds: number;
+  /** The first revocation of a lease that is still kept waits for this. */
+  beforeRevoke: (() => Promise<void>) | undefined;
   readonly #host: LeaseHost;
   readonly #controller = sharedAbortController();
   readonly #keeping = sharedAbortController();
@@ -247,6 +244,11 @@ export class RenewedLease implements Lease {
   /** Aborts when the renewals stop. While the client closes, that is later than `signal`. */
   get kept(): AbortSignal {
     return this.#keeping.signal;
+  }
+
+  /** While it is kept, the monotonic time before which it cannot have expired. */
+  get lastsUntilMs(): number {
+    return this.#lostAtMs;
   }
 
   /** Aborts the signal alone. The first reason counts. */
@@ -285,9 +287,10 @@ export class RenewedLease implements Lease {
 
   revoke(): Promise<void> {
     this.#checkDeadline();
+    const preparing = this.kept.aborted ? undefined : this.beforeRevoke?.();
     if (!this.kept.aborted) this.#excusedUntilMs = Infinity;
     this.abort(storeError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
-    this.#revoking ??= this.#revoke();
+    this.#revoking ??= this.#revoke(preparing);
     return this.#revoking;
   }
 
@@ -333,9 +336,10 @@ export class RenewedLease implements Lease {
     this.lose(storeError('STORE_TIMEOUT', `${message} of ${this.ttlSeconds} s`));
   }
 
-  async #revoke(): Promise<void> {
+  async #revoke(preparing: Promise<void> | undefined): Promise<void> {
     let hasEnded = true;
     try {
+      if (preparing !== undefined) await preparing;
       await retryUnknown(() => this.#host.kv.revokeLease(this.leaseId));
     } catch (error) {
       if (hasCode(error, 'STORE_LEASE_NOT_FOUND')) return;

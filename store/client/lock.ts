@@ -156,6 +156,14 @@ export function deleted({ key }: QueueEntry): StoreError {
   return storeError('STORE_KEY_NOT_FOUND', message);
 }
 
+/** Resolves with the failure of an entry that no longer exists. */
+export async function findLoss(
+  { kv }: LockHost,
+  { entry }: Claim,
+): Promise<StoreError | undefined> {
+  return (await isQueued(kv, entry)) ? undefined : deleted(entry);
+}
+
 /** Runs `wait` on a new lease, which the signal aborts meanwhile. A failure revokes the lease. */
 export async function onLockLease<T>(
   host: LockHost,

@@ -46,6 +46,7 @@ import { keepAlive, timeToLive } from './lease-calls';
 import { Leases, type Lease, type LockTracker } from './lease';
 import {
   acquire,
+  findLoss,
   hasDeleted,
   leasesAtRisk,
   lockOf,
@@ -266,7 +267,8 @@ export class StoreClient extends MemberCalls implements KvClient {
     checkArgument('withLock', 'work', work, FUNCTION);
     const claim = await acquire(this.#host, toLockRequest('withLock', name, options));
     await using lock = lockOf(claim);
-    return await this.#host.leases.hold(claim.lease, () => work(lock), lock.key);
+    const held = { key: lock.key, findLoss: () => findLoss(this.#host, claim) };
+    return await this.#host.leases.hold(claim.lease, held, () => work(lock));
   }
 
   /** The leader election of this name. */

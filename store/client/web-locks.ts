@@ -27,6 +27,7 @@ import {
 import type { RenewedLease } from './lease';
 import {
   awaitGrant,
+  findLoss,
   onLockLease,
   ownershipOf,
   watchClaim,
@@ -59,7 +60,7 @@ export interface WebLock extends Pick<Ownership, 'signal' | 'fence' | 'fencingRe
 export interface WebLocks {
   /**
    * Holds the lock until `callback` settles, and settles like it once the lock is released. If the
-   * lock's signal aborted before the callback returned, it rejects with the signal's reason.
+   * lock was lost or its signal aborted before the callback returned, it rejects with the reason.
    */
   request<T>(name: string, callback: (lock: WebLock) => T): Promise<Awaited<T>>;
   request<T>(
@@ -142,9 +143,12 @@ class WebLockRequests {
     const { name, mode } = request;
     try {
       const lock = { name, mode, signal, fence, fencingRevision };
-      const result = await this.#host.leases.hold(claim.lease, () => callback(lock));
-      signal.throwIfAborted();
-      return result;
+      const held = { findLoss: () => findLoss(this.#host, claim) };
+      return await this.#host.leases.hold(claim.lease, held, async () => {
+        const result = await callback(lock);
+        signal.throwIfAborted();
+        return result;
+      });
     } finally {
       // A request that was made while the lock was held must find it held.
       await this.#joined;

@@ -70,6 +70,7 @@ export const INVARIANTS = {
   'the keys of a lease end with it': 9,
   'a lock has one holder, or the loser knows': 9,
   'a lock lasts while it is in use': 9,
+  'a call rejects exactly if its lock was lost': 9,
   // 10: reads
   'linearizable by revision': 10,
   'linearizable without revisions': 10,

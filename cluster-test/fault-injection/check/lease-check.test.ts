@@ -155,5 +155,15 @@ t.test('sections overlap only after the TTL, and if the first holder is told (S4
   t.strictSame(rules(shared, shared), []);
   t.strictSame(rules({}, shared), silent);
   t.strictSame(rules(shared, shared, { startMs: 60, endMs: 70 }), silent);
+
+  const wrong = ['a call rejects exactly if its lock was lost'];
+  type Call = NonNullable<SectionRecord['call']>;
+  const ended = (deletion: Call['deletion'], isRejected: boolean, keptUntilMs = 200): string[] =>
+    rules({ keptUntilMs, call: { settledMs: 110, isRejected, deletion } });
+  t.strictSame([ended('acknowledged', false), ended('none', true)], [wrong, wrong]);
+  t.strictSame([ended('acknowledged', true), ended('none', false)], [[], []]);
+  t.strictSame([ended('unknown', true), ended('unknown', false)], [[], []]);
+  t.strictSame(ended('none', true, 100), [], 'it may have expired');
+  t.strictSame(ended('acknowledged', false, 110), [], 'the store may not have responded');
   t.end();
 });

@@ -8,6 +8,7 @@ export function checkSections(records: readonly SectionRecord[], breaches: Breac
   const later = new Map<string, SectionRecord>();
   for (const record of records.toSorted((a, b) => b.fencingRevision - a.fencingRevision)) {
     const { lock, isShared, client, startMs, endMs } = record;
+    checkCall(record, breaches);
     const any = `any ${lock}`;
     const exclusive = `exclusive ${lock}`;
     const next = later.get(isShared ? exclusive : any);
@@ -16,6 +17,8 @@ export function checkSections(records: readonly SectionRecord[], breaches: Breac
     }
     if (next === undefined || next.startMs >= endMs) continue;
     const what = `${next.client} got ${lock} ${(endMs - next.startMs).toFixed(0)} ms before ${client} was done`;
+    // A deletion ends a lock early and before its signal can abort, so `checkCall` judges that.
+    if (record.call !== undefined && record.call.deletion !== 'none') continue;
     if (!record.isTold) {
       const rule = 'a lock has one holder, or the loser knows';
       breaches.add(rule, `${what}, which was not told`, [record, next]);
@@ -24,5 +27,19 @@ export function checkSections(records: readonly SectionRecord[], breaches: Breac
       const why = 'before its TTL or the wait of close() was over';
       breaches.add('a lock lasts while it is in use', `${what}, and ${why}`, [record, next]);
     }
+  }
+}
+
+/** Until `keptUntilMs` the lock cannot have expired, so only a deletion can make its call reject. */
+function checkCall(record: SectionRecord, breaches: Breaches): void {
+  const { call, client, lock, endMs, keptUntilMs } = record;
+  if (call === undefined) return;
+  const rule = 'a call rejects exactly if its lock was lost';
+  // A call that has waited longer for the store may have got no response.
+  if (call.deletion === 'acknowledged' && !call.isRejected && call.settledMs < keptUntilMs) {
+    breaches.add(rule, `The call of ${client} resolved although ${lock} was deleted`, [record]);
+  }
+  if (call.deletion === 'none' && call.isRejected && endMs < keptUntilMs) {
+    breaches.add(rule, `The call of ${client} rejected although it had ${lock}`, [record]);
   }
 }

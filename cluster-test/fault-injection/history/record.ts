@@ -181,6 +181,13 @@ export interface SectionRecord extends Call {
   readonly keptUntilMs: number;
   /** Whether every way in which the holder asked reported a loss: the signal, and the call. */
   readonly isTold: boolean;
+  /** How its `withLock` or `request` has ended. Absent for a handle, and if its client was closed. */
+  readonly call?: {
+    readonly settledMs: number;
+    readonly isRejected: boolean;
+    /** Another client had the lock's key deleted before the section ended, or tried to. */
+    readonly deletion: 'none' | 'acknowledged' | 'unknown';
+  };
 }
 
 /** A period in which a client may consider itself the leader of an election. */

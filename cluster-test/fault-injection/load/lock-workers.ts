@@ -1,15 +1,26 @@
 /**
  * Clients that take the locks, Web Locks and leaderships of the client library. A holder may block
  * its event loop beyond the TTL, or have its client closed, in the middle of its critical section.
+ * Another client may delete the lock just before a callback returns.
  */
 import { delay } from '../../../base/ports/clock';
 import { StoreClient, type WebLock } from '../../../store/client';
+import type { AbortableKvClient } from '../../../store/wire';
 import type { SectionRecord } from '../history/record';
 import { ignoreStoreError } from './leader-witness';
 import type { Stage, Worker } from './workload';
 
-type Held = Pick<WebLock, 'signal' | 'fencingRevision'>;
+type Held = Pick<WebLock, 'signal' | 'fence' | 'fencingRevision'>;
+type Deletion = NonNullable<SectionRecord['call']>['deletion'];
 type Way = keyof typeof WAYS;
+
+/** What happens to one section. */
+interface Plan {
+  readonly way: Way;
+  readonly isClosing: boolean;
+  /** Another client, for deleting the lock. */
+  readonly rival: () => AbortableKvClient;
+}
 
 /** Each way of holding a lock, with that lock. Empty values keep locks out of `/load/`. */
 const WAYS = {
@@ -36,10 +47,12 @@ export function lockWorkers(stage: Stage, name: string): Worker[] {
     const own = { ...stage, random: stage.random.fork(client) };
     const ways = (Object.keys(WAYS) as Way[]).filter((way) => WAYS[way] === lock);
     let store: StoreClient | undefined;
+    let other: AbortableKvClient | undefined;
+    const rival = (): AbortableKvClient => (other ??= stage.connect());
     const next = async (): Promise<void> => {
       const open = (store ??= new StoreClient(stage.connect(), stage.clock));
       const isClosing = own.random.below(8) === 0;
-      await runSection(own, client, open, { way: own.random.pick(ways), isClosing });
+      await runSection(own, client, open, { way: own.random.pick(ways), isClosing, rival });
       if (!isClosing) return;
       store = undefined;
       await open[Symbol.asyncDispose]();
@@ -52,13 +65,15 @@ async function runSection(
   { random, clock, nowMs, notebook, block }: Stage,
   client: string,
   store: StoreClient,
-  { way, isClosing }: { readonly way: Way; readonly isClosing: boolean },
+  { way, isClosing, rival }: Plan,
 ): Promise<void> {
   const ttlSeconds = random.pick([2, 3, 5]);
   const hasCallback = way === 'withLock' || WAYS[way] === 'web';
   // The lease is granted later than this. A tenth of it covers a leader's fast clock.
   let keptUntilMs = nowMs() + 900 * ttlSeconds;
   let section: Omit<SectionRecord, 'kind' | 'client' | 'error' | 'lock' | 'isShared'> | undefined;
+  const isCallChecked = hasCallback && !isClosing;
+  let deletion: Deletion = 'none';
   let close = (): void => undefined;
   // A signal handler would call `close()`, so the call comes from outside the callback.
   void new Promise<void>((resolve) => (close = resolve)).then(() => store[Symbol.asyncDispose]());
@@ -71,6 +86,7 @@ async function runSection(
     }
     await delay(clock, random.unit() ** 3 * (isClosing ? 1.5 * CLOSE_MS : 500));
     if (random.below(8) === 0) await block?.(random.unit() * 2_000 * ttlSeconds);
+    if (isCallChecked && random.below(6) === 0) deletion = await remove(rival(), held);
     const endMs = nowMs();
     // A callback need not read its signal: its call must reject all the same.
     const isUnread = hasCallback && random.below(2) === 0;
@@ -90,7 +106,19 @@ async function runSection(
   if (section === undefined) return;
   const isTold = section.isTold && (isRejected || !hasCallback);
   const lock = { lock: WAYS[way], isShared: way === 'shared' };
-  notebook.add({ kind: 'section', client, error: '', ...lock, ...section, isTold });
+  const call = isCallChecked && { call: { settledMs: nowMs(), isRejected, deletion } };
+  notebook.add({ kind: 'section', client, error: '', ...lock, ...section, isTold, ...call });
+}
+
+async function remove(kv: AbortableKvClient, { fence: { range } }: Held): Promise<Deletion> {
+  const success = [{ kind: 'deleteRange', range, withPrevious: false }] as const;
+  try {
+    await kv.txn({ compare: [], success, failure: [] });
+    return 'acknowledged';
+  } catch (error) {
+    ignoreStoreError(error);
+    return 'unknown';
+  }
 }
 
 async function hold(

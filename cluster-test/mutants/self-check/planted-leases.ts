@@ -1,6 +1,10 @@
 /** Breaches of the guarantees of leases and locks in real time, planted into a legal history. */
 import { SCATTERED } from '../../fault-injection/history/places';
-import type { HistoryRecord, LeaseRecord } from '../../fault-injection/history/record';
+import type {
+  HistoryRecord,
+  LeaseRecord,
+  SectionRecord,
+} from '../../fault-injection/history/record';
 
 type History = readonly HistoryRecord[];
 
@@ -29,6 +33,7 @@ function failRenewal(error: string): (history: History) => History {
 function overlap(first: {
   readonly isTold: boolean;
   readonly keptUntilMs: number;
+  readonly call?: NonNullable<SectionRecord['call']>;
 }): (history: History) => History {
   const section = { kind: 'section', error: '', lock: 'job', isShared: false, ...first } as const;
   return (history) => [
@@ -83,5 +88,14 @@ export const LEASE_BREACHES = [
     name: 'a lock in use is handed on',
     rule: 'a lock lasts while it is in use',
     plant: overlap({ isTold: true, keptUntilMs: 2_000 }),
+  },
+  {
+    name: 'a call resolves although its lock was deleted',
+    rule: 'a call rejects exactly if its lock was lost',
+    plant: overlap({
+      isTold: false,
+      keptUntilMs: 2_000,
+      call: { settledMs: 910, isRejected: false, deletion: 'acknowledged' },
+    }),
   },
 ] as const;

@@ -1,0 +1,122 @@
+/** Whether `withLock` and Web Locks report a loss that the holder has not heard of yet. */
+import t from 'tap';
+import { delay } from '../../base/ports/clock';
+import { storeError } from '../errors';
+import { leaseIdOf } from '../lock';
+import type { Lock } from './lock';
+import type { StoreClient } from './store-client';
+import { startReplicas } from './test-support';
+import type { WebLock } from './web-locks';
+
+type Work = (lock: Lock | WebLock) => unknown;
+
+const WAYS: Record<string, (store: StoreClient, work: Work) => Promise<unknown>> = {
+  withLock: (store, work) => store.withLock('job', work, { ttlSeconds: 5 }),
+  exclusive: (store, work) => store.locks.request('job', { ttlSeconds: 5 }, work),
+  shared: (store, work) => store.locks.request('job', { ttlSeconds: 5, mode: 'shared' }, work),
+};
+const LOST = { code: 'STORE_KEY_NOT_FOUND', message: /is lost/ };
+
+const keyOf = ({ fence: { range } }: Lock | WebLock) => ('key' in range ? range.key : range.start);
+
+/** The holder's watches report nothing, as when its callback blocks the event loop. */
+async function start(seed: string) {
+  const replicas = await startReplicas(seed);
+  const holder = replicas.connect();
+  const watch = holder.kv.watch.bind(holder.kv);
+  holder.kv.watch = (range, options) => watch(range, { ...options, noDeletes: true });
+  return { ...replicas, holder, store: holder.store, other: replicas.connect().store };
+}
+
+t.test('a call rejects if its lock was deleted or revoked just before it returned', async (t) => {
+  const { store, other, run } = await start('deleted');
+  const ends = [
+    (key: Uint8Array) => other.delete(key),
+    (key: Uint8Array) => other.revokeLease(leaseIdOf(key)),
+  ];
+  for (const [way, hold] of Object.entries(WAYS)) {
+    for (const end of ends) {
+      let signal: AbortSignal | undefined;
+      const holding = hold(store, (lock) => ((signal = lock.signal), end(keyOf(lock))));
+      await t.rejects(run(holding), LOST, way);
+      t.match(signal?.reason, LOST);
+    }
+  }
+  t.strictSame((await run(other.leaseList())).leaseIds, []);
+  const released = store.withLock('job', (lock) =>
+    other.delete(lock.key).then(() => lock.release()),
+  );
+  await t.rejects(run(released), LOST, 'an early release does not hide the loss');
+  const failing = store.withLock('job', (lock) =>
+    other.delete(lock.key).then(() => Promise.reject(new Error('its own'))),
+  );
+  await t.rejects(run(failing), /its own/);
+});
+
+t.test('a holder that ends its own lock has not lost it, even without awaiting that', async (t) => {
+  const { store, holder, run } = await start('own act');
+  const revoke = holder.kv.revokeLease.bind(holder.kv);
+  holder.kv.revokeLease = (id) => revoke(id).finally(() => delay(holder.process.clock, 500));
+  const works: ((lock: Lock) => unknown)[] = [
+    (lock) => store.delete(lock.key),
+    (lock) => lock.release(),
+    (lock) => void lock.release(),
+    (lock) => (void store.revokeLease(lock.leaseId), delay(holder.process.clock, 200)),
+  ];
+  for (const work of works) await t.resolves(run(store.withLock('job', work)));
+});
+
+t.test('trouble during the release is no loss', async (t) => {
+  const { cluster, store, holder, run } = await start('release');
+  const { kv, process } = holder;
+  const get = kv.get.bind(kv);
+  const revoke = kv.revokeLease.bind(kv);
+  const loseResponse = () => {
+    kv.revokeLease = async (leaseId) => {
+      kv.revokeLease = revoke;
+      await revoke(leaseId);
+      throw storeError('STORE_CONNECTION_LOST', 'The response was lost');
+    };
+  };
+  const expireMeanwhile = () => {
+    const renew = kv.keepAliveLease.bind(kv);
+    kv.keepAliveLease = () => Promise.reject(storeError('STORE_UNREACHABLE', 'No member'));
+    kv.get = async (...given) => {
+      await delay(process.clock, 8_000);
+      Object.assign(kv, { get, keepAliveLease: renew });
+      return get(...given);
+    };
+  };
+  for (const hold of [WAYS['withLock']!, WAYS['shared']!]) {
+    for (const trouble of [loseResponse, expireMeanwhile, () => holder.isolate()]) {
+      t.equal(await run(hold(store, () => (trouble(), 'result'))), 'result');
+      cluster.network.heal();
+    }
+  }
+});
+
+t.test('a loss is found although the store is overloaded for a moment', async (t) => {
+  const { store, other, holder, run } = await start('overload');
+  const get = holder.kv.get.bind(holder.kv);
+  const holding = store.withLock('job', async (lock) => {
+    await other.delete(lock.key);
+    holder.kv.get = () => {
+      holder.kv.get = get;
+      return Promise.reject(storeError('STORE_OVERLOADED', 'Too many requests'));
+    };
+  });
+  await t.rejects(run(holding), LOST);
+});
+
+t.test('a failover during the release neither hides a loss nor invents one', async (t) => {
+  const { cluster, store, other, run } = await start('failover');
+  for (const isLost of [true, false]) {
+    const leader = await cluster.leader();
+    const holding = store.withLock('job', async (lock) => {
+      if (isLost) await other.delete(lock.key);
+      cluster.kill(leader);
+    });
+    await (isLost ? t.rejects(run(holding), LOST) : t.resolves(run(holding)));
+    await cluster.start(leader);
+  }
+});

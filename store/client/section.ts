@@ -1,0 +1,97 @@
+/**
+ * A callback that runs under a lock (S47). The lease's deadline shows whether the lock can have
+ * expired. But another client may have deleted it, and a watch reports that too late. So the holder
+ * reads its key before the release. The revocation could not tell: if its response is lost, its
+ * repetition finds the lease gone.
+ */
+import { deferred, type Deferred } from '../../base/async/deferred';
+import { hasCode } from '../../base/error';
+import { delay, type Clock } from '../../base/ports/clock';
+import { isStoreError, type StoreError } from '../errors';
+import { RETRY_DELAY_MS } from './retry';
+
+/** As long as a request waits by default. */
+const OVERLOAD_MS = 10_000;
+
+/** What a section needs of its lock. */
+export interface HeldLock {
+  /** The key whose deletion by this client is no loss, if the callback is given it. */
+  readonly key?: Uint8Array;
+  /** Reads the lock's key, and resolves with the error to report if it is gone. */
+  readonly findLoss: () => Promise<StoreError | undefined>;
+}
+
+interface SectionLease {
+  readonly kept: AbortSignal;
+  readonly lastsUntilMs: number;
+  lose(reason: unknown): void;
+}
+
+/** Decides whether the lock was deleted under its callback. */
+export class Section {
+  readonly lease: SectionLease;
+  readonly key: Uint8Array | undefined;
+  readonly finished: Deferred = deferred();
+  /** This client has deleted the lock's key, or revoked its lease. */
+  isGivenUp = false;
+  readonly #lock: HeldLock;
+  readonly #clock: Clock;
+  readonly #ownWrites = new Set<Promise<unknown>>();
+  #inspecting: Promise<void> | undefined;
+  #loss: StoreError | undefined;
+
+  constructor(lease: SectionLease, lock: HeldLock, clock: Clock) {
+    this.lease = lease;
+    this.key = lock.key;
+    this.#lock = lock;
+    this.#clock = clock;
+  }
+
+  /** Notes a write of this client that may set `isGivenUp`, even if the callback does not await it. */
+  expect(write: Promise<unknown>): void {
+    const forget = (): boolean => this.#ownWrites.delete(write);
+    this.#ownWrites.add(write);
+    write.then(forget, forget);
+  }
+
+  /** Reads the key, once: when the callback releases the lock, or else when it has returned. */
+  inspect(): Promise<void> {
+    return (this.#inspecting ??= this.#inspect());
+  }
+
+  /** For when the callback has returned. */
+  async throwIfDeleted(): Promise<void> {
+    await (this.lease.kept.aborted ? this.#inspecting : this.inspect());
+    if (this.#loss === undefined) return;
+    await Promise.allSettled(this.#ownWrites);
+    if (this.isGivenUp) return;
+    this.lease.lose(this.#loss);
+    throw this.#loss;
+  }
+
+  async #inspect(): Promise<void> {
+    const { lastsUntilMs } = this.lease;
+    try {
+      const loss = await this.#findLoss(lastsUntilMs);
+      // A later response may show an expiry after the callback was done with the lock.
+      if (this.#clock.monotonicMs() < lastsUntilMs) this.#loss = loss;
+    } catch (error) {
+      // Nothing shows a loss, and a rejection would hide the callback's result.
+      if (!isStoreError(error)) throw error;
+    }
+  }
+
+  /** The client itself repeats a read through failovers, but not one that is rejected as overload. */
+  async #findLoss(lastsUntilMs: number): Promise<StoreError | undefined> {
+    const untilMs = Math.min(lastsUntilMs, this.#clock.monotonicMs() + OVERLOAD_MS);
+    for (;;) {
+      try {
+        return await this.#lock.findLoss();
+      } catch (error) {
+        const hasTime = this.#clock.monotonicMs() < untilMs;
+        if (!hasTime || !hasCode(error, 'STORE_OVERLOADED')) throw error;
+      }
+      await delay(this.#clock, RETRY_DELAY_MS);
+    }
+  }
+}
