@@ -5,7 +5,7 @@ import { NO_ID } from '../../../../base/encoding/hex-id';
 import type { ClusterLoad, LoadRates } from '../../../../store/load/cluster-load';
 import type { Usage, UsageRow } from '../../../admin/usage/tally';
 import type { UsageReport } from '../../../admin/usage/usage';
-import { showBytes } from './key-text';
+import { showBytes } from '../../../../base/encoding/key-text';
 
 /** The Load view. */
 export function loadReport({ members, clients, prefixes, deletes }: ClusterLoad): StoreReport {

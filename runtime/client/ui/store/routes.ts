@@ -13,7 +13,7 @@ import type { ServiceContext } from '../../../service';
 import { ControlError } from '../../control/client';
 import type { StoreAccess } from '../../store-access';
 import type { LocalRoute } from '../ui-server';
-import { parseBytes, showBytes } from './key-text';
+import { parseBytes, showBytes } from '../../../../base/encoding/key-text';
 import { historyReport, loadReport, usageReport } from './reports';
 
 /** What a client of the store needs besides its network. */
