@@ -1,0 +1,46 @@
+/** The exit code of a process whose command ends early. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import t from 'tap';
+
+/** Runs `body` as a command. It gets `go`, which resolves once the `closed` pipe has no reader. */
+async function run(words: string, body: string, closed?: 'stdout' | 'stderr') {
+  const script = `
+    const go = new Promise((resolve) => process.stdin.on('end', resolve).resume());
+    const turn = () => new Promise(setImmediate);
+    require(${JSON.stringify(require.resolve('./early-end'))})
+      .runToEnd(${JSON.stringify(words.split(' '))}, async () => { await go; ${body} });`;
+  const child = spawn(process.execPath, ['-e', script]);
+  if (closed !== undefined) await once(child[closed].destroy(), 'close');
+  child.stdin.end();
+  const said = text(child[closed === 'stderr' ? 'stdout' : 'stderr']);
+  const [exitCode] = (await once(child, 'exit')) as [number];
+  return [exitCode, await said];
+}
+
+const writesTo = (closed: string, open: string): string =>
+  `process.${closed}.write('x'); await turn(); await turn(); process.${open}.write('finished');`;
+
+t.test('a command that waits for nothing fails', async (t) => {
+  t.match(await run('kv put', 'await new Promise(() => {});'), [1, /ended before it had finished/]);
+  t.same(await run('kv put', ''), [0, '']);
+});
+
+t.test('a closed pipe ends only the commands that would print for ever', async (t) => {
+  const body = writesTo('stdout', 'stderr');
+  const results = await Promise.all([
+    run('undelete --yes', body, 'stdout'),
+    run('undelete --yes', writesTo('stderr', 'stdout'), 'stderr'),
+    run('member add', `${body} throw 'lost';`, 'stdout'),
+    run('kv list', body, 'stdout'),
+    run('lease keep-alive', body, 'stdout'),
+  ]);
+  t.same(results, [
+    [0, 'finished'],
+    [0, 'finished'],
+    [1, 'finishedkeelson: lost\n'],
+    [0, ''],
+    [141, ''],
+  ]);
+});
