@@ -1,5 +1,7 @@
 /** Streams the key versions of a backup, in keelson's format or etcd's, in bounded memory. */
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { CommandError } from '../../base/failure';
 import { installNativeCrc32 } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { checkSnapshotFile, openSnapshotFile, readState } from '../../store/backup/snapshot-file';
@@ -8,13 +10,18 @@ import type { KeyRange, Revision } from '../../store/kv';
 import { decodeCurrent, decodeHistory, NAMESPACE } from '../../store/mvcc';
 import { SnapshotStreamParser } from '../../store/state';
 import { isCompacted, type StoredVersion } from '../../store/version-size';
-import { withKeelsonSnapshot } from '../etcd/snapshot/convert';
+import { withKeelsonSnapshot, type SnapshotSource } from '../etcd/snapshot/convert';
+import { unpacked } from './gzipped-backup';
 import { makeScratch } from './offline-member';
 
 /** A verified backup. */
 export interface BackupVersions {
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  /** `NO_ID` for a backup in etcd's format. */
+  readonly clusterId: string;
+  /** When it was taken, in milliseconds since 1970; 0 if it does not say. */
+  readonly madeMs: number;
   readonly warnings: readonly string[];
   /**
    * A range's current or superseded versions, in key order and newest first. No chunk is empty, and
@@ -23,7 +30,7 @@ export interface BackupVersions {
   versions(part: 'current' | 'history', range: KeyRange): AsyncGenerator<readonly StoredVersion[]>;
 }
 
-/** Verifies the backup, and runs `use`. etcd's format is first converted, in `TMPDIR`. */
+/** Verifies the backup, and runs `use`. gzip and etcd's format are first converted, in `TMPDIR`. */
 export async function withBackupVersions<T>(
   source: string,
   {
@@ -36,11 +43,19 @@ export async function withBackupVersions<T>(
   const scratch = makeScratch();
   const remove = (): void => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
   process.once('exit', remove);
-  const options = { scratch, skipHashCheck, onProgress, keepsHistory: true, tokenSeed: '' };
-  return withKeelsonSnapshot(source, options, async ({ path, warnings }) => {
+  const options = {
+    scratch: join(scratch, 'converted'),
+    skipHashCheck,
+    onProgress,
+    keepsHistory: true,
+    tokenSeed: '',
+  };
+  const copy = join(scratch, 'unpacked');
+  const named = (text: string): string => text.replaceAll(copy, () => source);
+  const read = async ({ path, warnings }: SnapshotSource): Promise<T> => {
     const file = await openSnapshotFile(path);
-    const { revision, compactRevision } = (await checkSnapshotFile(file, onProgress)).header
-      .applied;
+    const { clusterId, applied } = (await checkSnapshotFile(file, onProgress)).header;
+    const { revision, compactRevision } = applied;
     const versions: BackupVersions['versions'] = async function* (part, range) {
       const decode = part === 'current' ? decodeCurrent : decodeHistory;
       const parser = new SnapshotStreamParser();
@@ -56,9 +71,22 @@ export async function withBackupVersions<T>(
         if (chunk.length > 0) yield chunk;
       }
     };
-    return use({ revision, compactRevision, warnings, versions });
-  }).finally(() => {
+    return use({
+      revision,
+      compactRevision,
+      clusterId,
+      madeMs: file.madeMs,
+      warnings: warnings.map(named),
+      versions,
+    });
+  };
+  try {
+    return await withKeelsonSnapshot(await unpacked(source, copy), options, read);
+  } catch (error) {
+    if (error instanceof CommandError) error.message = named(error.message);
+    throw error;
+  } finally {
     process.off('exit', remove);
     remove();
-  });
+  }
 }

@@ -29,6 +29,8 @@ import type { OnProgress } from './progress';
 export const MAGIC = utf8('keelsnap');
 /** In the first meta page of a bbolt database, after the page header. */
 const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
+/** The first bytes of gzip, zip, xz, zstd and bzip2, in hex. */
+const PACKED = /^(1f8b|504b0304|fd377a585a00|28b52ffd|425a68)/;
 const VERSION = 1;
 const PADDED_VERSION = 2;
 const PADDING_LENGTH_BYTES = 2;
@@ -126,6 +128,9 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
         `${path} is an etcd snapshot. keelson snapshot restore reads it; to inspect it, use ` +
           'etcdutl snapshot status.',
       );
+    }
+    if (PACKED.test(Buffer.from(fixed).toString('hex'))) {
+      throw new CommandError(`${path} is compressed. Unpack it first.`);
     }
     if (fixed.length < FIXED_BYTES || !equalBytes(fixed.subarray(0, MAGIC.length), MAGIC)) {
       throw new CommandError(`${path} is not a keelson snapshot.`);
