@@ -19,3 +19,18 @@ export function parseBytes(text: string): Buffer {
   const parts = text.split(ESCAPE);
   return Buffer.concat(parts.map((part, i) => Buffer.from(part, i % 2 === 0 ? 'utf8' : 'hex')));
 }
+
+/**
+ * A key for a program that passes it on: UTF-8 stays as it is. Only other bytes are escaped, and
+ * the rare text that looks like their escaped form. So different keys still give different text.
+ */
+export function plainKey(key: Uint8Array): string {
+  return isBinaryOrItsText(key) ? showBytes(key) : Buffer.from(key).toString();
+}
+
+function isBinaryOrItsText(bytes: Uint8Array): boolean {
+  for (let rest: Buffer = Buffer.from(bytes); isUtf8(rest); rest = parseBytes(rest.toString())) {
+    if (!ESCAPE.test(rest.toString())) return false;
+  }
+  return true;
+}

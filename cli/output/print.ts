@@ -1,9 +1,15 @@
 /** Writes command results to stdout. */
 import { escapeControls, escapeLines } from '../../base/encoding/escape-controls';
+import { plainKey, showBytes } from '../../base/encoding/key-text';
 import { renderTable } from '../../base/table';
 
 export function print(line: string): void {
   process.stdout.write(`${line}\n`);
+}
+
+/** A key for stdout. A terminal gets every illegible byte escaped, and a program plain UTF-8. */
+export function keyText(key: Uint8Array): string {
+  return process.stdout.isTTY ? showBytes(key) : plainKey(key);
 }
 
 /** Prints a value as indented JSON. */

@@ -1,6 +1,6 @@
 /** Groups keys by prefix, and shows them as text. An id has one character for each byte. */
 import { bytesId, equalBytes, keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
-import { escapeControls } from '../../base/encoding/escape-controls';
+import { showBytes } from '../../base/encoding/key-text';
 import { asRange, type RangeOrKey } from '../key-range';
 import { registryResourceOf } from '../registry-resource';
 
@@ -25,9 +25,7 @@ export function parentPrefix(prefix: string): string {
 
 /** An id as text without control characters. */
 export function showId(id: string): string {
-  const text = Buffer.from(id, 'latin1').toString();
-  const hex = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16)}`;
-  return escapeControls(text.includes('\ufffd') ? id.replace(/[\x80-\xff]/g, hex) : text);
+  return showBytes(Buffer.from(id, 'latin1'));
 }
 
 /** `key`, `prefix*` or `start..end`. */

@@ -48,7 +48,7 @@ t.test('keys and users are shown short, and without control characters', (t) => 
   t.equal(showRange({ start: utf8('ä/'), end: utf8('ä0') }), 'ä/*');
   t.equal(showRange({ start: utf8('a'), end: utf8('z') }), 'a..z');
   t.equal(showRange({ start: utf8('\0'), end: undefined }), '(all keys)');
-  t.equal(showRange({ key: Uint8Array.of(0xff, 0x9b, 10) }), '\\xff\\x9b\\u000a');
+  t.equal(showRange({ key: Uint8Array.of(0xff, 0x9b, 10) }), '\\xff\\x9b\\x0a');
   t.equal(showRange({ key: utf8('k'.repeat(1e6)) }).length, 203);
   const { begin, load } = monitored();
   const trace = begin('', '\x1b[2J/x', { client: { address: 'a:1', user: 'e\tv\ne' } });
@@ -56,8 +56,8 @@ t.test('keys and users are shown short, and without control characters', (t) => 
   trace.end('ok');
   const user = 'e\\u0009v\\u000ae';
   t.match(load(), {
-    clients: [{ client: 'a:1', user, prefix: '\\u001b[2J/' }],
-    deletes: [{ user, range: '\\u001b[2J/x' }],
+    clients: [{ client: 'a:1', user, prefix: '\\x1b[2J/' }],
+    deletes: [{ user, range: '\\x1b[2J/x' }],
   });
   t.end();
 });

@@ -10,8 +10,9 @@
  *
  * The source must not be written to meanwhile, or those writes could be lost.
  */
-import { equalBytes, fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
+import { equalBytes, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { showBytes } from '../../base/encoding/key-text';
 import { inParallel } from '../../base/async/in-parallel';
 import {
   isStoreError,
@@ -154,7 +155,7 @@ async function create(target: TxnKv, { key, value }: KeyValue, leaseId: string):
   // An earlier attempt with an unknown outcome may have written it.
   if (result.succeeded || equalBytes(result.keyValue?.value ?? new Uint8Array(), value)) return;
   throw new CommandError(
-    `Migration failed: another client wrote ${fromUtf8(key)} in the target. Stop its API servers.`,
+    `Migration failed: another client wrote ${showBytes(key)} in the target. Stop its API servers.`,
   );
 }
 
@@ -178,7 +179,7 @@ async function expire(
       const { key } = keyValue;
       if (kind === 'put' || previous?.leaseId === NO_ID) {
         throw new CommandError(
-          `Migration failed: ${fromUtf8(key)} was changed in the source at revision ` +
+          `Migration failed: ${showBytes(key)} was changed in the source at revision ` +
             `${keyValue.modRevision}. Stop its API servers and retry with --begin-anew.`,
         );
       }

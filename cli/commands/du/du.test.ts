@@ -88,7 +88,7 @@ t.test(
     t.teardown(() => store.close());
     for (const count of [1, 1_024]) await store.put('a\u001b/b', 'secret'.repeat(count));
     const { stdout } = await keelson(['du', '--data-dir', directory]);
-    t.match(stdout, /^1 +6\.0 KiB +10 B +a\\u001b\/$/m);
+    t.match(stdout, /^1 +6\.0 KiB +10 B +a\\x1b\/$/m);
     t.match(stdout, 'would free 0 B of history, and a later one 10 B more');
     t.notOk(stdout.includes('\u001b') || stdout.includes('secret'));
     await store.close();

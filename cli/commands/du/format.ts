@@ -1,5 +1,6 @@
 /** The text of `keelson du`. */
 import { escapeControls } from '../../../base/encoding/escape-controls';
+import { showBytes } from '../../../base/encoding/key-text';
 import { renderTable } from '../../../base/table';
 import type { UsageRow } from '../../../runtime/admin/usage/tally';
 import type { UsageReport } from '../../../runtime/admin/usage/usage';
@@ -9,20 +10,20 @@ export function formatUsage(report: UsageReport): string {
   const { others, total } = report;
   const rest = others.prefixes > 0 ? [{ ...others, key: `(${others.prefixes} more)` }] : [];
   const sums: UsageRow[] = [...report.prefixes, ...rest, { ...total, key: '(total)' }];
-  const named = ({ key, resource }: UsageRow): string => (resource ? `${key}  (${resource})` : key);
+  const named = (row: UsageRow): string => keyOf(row) + (row.resource ? `  (${row.resource})` : '');
   const tables = [
     [
       ['KEYS', 'LIVE', 'HISTORY', 'PREFIX'],
       ...sums.map((it) => [it.keys, size(it.liveBytes), size(it.historyBytes), named(it)]),
     ],
-    [['LIVE', 'LARGEST KEYS'], ...report.largestKeys.map((it) => [size(it.liveBytes), it.key])],
+    [['LIVE', 'LARGEST KEYS'], ...report.largestKeys.map((it) => [size(it.liveBytes), keyOf(it)])],
     [
       ['WRITES', 'OLD VERSIONS', 'HISTORY', 'MOST REWRITTEN KEYS'],
       ...report.mostRewrittenKeys.map((it) => [
         it.writes,
         it.historyVersions,
         size(it.historyBytes),
-        it.key,
+        keyOf(it),
       ]),
     ],
   ];
@@ -30,6 +31,10 @@ export function formatUsage(report: UsageReport): string {
     .filter((rows) => rows.length > 1)
     .map((rows) => renderTable(rows.map((row) => row.map((cell) => escapeControls(`${cell}`)))));
   return [...texts, ...[...notes(report)].map(escapeControls)].join('\n');
+}
+
+function keyOf({ key, keyBase64 }: UsageRow): string {
+  return showBytes(keyBase64 === undefined ? Buffer.from(key) : Buffer.from(keyBase64, 'base64'));
 }
 
 function* notes({ member, revision, compactableBytes, total }: UsageReport): Generator<string> {

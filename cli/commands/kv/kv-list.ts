@@ -6,6 +6,7 @@ import { fromUtf8, keyAfter } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Kv, ListResult, Revision, Selection } from '../../../store';
 import { CommandError } from '../../../base/failure';
+import { keyText } from '../../output/print';
 
 /** Flags about reading a range. */
 export interface ListFlags {
@@ -42,7 +43,9 @@ export async function printList(
   const take = (keyValue: KeyValue): void => {
     if (isJson) shown.push(jsonOf(keyValue, keysOnly));
     else
-      print(keysOnly ? textOf(keyValue.key) : `${textOf(keyValue.key)}\n${textOf(keyValue.value)}`);
+      print(
+        keysOnly ? keyText(keyValue.key) : `${keyText(keyValue.key)}\n${textOf(keyValue.value)}`,
+      );
   };
   const isSorted = flags.sortBy !== undefined || flags.order !== undefined;
   const read = isSorted ? readSorted : readPages;
@@ -130,7 +133,7 @@ function bytesField(name: string, bytes: Uint8Array): Readonly<Record<string, st
   }
 }
 
-/** Decodes bytes as UTF-8 for display, with replacement characters for invalid sequences. */
+/** Decodes a value as UTF-8 for display, with replacement characters for invalid sequences. */
 export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('utf8');
 }

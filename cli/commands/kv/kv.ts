@@ -7,7 +7,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import type { StoreOptions } from '../../../runtime/options';
 import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
-import { print } from '../../output/print';
+import { keyText, print } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';
 import { jsonOf, printList, readOptions, textOf, type ListFlags } from './kv-list';
 
@@ -38,7 +38,7 @@ export async function runKvGet(key: string | undefined, flags: KvFlags): Promise
       const shown = keyValue === undefined ? null : jsonOf(keyValue, flags.keysOnly === true);
       print(JSON.stringify({ revision, keyValue: shown }));
     } else if (keyValue !== undefined) {
-      print(flags.keysOnly === true ? textOf(keyValue.key) : textOf(keyValue.value));
+      print(flags.keysOnly === true ? keyText(keyValue.key) : textOf(keyValue.value));
     }
     if (keyValue === undefined) {
       throw new CommandError(
@@ -147,7 +147,7 @@ function rangeOf(
 function eventText({ kind, keyValue, previous }: WatchEvent, flags: KvFlags): string {
   const keysOnly = flags.keysOnly === true;
   return [
-    `${kind} ${textOf(keyValue.key)}`,
+    `${kind} ${keyText(keyValue.key)}`,
     ...(kind === 'delete' || keysOnly ? [] : [textOf(keyValue.value)]),
     ...(previous === undefined || keysOnly ? [] : [`was ${textOf(previous.value)}`]),
   ].join('\n');

@@ -2,11 +2,12 @@
  * `keelson lease`: leases of the store, below Kubernetes. Keys that are put with a lease go when
  * it is not renewed. `-o json` says everything; text is one fact a line.
  */
+import { plainKey } from '../../../base/encoding/key-text';
 import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import type { StoreOptions } from '../../../runtime/options';
-import { print } from '../../output/print';
+import { keyText, print } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';
 
 export interface LeaseFlags extends StoreOptions {
@@ -41,13 +42,13 @@ export async function runLeaseKeepAlive(
   const signal = stopSignal();
   const clock = new RealClock();
   await withStoreClient(flags, 'live', async (client) => {
-    while (!signal.aborted) {
+    do {
       const renewed = await client.keepAliveLease(leaseId);
       if (renewed.ttlSeconds === 0) throw noLease(leaseId);
       print(flags.output === 'json' ? JSON.stringify(renewed) : `${renewed.ttlSeconds} s`);
       if (flags.once === true) return;
       await delay(clock, (renewed.ttlSeconds * 1_000) / 3, signal);
-    }
+    } while (!signal.aborted);
   });
 }
 
@@ -68,7 +69,7 @@ export async function runLeaseTimeToLive(
   await withStoreClient(flags, 'read', async (client) => {
     const lease = await client.leaseTimeToLive(leaseId, { withKeys: flags.keys === true });
     if (lease.remainingSeconds < 0) throw noLease(leaseId);
-    const keys = lease.keys.map((key) => Buffer.from(key).toString('utf8'));
+    const keys = lease.keys.map(flags.output === 'json' ? plainKey : keyText);
     if (flags.output === 'json') print(JSON.stringify({ ...lease, keys }));
     else [`${lease.remainingSeconds} s of ${lease.ttlSeconds} s`, ...keys].forEach(print);
   });
