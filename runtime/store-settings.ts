@@ -23,6 +23,12 @@ export const RETENTION_SETTINGS = {
     placeholder: '<amount>',
     help: 'history that compaction keeps: hours, a time such as 30m, or revisions; 0 keeps all (default: 5m)',
   },
+  undeleteRetention: {
+    kind: 'interval',
+    help: 'how long `keelson undelete` can still read what a compaction drops; 0 turns it off (default: 1h)',
+    min: 0,
+    max: 365 * 24 * 3_600_000,
+  },
   retainedLogBytes: {
     kind: 'bytes',
     help: "disk space for the log that lagging members catch up from (default: twice the state's size)",

@@ -327,6 +327,8 @@ export interface MemberStatus {
   readonly rebuiltMs: number;
   /** Absent for etcd, for releases up to 0.3.0, and during a rebuild. */
   readonly format?: MemberFormat;
+  /** @internal Since when the member has every change; 0 for all. Absent where `founding` is. */
+  readonly undeleteFromMs?: number;
   /** @internal Absent for etcd, for releases up to 0.7.0, and during a rebuild. */
   readonly founding?: MemberFounding;
   /** @internal Absent while authentication is off, and wherever `founding` is. */

@@ -48,11 +48,12 @@ export function intervalMs(text: string): number {
   return intervalFromMs(text, 100);
 }
 
-/** Like {@link intervalMs}, with another minimum. */
-export function intervalFromMs(text: string, minMs: number): number {
+/** Like {@link intervalMs}, with other limits. */
+export function intervalFromMs(text: string, minMs: number, maxMs = DAY_MS): number {
   const ms = Math.round(parseDurationMs(text) ?? NaN);
-  if (ms >= minMs && ms <= DAY_MS) return ms;
-  throw new InvalidArgumentError(`Must be a duration such as 5s or 1h30m, from ${minMs}ms to 24h.`);
+  if (ms >= minMs && ms <= maxMs) return ms;
+  const limits = `from ${minMs}ms to ${(24 * maxMs) / DAY_MS}h`;
+  throw new InvalidArgumentError(`Must be a duration such as 5s or 1h30m, ${limits}.`);
 }
 
 /** How long a result is cached, in milliseconds. Zero turns the cache off. */

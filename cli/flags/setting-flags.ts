@@ -35,7 +35,10 @@ function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) 
     toggles: ['<name=bool,...>', parsers.toggles],
     integer: ['<n>', parsers.wholeNumber(min, max)],
     bytes: ['<size>', parsers.byteSize(min)],
-    interval: ['<time>', (text: string) => parsers.intervalFromMs(text, setting.min ?? 100)],
+    interval: [
+      '<time>',
+      (text: string) => parsers.intervalFromMs(text, setting.min ?? 100, setting.max),
+    ],
   };
   return syntax[kind];
 }

@@ -16,8 +16,8 @@ const OF_STATE: readonly Row[] = [
   [
     'values at the compact revision are dropped',
     'store/mvcc/sweep.ts',
-    `compactRevision > main`,
-    `compactRevision >= main`,
+    `removableBelow > main`,
+    `removableBelow >= main`,
   ],
   [
     'the oldest of overlapping sweeps is the live one',

@@ -23,6 +23,7 @@ const AS_COMMAND = {
   bootstrap: false,
   holdFormat: true,
   historyKeptMs: Infinity,
+  undeleteKeptMs: Infinity,
   quotaBytes: Number.MAX_SAFE_INTEGER,
   logger: nullLogger,
 };

@@ -11,6 +11,9 @@ const REVISION_MODE_EVERY_MS = 300_000;
 /** The compactor wakes ten times per period. */
 const KEPT_MS_MIN = 1_000;
 
+/** The default of `--undelete-retention`. */
+export const UNDELETE_KEPT_MS = HOUR_MS;
+
 /** Reads mode and retention as etcd does. Throws a `CommandError` if the settings conflict. */
 export function historyOf(options: RetentionOptions): History {
   const { autoCompactionMode: mode, autoCompactionRetention: retention } = options;

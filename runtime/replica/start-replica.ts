@@ -38,7 +38,7 @@ import { BackupReport } from './backup-report';
 import { bufferSizes } from './buffer-sizes';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
-import { historyOf } from './history';
+import { historyOf, UNDELETE_KEPT_MS } from './history';
 import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
 import { sharedPort, type MemberNetwork } from './member-network';
@@ -295,6 +295,7 @@ function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
     watchProgressMs: watchProgressNotifyInterval ?? DEFAULT_WATCH_PROGRESS_MS,
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...historyOf(options),
+    undeleteKeptMs: options.undeleteRetention ?? UNDELETE_KEPT_MS,
   };
 }
 

@@ -10,6 +10,7 @@ export {
   type EngineBatch,
   type EngineEntry,
   type EngineIterateOptions,
+  type EngineWriteOptions,
   type EngineIterator,
   type EngineRange,
   type EngineSnapshot,

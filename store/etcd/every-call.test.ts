@@ -59,8 +59,19 @@ function lagging(store: ServedStore, lag: { table?: AuthTable }): ServedStore {
     };
     return [name, call] as const;
   });
+  const { retained } = store;
+  const caughtUp = <T>(result: T): T => {
+    delete lag.table;
+    return result;
+  };
   return double(store, {
     ...Object.fromEntries(catchingUp),
+    retained: {
+      ...retained,
+      reach: () => retained.reach().then(caughtUp),
+      list: (request) => retained.list(request).then(caughtUp),
+      events: (request) => retained.events(request).then(caughtUp),
+    },
     auth: () => lag.table ?? store.auth(),
     as: (caller) => lagging(store.as(caller), lag),
   });

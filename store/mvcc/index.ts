@@ -18,6 +18,7 @@ export {
   removeFromStateHash,
   type CurrentRecord,
 } from './current-column';
+export { decodeRetention, putRetention, type RetentionRecord } from './retention-record';
 export { decodeHistory, putSuperseded, type HistoryRecord } from './history';
 export { beginJournal, decodeJournal } from './journal';
 export {

@@ -14,6 +14,7 @@
  *                  received as, until Raft's log has its mark (R44)
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
  *   00 sweeping    see `sweep-queue.ts`
+ *   00 retention   see `retention-record.ts`
  *
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
  *                  learners, learnersNext; then u8 autoLeave
@@ -55,6 +56,7 @@ export const META_KEYS = {
   installed: metaKey('installed'),
   damaged: metaKey('damaged'),
   sweeping: metaKey('sweeping'),
+  retention: metaKey('retention'),
 } as const;
 
 /** The membership, as Raft's `ConfState` has it; the store only keeps it. */

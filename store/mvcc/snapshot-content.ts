@@ -69,6 +69,7 @@ export const SNAPSHOT_META = {
   installed: false,
   damaged: false,
   sweeping: false,
+  retention: false,
 } as const satisfies Record<keyof typeof META_KEYS, boolean>;
 
 /** A part of the engine whose records all go into a snapshot. */

@@ -55,15 +55,15 @@ export function putSweptChange(writer: RecordWriter, sink: RecordSink, swept: Sw
   putChange(writer, sink, change, sweep.changeCount);
 }
 
-/** Writes the deleted version to the history. No read sees a compacted one, so it has no value. */
+/** Writes the deleted version to the history. No read sees a removable one, so it has no value. */
 export function putSweptVersion(
   writer: RecordWriter,
   sink: RecordSink,
   { sweep: { main }, sub, previous }: SweptKey,
-  compactRevision: Revision,
+  removableBelow: Revision,
 ): void {
   const kept =
-    compactRevision > main
+    removableBelow > main
       ? { ...previous, keyValue: { ...previous.keyValue, value: EMPTY_BYTES } }
       : previous;
   putSuperseded(writer, sink, kept, main, sub);

@@ -34,7 +34,11 @@ const READERS: Record<string, StartReader> = {
     const scheduler = new MaintenanceScheduler({ clock, random: new SeededRandom('jobs'), fail });
     scheduler.add(
       stateJobs({
-        current: { counter, sweeper: { hasPiece: false, isDue: false }, isCompactionDue: false },
+        current: {
+          counter,
+          sweeper: { hasPiece: false, isDue: false },
+          removal: { isHistoryDue: false },
+        },
       } as never),
     );
     clock.advance(clock.nextDueMs - clock.monotonicMs());

@@ -256,6 +256,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clock,
     logger,
     quotaBytes,
+    undeleteKeptMs: config.undeleteKeptMs ?? 0,
+    freeBytes: () => options.disk.freeBytes(''),
     isLeader: () => proposer.leadership().isLeader,
     submit: (body) => assembled.submit(body),
     send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),

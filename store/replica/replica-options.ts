@@ -67,6 +67,8 @@ export interface ReplicaConfig {
   readonly historyKeptRevisions?: number;
   /** The time between compactions, if history is to outlast its retention as in etcd. */
   readonly compactEveryMs?: number;
+  /** How long a change stays readable for `undelete`, even if compacted (S71). Default 0. */
+  readonly undeleteKeptMs?: number | undefined;
   /** Above this state size, a member makes the cluster reject growth. Default 2 GiB. */
   readonly quotaBytes?: number;
   /** What this member accepts from its clients. Default: etcd's limits. */

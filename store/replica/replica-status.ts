@@ -31,7 +31,7 @@ export async function memberStatus(
   { state, rebuiltMs }: { readonly state: ReplicaState; readonly rebuiltMs: number },
   foundings: FoundingCheck,
 ): Promise<MemberStatus> {
-  const databaseBytes = await state.current.sizeBytes();
+  const databaseBytes = await state.current.visibleBytes();
   const { role, leaderId, term, commitIndex, appliedIndex, confState } = node.status();
   const version = state.current.storedSchema();
   const { logs, keys } = foundings.announce();
@@ -50,6 +50,7 @@ export async function memberStatus(
     address,
     alarms: state.current.alarms(),
     rebuiltMs,
+    undeleteFromMs: state.current.retention.reachMs(),
     format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASES[version] ?? '' },
     founding: {
       logs,

@@ -50,6 +50,7 @@ import type {
   TxnAttempt,
   WatchHandle,
 } from '../wire';
+import type { RetainedHistory } from '../retained';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
 import type { FormatGate } from './format-gate';
@@ -304,6 +305,15 @@ export class ReplicatedStore implements ServedStore {
 
   sizes(request: SizesRequest): Promise<SizesPage> {
     return this.#checked(this.#options.state.current.events.sizes(request));
+  }
+
+  get retained(): RetainedHistory {
+    return {
+      reach: () => this.#read({}, ({ retention }) => Promise.resolve(retention.reach())),
+      list: (request) => this.#read({}, ({ retained }) => retained.list(request)),
+      events: (request) => this.#read({}, ({ retained }) => retained.events(request)),
+      erase: () => this.#options.state.current.retention.erase(),
+    };
   }
 
   async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {

@@ -20,7 +20,9 @@ export interface StateStoreOptions {
   /** Memory for records read before writes. */
   readonly cacheBytes?: number;
   readonly batchLimits?: BatchLimits;
-  /** Without it, no keys are prefetched. */
+  /** Whether compacted history stays until `retention` releases it (S71). */
+  readonly retainsHistory?: boolean;
+  /** Without it, no keys are prefetched, and revisions have no times. */
   readonly clock?: Clock | undefined;
   /**
    * Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`,
@@ -43,6 +45,7 @@ export const STATE_DEFAULTS = {
   cacheBytes: 4 * 1024 * 1024,
   // About 50 ms of work.
   batchLimits: { keysMax: 2_000, bytesMax: 8 * 1024 * 1024 },
+  retainsHistory: false,
   clock: undefined,
   faults: noFaults,
   onApplied: (): void => undefined,

@@ -20,6 +20,7 @@ import {
   type AppliedRecord,
   type Configuration,
   type MemberTable,
+  type RetentionRecord,
   type SweepQueue,
 } from '../mvcc';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
@@ -35,6 +36,10 @@ import { openState, type OpenedState } from './open';
 import { TurnBudget } from './read/turn-budget';
 import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
+import { Removal } from './removal';
+import { openRetention } from './retention/open-retention';
+import { RetainedReader } from './retention/retained-reader';
+import { Retention } from './retention/retention';
 import { StateExport, type ExportContent } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { readTxn } from './read/read-txn';
@@ -60,8 +65,6 @@ export class StateStore {
   #installed: AppliedPosition | undefined;
   readonly #exports = new Set<StateExport>();
   #isClosed = false;
-  /** What earlier runs removed but did not reclaim, as estimated by the first scrub. */
-  #inheritedBytes: number | undefined;
 
   /** Gets, lists and counts. */
   readonly ranges: RangeReader;
@@ -75,6 +78,10 @@ export class StateStore {
   /** Finishes large deletes. */
   readonly sweeper: Sweeper;
   readonly compactor: Compactor;
+  readonly retention: Retention;
+  /** Reads below the compact revision. */
+  readonly retained: RetainedReader;
+  readonly removal: Removal;
   readonly reclaimer: Reclaimer;
   readonly checks: StateChecks;
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
@@ -85,14 +92,15 @@ export class StateStore {
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
     const opened = await openState(options.engine, options.clusterId, options.initialMembers ?? []);
-    const store = new StateStore(options, opened);
+    const retained = await openRetention(options.engine, opened.applied, options.clock);
+    const store = new StateStore(options, opened, retained);
     store.#position = await store.sweeper.makeReadable(store.#position);
     return store;
   }
 
-  private constructor(options: StateStoreOptions, opened: OpenedState) {
+  private constructor(options: StateStoreOptions, opened: OpenedState, retained: RetentionRecord) {
     this.#options = { ...STATE_DEFAULTS, ...options };
-    const { engine, cacheBytes, faults, batchLimits, clock } = this.#options;
+    const { engine, cacheBytes, faults, batchLimits, clock, retainsHistory } = this.#options;
     this.#engine = engine;
     this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
     this.syncEveryBatch = this.#options.syncEveryBatch;
@@ -106,16 +114,20 @@ export class StateStore {
     this.compactor = new Compactor({ engine, compactDone, faults });
     this.#views = new ReadViews(engine, () => {
       const { revision, compactRevision } = this.#applied;
-      return { revision, compactRevision, sweeps: sweeps() };
+      const { retainedRevision } = this.retention;
+      return { revision, compactRevision, retainedRevision, sweeps: sweeps() };
     });
     const applied = () => this.#applied;
     const isClosed = () => this.#isClosed;
     const common = { engine, serial: this.#serial, views: this.#views, faults, applied, isClosed };
     const flusher = (this.flusher = new Flusher({ ...common, due: this.#options }, opened.flushed));
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
+    this.retention = new Retention({ ...common, flusher, clock, isOn: retainsHistory }, retained);
+    const { retention, compactor } = this;
     this.sweeper = new Sweeper({
       ...common,
       flusher,
+      retention,
       reclaimer,
       limits: batchLimits,
       hashes: this.hashes,
@@ -126,10 +138,13 @@ export class StateStore {
     this.ranges = new RangeReader(engine, this.#views, this.counter);
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
+    const { counter, sweeper } = this;
+    this.retained = new RetainedReader({ ...common, counter, sweeper, limits: batchLimits });
+    this.removal = new Removal({ ...common, flusher, compactor, sweeper, retention });
     this.checks = new StateChecks({
       ...common,
       export: () => this.export(),
-      onExcess: (bytes) => (this.#inheritedBytes ??= Math.max(0, bytes - this.removedBytes())),
+      onExcess: (bytes) => this.removal.noteExcess(bytes),
     });
   }
 
@@ -224,31 +239,9 @@ export class StateStore {
     return this.#views.use(() => readTxn(txn, this));
   }
 
-  /** Whether {@link historySlice} has something to do. */
-  get isCompactionDue(): boolean {
-    return this.compactor.compactDone < this.#compactTarget && !this.#isClosed;
-  }
-
-  /** An estimate of the bytes that compaction has removed. It only grows. */
-  removedBytes(): number {
-    return this.compactor.removedBytes + this.sweeper.removedBytes + (this.#inheritedBytes ?? 0);
-  }
-
-  /** Does one slice of the sweeps, and one of compaction. Resolves with false when none is left. */
-  async compactSlice(recordsMax?: number): Promise<boolean> {
-    if (this.sweeper.isDue) await this.sweeper.step();
-    return (await this.historySlice(recordsMax)) || this.sweeper.isDue;
-  }
-
-  /** Does one slice of compaction. Resolves with false when it has reached its target. */
-  async historySlice(recordsMax?: number): Promise<boolean> {
-    await this.flusher.room();
-    return this.#serial.run(async () => {
-      if (this.#isClosed) return false;
-      const isMore = await this.compactor.slice(this.#compactTarget, recordsMax);
-      await this.flusher.beginIfDue(this.#applied);
-      return isMore;
-    });
+  /** See {@link Removal.slice}. */
+  compactSlice(recordsMax?: number): Promise<boolean> {
+    return this.removal.slice(recordsMax);
   }
 
   /** Makes everything applied safe against a power cut; moves `durableAppliedIndex`. */
@@ -258,6 +251,12 @@ export class StateStore {
 
   sizeBytes(): Promise<number> {
     return this.#views.use(() => this.#engine.sizeBytes());
+  }
+
+  /** The size that clients are told: without retained history. */
+  async visibleBytes(): Promise<number> {
+    const [bytes, hidden] = await Promise.all([this.sizeBytes(), this.retention.hiddenBytes()]);
+    return Math.max(0, bytes - hidden);
   }
 
   /**
@@ -309,6 +308,7 @@ export class StateStore {
     if (this.#isClosed) return;
     this.#isClosed = true;
     for (const each of this.#exports) each.close();
+    await this.#serial.run(() => this.retention.saveLast());
     await this.#serial.run(() => this.flusher.begin(this.#applied));
     await this.flusher.idle();
     this.#views.close();
@@ -383,15 +383,13 @@ export class StateStore {
     }
     this.#sessionsHash.set(staged.sessions.hash);
     this.grownBytes += staged.grownBytes;
-    for (const { events } of outcome.changes) this.compactor.changesSinceSlice += events.length;
+    for (const { events } of outcome.changes) {
+      this.compactor.changesSinceSlice += events.length;
+      this.retention.applied(events);
+    }
     this.sweeper.applied(outcome);
     this.#views.endWrite();
     this.#options.onApplied(outcome);
-  }
-
-  /** Sweeps, and the log CRCs that they make stale, need the revision log from there on. */
-  get #compactTarget(): Revision {
-    return Math.min(this.compactRevision(), this.sweeper.nextRevision) as Revision;
   }
 
   get #applied(): AppliedRecord {

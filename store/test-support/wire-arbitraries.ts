@@ -194,8 +194,17 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('openSnapshot'), serializable: flag }),
   fc.record({ kind: kind('readSnapshot') }),
   fc.record({ kind: kind('load') }),
+  fc.record({ kind: kind('reach') }),
+  fc.record({ kind: kind('retainedList'), range, revision, limit: number }),
+  fc.record({ kind: kind('retainedEvents'), range, revision, sub: fc.nat() }),
   fc.record({ kind: kind('sizes'), range, isHistory: flag, startRevision: number }),
 ) as fc.Arbitrary<ClientBody>;
+
+const event = fc.record({
+  kind: fc.constantFrom('put', 'delete' as const),
+  keyValue,
+  previous: optionalPair,
+});
 
 const failure = fc.record({
   code: text,
@@ -285,14 +294,7 @@ export const serverBody = fc.oneof(
   fc.record({
     kind: kind('events'),
     revision,
-    events: fc.array(
-      fc.record({
-        kind: fc.constantFrom('put', 'delete' as const),
-        keyValue,
-        previous: optionalPair,
-      }),
-      { maxLength: 4 },
-    ),
+    events: fc.array(event, { maxLength: 4 }),
     more: flag,
     watchIds: fc.array(number, { maxLength: 40 }),
   }),
@@ -314,6 +316,17 @@ export const serverBody = fc.oneof(
       fc.record({ key: bytes, valueBytes: number, version: number, endRevision: number }),
     ),
     next: fc.option(fc.record({ start: bytes, startRevision: number }), { nil: undefined }),
+  }),
+  fc.record({
+    kind: kind('reach'),
+    retainedRevision: revision,
+    eventsRevision: revision,
+    periods: fc.array(fc.record({ revision: number, timeMs: number })),
+  }),
+  fc.record({
+    kind: kind('retainedEvents'),
+    events: fc.array(event, { maxLength: 3 }),
+    next: fc.record({ revision, sub: fc.nat() }),
   }),
   fc.record({ kind: kind('snapshot'), revision, bytes }),
   fc.record({

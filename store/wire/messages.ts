@@ -19,6 +19,12 @@ import type {
 } from '../kv';
 import type { LoadReport } from '../load/load-monitor';
 import type { MemberAddress, MemberList } from '../membership';
+import type {
+  Reach,
+  RetainedEventsPage,
+  RetainedEventsRequest,
+  RetainedListRequest,
+} from '../retained';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
 
@@ -122,6 +128,10 @@ export type ClientBody =
   | ({ readonly kind: 'claim' } & ClaimRequest)
   /** Only to a replica whose hello has `hasSizes`. */
   | ({ readonly kind: 'sizes' } & SizesRequest)
+  /** This call and the next two go only to a replica whose hello has `hasRetained`. */
+  | { readonly kind: 'reach' }
+  | ({ readonly kind: 'retainedList' } & RetainedListRequest)
+  | ({ readonly kind: 'retainedEvents' } & RetainedEventsRequest)
   /** Only to a replica whose hello has `hasLoad`. */
   | { readonly kind: 'load' }
   | { readonly kind: 'status' }
@@ -188,6 +198,7 @@ export type ServerBody =
       readonly hasClaims?: boolean;
       readonly hasSizes?: boolean;
       readonly hasLoad?: boolean;
+      readonly hasRetained?: boolean;
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }
@@ -236,6 +247,8 @@ export type ServerBody =
   | { readonly kind: 'leaseList'; readonly list: LeaseList }
   | { readonly kind: 'status'; readonly status: MemberStatus }
   | ({ readonly kind: 'sizes' } & SizesPage)
+  | ({ readonly kind: 'reach' } & Reach)
+  | ({ readonly kind: 'retainedEvents' } & RetainedEventsPage)
   | ({ readonly kind: 'load'; readonly members: readonly MemberAddress[] } & LoadReport)
   | { readonly kind: 'pong' }
   | { readonly kind: 'watchStarted'; readonly startRevision: Revision }

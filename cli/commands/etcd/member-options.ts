@@ -162,6 +162,7 @@ function retentionOf(flags: GoFlags): RetentionOptions {
   const retention = {
     ...(retained !== undefined && { retainedLogBytes: Math.max(0, Number(retained)) }),
     ...(quota !== 0 && { quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota }),
+    undeleteRetention: undeleteRetentionMs(flags),
     autoCompactionMode: choiceOf(flags, 'auto-compaction-mode', modes),
     autoCompactionRetention: retentionTextOf(flags),
     watchProgressNotifyInterval:
@@ -170,6 +171,13 @@ function retentionOf(flags: GoFlags): RetentionOptions {
   // Fails before the data directory is created.
   historyOf(retention);
   return retention;
+}
+
+function undeleteRetentionMs(flags: GoFlags): number {
+  const text = flags.text('undelete-retention') ?? '';
+  const ms = Math.ceil(Number(parseDurationNanos(text)) / 1e6);
+  if (ms >= 0) return ms;
+  throw new CommandError(`--undelete-retention must be a time such as 1h, or 0, got "${text}".`);
 }
 
 /** In the mode `revision`, etcd takes the nanoseconds of a time as the number of revisions. */

@@ -89,6 +89,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   // Not in etcd.
   'self-heal': honoured('bool'),
   'strict-reconfig-check': honoured('bool', 'true'),
+  // Not in etcd.
+  'undelete-retention': honoured('duration', '1h'),
   'tls-min-version': honoured('string', 'TLS1.2'),
   'trusted-ca-file': honoured('string'),
   version: honoured('bool'),

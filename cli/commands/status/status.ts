@@ -35,6 +35,11 @@ export interface StatusRow {
   readonly rebuilt: string | null;
   /** Null for etcd, for releases up to 0.3.0, and during a rebuild. */
   readonly format: MemberFormat | null;
+  /**
+   * The time since which `keelson undelete` can read every change on it, in ISO 8601, or `all`.
+   * Null for etcd, for releases up to 0.7.0, and during a rebuild.
+   */
+  readonly undeleteFrom: string | null;
   /** The scheduled backups of its `keelson up` or `keelson serve`; null without any. */
   readonly backups: BackupStatus | null;
   /** The members of the cluster that are not known to have `auth enable`; absent if none. */
@@ -83,7 +88,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
       print(`${name} (${address}) is unreachable: ${reason}`);
     }
     for (const line of [...formatLines(rows), ...backupLines(rows)]) print(line);
-    for (const line of alarmLines(responses)) print(line);
+    for (const line of [...undeleteLines(rows), ...alarmLines(responses)]) print(line);
     for (const line of authenticationLines(lacking)) print(line);
     if (flags.endpoints === undefined && storage !== 'member' && isServed(responses)) {
       const { dataDir } = flags;
@@ -129,6 +134,13 @@ export function formatLines(
 
 function describeFormat({ version, isHeld, oldestRelease }: MemberFormat): string {
   return `${version}, ${isHeld ? 'held' : 'not held'}; opens with keelson ${oldestRelease} or newer`;
+}
+
+/** How far back `keelson undelete` reaches, on the member that it would ask. */
+export function undeleteLines(rows: readonly Pick<StatusRow, 'undeleteFrom'>[]): readonly string[] {
+  const times = rows.flatMap(({ undeleteFrom }) => undeleteFrom ?? []).sort();
+  if (times.includes('all')) return ['Undelete reaches back to the first write'];
+  return times.slice(0, 1).map((time) => `Undelete reaches back to ${time}`);
 }
 
 /** The state of each backup schedule. The replicas of one `keelson up` share theirs. */
@@ -198,11 +210,12 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
       alarms: [],
       rebuilt: null,
       format: null,
+      undeleteFrom: null,
       reason: response.reason,
     };
   }
   const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = response.status;
-  const { rebuiltMs, format = null } = response.status;
+  const { rebuiltMs, undeleteFromMs, format = null } = response.status;
   return {
     name: response.status.name,
     role,
@@ -215,5 +228,10 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
     alarms: response.status.alarms,
     rebuilt: rebuiltMs === 0 ? null : new Date(rebuiltMs).toISOString(),
     format,
+    undeleteFrom: undeleteFromMs === undefined ? null : reachText(undeleteFromMs),
   };
+}
+
+function reachText(fromMs: number): string {
+  return fromMs === 0 ? 'all' : new Date(fromMs).toISOString();
 }

@@ -31,6 +31,7 @@ const SWARM: Swarm = {
   walBatchEntriesMax: 512,
   retention: { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 },
   historyKeptMs: 0,
+  undeleteKeptMs: 0,
   flushEveryEntries: 10,
   driftMax: 0,
   isForgettingNames: true,

@@ -113,6 +113,7 @@ export interface Swarm {
   /** Absent in older schedules. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
   readonly historyKeptMs: number;
+  readonly undeleteKeptMs: number;
   /** Intervals of lease checkpoints and watch progress notifications. Absent in older schedules. */
   readonly periods?: { readonly leaseCheckpointMs: number; readonly watchProgressMs: number };
   /** Tiny, so that client sessions expire all the time, or the default. */
@@ -188,6 +189,7 @@ function drawEverything(random: Random, wanted: Swarm['pace'] | undefined): Swar
     retention: drawRetention(random.fork('retention')),
     snapshotStream: drawSnapshotStream(random.fork('snapshot stream')),
     historyKeptMs: draw.pick([0, 1_000, 5_000, 300_000]),
+    undeleteKeptMs: random.fork('undelete').pick([0, 3_000, 3_600_000]),
     periods: drawPeriods(random.fork('periods')),
     sessionsMax: random.fork('sessions').pick([1, 2, undefined, undefined]),
     flushEveryEntries: draw.pick([0, 1, 20, 200]),

@@ -160,6 +160,7 @@ export function limitsOf(swarm: Swarm): Partial<ReplicaConfig> {
     retention: swarm.retention,
     ...(swarm.snapshotStream !== undefined && { snapshotStream: swarm.snapshotStream }),
     historyKeptMs: swarm.historyKeptMs,
+    undeleteKeptMs: swarm.undeleteKeptMs,
     sessionsMax: swarm.sessionsMax,
     ...swarm.periods,
     ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),

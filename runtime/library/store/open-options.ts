@@ -56,6 +56,11 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   /** Above this size, writes that add data are rejected. Default 2 GiB. */
   readonly quotaBytes?: number | undefined;
   /**
+   * How long `keelson undelete` can still read what a compaction drops, counted from the change.
+   * That takes at most a quarter of the quota. Default 0.
+   */
+  readonly undeleteKeptMs?: number | undefined;
+  /**
    * Disk space for the log that lagging members catch up from. Default: twice the state, at least
    * 64 MiB, and none without `members`.
    */

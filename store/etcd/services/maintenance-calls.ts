@@ -40,9 +40,9 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
     onUnary(Maintenance.alarm, (request, call) =>
       changeAlarms(member, access.storeOf(call), request),
     ),
-    // A no-op, because the store reclaims space automatically.
+    // The files are rewritten in the background, which takes longer than etcdctl waits.
     onUnary(Maintenance.defragment, async (_, call) => {
-      await access.storeOf(call).requireRoot();
+      await access.storeOf(call).retained.erase();
       return {};
     }),
     onUnary(Maintenance.hash, async (_, call) => {

@@ -9,7 +9,7 @@ export interface SizeSample {
   /** See `StateStore.grownBytes`. Read it before measuring the rest. */
   readonly grownBytes: number;
   readonly diskBytes: number;
-  /** The part of `diskBytes` that is known to be deleted and compacted. */
+  /** The part of `diskBytes` that is known to be deleted and compacted, or is retained. */
   readonly deadBytes: number;
 }
 

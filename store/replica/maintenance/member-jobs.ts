@@ -11,6 +11,7 @@ import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
 import { scrubJob, tableCheckJob, type CheckOptions } from './check-jobs';
+import { RetentionKeeper } from './retention-keeper';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
@@ -23,6 +24,8 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly location: string;
   readonly state: ReplicaState;
   readonly quotaBytes: number;
+  readonly undeleteKeptMs: number;
+  readonly freeBytes: () => Promise<number>;
   readonly isLeader: () => boolean;
   readonly submit: (body: CommandBody) => Promise<unknown>;
   /** Sends to one member, or to all others (N10). */
@@ -73,6 +76,7 @@ export function addMemberJobs(
     ...new SpaceKeeper({ ...options, alarms }).jobs(),
     alarmCompaction: new AlarmCompactor({ ...options, alarms: automatic }),
     comparison,
+    retention: new RetentionKeeper({ ...options, alarms: automatic }),
     idleFlush: idleFlushJob(state, damaged),
     tableCheck: tableCheckJob({ ...options, onCorruption }),
     scrub: scrubJob({ ...options, onCorruption }),

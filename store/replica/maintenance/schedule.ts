@@ -5,6 +5,7 @@ export type JobName =
   | 'quota'
   | 'alarmCompaction'
   | 'comparison'
+  | 'retention'
   | 'quotaReclaim'
   | 'sweepReclaim'
   | 'sweep'
@@ -42,6 +43,7 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   quota: { delayMs: SECOND_MS },
   alarmCompaction: { delayMs: SECOND_MS },
   comparison: { delayMs: SECOND_MS },
+  retention: { delayMs: SECOND_MS },
   quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: 'scrub' },
   sweepReclaim: { delayMs: 0, aborts: 'scrub', hurriesRetry: true },
   // Lists have to skip the records that a sweep has passed until those are reclaimed.

@@ -13,6 +13,7 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     quota: { ms: 1_000 },
     alarmCompaction: { ms: 1_000 },
     comparison: { ms: 1_000 },
+    retention: { ms: 1_000 },
     quotaReclaim: { ms: 0, waitsFor: 'wasteReclaim' },
     sweepReclaim: { ms: 0 },
     sweep: { ms: 0, waitsFor: 'sweepReclaim' },

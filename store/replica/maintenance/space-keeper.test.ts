@@ -3,10 +3,11 @@ import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { StateStore } from '../../state';
 import { Reclaimer } from '../../state/reclaimer';
+import { Removal } from '../../state/removal';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import type { AlarmKeeper } from './alarm-keeper';
 import { MaintenanceScheduler } from './scheduler';
@@ -19,9 +20,9 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
   const { kv } = cluster.client();
   const engine = cluster.members[0]!.engines.current;
   // Each value stands for 1,000 times its size, and the files keep their size until a pass.
-  const { prototype } = StateStore;
+  const { prototype } = Removal;
   const removedBytes = Reflect.get(prototype, 'removedBytes');
-  t.capture(prototype, 'removedBytes', function (this: StateStore) {
+  t.capture(prototype, 'removedBytes', function (this: Removal) {
     return 1_000 * removedBytes.call(this);
   });
   engine.sizeBytes = () => Promise.resolve(100 * 1_000_000);
@@ -67,7 +68,8 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   const state = {
     current: {
       grownBytes: 0,
-      removedBytes: () => removedBytes,
+      removal: { removedBytes: () => removedBytes },
+      retention: { hiddenBytes: () => Promise.resolve(0), reclaimed: () => undefined },
       revision: () => 1,
       sizeBytes: () => Promise.resolve(diskBytes),
       compactor: { compactDone: 0 },
@@ -80,6 +82,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   const keeper = new SpaceKeeper({
     memberId: 'a',
     clock,
+    logger: nullLogger,
     quotaBytes: 10_000 * MB,
     alarms: { alarms: [], set: () => undefined } as unknown as AlarmKeeper,
     state: state as never,

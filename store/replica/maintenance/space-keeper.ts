@@ -5,6 +5,7 @@
  */
 import { backoff } from '../../../base/backoff';
 import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
 import { mark } from '../../../base/mark';
 import { hasAlarm } from '../../alarm';
 import type { ReclaimMode, StateStore } from '../../state';
@@ -18,6 +19,7 @@ export interface SpaceKeeperOptions {
   readonly memberId: string;
   readonly state: ServedState;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly alarms: AlarmKeeper;
   readonly quotaBytes: number;
 }
@@ -84,10 +86,11 @@ export class SpaceKeeper {
   async #look(signal: AbortSignal): Promise<void> {
     const { memberId, alarms, quotaBytes } = this.#options;
     const state = this.#options.state.current;
-    const { grownBytes, sweeper } = state;
+    const { grownBytes, sweeper, retention } = state;
     const isReclaimed = this.#pass === 'ended';
     const diskBytes = await state.sizeBytes();
-    const sample = { grownBytes, diskBytes, deadBytes: await sweeper.unsweptBytes() };
+    const deadBytes = (await sweeper.unsweptBytes()) + (await retention.hiddenBytes());
+    const sample = { grownBytes, diskBytes, deadBytes };
     if (signal.aborted || state !== this.#options.state.current) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
     const limit = isUp ? quotaBytes * ROOM : quotaBytes;
@@ -128,6 +131,8 @@ export class SpaceKeeper {
     { limit, isUp }: { limit: number; isUp: boolean },
   ): ReclaimMode | undefined {
     const { state, clock, quotaBytes } = this.#options;
+    const wanted = wantedPassOf(state.current);
+    if (wanted !== undefined) return wanted;
     const isCompacted = state.current.compactor.compactDone > this.#compactDone;
     if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
@@ -137,7 +142,7 @@ export class SpaceKeeper {
   /** Whether a pass is worth its minutes of disk work. New data must not be taken for waste. */
   #isWasteful(bytes: number): boolean {
     const { current } = this.#options.state;
-    const removedBytes = current.removedBytes() - this.#removedBytes;
+    const removedBytes = current.removal.removedBytes() - this.#removedBytes;
     const grownBytes = current.grownBytes - this.#grownBytes;
     const dataBytes = this.#bytesAfterReclaim + Math.max(0, grownBytes - removedBytes);
     const isBloated = bytes > GROWTH * dataBytes && removedBytes > BLOAT_SHARE * bytes;
@@ -147,14 +152,19 @@ export class SpaceKeeper {
   }
 
   async #run({ mode }: Pass): Promise<void> {
-    const { state, clock } = this.#options;
+    const { state, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { compactDone } = state.current.compactor;
     const isFirst = compactDone > this.#compactDone;
     this.#compactDone = compactDone;
-    this.#removedBytes = state.current.removedBytes();
+    this.#removedBytes = state.current.removal.removedBytes();
     this.#grownBytes = state.current.grownBytes;
-    await state.current.reclaimer.pass(mode);
+    const { retention, reclaimer } = state.current;
+    const isWanted = wantedPassOf(state.current) === mode;
+    if (isWanted) retention.wantedPass = undefined;
+    await reclaimer.pass(mode);
+    retention.reclaimed();
+    if (isWanted && mode === 'rewrite') logger.info('defragmented', { revision: compactDone });
     this.#pass = 'ended';
     const endMs = clock.monotonicMs();
     this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
@@ -162,4 +172,12 @@ export class SpaceKeeper {
     const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
     this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
   }
+}
+
+/** The pass that retention wants, once the records that it is meant to drop are removed. */
+function wantedPassOf({
+  retention: { wantedPass },
+  compactor,
+}: StateStore): ReclaimMode | undefined {
+  return wantedPass && compactor.compactDone >= wantedPass.revision ? wantedPass.mode : undefined;
 }

@@ -25,8 +25,8 @@ export function stateJobs(state: ServedState, turn?: () => Promise<void> | undef
       step: inTurn(() => state.current.compactSlice()),
     },
     compaction: {
-      isDue: () => state.current.isCompactionDue,
-      step: inTurn(() => state.current.historySlice()),
+      isDue: () => state.current.removal.isHistoryDue,
+      step: inTurn(() => state.current.removal.historySlice()),
     },
     countIndex: {
       isDue: () => state.current.counter.isDue,

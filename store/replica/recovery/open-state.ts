@@ -33,6 +33,7 @@ export async function openReplicaState(
       store: {
         clusterId: config.clusterId,
         clock: options.clock,
+        retainsHistory: (config.undeleteKeptMs ?? 0) > 0,
         initialMembers: config.isJoining === true ? [] : config.peers,
         ...(config.memory !== undefined && { flushBytes: config.memory.flushBytes }),
         ...(config.flushEntries !== undefined && { flushEntries: config.flushEntries }),

@@ -23,7 +23,7 @@ import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
 import { eventSize, EventValues } from './event-values';
 import { hashHistory } from './history-hash';
-import type { ReadView, ReadViews } from './read-view';
+import type { ReadView, ViewSource } from './read-view';
 import { readSizes } from './version-sizes';
 
 /** A revision whose events a sweep has yet to write. */
@@ -59,12 +59,12 @@ const LARGE = { kind: 'large' } as const;
 /** Reads events with their previous values, concurrently with writes. */
 export class EventReader {
   readonly #engine: KvEngine;
-  readonly #views: ReadViews;
+  readonly #views: ViewSource;
   readonly #sweeper: Sweeper;
   /** A revision beyond these limits is read in parts. */
   readonly #whole: BatchLimits;
 
-  constructor(engine: KvEngine, views: ReadViews, sweeper: Sweeper, whole: BatchLimits) {
+  constructor(engine: KvEngine, views: ViewSource, sweeper: Sweeper, whole: BatchLimits) {
     this.#engine = engine;
     this.#views = views;
     this.#sweeper = sweeper;

@@ -88,7 +88,7 @@ async function runModel(engine: KvEngine, seed: string): Promise<void> {
     await bench.apply(...times(30, () => drawChange(random, model)));
     if (step === 20) await bench.apply({ kind: 'compact', revision: at(200) });
     if (random.below(2) === 0) await store.sweeper.finish(store.revision());
-    else await store.historySlice();
+    else await store.removal.historySlice();
     // The second half reads a hot block.
     if (step >= 15) times(500, () => store.counter.change(keyOf(0), 0));
     await readIndex(store);

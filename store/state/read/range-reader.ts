@@ -26,7 +26,7 @@ import {
 import { fetchCurrent, readCurrent } from './current-column';
 import type { KeyCounter } from './key-counter';
 import { canReverse, walkRange, type Walk } from './range-walk';
-import type { ReadView, ReadViews } from './read-view';
+import type { ReadView, ViewSource } from './read-view';
 import type { Traced } from '../../load/request-trace';
 
 export interface RangeRead extends WantedPairs, Traced {
@@ -43,11 +43,11 @@ const LATEST = 0 as Revision;
 /** Reads from point-in-time views of the state. */
 export class RangeReader {
   readonly #engine: KvEngine;
-  readonly #views: ReadViews;
+  readonly #views: ViewSource;
   readonly #counter: KeyCounter;
   #lastLargeRead: Promise<unknown> = Promise.resolve();
 
-  constructor(engine: KvEngine, views: ReadViews, counter: KeyCounter) {
+  constructor(engine: KvEngine, views: ViewSource, counter: KeyCounter) {
     this.#engine = engine;
     this.#views = views;
     this.#counter = counter;

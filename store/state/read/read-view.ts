@@ -14,6 +14,8 @@ export interface ReadView {
   readonly snapshot: EngineSnapshot;
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  /** At most `compactRevision`. Only `keelson undelete` may read between the two (S71). */
+  readonly retainedRevision: Revision;
   readonly sweeps: SweepQueue;
   release(): void;
 }
@@ -22,6 +24,7 @@ export interface ReadView {
 export interface VisibleState {
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  readonly retainedRevision: Revision;
   readonly sweeps: SweepQueue;
 }
 
@@ -29,6 +32,7 @@ class SharedView implements VisibleState {
   readonly snapshot: EngineSnapshot;
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  readonly retainedRevision: Revision;
   readonly sweeps: SweepQueue;
   readonly #onClose: () => void;
   #users = 0;
@@ -38,19 +42,20 @@ class SharedView implements VisibleState {
     this.#onClose = onClose;
     this.revision = visible.revision;
     this.compactRevision = visible.compactRevision;
+    this.retainedRevision = visible.retainedRevision;
     this.sweeps = visible.sweeps;
   }
 
   acquire(): ReadView {
     this.#users += 1;
-    const { snapshot, revision, compactRevision, sweeps } = this;
+    const { snapshot, revision, compactRevision, retainedRevision, sweeps } = this;
     let isReleased = false;
     const release = (): void => {
       if (isReleased) return;
       isReleased = true;
       this.drop();
     };
-    return { snapshot, revision, compactRevision, sweeps, release };
+    return { snapshot, revision, compactRevision, retainedRevision, sweeps, release };
   }
 
   /** Drops one reference. The last one closes the snapshot. */
@@ -62,6 +67,9 @@ class SharedView implements VisibleState {
     this.#onClose();
   }
 }
+
+/** Where a reader gets its views. */
+export type ViewSource = Pick<ReadViews, 'acquire' | 'use'>;
 
 /** Makes and shares views. */
 export class ReadViews {

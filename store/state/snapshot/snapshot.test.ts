@@ -210,6 +210,7 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
     META_KEYS.installed,
     META_KEYS.damaged,
     META_KEYS.sweeping,
+    META_KEYS.retention,
   ];
   t.same(local, ofOneEngine, 'what is about one engine stays there');
   t.end();

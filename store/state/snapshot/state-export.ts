@@ -6,16 +6,25 @@ import { assert } from '../../../base/assert';
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
-import { checkedBody, NAMESPACE, snapshotParts, type SnapshotPart } from '../../mvcc';
+import {
+  checkedBody,
+  FIRST_REVISION,
+  NAMESPACE,
+  snapshotParts,
+  type SnapshotPart,
+} from '../../mvcc';
 import type { ReadView } from '../read/read-view';
 import { SweptView } from '../sweep/swept-view';
 import { readExportMeta, type ExportLayout, type ExportMeta } from './export-meta';
 import { encodedBytes, encodeEnd, encodeRecords } from './snapshot-format';
+import { isBelow, withoutPauses } from './without-compacted';
 
-/** `whole` is for members of the cluster. A `backup` lacks the client sessions. */
+/** `whole` is for members of the cluster. A `backup` lacks the sessions and compacted history. */
 export type ExportContent = 'whole' | 'backup';
 
 const ESTIMATE_INTERVAL_BYTES = 16 * 1024 * 1024;
+/** A backup shows progress whenever it has skipped this much. A record costs as much as 256 B. */
+const SKIPPED = { bytesMax: 32 * 1024 * 1024, perRecord: 256 } as const;
 
 /** A single-use stream of one state. One call at a time. */
 export class StateExport {
@@ -32,7 +41,8 @@ export class StateExport {
    * loop.
    */
   readonly #parts: readonly (readonly [SnapshotPart, EngineIterator])[];
-  readonly #stream = this.#encode();
+  readonly #stream: AsyncGenerator<Uint8Array, undefined>;
+  readonly #skipsCompacted: boolean;
   #meta: ExportMeta | undefined;
   /** Encoded, and not handed out yet. */
   #encoded: Uint8Array = new Uint8Array(0);
@@ -50,6 +60,8 @@ export class StateExport {
     this.#onClosed = onClosed;
     const { snapshot } = view;
     this.#parts = snapshotParts().map((part) => [part, engine.iterate(part.bounds, { snapshot })]);
+    this.#skipsCompacted = 'omittedSessions' in layout && view.compactRevision > FIRST_REVISION;
+    this.#stream = this.#skipsCompacted ? withoutPauses(this.#encode()) : this.#encode();
     this.#swept = new SweptView(engine, view, () => this.#checkOpen());
   }
 
@@ -126,15 +138,21 @@ export class StateExport {
     const records: EngineEntry[] = [...(await this.#readMeta()).records];
     const counts = new Map<number, number>([[NAMESPACE.meta, records.length]]);
     let bytes = records.reduce((sum, record) => sum + encodedBytes(record), 0);
+    let skipped = 0;
+    const { location } = this.#engine;
     for (const [part, iterator] of this.#parts) {
       if (part.namespace === NAMESPACE.session && 'omittedSessions' in this.#layout) continue;
       this.#checkOpen();
       let count = 0;
       for await (const chunk of this.#swept.records(part.namespace, iterator, this.#pieceBytes)) {
-        count += chunk.length;
         for (const entry of chunk) {
-          checkedBody(this.#engine.location, entry.key, entry.value);
+          checkedBody(location, entry.key, entry.value);
           const size = encodedBytes(entry);
+          if (this.#skipsCompacted && isBelow(this.view.compactRevision, location, entry)) {
+            skipped += size + SKIPPED.perRecord;
+            continue;
+          }
+          count += 1;
           if (bytes + size > this.#pieceBytes) {
             this.#streamedBytes += bytes;
             const isDue = this.#streamedBytes - this.#estimatedAtBytes >= ESTIMATE_INTERVAL_BYTES;
@@ -145,6 +163,12 @@ export class StateExport {
           records.push(entry);
           bytes += size;
         }
+        if (skipped < SKIPPED.bytesMax) continue;
+        // Without a record, this is the empty piece that `withoutPauses` replaces.
+        yield encodeRecords(records.splice(0));
+        this.#streamedBytes += bytes;
+        bytes = 0;
+        skipped = 0;
       }
       if (count > 0 || !part.isOptional) counts.set(part.namespace, count);
     }

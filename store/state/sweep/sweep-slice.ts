@@ -6,7 +6,7 @@ import { EMPTY_BYTES, equalBytes, keyAfter } from '../../../base/encoding/bytes'
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
-import type { KeyRange } from '../../kv';
+import type { KeyRange, Revision } from '../../kv';
 import {
   corrupt,
   currentBounds,
@@ -45,10 +45,13 @@ export interface Slice extends SweepPosition {
   readonly writer: RecordWriter;
   readonly sink: RecordSink;
   readonly limits: BatchLimits;
+  /** See `Retention.removableBelow`. */
+  readonly removableBelow: Revision;
 }
 
 type SweptRange = Sweep['ranges'][number];
-type Sweeping = Slice & { sweptBytes: number; takenKeys: number; takenBytes: number };
+type Swept = Record<'sweptKeys' | 'sweptBytes', number>;
+type Sweeping = Slice & Swept & { takenKeys: number; takenBytes: number };
 
 /** Records in key order, and whether there are no others. */
 export interface Taken {
@@ -57,15 +60,13 @@ export interface Taken {
 }
 
 /** Fills the batch with the next slice of `sweep`, the first of the queue. */
-export async function sweepSlice(
-  sweep: Sweep,
-  before: Slice,
-): Promise<SweepPosition & { readonly sweptBytes: number }> {
+export async function sweepSlice(sweep: Sweep, before: Slice): Promise<SweepPosition & Swept> {
   const applied = { ...before.applied, stateHash: Int32Array.from(before.applied.stateHash) };
-  const slice = { ...before, applied, sweptBytes: 0, takenKeys: 0, takenBytes: 0 };
+  const slice = { ...before, applied, sweptKeys: 0, sweptBytes: 0, takenKeys: 0, takenBytes: 0 };
   const cursor = await (sweep.leaseId === NO_ID ? sweepRanges : sweepLease)(sweep, slice);
   if (cursor === undefined) slice.sink.delete(sweepKey(sweep.main));
-  return { applied, sweeps: slice.sweeps.advanced(cursor), sweptBytes: slice.sweptBytes };
+  const { sweptKeys, sweptBytes } = slice;
+  return { applied, sweeps: slice.sweeps.advanced(cursor), sweptKeys, sweptBytes };
 }
 
 /** Reads leading records of a range, until they reach one of the limits. */
@@ -189,9 +190,10 @@ async function sweepLease(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | 
 function remove(sweep: Sweep, slice: Sweeping, previous: CurrentRecord, sub: number): void {
   const { engine, writer, sink, applied, sweeps } = slice;
   const { key, leaseId } = previous.keyValue;
-  putSweptVersion(writer, sink, { sweep, sub, previous }, applied.compactRevision);
+  putSweptVersion(writer, sink, { sweep, sub, previous }, slice.removableBelow);
   putSweptChange(writer, sink, { sweep, sub, previous });
   sink.delete(previous.engineKey);
+  slice.sweptKeys += 1;
   slice.sweptBytes += previous.engineKey.length + previous.engineValue.length;
   removeFromStateHash(applied.stateHash, previous);
   if (leaseId === NO_ID) return;

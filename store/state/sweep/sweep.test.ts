@@ -338,7 +338,7 @@ t.test('a sweep does not copy values that are compacted already (S9)', async (t)
   t.ok((await store.sweeper.unsweptBytes()) > 100_000);
   await store.sweeper.finish();
   t.ok((await store.sizeBytes()) < 30_000);
-  t.ok(store.removedBytes() > 100_000, 'they count towards the next rewrite');
+  t.ok(store.removal.removedBytes() > 100_000, 'they count towards the next rewrite');
 });
 
 t.test('removed bytes include keys, and values that alternate in size', async (t) => {
@@ -354,7 +354,7 @@ t.test('removed bytes include keys, and values that alternate in size', async (t
     const before = await store.sizeBytes();
     await bench.apply({ kind: 'compact', revision: store.revision() });
     while (await store.compactSlice()) continue;
-    const ratio = store.removedBytes() / (before - (await store.sizeBytes()));
+    const ratio = store.removal.removedBytes() / (before - (await store.sizeBytes()));
     t.ok(ratio > 0.8 && ratio < 1.2, `${name}: ${ratio} of the real size`);
   }
 });

@@ -34,6 +34,7 @@ import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
 import type { Reclaimer } from '../reclaimer';
+import type { Retention } from '../retention/retention';
 import { logCrcSlice } from './log-crc-slice';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 import { SweptView } from './swept-view';
@@ -55,6 +56,7 @@ export interface SweeperOptions {
   readonly faults: FaultPoint;
   readonly limits: BatchLimits;
   readonly hashes: StateHashes;
+  readonly retention: Retention;
   /** The position that reads see. */
   readonly position: () => StoredPosition;
   readonly publish: (position: StoredPosition) => void;
@@ -203,9 +205,10 @@ export class Sweeper {
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
-    const { sweptBytes, ...after } = await sweepSlice(sweep, slice);
+    const { sweptBytes, sweptKeys, ...after } = await sweepSlice(sweep, slice);
     this.#options.hashes.sweep(slice, after);
-    if (slice.applied.compactRevision > sweep.main) this.removedBytes += sweptBytes;
+    if (slice.removableBelow > sweep.main) this.removedBytes += sweptBytes;
+    else this.#options.retention.swept(sweep.main, sweptBytes, sweptKeys);
     const { sweeps, cursor } = after.sweeps;
     const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#passed ?? {};
     const [first] = sweep.ranges;
@@ -223,10 +226,11 @@ export class Sweeper {
   }
 
   async #write(before: StoredPosition, isLast: boolean): Promise<StoredPosition> {
-    const { engine, faults } = this.#options;
+    const { engine, faults, retention } = this.#options;
+    const { removableBelow } = retention;
     const writer = this.#writer;
     const sink = engine.batch();
-    const slice = { ...before, engine, writer, sink, limits: this.#nextLimits() };
+    const slice = { ...before, engine, writer, sink, removableBelow, limits: this.#nextLimits() };
     const { sweeps, staleCrcs } = before.sweeps;
     let after = { ...before, sweeps: SweepQueue.EMPTY };
     if (sweeps[0] !== undefined && sweeps[0].main === staleCrcs?.main) {

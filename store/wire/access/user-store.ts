@@ -6,19 +6,9 @@
  * A lagging member may not know a user or permission yet, so it catches up before it rejects.
  */
 import type { Alarm } from '../../alarm';
-import {
-  authRefused,
-  refusedAsAdmin,
-  rightsOf,
-  withoutKeys,
-  type AuthChange,
-  type AuthRefusal,
-  type AuthTable,
-  type Rights,
-} from '../../auth';
+import { authRefused, type AuthChange, type AuthRefusal, type AuthTable } from '../../auth';
 import { mayTxn, optimisticDeleteTxn, optimisticPutTxn } from '../../command';
 import { isStoreError, type StoreError } from '../../errors';
-import type { RangeOrKey } from '../../key-range';
 import type {
   CountResult,
   GetResult,
@@ -39,6 +29,7 @@ import type {
 } from '../../kv';
 import type { MemberList, Membership } from '../../membership';
 import { isReadOnly, type OnPart } from '../../mvcc';
+import type { RetainedHistory } from '../../retained';
 import type { SizesPage, SizesRequest } from '../../version-size';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { SnapshotReading, SnapshotRequest } from '../server/served-snapshot';
@@ -51,18 +42,11 @@ import type {
 } from '../server/watch-source';
 import type { Identity } from './identity';
 import { lastingReader } from './lasting-reader';
+import { anyCaller, anyUser, reading, refusalOf, rootAlone, type Need } from './needs';
 import { UserLeases } from './user-leases';
 import type { Traced } from '../../load/request-trace';
 
-/** Whether a user's permissions suffice for an operation. */
-type Need = (rights: Rights) => boolean;
 type Give<T> = (store: ServedStore) => Promise<T>;
-
-/** Admits anonymous callers too. An invalid token is still rejected. */
-const anyCaller: Need = () => true;
-const anyUser: Need = () => true;
-/** Admits only users with the root role, which bypasses the check. */
-const rootAlone: Need = () => false;
 
 /** The store's operations, each authorized for one caller. */
 export class UserStore {
@@ -116,6 +100,17 @@ export class UserStore {
 
   sizes(request: SizesRequest): Promise<SizesPage> {
     return this.#read(reading(request.range), () => this.#store.sizes(request));
+  }
+
+  /** The permissions of now apply, as for any read at an old revision. */
+  get retained(): RetainedHistory {
+    const { retained } = this.#store;
+    return {
+      reach: () => this.#read(anyUser, () => retained.reach()),
+      list: (request) => this.#read(reading(request.range), () => retained.list(request)),
+      events: (request) => this.#read(reading(request.range), () => retained.events(request)),
+      erase: () => this.requireRoot().then(() => retained.erase()),
+    };
   }
 
   currentRevision(): Promise<Revision> {
@@ -362,18 +357,7 @@ export class UserStore {
 
   /** Why the caller is rejected, by this member's local state. */
   #refusedTo(need: Need): AuthRefusal | undefined {
-    const auth = this.#store.auth();
-    if (!auth.isEnabled) return undefined;
-    const caller = this.#identity.identify(auth);
-    if (caller === 'trusted') return undefined;
-    if (typeof caller === 'string') return caller;
-    if (need === anyCaller) return undefined;
-    if (need === rootAlone) return refusedAsAdmin(auth, caller);
-    const rights = rightsOf(auth, caller);
-    if (typeof rights === 'string') return rights;
-    if (caller.isOutdated === true)
-      return need(withoutKeys(rights)) ? undefined : 'authRevisionOld';
-    return rights.isRoot || need(rights) ? undefined : 'permissionDenied';
+    return refusalOf(this.#store.auth(), this.#identity, need);
   }
 
   #error(reason: AuthRefusal): StoreError {
@@ -391,8 +375,4 @@ export class UserStore {
     if (typeof caller === 'string') throw this.#error(caller);
     return this.#store.as({ user: caller.user, authRevision: caller.authRevision });
   }
-}
-
-function reading(range: RangeOrKey): Need {
-  return (rights) => rights.mayRead(range);
 }

@@ -113,6 +113,10 @@ export class ClientConnection implements LinkHandler {
     return this.#hello?.hasLoad === true;
   }
 
+  get hasRetained(): boolean {
+    return this.#hello?.hasRetained === true;
+  }
+
   get hasSizes(): boolean {
     return this.#hello?.hasSizes === true;
   }

@@ -11,6 +11,8 @@ interface QuestionsOptions {
   readonly network: Network;
   readonly clock: Clock;
   readonly address: string;
+  /** For an advertised address, which may lead elsewhere: only this cluster is asked. */
+  readonly expectedClusterId?: string | undefined;
   /** The timeout for the connection, and by default for each response. */
   readonly silenceMs: number;
   /** Begins the message of `STORE_UNREACHABLE`. */
@@ -41,6 +43,7 @@ export class Questions {
     this.#options = options;
     const { network, address, subject } = options;
     this.#connection = new ClientConnection(network, address, {
+      expectedClusterId: options.expectedClusterId,
       onReady: (connection) => {
         const objection = options.objection(connection);
         if (objection === undefined) this.#send();

@@ -25,7 +25,7 @@ export type RequestStore = Pick<
   | ('get' | 'list' | 'count' | 'sizes' | 'currentRevision' | 'status' | 'openSnapshot')
   | ('optimisticPut' | 'optimisticDelete' | 'txn' | 'compact' | 'openSession')
   | ('grantLease' | 'revokeLease' | 'keepAliveLease' | 'leaseTimeToLive' | 'leaseList')
-  | ('transferLeadership' | 'membership' | 'atLeader')
+  | ('transferLeadership' | 'membership' | 'atLeader' | 'retained')
 >;
 
 /** The placeholder for a hidden log ID. It tells only that the member has started. */

@@ -56,6 +56,13 @@ function bytesOf(body: ServerBody): number {
   if (body.kind === 'txn') return txnAnswerBytes(body.result, WIRE_LIMITS.heldBytesMax);
   if (body.kind === 'sizes')
     return body.versions.reduce((sum, { key }) => sum + key.length + 64, 0);
+  if (body.kind === 'reach') return 16 * body.periods.length;
+  if (body.kind === 'retainedEvents') {
+    return body.events.reduce(
+      (sum, it) => sum + pairBytes(it.keyValue) + pairBytes(it.previous),
+      0,
+    );
+  }
   if (body.kind === 'load') return 512 * (body.clients.length + body.prefixes.length);
   if (body.kind !== 'leaseTimeToLive') return 0;
   return body.lease.keys.reduce((sum, key) => sum + key.length, 0);

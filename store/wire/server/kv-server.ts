@@ -159,7 +159,12 @@ export class KvServer {
       clusterId,
       memberId,
       hasSessions: true,
-      ...(origin.mayBeClient && { hasTurns: true, hasClaims: true, hasSizes: true }),
+      ...(origin.mayBeClient && {
+        hasTurns: true,
+        hasClaims: true,
+        hasSizes: true,
+        hasRetained: true,
+      }),
       ...(this.#options.load && { hasLoad: true }),
       ...(this.#authentication && { takesLogin: true }),
       ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),

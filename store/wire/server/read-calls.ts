@@ -1,6 +1,7 @@
 /** The requests that read keys, as calls of the store. */
 import type { Traced } from '../../load/request-trace';
 import type { OnPart } from '../../mvcc';
+import type { RetainedHistory } from '../../retained';
 import type { ClientBody, ServerBody } from '../messages';
 import type { RequestStore } from './connection-access';
 import type { ServedStore } from './watch-source';
@@ -39,5 +40,26 @@ export function callRead(
     }
     case 'count':
       return store.count(body.range, read).then((result) => ({ kind: 'count', ...result }));
+  }
+}
+
+/** A request that may read below the compact revision. */
+export type RetainedBody = Extract<
+  ClientBody,
+  { readonly kind: 'reach' | 'retainedList' | 'retainedEvents' }
+>;
+
+/** Serves a read of the retained history. */
+export async function callRetained(
+  retained: RetainedHistory,
+  body: RetainedBody,
+): Promise<ServerBody> {
+  switch (body.kind) {
+    case 'reach':
+      return { kind: 'reach', ...(await retained.reach()) };
+    case 'retainedList':
+      return { kind: 'list', ...(await retained.list(body)) };
+    case 'retainedEvents':
+      return { kind: 'retainedEvents', ...(await retained.events(body)) };
   }
 }

@@ -19,7 +19,7 @@ import type { RequestStore } from './connection-access';
 import { HeldResponses } from './held-responses';
 import { forScheme, isPeerCall } from './link-origin';
 import { callMembership, type MemberBody } from './member-calls';
-import { callRead } from './read-calls';
+import { callRead, callRetained, type RetainedBody } from './read-calls';
 import { ServedSnapshot } from './served-snapshot';
 import { ServedTurns } from './served-turns';
 import type { ServerContext } from './server-context';
@@ -272,6 +272,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         return load?.report(origin) ?? Promise.reject(storeError('STORE_INVALID', NO_LOAD));
       case 'sizes':
         return store.sizes(body).then((page) => ({ kind: 'sizes', ...page }));
+      case 'reach':
+      case 'retainedList':
+      case 'retainedEvents':
+        return callRetained(store.retained, body);
       case 'currentRevision':
         return store.currentRevision().then((revision) => ({ kind: 'revision', revision }));
       case 'status':
@@ -385,4 +389,4 @@ type ReadBody = Extract<
       | ('openSnapshot' | 'readSnapshot' | 'sizes' | 'load');
   }
 >;
-type RequestBody = ReadBody | MemberBody | LeaseBody | WriteBody;
+type RequestBody = ReadBody | RetainedBody | MemberBody | LeaseBody | WriteBody;

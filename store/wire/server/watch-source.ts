@@ -32,6 +32,7 @@ import type {
 import type { KeySelection } from '../../lease';
 import type { Membership } from '../../membership';
 import type { PickedPairs, WantedPairs } from '../../mvcc';
+import type { RetainedHistory } from '../../retained';
 import type { SizesPage, SizesRequest } from '../../version-size';
 import type { Session, WriteAttempt } from '../../write-id';
 import type { MemberTurns } from './member-turns';
@@ -151,6 +152,7 @@ export interface ServedStore
   historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash>;
   /** Reads this member's own state, so it needs no quorum. */
   sizes(request: SizesRequest): Promise<SizesPage>;
+  readonly retained: RetainedHistory;
   /** Raises or clears an alarm by hand. A member raises its own again if the cause persists. */
   setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
   /** The members, and changes of them. */

@@ -79,6 +79,10 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   signal: SIGNAL,
   profile: MEMBER_RULES.profile,
   quotaBytes: POSITIVE,
+  undeleteKeptMs: {
+    expected: 'a non-negative number',
+    accepts: (value) => typeof value === 'number' && value >= 0,
+  },
   retainedLogBytes: MEMBER_RULES.retainedLogBytes,
   holdFormat: BOOLEAN,
   slowRequestMs: POSITIVE,
@@ -138,6 +142,7 @@ export function planMember(options: DurableOptions): MemberPlan {
       joinLogin: user === undefined ? undefined : { user, password },
       raft: RAFT_PROFILES[options.profile ?? 'default'],
       historyKeptMs: historyKeptMsOf(options),
+      undeleteKeptMs: options.undeleteKeptMs,
       // Progress keeps an idle watch within the history.
       watchProgressMs: 5_000,
       holdFormat: options.holdFormat,

@@ -1,0 +1,76 @@
+/** Bugs in the history that is retained below the compact revision. */
+import { test, type Mutant } from './mutant';
+
+const RETENTION = 'store/state/retention/retention.ts';
+const KEEPER = 'store/replica/maintenance/retention-keeper.ts';
+
+type Row = readonly [name: string, file: string, old: string, changed: string];
+
+const OF_STATE: readonly Row[] = [
+  [
+    'a sweep drops retained values',
+    'store/state/sweep/sweep-slice.ts',
+    `previous }, slice.removableBelow);`,
+    `previous }, applied.compactRevision);`,
+  ],
+  [
+    'history that an older release has removed in part is offered',
+    'store/state/retention/open-retention.ts',
+    `isWhole ? 0 : compactRevision`,
+    `0`,
+  ],
+  [
+    'the history of a received snapshot is offered',
+    'store/state/retention/open-retention.ts',
+    `{ releasedRevision: revision,`,
+    `{ releasedRevision: 0,`,
+  ],
+  [
+    'the oldest retained change is removed',
+    RETENTION,
+    `retainedRevision + 1,`,
+    `retainedRevision + 2,`,
+  ],
+  ['an erasure is not synced', RETENTION, `revision, { sync: true })`, `revision)`],
+  [
+    'a backup has the retained history',
+    'store/state/snapshot/state-export.ts',
+    `view.compactRevision > FIRST_REVISION`,
+    `false`,
+  ],
+];
+
+const OF_MEMBER: readonly Row[] = [
+  ['retained history is never released', KEEPER, `clock.wallMs() - undeleteKeptMs)`, `-1)`],
+  ['retained history takes any share of the quota', KEEPER, `QUOTA_SHARE * quotaBytes, `, ``],
+  ['retained history does not give way to data', KEEPER, `, room,`, `,`],
+  ['retained history does not give way to the disk', KEEPER, `, FREE_SHARE * free)`, `)`],
+  ['a full store retains history', KEEPER, `hasAlarm(alarms(), 'noSpace')`, `false`],
+  [
+    'retained history counts against the quota',
+    'store/replica/maintenance/space-keeper.ts',
+    `(await retention.hiddenBytes())`,
+    `0`,
+  ],
+  [
+    'undelete asks the member that reaches least far',
+    'runtime/undelete/retained.ts',
+    `a.reach.retainedRevision - b.reach.retainedRevision`,
+    `b.reach.retainedRevision - a.reach.retainedRevision`,
+  ],
+];
+
+function mutantsOf(rows: readonly Row[], killer: string): Mutant[] {
+  return rows.map(([name, file, old, changed]) => ({
+    name,
+    rule: 'S71',
+    patches: [{ file, old, new: changed }],
+    killers: [test(killer)],
+  }));
+}
+
+/** Bugs in retained history. */
+export const RETENTION_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf(OF_STATE, 'store/state/retention/retention'),
+  ...mutantsOf(OF_MEMBER, 'runtime/undelete/retained'),
+];

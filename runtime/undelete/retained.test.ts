@@ -1,0 +1,163 @@
+/** Retained history on simulated replicas: its time, its space, and who is asked for it (S71). */
+import { deepEqual } from 'node:assert';
+import t, { type Test } from 'tap';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import type { Operation } from '../../store';
+import type { ReplicaConfig } from '../../store/replica';
+import { Reclaimer } from '../../store/state/reclaimer';
+import { ALL, at, put, remove } from '../../store/state/test-support';
+import { SimReplicas } from '../../store/test-support/sim-replicas';
+import { openRetained, type Retained } from './retained';
+
+const KEPT = { undeleteKeptMs: 60_000, historyKeptMs: 0 };
+
+async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {}) {
+  const cluster = new SimReplicas(t.name, size, { ...KEPT, ...config });
+  await cluster.startAll();
+  t.teardown(() => deepEqual(cluster.failures, []));
+  const run = <T>(promise: Promise<T>) => cluster.simulator.runUntilSettled(promise);
+  const wait = (ms: number) => cluster.simulator.runFor(ms);
+  const { kv, process } = cluster.client();
+  const { clock } = process;
+  const write = async (...success: Operation[]) =>
+    (await run(kv.txn({ compare: [], success, failure: [] }))).revision;
+  const open = (endpoints = cluster.endpoints) =>
+    run(openRetained({ network: cluster.network.of(process), endpoints }, kv, clock));
+  /** Puts a key and deletes it two seconds later. Resolves with the delete's compacted revision. */
+  const lose = async (key: string, value = 'value') => {
+    await write(put(key, value));
+    await wait(2_000);
+    const revision = await write(remove(key));
+    await wait(2_000);
+    await run(kv.compact(await write(put('later', ''))));
+    await wait(2_000);
+    return revision;
+  };
+  const valueBefore = async (retained: Retained, key: string, revision: number) => {
+    const read = retained.kv.get(utf8(key), { revision: at(revision - 1) });
+    return run(read.then((it) => fromUtf8(it.keyValue!.value)).catch(codeOf));
+  };
+  const has = async (key: string, revision: number) =>
+    (await valueBefore(await open(), key, revision)) !== 'STORE_COMPACTED';
+  return { cluster, kv, clock, run, wait, write, open, lose, valueBefore, has };
+}
+
+function codeOf(error: unknown): string {
+  return (error as { code: string }).code;
+}
+
+t.test('a compacted delete is readable for the set time, also after a kill', async (t) => {
+  const { cluster, kv, clock, run, wait, open, lose, valueBefore, has } = await setUp(t, 1);
+  await wait(3_000);
+  const deletedMs = clock.wallMs() + 2_000;
+  const revision = await lose('a');
+  t.equal((await cluster.statuses())[0]?.undeleteFromMs, 0, 'nothing was removed yet');
+  await wait(20_000);
+  cluster.kill(cluster.members[0]!);
+  await cluster.start(cluster.members[0]!);
+  await wait(20_000);
+  const retained = await open();
+  t.equal(await valueBefore(retained, 'a', revision), 'value');
+  const lateMs = retained.timeOf(revision)! - deletedMs;
+  t.ok(lateMs >= 0 && lateMs <= 10_000, `its time is ${lateMs} ms late`);
+  t.equal(await run(kv.get(utf8('a'), { revision }).catch(codeOf)), 'STORE_COMPACTED');
+  const batches: unknown[] = [];
+  const watch = async () => {
+    for await (const it of retained.kv.watch(ALL, { startRevision: revision })) batches.push(it);
+  };
+  await run(watch());
+  t.match(batches, [{ events: [{ kind: 'delete' }, { kind: 'put' }] }, { kind: 'progress' }]);
+  await wait(30_000);
+  t.notOk(await has('a', revision));
+  t.ok((await cluster.statuses())[0]!.undeleteFromMs! >= deletedMs);
+});
+
+t.test('without a time, a compaction removes at once, and times are still known', async (t) => {
+  const { write, open, lose, has } = await setUp(t, 1, { undeleteKeptMs: 0 });
+  t.notOk(await has('a', await lose('a')));
+  const revision = await write(put('b', ''));
+  t.type((await open()).timeOf(revision), 'number');
+});
+
+t.test('the member that reaches furthest is asked, and the next if it fails', async (t) => {
+  const { cluster, run, open, lose, valueBefore } = await setUp(t, 3);
+  const [first, second, third] = cluster.members;
+  const older = await lose('a');
+  for (const member of [first, second]) await run(member!.replica!.kv.retained.erase());
+  const newer = await lose('b');
+  const retained = await open([first!.address]);
+  t.equal(await valueBefore(retained, 'a', older), 'value', 'although it is not an endpoint');
+  cluster.kill(third!);
+  t.equal(await valueBefore(retained, 'b', newer), 'value');
+  t.equal(await valueBefore(retained, 'a', older), 'STORE_UNREACHABLE', 'not called compacted');
+  t.equal(await valueBefore(await open(), 'a', older), 'STORE_COMPACTED');
+});
+
+t.test('an erasure removes the records, and then rewrites the files', async (t) => {
+  const { cluster, run, wait, lose } = await setUp(t, 1);
+  const [member] = cluster.members;
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
+  await lose('secret', 'x'.repeat(50_000));
+  t.ok((await member!.engines.current.sizeBytes()) > 50_000);
+  await run(member!.replica!.kv.retained.erase());
+  await wait(10_000);
+  t.ok((await member!.engines.current.sizeBytes()) < 10_000);
+  t.same(
+    passes().map(({ args }) => args),
+    [['rewrite']],
+  );
+});
+
+t.test('it takes a quarter of the quota, is not in the size, and gives way to data', async (t) => {
+  const config = { quotaBytes: 8_000_000, undeleteKeptMs: 3_600_000 };
+  const { cluster, wait, write, lose, has } = await setUp(t, 1, config);
+  const value = 'x'.repeat(600_000);
+  const lost = new Map<string, number>();
+  for (const key of 'abcde') lost.set(key, await lose(key, value));
+  const kept = async () => {
+    let keys = '';
+    for (const [key, revision] of lost) if (await has(key, revision)) keys += key;
+    return keys;
+  };
+  t.equal(await kept(), 'cde');
+  t.ok((await cluster.statuses())[0]!.databaseBytes < 50_000);
+  for (let i = 0; i < 9; i++) await write(put(`live${i}`, value));
+  await wait(2_000);
+  t.equal(await kept(), 'e', 'with the live data it stays within four fifths');
+  // Together with what is retained, these exceed the quota before it can give way.
+  for (let i = 9; i < 13; i++) await write(put(`live${i}`, value));
+  for (let i = 0; i < 10; i++) {
+    await wait(500);
+    t.same((await cluster.statuses())[0]!.alarms, []);
+  }
+  t.equal(await kept(), '');
+});
+
+t.test('it gives way to a disk that fills, and has its space reclaimed', async (t) => {
+  const { cluster, wait, lose, has } = await setUp(t, 1);
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
+  const revision = await lose('a', 'x'.repeat(1_200_000));
+  const { disk } = cluster.members[0]!;
+  const leaveFree = (bytes: number) => (disk.conditions.capacityBytes = disk.usedBytes() + bytes);
+  leaveFree(3_000_000);
+  await wait(3_000);
+  t.ok(await has('a', revision));
+  leaveFree(2_000_000);
+  await wait(5_000);
+  t.notOk(await has('a', revision));
+  t.same(
+    passes().map(({ args }) => args),
+    [['reclaim']],
+  );
+});
+
+t.test('in a full store, a delete frees its space at once', async (t) => {
+  const { cluster, wait, write } = await setUp(t, 1, { quotaBytes: 1_000_000 });
+  for (const key of 'abcdef') await write(put(key, 'x'.repeat(190_000)));
+  await wait(3_000);
+  t.equal((await cluster.statuses())[0]!.alarms.length, 1);
+  await write(remove('a', 'c'));
+  await wait(8_000);
+  t.same((await cluster.statuses())[0]!.alarms, []);
+  t.ok((await cluster.members[0]!.engines.current.sizeBytes()) < 800_000);
+});

@@ -1,0 +1,74 @@
+/** Releases retained history when it is old enough, or when its space is needed (S71). */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { hasAlarm, type Alarms } from '../../alarm';
+import type { StateStore } from '../../state';
+import { oldestWithin, revisionBy } from '../../timeline';
+import type { ServedState } from '../replica-state';
+import type { Job } from './scheduler';
+
+/** The limits and dependencies of a {@link RetentionKeeper}. */
+export interface RetentionKeeperOptions {
+  readonly state: ServedState;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly undeleteKeptMs: number;
+  readonly quotaBytes: number;
+  readonly alarms: () => Alarms;
+  readonly freeBytes: () => Promise<number>;
+}
+
+const QUOTA_SHARE = 0.25;
+/** With the state's own data it stays within this share, below where a pass would be forced. */
+const FILLED_SHARE = 0.8;
+/** The share of the disk's free space. Removing records needs space before it frees any. */
+const FREE_SHARE = 0.5;
+/** Less than this is not worth a pass over the files. */
+const PASS_BYTES_MIN = 1024 * 1024;
+const LOG_EVERY_MS = 60 * 60_000;
+
+/** Each step also ends a period of the timeline. */
+export class RetentionKeeper implements Job {
+  readonly #options: RetentionKeeperOptions;
+  #nextLogMs = 0;
+
+  constructor(options: RetentionKeeperOptions) {
+    this.#options = options;
+  }
+
+  async step(): Promise<void> {
+    const { clock, undeleteKeptMs, alarms } = this.#options;
+    const state = this.#options.state.current;
+    const { retention } = state;
+    const expired = revisionBy(retention.timeline(), clock.wallMs() - undeleteKeptMs);
+    // In a full store, what is deleted must free its space as soon as it is compacted.
+    if (hasAlarm(alarms(), 'noSpace')) return retention.release(state.revision());
+    const oldest = Math.max(expired, retention.retainedRevision);
+    const fitting = oldest < state.compactRevision() ? await this.#oldestFitting(state) : 0;
+    await retention.release(Math.max(expired, fitting));
+    if (fitting > oldest) this.#gaveWay(state);
+  }
+
+  async #oldestFitting(state: StateStore): Promise<number> {
+    const { quotaBytes, freeBytes } = this.#options;
+    // A disk that fails is reported by the next write.
+    const free = await freeBytes().catch(() => Infinity);
+    if (state !== this.#options.state.current) return 0;
+    const room = FILLED_SHARE * quotaBytes - (await state.retention.ownBytes());
+    const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, FREE_SHARE * free);
+    return oldestWithin(state.retention.timeline(), state.compactRevision(), bytesMax);
+  }
+
+  #gaveWay({ retention }: StateStore): void {
+    const { clock, logger } = this.#options;
+    // Only a pass frees the space. A limit that merely holds the size steady needs none.
+    if (retention.peakBytes >= Math.max(PASS_BYTES_MIN, 2 * retention.bytes)) {
+      retention.wantedPass ??= { mode: 'reclaim', revision: retention.removableBelow };
+    }
+    if (clock.monotonicMs() < this.#nextLogMs) return;
+    this.#nextLogMs = clock.monotonicMs() + LOG_EVERY_MS;
+    logger.info('keeping deleted data for less than the set time, to spare the quota or the disk', {
+      reachSeconds: Math.round((clock.wallMs() - retention.reachMs()) / 1_000),
+    });
+  }
+}

@@ -1,0 +1,56 @@
+/** Reads at a start what a member has retained, and trusts no more of it than is still there. */
+import type { Clock } from '../../../base/ports/clock';
+import type { KvEngine } from '../../engine';
+import {
+  decodeRetention,
+  FIRST_REVISION,
+  META_KEYS,
+  NAMESPACE,
+  namespaceBounds,
+  revisionLogKey,
+  type AppliedRecord,
+  type Bounds,
+  type RetentionRecord,
+} from '../../mvcc';
+import { notAfter, withPeriod, type Period } from '../../timeline';
+
+/** The revision log and the history, which are neighbours. */
+export const PAST_BOUNDS: Bounds = {
+  start: namespaceBounds(NAMESPACE.revisionLog).start,
+  end: namespaceBounds(NAMESPACE.history).end,
+};
+
+/** The time as a timeline stores it. */
+export function wholeMs(clock: Clock | undefined): number {
+  return Math.max(0, Math.floor(clock?.wallMs() ?? 0));
+}
+
+/**
+ * A state without the record was written by an older release, or received as a snapshot. Below its
+ * compact revision, records may be missing and deleted values may have been dropped.
+ */
+export async function openRetention(
+  engine: KvEngine,
+  { revision, compactRevision }: AppliedRecord,
+  clock: Clock | undefined,
+): Promise<RetentionRecord> {
+  const nowMs = wholeMs(clock);
+  const value = engine.getSync(META_KEYS.retention);
+  if (value === undefined) {
+    return { releasedRevision: revision, timeline: [{ revision, timeMs: nowMs, bytes: 0 }] };
+  }
+  const stored = decodeRetention(engine.location, value);
+  // An older release may have run since. It removes in order, so this record would be gone.
+  const oldest = revisionLogKey(Math.max(stored.releasedRevision, FIRST_REVISION) + 1, 0);
+  const isWhole = engine.getSync(oldest) !== undefined;
+  const releasedRevision = Math.max(stored.releasedRevision, isWhole ? 0 : compactRevision);
+  const unnoted = revision - (stored.timeline.at(-1) as Period).revision;
+  if (unnoted <= 0) return { releasedRevision, timeline: notAfter(stored.timeline, nowMs) };
+  // The bytes of the last revisions were not stored, so they get their share of the files.
+  const held = revision - Math.min(releasedRevision, compactRevision);
+  const bytes = Math.ceil(
+    (await engine.sizeBytes(PAST_BOUNDS)) * Math.min(1, unnoted / (held + 1)),
+  );
+  const timeline = withPeriod(stored.timeline, { revision, timeMs: nowMs, bytes });
+  return { releasedRevision, timeline };
+}

@@ -1,0 +1,74 @@
+/** Reads pairs and events down to what a member retains, with the readers that all clients use. */
+import type { KvEngine } from '../../engine';
+import { isInRange } from '../../key-range';
+import type { ListResult, Revision, WatchEvent } from '../../kv';
+import type { RetainedEventsPage, RetainedEventsRequest } from '../../retained';
+import type { RetainedListRequest } from '../../retained';
+import type { PartRequest } from '../../watch';
+import type { BatchLimits } from '../apply/batch-result';
+import { EventReader } from '../read/event-reader';
+import type { KeyCounter } from '../read/key-counter';
+import { RangeReader } from '../read/range-reader';
+import type { ReadView, ViewSource } from '../read/read-view';
+import type { Sweeper } from '../sweep/sweeper';
+import { eventsRevisionOf } from './retention';
+
+/** The parts of a state that it reads. */
+export interface RetainedReaderOptions {
+  readonly engine: KvEngine;
+  readonly views: ViewSource;
+  readonly counter: KeyCounter;
+  readonly sweeper: Sweeper;
+  readonly limits: BatchLimits;
+}
+
+/** The most changes that one page passes, whether or not they are in its range. */
+const PAGE_CHANGES_MAX = 20_000;
+
+/** Fails with `STORE_COMPACTED` below what is retained, and names that revision. */
+export class RetainedReader {
+  readonly #ranges: RangeReader;
+  readonly #events: EventReader;
+
+  constructor({ engine, views, counter, sweeper, limits }: RetainedReaderOptions) {
+    const atRetained = compactedAt(views, (view) => view.retainedRevision);
+    this.#ranges = new RangeReader(engine, atRetained, counter);
+    this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper, limits);
+  }
+
+  list({ range, revision, limit }: RetainedListRequest): Promise<ListResult> {
+    return this.#ranges.list(range, { revision, limit });
+  }
+
+  async events(request: RetainedEventsRequest): Promise<RetainedEventsPage> {
+    const { range, revision, sub } = request;
+    const needs: PartRequest['needs'] = (_, key) =>
+      isInRange(key, range) ? 'previous' : 'nothing';
+    const slice = await this.#events.read(revision, { needs, eventsMax: PAGE_CHANGES_MAX });
+    if (slice.obstacle?.kind === 'sweep') {
+      if (!slice.obstacle.touches(range)) return endingAt(revision, []);
+      await slice.obstacle.finish();
+      return { events: [], next: { revision, sub } };
+    }
+    if (slice.obstacle === undefined && sub === 0) {
+      const events = slice.changes.flatMap((change) => change.events);
+      return endingAt(slice.throughRevision, events);
+    }
+    const { events, nextSub } = await this.#events.readPart({ revision, fromSub: sub, needs });
+    if (nextSub === undefined) return endingAt(revision, events);
+    return { events, next: { revision, sub: nextSub } };
+  }
+}
+
+function endingAt(revision: number, events: readonly WatchEvent[]): RetainedEventsPage {
+  return { events, next: { revision: (revision + 1) as Revision, sub: 0 } };
+}
+
+/** Views with a lower revision in place of the compact revision. */
+function compactedAt(views: ViewSource, revisionOf: (view: ReadView) => Revision): ViewSource {
+  const lowered = (view: ReadView): ReadView => ({ ...view, compactRevision: revisionOf(view) });
+  return {
+    acquire: () => lowered(views.acquire()),
+    use: (read) => views.use((view) => read(lowered(view))),
+  };
+}

@@ -1,0 +1,202 @@
+/** History below the compact revision: whole for undelete, and hidden from all others (S71). */
+import t from 'tap';
+import { bytesId, concatBytes, fromUtf8 } from '../../../base/encoding/bytes';
+import { SeededRandom } from '../../../base/ports/random';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { isLongRun } from '../../../base/test-support/run-size';
+import type { MemoryEngine } from '../../engine';
+import { isInRange } from '../../key-range';
+import type { KeyRange, KeyValue, WatchEvent } from '../../kv';
+import { appliedBy, thinned, withPeriod, type Timeline } from '../../timeline';
+import { SnapshotCheck } from '../snapshot/snapshot-check';
+import { withoutPauses } from '../snapshot/without-compacted';
+import type { StateStore } from '../state-store';
+import { Commands, expectSame, exported } from '../sweep/test-support';
+import { ALL, at, Bench, put, remove } from '../test-support';
+
+const SEEDS = isLongRun ? 300 : 12;
+const RETAINS = { retainsHistory: true, batchLimits: { keysMax: 4, bytesMax: 1e6 } };
+const compact = (revision: number) => ({ kind: 'compact', revision: at(revision) }) as const;
+const outcome = (read: Promise<unknown>) => read.catch((error: unknown) => error);
+
+async function settle(store: StateStore): Promise<void> {
+  while (await store.compactSlice());
+}
+
+async function eventsOf(store: StateStore, range: KeyRange, from: number): Promise<WatchEvent[]> {
+  const events: WatchEvent[] = [];
+  for (let next = { revision: at(from), sub: 0 }; next.revision <= store.revision();) {
+    const page = await store.retained.events({ range, ...next });
+    events.push(...page.events);
+    ({ next } = page);
+  }
+  return events;
+}
+
+function pairsAt(log: readonly WatchEvent[], range: KeyRange, revision: number): KeyValue[] {
+  const pairs = new Map<string, KeyValue>();
+  for (const { kind, keyValue } of log) {
+    if (keyValue.modRevision > revision || !isInRange(keyValue.key, range)) continue;
+    if (kind === 'put') pairs.set(bytesId(keyValue.key), keyValue);
+    else pairs.delete(bytesId(keyValue.key));
+  }
+  return [...pairs.values()].sort((a, b) => Buffer.compare(a.key, b.key));
+}
+
+/** The checked records of a backup, without those that describe the member's own progress. */
+async function backupOf(store: StateStore): Promise<string[]> {
+  const source = store.export('backup');
+  const check = new SnapshotCheck((await source.meta()).header);
+  const records: string[] = [];
+  for (let piece; (piece = await source.next(500));) {
+    for (const { key, value } of check.take(piece)) {
+      if (key[0] !== 0) records.push(Buffer.from(concatBytes(key, value)).toString('hex'));
+    }
+  }
+  source.close();
+  check.finish();
+  return records;
+}
+
+async function runSeed(seed: number): Promise<number> {
+  const random = new SeededRandom(`retention ${seed}`);
+  const commands = new Commands(random);
+  const plain = await Bench.open();
+  let own = await Bench.open(undefined, RETAINS);
+  const log: WatchEvent[] = [];
+  let retainedReads = 0;
+  for (let step = 0; step < 120; step++) {
+    const body = random.below(6) === 0 ? compact(commands.past()) : commands.body();
+    const { changes, results } = await plain.apply(body);
+    expectSame('a result', (await own.apply(body)).results, results);
+    log.push(...changes.flatMap(({ events }) => events));
+    commands.revision = plain.store.revision();
+    for (let i = random.below(3); i > 0; i--) await own.store.compactSlice(2);
+    const { retention } = own.store;
+    retention.timeline();
+    if (random.below(8) === 0)
+      await retention.release(retention.retainedRevision + random.below(4));
+    if (random.below(15) === 0) {
+      await retention.release(0);
+      const before = retention.retainedRevision;
+      own = await Bench.open(own.engine.fork(), RETAINS);
+      const isSwept = own.store.sweeper.nextRevision > before + 1;
+      if (isSwept) expectSame('the reach', own.store.retention.retainedRevision, before);
+    }
+    if (random.below(4) > 0) continue;
+    const { store } = own;
+    const range = commands.range();
+    const revision = at(1 + random.below(commands.revision));
+    const both = async (what: string, read: (each: StateStore) => Promise<unknown>) =>
+      expectSame(what, await outcome(read(store)), await outcome(read(plain.store)));
+    await both('a list', (each) => each.ranges.list(range, { revision, withCount: true }));
+    await both('a hash', (each) => each.events.historyHash(revision));
+    await both('sizes', (each) => each.events.sizes({ range, isHistory: true, startRevision: 0 }));
+    await both('a watch', (each) => each.events.read(revision).then(() => 'starts'));
+    const { retainedRevision, eventsRevision } = store.retention.reach();
+    await both('a backup', backupOf);
+    const list = store.retained.list({ range, revision, limit: 0 }).then((it) => it.keyValues);
+    const pairs = revision < retainedRevision ? 'STORE_COMPACTED' : pairsAt(log, range, revision);
+    expectSame('retained pairs', await outcome(list), pairs);
+    const since = log.filter((it) => it.keyValue.modRevision >= revision);
+    const events = since.filter((it) => isInRange(it.keyValue.key, range));
+    const wanted = revision < eventsRevision ? 'STORE_COMPACTED' : events;
+    expectSame('retained events', await outcome(eventsOf(store, range, revision)), wanted);
+    if (revision >= eventsRevision && revision < store.compactRevision()) retainedReads += 1;
+  }
+  await own.store.checks.scrub(() => Promise.resolve());
+  return retainedReads;
+}
+
+t.test(
+  'retained history is whole through sweeps and kills, and no other read sees it (S71)',
+  async (t) => {
+    let retainedReads = 0;
+    for (let seed = 0; seed < SEEDS; seed++) retainedReads += await runSeed(seed);
+    t.ok(retainedReads > 2 * SEEDS, `${retainedReads} reads were below the compact revision`);
+  },
+);
+
+/** Six keys are deleted at revision 8 by a sweep that has not begun, and compacted at 9. */
+async function deleted(): Promise<Bench> {
+  const bench = await Bench.open(undefined, { ...RETAINS, clock: new ManualClock() });
+  await bench.apply(...'abcdef'.split('').map((key) => put(key, 'value')));
+  await bench.apply(remove('a', 'z'), put('z', '1'), compact(9));
+  return bench;
+}
+
+t.test('a sweep keeps the values of a compacted delete until it is released', async (t) => {
+  const { store } = await deleted();
+  await settle(store);
+  const events = await eventsOf(store, ALL, 8);
+  t.equal(fromUtf8(events[5]!.previous!.value), 'value');
+  t.equal(store.removal.removedBytes(), 0);
+  store.retention.timeline();
+  await store.retention.release(8);
+  t.match(await outcome(eventsOf(store, ALL, 8)), { details: { compactRevision: 9 } });
+  await settle(store);
+  t.ok(store.removal.removedBytes() > 0);
+});
+
+t.test('a backup lacks what is retained', async (t) => {
+  const { store } = await deleted();
+  await settle(store);
+  t.equal((await backupOf(store)).length, 2, 'the last key, and its record in the log');
+});
+
+t.test('history that a process without retention has touched is not offered', async (t) => {
+  const { store, engine } = await deleted();
+  t.equal((await exported(store)).store.retention.retainedRevision, 9, 'a received snapshot');
+  await store.close();
+  const reopened = async (from: MemoryEngine) => (await Bench.open(from.fork(), RETAINS)).store;
+  t.equal((await reopened(engine)).retention.retainedRevision, 1);
+  // As an older release does, it drops the swept values, and leaves the record alone.
+  const older = await Bench.open(engine.fork(), { batchLimits: RETAINS.batchLimits });
+  await older.store.sweeper.finish();
+  await older.store.removal.historySlice(1);
+  t.equal((await reopened(older.engine)).retention.retainedRevision, 9);
+});
+
+t.test('an erasure survives a power cut', async (t) => {
+  const { store, engine } = await deleted();
+  await store.retention.release(0);
+  await store.flush();
+  await store.retention.erase();
+  t.equal((await Bench.open(engine.crash(0), RETAINS)).store.retention.retainedRevision, 9);
+});
+
+t.test('a backup that skips much history still hands out bytes', async (t) => {
+  const sizes = [300, 0, 0, 10, 0];
+  const all = Uint8Array.from({ length: 310 }, (_, i) => i);
+  async function* pieces() {
+    let offset = 0;
+    for (const size of sizes) yield await Promise.resolve(all.subarray(offset, (offset += size)));
+  }
+  const found: Uint8Array[] = [];
+  for await (const piece of withoutPauses(pieces())) found.push(piece);
+  t.same(
+    found.map(({ length }) => length),
+    [44, 1, 1, 8, 1, 255],
+  );
+  t.same([...concatBytes(...found)], [...all]);
+});
+
+t.test('a month of writes takes few periods, each a small share of its age', (t) => {
+  let timeline: Timeline = [{ revision: 0, timeMs: 0, bytes: 0 }];
+  const timeOf = (revision: number): number => revision * 600_000;
+  const last = 30 * 144;
+  for (let revision = 1; revision <= last; revision++) {
+    const period = { revision, timeMs: timeOf(revision), bytes: 100 };
+    timeline = thinned(withPeriod(timeline, period), period.timeMs, 1_000);
+  }
+  t.ok(timeline.length < 600, `${timeline.length} periods`);
+  t.equal(appliedBy(timeline, 1_000), timeOf(1_000), 'the compact revision ends a period');
+  const lateness = Array.from({ length: last - 1 }, (_, i) => {
+    const ageMs = timeOf(last) - timeOf(i + 1);
+    return (appliedBy(timeline, i + 1)! - timeOf(i + 1)) / ageMs;
+  });
+  t.ok(Math.min(...lateness) >= 0 && Math.max(...lateness) <= 1 / 60);
+  const earlier = withPeriod(timeline, { revision: last + 1, timeMs: 5, bytes: 0 });
+  t.equal(appliedBy(earlier, last), 5, 'after the clock was set back, no time is in the future');
+  t.end();
+});

@@ -1,0 +1,232 @@
+/**
+ * Lets the removal of compacted history lag, so that `keelson undelete` can still read it (S71).
+ * History is removed once it is both compacted and *released*. Each member releases on its own, and
+ * stores that revision before it removes anything.
+ *
+ *   removed ─┤ retainedRevision ── retained ──┤ compactRevision ── readable by all ──┤ revision
+ */
+import type { Serial } from '../../../base/async/serial';
+import type { Clock } from '../../../base/ports/clock';
+import type { EngineWriteOptions, KvEngine } from '../../engine';
+import type { Revision, WatchEvent } from '../../kv';
+import { putRetention, RecordWriter, type AppliedRecord, type RetentionRecord } from '../../mvcc';
+import type { Reach } from '../../retained';
+import { appliedBy, bytesBetween, notAfter, startingAfter, thinned } from '../../timeline';
+import { withBytes, withPeriod, type Period, type Timeline } from '../../timeline';
+import type { Flusher } from '../flusher';
+import type { ReadViews } from '../read/read-view';
+import type { ReclaimMode } from '../reclaimer';
+import { PAST_BOUNDS, wholeMs } from './open-retention';
+
+/** The parts of a state that it works on. */
+export interface RetentionOptions {
+  readonly engine: KvEngine;
+  readonly serial: Serial;
+  readonly views: ReadViews;
+  readonly flusher: Flusher;
+  readonly applied: () => AppliedRecord;
+  readonly isClosed: () => boolean;
+  /** Without it, the timeline is not stored. */
+  readonly clock: Clock | undefined;
+  /** If false, compacted history counts as released, and only the times are kept. */
+  readonly isOn: boolean;
+}
+
+/** A pass over the files that is wanted once the history below `revision` is removed. */
+export interface WantedPass {
+  readonly mode: ReclaimMode;
+  readonly revision: number;
+}
+
+/** The bytes of a change's log record and history record, beside its key and the old value. */
+const CHANGE_OVERHEAD_BYTES = 64;
+/** The timeline is stored this often. After a crash, the newest revisions get a later time. */
+const SAVE_EVERY_MS = 10_000;
+
+/** The retained history of one state. */
+export class Retention {
+  /** The member's `SpaceKeeper` runs this pass, and clears the field. */
+  wantedPass: WantedPass | undefined;
+  readonly #options: RetentionOptions;
+  #releasedRevision: number;
+  #timeline: Timeline;
+  /** What the revisions after the last period have added. */
+  #newBytes = 0;
+  /** The most that was retained since the last pass, and so may still be in the files. */
+  #peakBytes = 0;
+  #savedRevision: number;
+  #savedMs = -Infinity;
+
+  constructor(options: RetentionOptions, { releasedRevision, timeline }: RetentionRecord) {
+    this.#options = options;
+    this.#releasedRevision = releasedRevision;
+    this.#timeline = timeline;
+    this.#savedRevision = this.#last.revision;
+  }
+
+  /** The oldest revision at which the keys can be read. */
+  get retainedRevision(): Revision {
+    const { compactRevision } = this.#options.applied();
+    if (!this.#options.isOn) return compactRevision;
+    return Math.min(this.#releasedRevision, compactRevision) as Revision;
+  }
+
+  /** The changes below this revision may be removed, with the versions that they superseded. */
+  get removableBelow(): Revision {
+    return eventsRevisionOf({
+      ...this.#options.applied(),
+      retainedRevision: this.retainedRevision,
+    });
+  }
+
+  /** The uncompressed size of what is retained, without a period that is compacted in part. */
+  get bytes(): number {
+    const { compactRevision } = this.#options.applied();
+    return bytesBetween(this.#timeline, this.retainedRevision, compactRevision);
+  }
+
+  get peakBytes(): number {
+    return this.#peakBytes;
+  }
+
+  /** Counts the events of applied revisions. */
+  applied(events: readonly WatchEvent[]): void {
+    for (const { keyValue, previous } of events) {
+      this.#newBytes += 2 * keyValue.key.length + (previous?.value.length ?? 0);
+    }
+    this.#newBytes += CHANGE_OVERHEAD_BYTES * events.length;
+  }
+
+  /** Counts what a sweep has moved to the history, which may be long after its revision. */
+  swept(revision: number, recordBytes: number, keys: number): void {
+    const bytes = recordBytes + CHANGE_OVERHEAD_BYTES * keys;
+    if (revision > this.#last.revision) this.#newBytes += bytes;
+    else this.#timeline = withBytes(this.#timeline, revision, bytes);
+  }
+
+  /** The timeline, after ending its last period at the current revision. */
+  timeline(): Timeline {
+    const { revision, compactRevision } = this.#options.applied();
+    const timeMs = this.#nowMs;
+    let timeline = notAfter(this.#timeline, timeMs);
+    if (revision > this.#last.revision) {
+      timeline = withPeriod(timeline, { revision, timeMs, bytes: this.#newBytes });
+      timeline = thinned(timeline, timeMs, compactRevision);
+      this.#newBytes = 0;
+    }
+    return (this.#timeline = startingAfter(timeline, this.retainedRevision));
+  }
+
+  reach(): Reach {
+    const { retainedRevision, removableBelow } = this;
+    return { retainedRevision, eventsRevision: removableBelow, periods: this.timeline() };
+  }
+
+  /** The time since which every change can be read; 0 if no change was ever removed. */
+  reachMs(): number {
+    if (this.removableBelow <= 2) return 0;
+    return appliedBy(this.timeline(), this.removableBelow - 1) ?? this.#nowMs;
+  }
+
+  /** Allows the removal of the changes up to `revision`, and stores the timeline if that is due. */
+  async release(revision: number): Promise<void> {
+    const isNewer = this.#last.revision > this.#savedRevision;
+    const isDue = isNewer && Math.abs(this.#nowMs - this.#savedMs) >= SAVE_EVERY_MS;
+    // What is not compacted yet can be released with the next timeline.
+    const isUrgent = revision > this.retainedRevision && this.#retainsAny;
+    if (isDue || isUrgent) await this.#saveInTurn(revision);
+    this.#peakBytes = Math.max(this.#peakBytes, this.bytes);
+  }
+
+  /** Releases all compacted history for good, and has the files rewritten without it. */
+  async erase(): Promise<void> {
+    const { compactRevision: revision } = this.#options.applied();
+    if (this.#options.isOn) await this.#saveInTurn(revision, { sync: true });
+    this.wantedPass = { mode: 'rewrite', revision };
+  }
+
+  /** Stores the newest times before a stop. The caller holds the state's queue. */
+  async saveLast(): Promise<void> {
+    if (this.#options.clock === undefined) return;
+    const { revision } = this.timeline().at(-1) as Period;
+    if (revision > this.#savedRevision) await this.#save(0);
+  }
+
+  /** Called when a pass has dropped from the files what was removed. */
+  reclaimed(): void {
+    this.#peakBytes = this.bytes;
+  }
+
+  /**
+   * The estimated part of the files that they would not have without retention, which therefore
+   * counts neither against the quota nor as the state's size.
+   */
+  async hiddenBytes(): Promise<number> {
+    const { views, engine, isClosed } = this.#options;
+    const { bytes } = this;
+    const bytesMax = Math.max(bytes, this.#peakBytes);
+    if (bytesMax === 0 || isClosed()) return 0;
+    const visible = this.#uncompactedBytes;
+    const onDisk = await views.use(() => engine.sizeBytes(PAST_BOUNDS));
+    // The files are compressed, so they are divided in proportion.
+    const share = bytes === 0 ? 0 : (onDisk * bytes) / (bytes + visible);
+    return Math.floor(Math.min(bytesMax, Math.max(share, onDisk - visible)));
+  }
+
+  /** What the state needs for itself, without any compacted history. */
+  ownBytes(): Promise<number> {
+    const { views, engine } = this.#options;
+    const visible = this.#uncompactedBytes;
+    return views.use(async () => {
+      const past = await engine.sizeBytes(PAST_BOUNDS);
+      return (await engine.sizeBytes()) - Math.max(0, past - visible);
+    });
+  }
+
+  async #saveInTurn(revision: number, options?: EngineWriteOptions): Promise<void> {
+    const { serial, flusher, views, isClosed } = this.#options;
+    await flusher.room();
+    await serial.run(async () => {
+      if (isClosed()) return;
+      await this.#save(revision, options);
+      // The cached view would still offer what was released.
+      views.close();
+    });
+  }
+
+  async #save(revision: number, options?: EngineWriteOptions): Promise<void> {
+    const { engine } = this.#options;
+    const releasedRevision = Math.max(revision, this.#releasedRevision, this.retainedRevision);
+    const batch = engine.batch();
+    putRetention(new RecordWriter(), batch, { releasedRevision, timeline: this.#timeline });
+    this.#savedRevision = this.#last.revision;
+    this.#savedMs = this.#nowMs;
+    await batch.write(options);
+    this.#releasedRevision = releasedRevision;
+  }
+
+  get #nowMs(): number {
+    return wholeMs(this.#options.clock);
+  }
+
+  get #retainsAny(): boolean {
+    return this.retainedRevision < this.#options.applied().compactRevision;
+  }
+
+  get #uncompactedBytes(): number {
+    const { compactRevision } = this.#options.applied();
+    return bytesBetween(this.#timeline, compactRevision, Infinity) + this.#newBytes;
+  }
+
+  get #last(): Period {
+    return this.#timeline.at(-1) as Period;
+  }
+}
+
+/** The oldest revision whose events are there. A compaction keeps those of its own (S30). */
+export function eventsRevisionOf(known: {
+  readonly retainedRevision: Revision;
+  readonly compactRevision: Revision;
+}): Revision {
+  return Math.min(known.retainedRevision + 1, known.compactRevision) as Revision;
+}

@@ -1,0 +1,39 @@
+/**
+ * Leaves compacted history out of a backup, although the member may retain it (S71). The file would
+ * otherwise be larger, and keep deleted values for as long as it exists.
+ */
+import { concatBytes } from '../../../base/encoding/bytes';
+import type { EngineEntry } from '../../engine';
+import { decodeHistory, NAMESPACE, revisionOfKey } from '../../mvcc';
+import { isCompacted } from '../../version-size';
+
+/** The end of the stream so far that is held back, for that many stretches without a record. */
+const HELD_BYTES = 256;
+
+/** Whether a record is of the compacted history. */
+export function isBelow(
+  compactRevision: number,
+  location: string,
+  { key, value }: EngineEntry,
+): boolean {
+  if (key[0] === NAMESPACE.revisionLog) return revisionOfKey(key).main < compactRevision;
+  if (key[0] !== NAMESPACE.history) return false;
+  return isCompacted(decodeHistory(location, key, value), compactRevision);
+}
+
+/**
+ * Passes the bytes on, with one in place of each empty piece. Skipping gigabytes takes longer than
+ * a client waits for a piece, and an empty one would end its download.
+ */
+export async function* withoutPauses(
+  pieces: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, undefined> {
+  let held: Uint8Array = new Uint8Array(0);
+  for await (const piece of pieces) {
+    const all = piece.length === 0 ? held : concatBytes(held, piece);
+    const length = piece.length === 0 ? 1 : Math.max(0, all.length - HELD_BYTES);
+    held = all.subarray(length);
+    if (all.length > held.length) yield all.subarray(0, length);
+  }
+  if (held.length > 0) yield held;
+}
