@@ -1,6 +1,7 @@
 /** The route table and the request log, on a server without fault injection. */
 import t from 'tap';
 import { finish } from '../../base/async/scheduler';
+import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { allowAllAuthorizer, ANONYMOUS } from '../auth';
 import { requestInfoOf, type RequestContext } from '../http';
@@ -30,6 +31,19 @@ function contextOf(path: string, error?: ApiError) {
   const record = { ...newRequestRecord(), error };
   return { request, info: requestInfoOf(request), user: { name: 'u' }, record } as RequestContext;
 }
+
+t.test('an invalid token is logged with its address, and nothing else is', async (t) => {
+  const lines: unknown[] = [];
+  const logger = { ...nullLogger, warn: (...line: unknown[]) => void lines.push(line) };
+  const own = await startGuarded(t, { logger });
+  await own.get(MAPS);
+  await as(own, MASTER, ['GET', MAPS]);
+  t.strictSame(lines, []);
+  for (let i = 0; i < 3; i++) await own.get(MAPS, { authorization: 'Bearer hunter2' });
+  t.equal(lines.length, 1);
+  t.match(lines, [['invalid token', { client: /./, auditId: /./ }]]);
+  t.notMatch(JSON.stringify(lines), 'hunter2');
+});
 
 t.test('the routes require cluster-admin', async (t) => {
   const urls = { verbs: ['*'], nonResourceURLs: ['*'] };

@@ -11,9 +11,17 @@ import type { Flow, Level } from '../../base/async/scheduler';
 import type { Clock } from '../../base/ports/clock';
 import { CommonDeadline } from '../../base/async/common-deadline';
 import { sharedAbortController } from '../../base/async/shared-abort';
+import { InvalidTokenLog } from '../../base/invalid-token-log';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
-import { identify, impersonationOf, userOf, type Authenticator, type Authorizer } from '../auth';
+import {
+  bearerToken,
+  identify,
+  impersonationOf,
+  userOf,
+  type Authenticator,
+  type Authorizer,
+} from '../auth';
 import type { ApiServerLimits } from '../limits';
 import type { ApiHandler, ApiRequest, ApiResponse } from '../machinery/api-handler';
 import {
@@ -71,6 +79,7 @@ interface TimedParts extends PipelineParts {
   /** The deadlines of all requests with the same timeout. */
   readonly deadlines: (timeoutMs: number) => CommonDeadline;
   readonly storeSilence: StoreSilence;
+  readonly invalidTokens: InvalidTokenLog;
 }
 
 /** A stage either responds, throws or calls `next`. It may fill in fields of the context. */
@@ -100,6 +109,7 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
     ...parts,
     deadlines: (timeoutMs: number) => deadlines.memo(timeoutMs),
     storeSilence: new StoreSilence(clock, limits.storeSilenceMsMax, storeSilentMs),
+    invalidTokens: new InvalidTokenLog(clock, parts.logger),
   };
   const stages: readonly Stage[] = [
     shutdownGate,
@@ -277,7 +287,7 @@ function compression(_: unknown, context: RequestContext, next: Handler): Promis
 
 /** The first authenticator that recognizes the credential decides; a bad one gets 401 (K67). */
 async function authentication(
-  parts: PipelineParts,
+  parts: TimedParts,
   context: OpenContext,
   next: Handler,
 ): Promise<ApiResponse> {
@@ -287,6 +297,9 @@ async function authentication(
     parts,
   );
   parts.metrics.authentications.increment([user === undefined ? 'failure' : 'success']);
+  if (user === undefined && bearerToken(context.request) !== undefined) {
+    parts.invalidTokens.note(context.request.remoteAddress, { auditId: context.auditId });
+  }
   // Failed authentications are audited too.
   if (user === undefined) return audited(parts, context, () => Promise.reject(unauthorized()));
   parts.metrics.authenticatedUsers.increment([userLabel(user.name)]);

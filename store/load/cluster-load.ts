@@ -3,7 +3,7 @@ import { escapeControls } from '../../base/encoding/escape-controls';
 import { registryResourceOf } from '../registry-resource';
 import { parentPrefix, showId } from './key-names';
 import { parentClient, type LargeDelete, type LoadReport } from './load-monitor';
-import { emptyRow, LoadTable, type LoadRow } from './load-table';
+import { costOf, emptyRow, LoadTable, type LoadRow } from './load-table';
 
 /** Rates are per second, over the last 10 to 15 seconds. */
 export interface LoadRates {
@@ -39,6 +39,8 @@ export interface ClusterLoad {
   readonly deletes: readonly (Omit<LargeDelete, 'timeMs'> & Record<'time' | 'member', string>)[];
 }
 
+type ClientLoad = ClusterLoad['clients'][number];
+
 const OTHERS = '(others)';
 
 /** Sums the members' reports. */
@@ -49,6 +51,7 @@ export function mergeLoad(
   const clients = new LoadTable(parentClient);
   const prefixes = new LoadTable(parentPrefix);
   // A client may repeat a write on another member, which then reports the same revision.
+  // So do two members that have each served a part of a namespace's deletion.
   const deletes = new Map<number, ClusterLoad['deletes'][number]>();
   const members = reports.map((report): MemberLoad => {
     const name = escapeControls(report.name);
@@ -80,6 +83,50 @@ export function mergeLoad(
       return { prefix, ...(resource !== undefined && { resource }), ...ratesOf(row) };
     }),
     deletes: [...deletes.values()].sort((a, b) => b.revision - a.revision),
+  };
+}
+
+/**
+ * The `count` heaviest rows of `clients`, which `order` has sorted. Connections that would be cut
+ * off are summed by host and user: a client that connects for each request has only light ones.
+ */
+export function heaviestClients(
+  clients: readonly ClientLoad[],
+  count: number,
+  order: (a: LoadRates, b: LoadRates) => number = (a, b) => costOf(rowOf(b)) - costOf(rowOf(a)),
+): readonly ClientLoad[] {
+  if (clients.length <= count) return clients;
+  for (let kept = count; ; kept--) {
+    const table = new LoadTable(parentClient);
+    const own = clients.slice(0, kept);
+    for (const each of clients) {
+      const name = `${each.client}\t${each.user}`;
+      const parent = own.includes(each) ? name : parentClient(name) || name;
+      table.add(parent, rowOf(each, each.prefix));
+    }
+    const rows = table.rows().map((row): ClientLoad => {
+      const [client = OTHERS, user = ''] = row.name === '' ? [] : row.name.split('\t');
+      return { client, user, prefix: row.prefix, ...ratesOf(row) };
+    });
+    const shown = rows.sort(order).slice(0, count);
+    const isShown = ({ client, user }: ClientLoad): boolean =>
+      shown.some((each) => each.client === client && each.user === user);
+    if (own.every(isShown)) return shown;
+  }
+}
+
+function rowOf(rates: LoadRates, prefix = ''): LoadRow {
+  return {
+    name: '',
+    prefix,
+    requests: rates.requestsPerSecond,
+    bytesIn: rates.bytesInPerSecond,
+    bytesOut: rates.bytesOutPerSecond,
+    keysScanned: rates.keysScannedPerSecond,
+    rejections: rates.rejectionsPerSecond,
+    slow: rates.slowPerSecond,
+    watches: rates.watches,
+    lastRejection: rates.lastRejection,
   };
 }
 

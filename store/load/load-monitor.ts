@@ -6,15 +6,18 @@
  * slow or rejected is always counted exactly.
  */
 import { assert } from '../../base/assert';
+import { InvalidTokenLog } from '../../base/invalid-token-log';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { RangeOrKey } from '../key-range';
-import { parentPrefix, prefixOf, showRange } from './key-names';
+import type { RevisionEvents } from '../watch';
+import { parentPrefix, prefixOf, showId, showRange } from './key-names';
 import { costOf, emptyRow, LoadTable, type LoadRow } from './load-table';
+import { NamespaceDeletions, type NamespaceRun } from './namespace-deletions';
 import { BoundedLines, fieldsOf, isSlow, type SlowThresholds } from './request-log';
 import type { RequestTrace, TraceSink } from './request-trace';
 
-/** A request that deleted many keys. */
+/** A request that deleted many keys, or the deletion of a namespace of Kubernetes. */
 export type LargeDelete = Readonly<
   Record<'client' | 'user' | 'method' | 'range', string> &
     Record<'timeMs' | 'keys' | 'revision', number>
@@ -27,6 +30,9 @@ export interface LoadReport {
   readonly prefixes: readonly LoadRow[];
   readonly deletes: readonly LargeDelete[];
 }
+
+/** The size of a namespace's deletion is that of its run, which may still grow. */
+type ListedDelete = Omit<LargeDelete, 'keys'> & { readonly size: Pick<NamespaceRun, 'keys'> };
 
 const PERIOD_MS = 5_000;
 const PERIODS = 3;
@@ -56,7 +62,9 @@ export class LoadMonitor implements TraceSink {
   readonly #logger: Logger;
   readonly #thresholds: SlowThresholds | undefined;
   readonly #startMs: number;
-  readonly #deletes: LargeDelete[] = [];
+  readonly #deletes: ListedDelete[] = [];
+  readonly #namespaces = new NamespaceDeletions(() => this.nowMs());
+  readonly #invalidTokens: InvalidTokenLog;
   #lines: Readonly<Record<'slow' | 'deletes', BoundedLines>> | undefined;
   #period = newPeriod(0);
   #earlier: Period[] = [];
@@ -64,12 +72,13 @@ export class LoadMonitor implements TraceSink {
   #skipped = 0;
   #gap = 0;
 
-  /** Without `thresholds` it logs only at level debug, and so never has a timer. */
+  /** Without `thresholds` it logs no slow request or large delete, and so never has a timer. */
   constructor(clock: Clock, logger: Logger, thresholds?: SlowThresholds) {
     this.#clock = clock;
     this.#logger = logger;
     this.#thresholds = thresholds;
     this.#startMs = this.nowMs();
+    this.#invalidTokens = new InvalidTokenLog(clock, logger);
     this.#lines = thresholds && {
       slow: new BoundedLines(clock, (fields) => logger.warn('slow request', fields)),
       deletes: new BoundedLines(clock, (fields) => logger.info('large delete', fields)),
@@ -100,6 +109,9 @@ export class LoadMonitor implements TraceSink {
     const rejection = outcome !== 'ok' && REJECTIONS.find(([, text]) => text.test(outcome));
     if (rejection) [load.lastRejection, load.rejections] = [rejection[0], 1];
     addTo(this.#period, trace, load, weight);
+    if (rejection && outcome.includes('invalid auth token')) {
+      this.#invalidTokens.note(trace.client.address, { method: trace.method });
+    }
     if (slow === 0) return;
     this.#lines?.slow.offer(costOf(load) * trace.durationMs, () => fieldsOf(trace, outcome));
   }
@@ -111,17 +123,33 @@ export class LoadMonitor implements TraceSink {
     addTo(this.#period, trace, Object.assign(emptyRow(), { bytesOut }), weight);
   }
 
+  /** Follows the changes of all members' clients. */
+  applied(changes: readonly RevisionEvents[]): void {
+    for (const { revision, events } of changes) {
+      for (const event of events) this.#namespaces.applied(event, revision);
+    }
+  }
+
   deleted(trace: RequestTrace, keys: number, revision: number, what: RangeOrKey | string): void {
-    if (keys < LARGE_DELETE_KEYS) return;
-    const { address: client, user } = trace.client;
-    const { method } = trace;
-    const range = typeof what === 'string' ? what : showRange(what);
-    const fields = { client, user: user.slice(0, 200), method, range, keys, revision };
-    this.#lines?.deletes.offer(keys, () => fields);
-    if (this.#deletes.push({ ...fields, timeMs: Math.floor(this.#clock.wallMs()) }) <= DELETES_MAX)
-      return;
+    if (keys >= LARGE_DELETE_KEYS) {
+      this.#list(trace, typeof what === 'string' ? what : showRange(what), revision, { keys });
+    } else if (keys === 1 && typeof what !== 'string') {
+      const run = this.#namespaces.shownBy('key' in what ? what.key : what.start);
+      if (run === undefined) return;
+      const range = `namespace ${showId(run.namespace.slice(0, 200))}`;
+      if (!this.#deletes.some(({ size }) => size === run))
+        this.#list(trace, range, run.revision, run);
+      else this.#lines?.deletes.offer(run.keys, () => lineOf(trace, range, run.keys, run.revision));
+    }
+  }
+
+  #list(trace: RequestTrace, range: string, revision: number, size: ListedDelete['size']): void {
+    const fields = lineOf(trace, range, size.keys, revision);
+    this.#lines?.deletes.offer(size.keys, () => fields);
+    const timeMs = Math.floor(this.#clock.wallMs());
+    if (this.#deletes.push({ ...fields, timeMs, size }) <= DELETES_MAX) return;
     // The smallest of the older half goes, so that routine deletes do not displace an accident.
-    const older = this.#deletes.slice(0, DELETES_MAX / 2).map((each) => each.keys);
+    const older = this.#deletes.slice(0, DELETES_MAX / 2).map((each) => each.size.keys);
     this.#deletes.splice(older.indexOf(Math.min(...older)), 1);
   }
 
@@ -145,7 +173,7 @@ export class LoadMonitor implements TraceSink {
       windowMs: Math.max(1_000, nowMs - sinceMs),
       clients: sum.clients.rows(REPORTED_ROWS_MAX),
       prefixes: sum.prefixes.rows(REPORTED_ROWS_MAX),
-      deletes: [...this.#deletes],
+      deletes: this.#deletes.map(({ size, ...rest }) => ({ ...rest, keys: size.keys })),
     };
   }
 
@@ -183,6 +211,15 @@ export class LoadMonitor implements TraceSink {
     this.#period = newPeriod(endMs);
     this.#gap = this.#skipped = 0;
   }
+}
+
+function lineOf(
+  { client, method }: RequestTrace,
+  range: string,
+  keys: number,
+  revision: number,
+): Omit<LargeDelete, 'timeMs'> {
+  return { client: client.address, user: client.user.slice(0, 200), method, range, keys, revision };
 }
 
 /** The parent of a connection is its host and user. */

@@ -3,8 +3,9 @@ import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { storeError } from '../errors';
-import { toGrpcError } from '../etcd/refusals';
-import { mergeLoad } from './cluster-load';
+import { refusal, shownByGo, toGrpcError } from '../etcd/refusals';
+import type { WatchEvent } from '../kv';
+import { heaviestClients, mergeLoad } from './cluster-load';
 import { prefixOf, showRange } from './key-names';
 import { LoadMonitor } from './load-monitor';
 import { RequestTrace } from './request-trace';
@@ -174,5 +175,83 @@ t.test("a host's status polls share a row", (t) => {
   for (const [port, method] of ['status', 'status', 'memberList', 'get'].entries())
     begin(`a:${port}`, 'k', { method }).end('ok');
   t.match(load().clients, [{ client: 'a:*', requestsPerSecond: 3 }, { client: 'a:3' }]);
+  t.end();
+});
+
+t.test('connections that a table would cut off are summed by host', (t) => {
+  const { begin, load } = monitored();
+  for (let i = 0; i < 50; i++) {
+    begin(`light:${i % 10}`, '/light/a').end('ok');
+    begin(`loop:${i}`, '/heavy/a', { keysScanned: 20 }).end('ok');
+  }
+  const { clients } = load();
+  t.equal(heaviestClients(clients, 60), clients);
+  t.match(heaviestClients(clients, 3), [
+    { client: 'loop:*', requestsPerSecond: 50, keysScannedPerSecond: 1_000, prefix: '/heavy/' },
+    { client: 'light:*', requestsPerSecond: 45 },
+    { client: 'light:0', requestsPerSecond: 5 },
+  ]);
+  const fewest = heaviestClients(clients, 1, (a, b) => a.bytesInPerSecond - b.bytesInPerSecond);
+  t.equal(fewest.length, 1);
+  t.end();
+});
+
+t.test("a namespace's deletion is one large delete, and routine deletes are none", (t) => {
+  const { clock, monitor, begin, load } = monitored();
+  let revision = 0;
+  const apply = (kind: 'put' | 'delete', path: string, version = 2) => {
+    const key = utf8(`/registry/${path}`);
+    const events = [{ kind, keyValue: { key, version } } as WatchEvent];
+    monitor.applied([{ revision: ++revision as never, events }]);
+    return key;
+  };
+  const remove = (path: string) => {
+    const key = apply('delete', path);
+    begin('api:1', '').deleted(1, revision, { key });
+  };
+  apply('put', 'namespaces/labelled');
+  for (let i = 0; i < 20; i++) {
+    for (const namespace of ['labelled', 'shop']) remove(`pods/${namespace}/p${i}`);
+    clock.advance(60_000);
+  }
+  for (const namespace of ['labelled', 'shop']) remove(`serviceaccounts/${namespace}/default`);
+  t.strictSame(load().deletes, []);
+
+  apply('put', 'namespaces/shop');
+  const first = revision + 1;
+  // Another member has served these.
+  for (const resource of ['pods', 'services/specs', 'example.com/widgets', 'secrets']) {
+    apply('delete', `${resource}/shop/a`);
+  }
+  for (const path of ['minions/shop', 'pods/shopping/a', 'serviceaccounts/shop/default'])
+    remove(path);
+  const deletion = { range: 'namespace shop', client: 'api:1', revision: first };
+  t.match(load().deletes, [{ ...deletion, keys: 5 }], 'while a finalizer holds it');
+  for (const path of ['pods/shop/b', 'namespaces/shop']) {
+    clock.advance(400_000);
+    remove(path);
+  }
+  apply('put', 'namespaces/shop', 1);
+  remove('pods/shop/c');
+  t.match(load().deletes, [{ ...deletion, keys: 7 }]);
+  t.equal(load().deletes.length, 1);
+  t.end();
+});
+
+t.test('invalid tokens are logged at a bounded rate, in which each host gets its line', (t) => {
+  const { clock, lines, begin } = monitored();
+  const error = refusal('invalidAuthToken');
+  begin('denied:1', 'k').end(refusal('permissionDenied').message);
+  for (let port = 0; port < 1_000; port++) begin(`[::1]:${port}`, 'k').end(error.message);
+  begin('10.0.0.1:1', 'k').end(shownByGo(error));
+  t.strictSame(lines.splice(0), [
+    { client: '[::1]:0', method: 'Range' },
+    { client: '10.0.0.1:1', method: 'Range', suppressed: 999 },
+  ]);
+  for (let host = 0; host < 1_000; host++) begin(`host${host}:1`, 'k').end(error.message);
+  t.equal(lines.splice(0).length, 18);
+  clock.advance(10_000);
+  begin('[::1]:0', 'k').end(error.message);
+  t.match(lines, [{ client: '[::1]:0', suppressed: 982 }]);
   t.end();
 });

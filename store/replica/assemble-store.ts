@@ -10,6 +10,7 @@ import type { MemberStatus, TransferResult } from '../kv';
 import type { RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';
+import type { RevisionEvents } from '../watch';
 import { MemberTurns } from '../wire/server/member-turns';
 import type { Applier } from './applier';
 import type { FormatGate } from './format-gate';
@@ -78,6 +79,8 @@ export interface AssemblyOptions {
   readonly membership: (submit: (body: CommandBody) => Promise<CommandResult>) => Membership;
   /** Called after each batch, which may have changed the members. */
   readonly onApplied?: () => void;
+  /** Called with the events of each batch, before the responses to its writes. */
+  readonly onChanges?: (changes: readonly RevisionEvents[]) => void;
   /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
   /** Called when a read finds corruption (S7). By default only the read fails. */
@@ -207,7 +210,10 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     onApplying: () => {
       applyingSinceMs = clock.monotonicMs();
     },
-    onOutcome: (outcome) => feed.publish(outcome),
+    onOutcome: (outcome) => {
+      feed.publish(outcome);
+      options.onChanges?.(outcome.changes);
+    },
     onCommand: (command, result, index) => {
       leases.applied(command, result);
       turns.claims.applied(command, result, index);

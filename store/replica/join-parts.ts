@@ -175,6 +175,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     atLeader: () => assembled.store,
   });
 
+  const load = new LoadMonitor(clock, logger, config.slowThresholds);
   const assembled: AssembledStore = assembleStore({
     state,
     applier,
@@ -225,6 +226,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
         learnerReadyPercent: settings.learnerReadyPercent,
         maxLearners: settings.maxLearners,
       }),
+    onChanges: (changes) => load.applied(changes),
     onApplied: () => {
       admission?.onApplied();
       spread.onApplied();
@@ -271,7 +273,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   });
 
   const health = new ProposerHealth(proposer, clock, electionTimeoutMs);
-  const load = new LoadMonitor(clock, logger, config.slowThresholds);
   const read = (): Promise<unknown> => assembled.store.currentRevision();
   const completeness: Completeness = new Completeness({
     config,

@@ -164,7 +164,11 @@ export class ReplicatedStore implements ServedStore {
     const refusal = checkKey(key);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticDeleteTxn(key, expectedModRevision);
-    return this.#writes.submit({ kind: 'txn', txn }, attempt).then(toOptimisticResult);
+    return this.#writes.submit({ kind: 'txn', txn }, attempt).then((applied) => {
+      const result = toOptimisticResult(applied);
+      if (result.succeeded) attempt.trace?.deleted(1, result.revision, { key });
+      return result;
+    });
   }
 
   watch(range: KeyRange, options: WatchOptions = {}): KvWatch {

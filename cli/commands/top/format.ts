@@ -1,6 +1,10 @@
 /** The tables of `keelson top`. */
 import { renderTable } from '../../../base/table';
-import type { ClusterLoad, LoadRates } from '../../../store/load/cluster-load';
+import {
+  heaviestClients,
+  type ClusterLoad,
+  type LoadRates,
+} from '../../../store/load/cluster-load';
 
 const COLUMNS = {
   requests: 'requestsPerSecond',
@@ -23,7 +27,7 @@ export type SortColumn = keyof typeof COLUMNS;
 /** Sorts clients and prefixes by a column, if one is given. */
 export function sortLoad(load: ClusterLoad, column?: SortColumn): ClusterLoad {
   if (column === undefined) return load;
-  const order = (a: LoadRates, b: LoadRates): number => b[COLUMNS[column]] - a[COLUMNS[column]];
+  const order = orderBy(column);
   return {
     ...load,
     clients: load.clients.toSorted(order),
@@ -31,11 +35,12 @@ export function sortLoad(load: ClusterLoad, column?: SortColumn): ClusterLoad {
   };
 }
 
-/** Shows as many rows as fit a terminal of `height` lines. */
-export function formatLoad(load: ClusterLoad, height?: number): string {
+/** Shows as many rows as fit a terminal of `height` lines. `load` is sorted by `column`. */
+export function formatLoad(load: ClusterLoad, height?: number, column?: SortColumn): string {
   const room = height === undefined ? Infinity : height - FIXED_LINES - load.members.length;
   const deletes = load.deletes.slice(0, Math.max(1, room / 4));
   const rows = height === undefined ? ROWS : Math.max(1, (room - deletes.length) / 2);
+  const clients = heaviestClients(load.clients, Math.floor(rows), column && orderBy(column));
   const members = table(
     ['MEMBER', 'ADDRESS', ...HEADER],
     load.members.flatMap((it) => (it.state === 'ok' ? [[it.name, it.address, ...cells(it)]] : [])),
@@ -47,7 +52,7 @@ export function formatLoad(load: ClusterLoad, height?: number): string {
     members + missing.join(''),
     table(
       ['CLIENT', 'USER', ...HEADER, 'MOSTLY'],
-      load.clients.slice(0, rows).map((it) => [it.client, cut(it.user), ...cells(it), it.prefix]),
+      clients.map((it) => [it.client, cut(it.user), ...cells(it), it.prefix]),
     ),
     table(
       ['PREFIX', ...HEADER, ...(load.prefixes.some((it) => it.resource) ? ['RESOURCE'] : [])],
@@ -66,6 +71,10 @@ export function formatLoad(load: ClusterLoad, height?: number): string {
     ),
   ];
   return tables.filter(Boolean).join('\n').trimEnd();
+}
+
+function orderBy(column: SortColumn): (a: LoadRates, b: LoadRates) => number {
+  return (a, b) => b[COLUMNS[column]] - a[COLUMNS[column]];
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {

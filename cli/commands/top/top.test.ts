@@ -110,6 +110,9 @@ t.test('each protocol is logged and counted with its user, and only root sees it
     t.match(denied, { exitCode: 1, stdout: /^$/, stderr: 'the root role' });
   }
 
+  await t.rejects(caller.ask(KV.range, JOBS, { authorization: SECRET }), /invalid auth token/);
+  await logged(/"warn","message":"invalid token".*"client":"127.0.0.1:\d+","method":"Range"/);
+
   const log = await logged(/"user":"eve","method":"get","range":"\/native\/x"/);
   t.match(log, /"client":"127.0.0.1:\d+","user":"eve","method":"Put","range":"\/json\/x"/);
   t.match(log, /"method":"Range","range":"\/jobs\/\*".*"bytesOut":\d{3},"keysScanned":12/);

@@ -29,10 +29,11 @@ export function runTop(flags: TopFlags): Promise<void> {
     const isServed = load.members.some(({ state }) => state === 'ok');
     if (flags.json === true) printJson(load);
     else if (!stdout.isTTY || env['TERM'] === 'dumb' || flags.once === true || !isServed)
-      print(formatLoad(load));
+      print(formatLoad(load, undefined, flags.sort));
     else {
       for (const stop = stopSignal(); ;) {
-        stdout.write(`${CLEAR}${formatLoad(load, stdout.rows || undefined)}\n${WRAP}`);
+        const tables = formatLoad(load, stdout.rows || undefined, flags.sort);
+        stdout.write(`${CLEAR}${tables}\n${WRAP}`);
         await delay(clock, REFRESH_MS, stop);
         if (stop.aborted) return;
         load = sortLoad(await clusterLoad(access, clock), flags.sort);

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { hasCode } from '../../../base/error';
 import { describeFailure } from '../../../base/failure';
+import { InvalidTokenLog } from '../../../base/invalid-token-log';
 import { RealClock, systemRandom } from '../../../base/node';
 import { ControlClient } from '../../../runtime/client/control/client';
 import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
@@ -63,7 +64,12 @@ function storeKindOf(flags: UiFlags): 'none' | 'alone' | 'withApi' {
   return directories.some((each) => holdsOneMember(dataPaths(each))) ? 'alone' : 'none';
 }
 
-async function serve(sources: UiSources, flags: UiFlags, preferredPort: number): Promise<void> {
+async function serve(given: UiSources, flags: UiFlags, preferredPort: number): Promise<void> {
+  const invalidTokens = new InvalidTokenLog(new RealClock(), {
+    warn: (_message, { client } = {}) =>
+      process.stderr.write(`Rejected an invalid token from ${client}.\n`),
+  });
+  const sources = { ...given, onInvalidToken: (client: string) => invalidTokens.note(client) };
   const server = await startUiServer(sources, flags.port ?? preferredPort).catch(
     (error: unknown) => {
       if (flags.port !== undefined || !hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;

@@ -37,8 +37,14 @@ export function checkRequest({ method, headers: { host = '', origin } }: Incomin
 }
 
 /** Only a header counts: browsers send a cookie to every port of a host, and URLs get logged. */
-export function checkToken({ headers }: IncomingMessage, token: string): void {
+export function checkToken(
+  { headers, socket }: IncomingMessage,
+  token: string,
+  onInvalid?: (client: string) => void,
+): void {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   if (timingSafeEqual(digest(headers.authorization ?? ''), digest(`Bearer ${token}`))) return;
+  if (headers.authorization !== undefined)
+    onInvalid?.(`${socket.remoteAddress}:${socket.remotePort}`);
   throw new ControlError(401, 'The token is missing or outdated. Open the link from `keelson ui`.');
 }

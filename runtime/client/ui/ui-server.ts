@@ -33,6 +33,8 @@ export interface UiSources {
   readonly store?: LocalRoute | undefined;
   /** Names the source for the user. */
   readonly url?: string;
+  /** Gets the address of each request with a wrong token. */
+  readonly onInvalidToken?: (client: string) => void;
 }
 
 const HOST = '127.0.0.1';
@@ -76,6 +78,7 @@ async function serve(
     token,
     store,
     url: where,
+    onInvalidToken,
   }: UiSources & { upstream?: Upstream | undefined; token: string },
   request: IncomingMessage,
   response: ServerResponse,
@@ -90,7 +93,7 @@ async function serve(
     return;
   }
   if (!path.startsWith(ROUTE_PREFIX)) throw new ControlError(404, 'Not found.');
-  checkToken(request, token);
+  checkToken(request, token, onInvalidToken);
   const route = path.slice(ROUTE_PREFIX.length);
   if (route === 'session') {
     const target = upstream?.session() ?? { url: where, servers: [] };
