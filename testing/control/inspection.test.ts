@@ -364,8 +364,12 @@ t.test('the page server follows a restarted API server, with the permissions it 
   const other = await k.fork();
   const own = pageClient(await other.ui());
   let shared: ApiAccess = other;
-  const server = await startUiServer({ api: () => ({ shared }) });
+  const rejected: string[] = [];
+  const onInvalidToken = (address: string): void => void rejected.push(address);
+  const server = await startUiServer({ api: () => ({ shared }), onInvalidToken });
   t.teardown(() => server.close());
+  await t.rejects(pageClient(`${server.link}0`).get('tree'), /^401/);
+  t.match(rejected, [/^127\.0\.0\.1:\d+$/]);
   const client = pageClient(server.link);
   const endings = [];
   for (const each of [client, own]) endings.push((await each.open('changes')).text().catch(String));
