@@ -145,6 +145,30 @@ module.exports = tseslint.config(
     },
   },
   {
+    // A child that Node.js starts inherits the files of every store that is open in the process.
+    files: ['{apiserver,base,bin,cli,raft,runtime,store,testing,workloads}/**'],
+    ignores: [
+      '**/*.test.ts',
+      '**/test-support{.ts,/**}',
+      'base/node/{child-process,open-files-limit}.ts',
+    ],
+    rules: {
+      'no-restricted-modules': ['error', 'child_process', 'node:child_process'],
+      '@typescript-eslint/no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            {
+              regex: '^(node:)?(child_process|cluster)$',
+              allowTypeImports: true,
+              message: 'Use base/node/child-process.ts.',
+            },
+          ],
+        },
+      ],
+    },
+  },
+  {
     files: ['ui/**'],
     rules: {
       'no-restricted-syntax': [

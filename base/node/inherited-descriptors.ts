@@ -3,11 +3,19 @@
  * pass to each child, which then holds the lock, or keeps a pipe from ending.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { isLevelDescriptor, isLevelLoaded } from './level-descriptors';
 
 const O_CLOEXEC = 0o2000000;
 
-/** The inherited descriptors. They are as old as the process, so they are looked up only once. */
 let inherited: readonly number[] | undefined;
+
+/** The descriptors from the parent. They are as old as the process, so they are looked up once. */
+export function inheritedDescriptors(): readonly number[] {
+  const isNoStoreFile = (each: number): boolean => !isLevelLoaded() || !isLevelDescriptor(each);
+  // The second look at the flags drops a number that LevelDB has given up since the first.
+  inherited ??= findInherited().filter(isNoStoreFile).filter(isInheritable);
+  return inherited;
+}
 
 /** Calls `start` with a `stdio` for `spawn` that has /dev/null in their place, except for `kept`. */
 export function withoutInherited<Stream, Child>(
@@ -15,8 +23,9 @@ export function withoutInherited<Stream, Child>(
   start: (stdio: (Stream | number | 'ignore')[]) => Child,
   kept: readonly number[] = [],
 ): Child {
-  inherited ??= findInherited();
-  const covered = inherited.filter((each) => each >= stdio.length && !kept.includes(each));
+  const covered = inheritedDescriptors().filter(
+    (each) => each >= stdio.length && !kept.includes(each),
+  );
   if (covered.length === 0) return start([...stdio]);
   const nothing = openSync('/dev/null', 'r');
   try {
@@ -47,11 +56,13 @@ export function execWouldCloseDescriptors(): boolean {
 
 /** Finds the descriptors that a child would inherit. Needs Linux's /proc; macOS passes none on. */
 function findInherited(): readonly number[] {
-  return (read(() => readdirSync('/proc/self/fdinfo')) ?? []).map(Number).filter((each) => {
-    const info = read(() => readFileSync(`/proc/self/fdinfo/${each}`, 'latin1'));
-    const flags = /^flags:\s*(\d+)/m.exec(info ?? '')?.[1];
-    return flags !== undefined && (parseInt(flags, 8) & O_CLOEXEC) === 0;
-  });
+  return (read(() => readdirSync('/proc/self/fdinfo')) ?? []).map(Number).filter(isInheritable);
+}
+
+function isInheritable(descriptor: number): boolean {
+  const info = read(() => readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1'));
+  const flags = /^flags:\s*(\d+)/m.exec(info ?? '')?.[1];
+  return flags !== undefined && (parseInt(flags, 8) & O_CLOEXEC) === 0;
 }
 
 function read<T>(action: () => T): T | undefined {

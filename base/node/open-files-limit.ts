@@ -21,7 +21,10 @@ export function currentOpenFilesLimit(): number | undefined {
   }
 }
 
-/** Asks a shell for the limit, which it inherits from this process. */
+/**
+ * Asks a shell for the limit, which it inherits from this process. This runs only without /proc,
+ * where `child-process.ts` could hide no descriptor from it.
+ */
 function limitOfShell(): number | undefined {
   try {
     return parse(spawnSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).stdout.trim());

@@ -2,9 +2,9 @@
  * Reads a LevelDB directory in a child process. On some corruption LevelDB aborts its process, and
  * only a parent can tell that from a kill or a power cut (S7).
  */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { isBuiltin } from 'node:module';
+import { spawn } from '../../base/node/child-process';
 import { splitAnchored } from '../../base/node/held-directory';
 
 const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;

@@ -2,10 +2,10 @@
  * A true pipe for a command's output or input. Node.js gives a child sockets, which Linux cannot
  * open again, so a write to `/dev/stdout` or `/dev/stderr` would fail.
  */
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, openSync, rmSync } from 'node:fs';
-import { promisify } from 'node:util';
+import { runToEnd, spawn } from '../../base/node/child-process';
 
 export interface Pipe {
   /** The command's end. Close it once the command has it. */
@@ -19,12 +19,12 @@ export async function openPipe(path: string, use: 'input' | 'output'): Promise<P
   if (process.platform !== 'linux') return undefined;
   const env = { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? ''}` };
   try {
-    await promisify(execFile)('mkfifo', [path], { env });
+    if ((await runToEnd('mkfifo', [path], { env })).complaint !== undefined) return undefined;
     const reading = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     const writing = openSync(path, 'w');
     const [own, descriptor] = use === 'output' ? [reading, writing] : [writing, reading];
     // Not a socket on `own`: a worker thread would close that descriptor a second time.
-    const relay = spawn('cat', {
+    const relay = spawn('cat', [], {
       env,
       detached: true,
       stdio: use === 'output' ? [own, 'pipe', 'ignore'] : ['pipe', own, 'ignore'],

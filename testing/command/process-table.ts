@@ -1,6 +1,6 @@
 /** Reads the system's process table: from `/proc` on Linux, where `ps` may be missing. */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { spawnSync } from '../../base/node/child-process';
 
 /** A live process. */
 export interface ProcessEntry {
@@ -59,8 +59,9 @@ export function readProc(path: string): string {
 function fromPs(): readonly ProcessEntry[] {
   const columns = ['pid=', 'ppid=', 'pgid=', 'state=', 'lstart='].flatMap((each) => ['-o', each]);
   const env = { ...process.env, LC_ALL: 'C' };
-  const table = execFileSync('ps', ['-A', ...columns], { encoding: 'latin1', env });
-  return table.split('\n').flatMap((line) => {
+  const ps = spawnSync('ps', ['-A', ...columns], { encoding: 'latin1', env });
+  if (ps.status !== 0) throw ps.error ?? new Error(`ps has failed: ${ps.stderr}`);
+  return ps.stdout.split('\n').flatMap((line) => {
     const [pid, parent, group, state = 'Z', ...start] = line.trim().split(/\s+/);
     if (state.startsWith('Z')) return [];
     const startTime = Date.parse(start.join(' '));

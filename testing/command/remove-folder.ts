@@ -1,8 +1,8 @@
 /** Removes the temporary folder of a command. */
-import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { runToEnd } from '../../base/node/child-process';
 import { runProgram, subordinateIds } from './user-namespace';
 
 /** Also removes folders that the command made read-only, as Go does with its module cache. */
@@ -23,7 +23,7 @@ export async function discardFolder(folder: string): Promise<void> {
   // Unlike Node.js, these also manage a tree that is deeper than a path can name.
   const words = ['-c', 'chmod -R u+rwX "$0"; rm -rf "$0"', folder];
   await rm(folder, { recursive: true, force: true })
-    .catch(() => new Promise((done) => execFile('/bin/sh', words, done)))
+    .catch(() => runToEnd('/bin/sh', words))
     .catch(() => undefined);
   if (!existsSync(folder)) return;
   await subordinateIds()

@@ -1,11 +1,12 @@
 /** Starts a user's command so that none of its processes outlives this one. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { spawn } from '../../base/node/child-process';
 import { CommandError } from '../../base/failure';
 import { openPipe } from './output-pipe';
 import { findProcess } from './process-table';

@@ -2,11 +2,11 @@
  * The user namespace in which the caller is root, and its subordinate ids are the other users. Only
  * there can it give them files, or remove theirs. A descriptor holds it, so it needs no process.
  */
-import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { text } from 'node:stream/consumers';
+import { spawn, spawnSync } from '../../base/node/child-process';
 
 /** An open user namespace. */
 export interface UserNamespace {

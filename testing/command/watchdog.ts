@@ -3,8 +3,8 @@
  * blocks on a pipe from here, which costs far less than a Node.js process. If the system closes the
  * pipe before an empty line arrives, the shell runs `bin/reaper.ts` with the last line as its job.
  */
-import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { spawn } from '../../base/node/child-process';
 import { builtPath } from '../../base/node/package-info';
 import type { TreeRoot } from './process-tree';
 

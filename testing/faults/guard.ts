@@ -4,7 +4,8 @@
  * and removes what is temporary. Processes of the cluster end by themselves when they lose their
  * supervisor, but not while they are paused.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { spawn } from '../../base/node/child-process';
 import {
   startChild,
   type ChildEnd,

@@ -1,7 +1,8 @@
 /** `keelson up --detach`: runs the same command line in a new session and reports its start. */
-import { spawn, type SpawnOptions } from 'node:child_process';
+import type { SpawnOptions } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
+import { spawn } from '../../../base/node/child-process';
 import { CommandError } from '../../../base/failure';
 import { withoutInherited } from '../../../base/node/inherited-descriptors';
 import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';

@@ -2,7 +2,7 @@
  * One run of a child process. It writes to a log file of its own (a file never blocks its writer,
  * R69), and is watched until it exits. Its last message is then reported.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import {
   closeSync,
   fstatSync,
@@ -13,6 +13,7 @@ import {
   statSync,
 } from 'node:fs';
 import { setImmediate } from 'node:timers';
+import { spawn } from '../../../base/node/child-process';
 import { atOwnPath } from '../../data-dir/own-directories';
 import type { BackupStatus } from '../backups/status';
 import {

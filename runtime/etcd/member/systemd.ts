@@ -3,7 +3,7 @@
  * `systemd-notify`. systemd accepts the message of an unprivileged child process only with
  * `NotifyAccess=all`.
  */
-import { execFile } from 'node:child_process';
+import { runToEnd } from '../../../base/node/child-process';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 
@@ -13,8 +13,8 @@ const EXTENSION = { everyMs: 5_000, byMs: 90_000, cpuMsMin: 100 } as const;
 /** Reports readiness to a unit with `Type=notify`. */
 export function notifySystemd(logger: Logger): void {
   notify('--ready', (error) => {
-    if (error === null) logger.info('notified systemd; Type=notify needs NotifyAccess=all');
-    else logger.warn('cannot notify systemd; use Type=exec', { error: error.message });
+    if (error === undefined) logger.info('notified systemd; Type=notify needs NotifyAccess=all');
+    else logger.warn('cannot notify systemd; use Type=exec', { error });
   });
 }
 
@@ -41,7 +41,10 @@ export async function withExtendedTimeout<T>(
   return run().finally(() => cancel());
 }
 
-function notify(message: string, done: (error: Error | null) => void): void {
+function notify(message: string, done: (error: string | undefined) => void): void {
   if ((process.env['NOTIFY_SOCKET'] ?? '') === '') return;
-  execFile('systemd-notify', [message], { timeout: TIMEOUT_MS }, done);
+  runToEnd('systemd-notify', [message], { timeoutMs: TIMEOUT_MS }).then(
+    ({ complaint }) => done(complaint),
+    (error: unknown) => done((error as Error).message),
+  );
 }

@@ -1,6 +1,6 @@
 /** Kustomizations: one that only lists files is read here, and any other is built by kustomize. */
-import { spawnSync } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
+import { spawnSync } from '../../../base/node/child-process';
 import { isJsonArray, isJsonObject } from '../../../apiserver/machinery/json';
 import type { Json } from '../../../apiserver/machinery/object';
 import type { ManifestDocument } from './documents';

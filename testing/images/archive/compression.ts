@@ -1,9 +1,9 @@
 /** Decompresses what containerd does, gzip and zstd, which it too recognizes by their content. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import * as zlib from 'node:zlib';
+import { spawn } from '../../../base/node/child-process';
 import { ByteReader } from './byte-reader';
 
 const ZSTD_FRAME = /^28b52ffd/;

@@ -7,11 +7,12 @@
  *              └─ bwrap            process 1 for a mapped command, which may not expect that role
  *                  └─ the command  receives the signals
  */
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import type { Duplex, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { spawn } from '../../../base/node/child-process';
 import { withoutInherited } from '../../../base/node/inherited-descriptors';
 import { ContainerStartError } from '../../../workloads';
 import { familyOf, readProc } from '../../command/process-table';

@@ -1,9 +1,10 @@
 /** A container's further process, with the user, capabilities, variables and files of its first. */
-import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { spawn } from '../../../base/node/child-process';
 import type { ClientStreams, TerminalSize } from '../../../apiserver/http';
 import { onAbort } from '../../../base/async/abortable';
 import { withoutInherited } from '../../../base/node/inherited-descriptors';

@@ -5,11 +5,11 @@
  * Their first process is a shell that waits for the end of its input. However the server ends, the
  * kernel then kills every process of the Pod, and the mounts go with them.
  */
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { json, text } from 'node:stream/consumers';
-import { promisify } from 'node:util';
+import { runToEnd, spawn } from '../../../base/node/child-process';
 import type { PodIdentity } from '../../../workloads';
 import { familyOf, listProcesses } from '../../command/process-table';
 import { sendSignal } from '../../command/process-tree';
@@ -163,10 +163,11 @@ export async function runWords(
   [program = '', ...words]: readonly string[],
   { env }: Pick<Bubblewrap, 'env'>,
 ): Promise<string> {
-  try {
-    return (await promisify(execFile)(program, words, { cwd: '/', env, timeout: 20_000 })).stdout;
-  } catch (cause) {
-    const { stderr, message } = cause as Error & { readonly stderr?: string };
-    throw new Error((stderr || message).trim().split('\n')[0], { cause });
-  }
+  const { stdout, complaint } = await runToEnd(program, words, {
+    cwd: '/',
+    env,
+    timeoutMs: 20_000,
+  });
+  if (complaint !== undefined) throw new Error(complaint.split('\n')[0]);
+  return stdout;
 }

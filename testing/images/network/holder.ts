@@ -1,5 +1,6 @@
 /** A process that keeps a network namespace open. It exits when its pipes to the server close. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { spawn } from '../../../base/node/child-process';
 import { sendSignal } from '../../command/process-tree';
 import type { Programs } from './programs';
 

@@ -1,6 +1,6 @@
 /** The system's programs that build networks. */
-import { execFile } from 'node:child_process';
 import { delimiter } from 'node:path';
+import { runToEnd } from '../../../base/node/child-process';
 import type { Caller } from '../environment';
 import { findOnPath } from '../mappings';
 
@@ -86,15 +86,10 @@ export class Programs {
   }
 
   /** Runs a script in the network of process `pid`. Rejects with its first line of complaint. */
-  run(pid: number, lines: readonly string[], input = ''): Promise<void> {
+  async run(pid: number, lines: readonly string[], input = ''): Promise<void> {
     const [program = '', ...words] = [...inNetworkOf(pid), ...shell(lines)];
-    const options = { cwd: '/', env: this.env, timeout: RUN_MS_MAX };
-    return new Promise((resolve, reject) => {
-      const { stdin } = execFile(program, words, options, (error, _, complaint) => {
-        if (error === null) resolve();
-        else reject(new Error((complaint.trim() || error.message).replace(/\n.*/s, '')));
-      });
-      stdin?.on('error', () => undefined).end(input);
-    });
+    const options = { cwd: '/', env: this.env, timeoutMs: RUN_MS_MAX, input };
+    const { complaint } = await runToEnd(program, words, options);
+    if (complaint !== undefined) throw new Error(complaint.split('\n')[0]);
   }
 }

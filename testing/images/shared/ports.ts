@@ -1,8 +1,8 @@
 /** The ports of Pods that share this machine's network with other programs. */
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
+import { runToEnd } from '../../../base/node/child-process';
 
 /** On macOS, a listener on one of these does not conflict with a listener on another. */
 const HOSTS = ['127.0.0.1', '0.0.0.0', '::1', '::'];
@@ -89,13 +89,13 @@ function orNone(read: () => readonly string[]): readonly string[] {
   }
 }
 
-function listeningProcesses(port: number): Promise<readonly string[]> {
+async function listeningProcesses(port: number): Promise<readonly string[]> {
   const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` };
-  return new Promise((resolve, reject) => {
-    execFile('lsof', ['-nP', '-t', `-iTCP:${port}`, '-sTCP:LISTEN'], { env }, (error, pids) => {
-      // It exits with 1 if it finds none.
-      if (error?.code === 'ENOENT') reject(new Error('Reaching a Pod needs lsof on PATH.'));
-      else resolve(pids.split('\n').filter((pid) => pid !== ''));
-    });
+  const words = ['-nP', '-t', `-iTCP:${port}`, '-sTCP:LISTEN'];
+  // It exits with 1 if it finds none.
+  const { stdout } = await runToEnd('lsof', words, { env }).catch((cause: unknown) => {
+    if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') return { stdout: '' };
+    throw new Error('Reaching a Pod needs lsof on PATH.', { cause });
   });
+  return stdout.split('\n').filter((pid) => pid !== '');
 }

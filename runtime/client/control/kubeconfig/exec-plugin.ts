@@ -1,7 +1,7 @@
 /** Runs the credential plugin of a kubeconfig's `exec` user (client.authentication.k8s.io). */
-import { spawnSync } from 'node:child_process';
 import { basename, delimiter, resolve } from 'node:path';
 import { isatty } from 'node:tty';
+import { spawnSync } from '../../../../base/node/child-process';
 import type { JsonObject } from '../../../../apiserver/machinery/object';
 import { isExecutable } from '../../../../base/node/is-executable';
 import { parseSection, type Section } from './section';

@@ -13,9 +13,9 @@
  * clock is left, and a power cut may have lost the last lines. So the file is synced before a
  * deadline gets more than `UNSYNCED_MS` ahead of what it would then show, and the reader adds that.
  */
-import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
+import { spawnSync } from '../../../../base/node/child-process';
 import { deferred } from '../../../../base/async/deferred';
 import { syncDirectorySync } from '../../../../base/files/durable';
 import { systemCode } from '../../../../base/node/errors';
