@@ -70,6 +70,17 @@ t.test('a failed start keeps its error beside a store', LINUX, async (t) => {
   t.match(spawnSync('ls', ['x'.repeat(3_000_000)], UTF8).error, { code: 'E2BIG' });
 });
 
+t.test('a start without free descriptors reports that as Node.js does', LINUX, (t) => {
+  const program = `require(${JSON.stringify(require.resolve('level'))});
+    const { spawnSync, spawn } = require(${JSON.stringify(join(__dirname, 'child-process.js'))});
+    spawnSync('true', [], {});
+    try { for (;;) fs.openSync('/dev/null'); } catch {}
+    spawn('true', []).on('error', ({ code }) => fs.writeSync(1, code));`;
+  const args = ['-c', 'ulimit -n 100; exec "$0" -e "$1"', process.execPath, program];
+  t.equal(nodeSpawnSync('bash', args, UTF8).stdout, 'EMFILE');
+  t.end();
+});
+
 t.test('a program that runs to its end gets its input, and may complain', async (t) => {
   const run = (script: string, options = {}) => runToEnd('sh', ['-c', script], options);
   t.strictSame(await run('cat', { input: 'in' }), { stdout: 'in', complaint: undefined });

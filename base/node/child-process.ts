@@ -9,6 +9,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { delimiter, resolve } from 'node:path';
 import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { systemCode } from './errors';
 import { inheritedDescriptors } from './inherited-descriptors';
 import { isExecutable } from './is-executable';
 import { findLevelSlots, isLevelLoaded } from './level-descriptors';
@@ -98,8 +99,16 @@ function withoutStoreFiles<Given extends Options, Child>(
   if (!isLevelLoaded()) return start(options);
   const { stdio = 'pipe' } = options;
   const given = typeof stdio === 'string' ? [stdio, stdio, stdio] : stdio;
-  const covered = slotsToCover(canStart(program, args, options));
-  const nothing = openSync('/dev/null', 'r');
+  let covered: ReadonlySet<number>;
+  let nothing: number;
+  try {
+    covered = slotsToCover(canStart(program, args, options));
+    nothing = openSync('/dev/null', 'r');
+  } catch (error) {
+    // Without one free descriptor the start fails too, and reports that in its usual way.
+    if (systemCode(error) === 'EMFILE') return start(options);
+    throw error;
+  }
   try {
     const length = Math.max(given.length, ...[...covered].map((slot) => slot + 1));
     const all = Array.from({ length }, (_, at) => {
