@@ -1,5 +1,7 @@
 /** The settings of glibc's malloc for keelson's own processes. It reads them only at the start. */
+import { readFileSync } from 'node:fs';
 import { execWouldCloseDescriptors } from '../base/node/inherited-descriptors';
+import { isExecutable } from '../base/node/is-executable';
 import { isMemoryScarce } from '../base/node/memory-limit';
 
 type Environment = Readonly<Record<string, string>>;
@@ -12,6 +14,9 @@ const GLIBC_TUNABLES = given.startsWith(TUNABLES) ? given : `${TUNABLES}:${given
 
 /** Prevents a second restart. glibc removes its own variables for a program with capabilities. */
 const RESTARTED = 'KEELSON_NO_RESTART';
+
+/** The file of glibc's or musl's dynamic loader, such as `ld-linux-x86-64.so.2`. */
+const LOADER = /\/ld(64)?(-[^/]*)?\.so[.\d]*$/;
 
 export const API_SERVER_MALLOC_ENV: Environment = { GLIBC_TUNABLES };
 
@@ -32,16 +37,28 @@ export const REPLICA_MALLOC_ENV: Environment = {
 
 /**
  * Replaces this process by one with the same ID and a replica's settings. Returns if it has them,
- * if Node.js is older than 22.15, or if that would lose a descriptor or repeat a preload.
+ * if it cannot be restarted, or if that would lose a descriptor or repeat a preload.
  */
 export function restartWithMallocSettings(argv0: string, args: readonly string[]): void {
   const { execve } = process as { execve?: (file: string, args: string[], env: object) => never };
   const { env, execArgv } = process;
   if (execve === undefined || process.platform !== 'linux' || RESTARTED in env) return;
   if ('Bun' in globalThis || 'Deno' in globalThis) return;
+  // Node.js has this only under its permission model, whichever flag has enabled that.
+  if ((process as Partial<NodeJS.Process>).permission !== undefined) return;
   const wanted = isMemoryScarce() ? REPLICA_MALLOC_ENV : FAST_ENV;
   if (Object.entries(wanted).every(([name, value]) => env[name] === value)) return;
   const flags = ['', ...execArgv, env['NODE_OPTIONS']].join(' ');
-  if (/ -r |--(require|import|permission)/.test(flags) || execWouldCloseDescriptors()) return;
+  if (/ -r |--(require|import|(experimental-)?loader)/.test(flags)) return;
+  if (execWouldCloseDescriptors() || !isExecPathNode(argv0)) return;
   execve(process.execPath, [argv0, ...execArgv, ...args], { ...env, ...wanted, [RESTARTED]: '1' });
+}
+
+/**
+ * Whether `execPath` starts Node.js. If that was started through the dynamic loader, it names the
+ * loader, whose own arguments then precede `argv0`. A failed `execve` would end the process.
+ */
+function isExecPathNode(argv0: string): boolean {
+  if (LOADER.test(process.execPath) || !isExecutable(process.execPath)) return false;
+  return readFileSync('/proc/self/cmdline', 'utf8').startsWith(`${argv0}\0`);
 }

@@ -1,5 +1,6 @@
 /** V8 obeys the limits on the heaps of replicas and API servers, and a user's flags win. */
 import { execFile, spawnSync } from 'node:child_process';
+import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
@@ -85,6 +86,21 @@ t.test('scavenges free short-lived buffers', async (t) => {
   t.ok(count(/Scavenge.*external memory pressure/g) > count(/Mark-Compact/g), stdout);
 });
 
+t.test('buffers count as heap only where that is large', async (t) => {
+  const program = `Object.defineProperty(process.versions, 'v8', { value: '13.6' });
+    v8.setFlagsFromString = (flag) => /global-limit/.test(flag) && console.log(flag);
+    v8.getHeapSpaceStatistics = () =>
+      [{ space_name: 'new_space', space_used_size: ${16 * MIB}, space_available_size: 0 }];
+    ${MODULE}.limitHeapGrowth();
+    gc();
+    setImmediate(() => setImmediate(() => undefined));`;
+  const isSetAt = async (mib: number): Promise<boolean> => {
+    const args = ['--expose-gc', `--max-old-space-size=${mib}`, '-e', program];
+    return (await promisify(execFile)(process.execPath, args, { env: {} })).stdout !== '';
+  };
+  t.strictSame([await isSetAt(128), await isSetAt(1024)], [false, true]);
+});
+
 t.test('a thread gets no limits above those of its program', async (t) => {
   const print = `JSON.stringify(${MODULE}.replicaThreadLimits())`;
   const args = ['--max-old-space-size=256', '-p', print];
@@ -129,6 +145,22 @@ t.test('a replica restarts with the settings of malloc, unless that loses someth
   t.equal(run({}), process.platform === 'linux' ? 'a b,2,' : 'a b,,');
   t.equal(run({}, 'pipe'), 'a b,,', 'an inherited descriptor');
   t.equal(run({ NODE_OPTIONS: '--require node:os' }), 'a b,,', 'a preload');
+  const permission = process.allowedNodeEnvironmentFlags.has('--experimental-permission')
+    ? '--experimental-permission'
+    : '--permission';
+  const NODE_OPTIONS = `${permission} --allow-fs-read=* --no-warnings`;
+  t.equal(run({ NODE_OPTIONS }), 'a b,,', 'the permission model');
+  const libraries = spawnSync('ldd', [process.execPath], { encoding: 'utf8' });
+  const loader = libraries.error ? undefined : /\/\S*\/ld-\S+/.exec(libraries.stdout)?.[0];
+  if (loader !== undefined) {
+    const renamed = join(t.testdir(), 'renamed');
+    copyFileSync(loader, renamed);
+    const words = [process.execPath, '-e', program, 'a b'];
+    const through = (file: string, argv0 = file) =>
+      spawnSync(file, words, { env: {}, argv0, encoding: 'utf8' }).stdout;
+    t.equal(through(loader, process.execPath), 'a b,,\n', 'the dynamic loader');
+    t.equal(through(renamed), 'a b,,\n', 'also under another name');
+  }
   if (process.platform === 'linux') {
     t.equal(run({ LIMIT: String(256 * MIB), MALLOC_ARENA_MAX: '4' }), 'a b,4,32768');
   }

@@ -21,6 +21,8 @@ const EARLY_SCAVENGES = '--scavenger-max-new-space-capacity-mb=4';
  * of after every 64 MiB. That halves the full collections under writes of large values.
  */
 const BUFFERS_COUNT_AS_HEAP = '--external-memory-accounted-in-global-limit';
+/** V8 caps that growth by the heap's maximum, so a smaller heap would collect as often or more. */
+const BUFFERS_HEAP_BYTES_MIN = 512 * MIB;
 /** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
 const SEMI_SPACE_BYTES = 12 * MIB;
 /** For a replica. Half of this would save another 10 MiB, for 4 % more CPU under puts. */
@@ -74,6 +76,7 @@ export function limitHeapGrowth(): void {
   const limitsYoung = mayLimitYoung();
   const limitsOld = mayLimitOld();
   const isScarce = isMemoryScarce();
+  const countsBuffers = !isScarce && getHeapStatistics().heap_size_limit >= BUFFERS_HEAP_BYTES_MIN;
   const scale = isScarce ? 0.5 : 1;
   let wasGrown = false;
   new PerformanceObserver(() => {
@@ -84,7 +87,7 @@ export function limitHeapGrowth(): void {
     if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
     if (limitsOld) setFlagsFromString(`--heap-growing-percent=${scale * OLD_GROWTH_PERCENT}`);
     if (limitsYoung && IS_V8_13) setFlagsFromString(EARLY_SCAVENGES);
-    if (limitsOld && IS_V8_13 && !isScarce) setFlagsFromString(BUFFERS_COUNT_AS_HEAP);
+    if (limitsOld && IS_V8_13 && countsBuffers) setFlagsFromString(BUFFERS_COUNT_AS_HEAP);
   }).observe({ type: 'gc' });
   collectBuffersYoung();
 }
