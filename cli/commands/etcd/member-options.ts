@@ -48,8 +48,12 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const ports = portsOf(flags);
   const { limits, warnings } = limitsOf(flags);
   const auth = loginOf(flags);
-  const [applyMs, requestMs] = THRESHOLDS.map((name) => thresholdMs(flags, name) || undefined);
-  const slowThresholds = { applyMs, requestMs };
+  const [applyMs, requestMs] = THRESHOLDS.map((name) => thresholdMs(flags, name));
+  // As in etcd, zero is a threshold for the first, and selects the default for the second.
+  const slowThresholds = {
+    applyMs: Number.isNaN(applyMs) ? undefined : applyMs,
+    requestMs: requestMs || undefined,
+  };
   const options: EtcdMemberOptions = {
     bootstrap: {
       name: flags.text('name'),
@@ -188,10 +192,10 @@ function retentionTextOf(flags: GoFlags): string {
   return String(Math.min(Number(nanos), REVISIONS_KEPT_MAX));
 }
 
-/** Zero selects the default. NaN for a malformed value, with which 0.6.0 started. */
-function thresholdMs(flags: GoFlags, name: string): number {
-  const nanos = Number(parseDurationNanos(flags.text(spellingOf(flags, name)) ?? '0'));
-  return Math.max(0, nanos / 1e6);
+/** Undefined if it is not set. NaN for a malformed value, with which 0.6.0 started. */
+function thresholdMs(flags: GoFlags, name: string): number | undefined {
+  const text = flags.text(spellingOf(flags, name));
+  return text === undefined ? undefined : Math.max(0, Number(parseDurationNanos(text)) / 1e6);
 }
 
 /** A flag's name as it was given: with or without the `experimental-` that etcd 3.6 dropped. */

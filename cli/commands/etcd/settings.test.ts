@@ -353,6 +353,7 @@ t.test('a malformed threshold, which 0.6.0 ignored, gives the default and a warn
   };
   check('--experimental-warning-apply-duration=2s', 2_000, 0);
   check('--warning-apply-duration=', undefined, 0);
+  check('--warning-apply-duration=0', 0, 0);
   check('--warning-apply-duration=200', undefined, 1);
   check(`--config-file=${fileWith('warning-apply-duration: 200000000')}`, 200, 0);
   check(`--config-file=${fileWith('warning-apply-duration: false')}`, undefined, 1);
