@@ -65,3 +65,10 @@ t.test('a run that changes the flags of V8 writes no cache', (t) => {
   t.same(readdirSync(directory), ['main.js']);
   t.end();
 });
+
+t.test('only its owner may write the cache, whatever the umask', (t) => {
+  const directory = t.testdir({ 'main.js': 'process.umask(0);' });
+  start(join(directory, 'main.js'));
+  t.equal(statSync(cacheIn(directory)).mode & 0o777, 0o644);
+  t.end();
+});

@@ -2,7 +2,7 @@
  * Runs a large file with V8's code cache from an earlier start, as `module.enableCompileCache` does
  * from Node 22.1 on. Compilation takes most of a cluster process's startup time.
  *
- * The cache is stored beside the file, so the same permissions protect both:
+ * The cache is stored beside the file, and only its owner may write it, whatever the umask:
  *
  *     0   f64   the file's modification time, in ms
  *     8   u32   crc32 of the rest: V8 itself does not notice damage
@@ -76,7 +76,8 @@ function writeCompiled(cachePath: string, changedMs: number, script: Script): vo
     const header = Buffer.alloc(HEADER_BYTES);
     header.writeDoubleLE(changedMs, 0);
     header.writeUInt32LE(crc32(compiled), 8);
-    writeFileSync(aside, Buffer.concat([header, compiled]));
+    // A file that exists already would keep its mode.
+    writeFileSync(aside, Buffer.concat([header, compiled]), { mode: 0o644, flag: 'wx' });
     renameSync(aside, cachePath);
   } catch {
     // A read-only package directory or a full disk: each start then compiles again.

@@ -17,12 +17,30 @@ export interface SystemClocks {
   uptimeMs(): number;
 }
 
+/** gVisor reports this fixed version of its kernel. */
+const GVISOR_VERSION = '#1 SMP Sun Jan 10 15:06:54 PST 2016';
+
+/**
+ * The real clocks of a system. gVisor derives its uptime from the wall clock, so that setting the
+ * clock would pass for sleep and end TTLs early. Its monotonic clock stands in, which counts none.
+ */
+export function systemClocks(kernelVersion: () => string): SystemClocks {
+  let isGvisor: boolean | undefined;
+  return {
+    awakeMs: () => performance.now(),
+    wallMs: () => Date.now(),
+    uptimeMs: () => {
+      isGvisor ??= kernelVersion() === GVISOR_VERSION;
+      return isGvisor ? Number(process.hrtime.bigint()) / 1e6 : os.uptime() * 1_000;
+    },
+  };
+}
+
 /** The real clocks of this machine. */
-export const SYSTEM_CLOCKS: SystemClocks = {
-  awakeMs: () => performance.now(),
-  wallMs: () => Date.now(),
-  uptimeMs: () => os.uptime() * 1_000,
-};
+export const SYSTEM_CLOCKS: SystemClocks = systemClocks(() =>
+  // Bun and Deno count `hrtime` from the start of the process, so processes could not share it.
+  'Bun' in globalThis || 'Deno' in globalThis ? '' : os.version(),
+);
 
 /** A `Clock` that includes sleep. A timer that falls due during one is up to a second late. */
 export class ElapsedClock extends RealClock {

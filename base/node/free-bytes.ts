@@ -1,8 +1,49 @@
 /** Free disk space. */
-import { statfsSync } from 'node:fs';
+import { closeSync, openSync, statfsSync, statSync, type StatsFs } from 'node:fs';
+import { spawnSync } from './child-process';
+
+/** The usual unit of blocks. A larger `bsize` may be only the preferred size of a transfer. */
+const PAGE_BYTES = 4096;
+const FUSE = 0x65735546;
+const STAT_TIMEOUT_MS = 2_000;
+
+/** The units that `stat` has reported, by device and `bsize`. */
+const units = new Map<string, number>();
 
 /** The free bytes on a path's file system. Infinity for one without a size, such as ramfs. */
 export function freeBytesAt(path: string): number {
-  const { blocks, bavail, bsize } = statfsSync(path);
-  return blocks === 0 && bavail === 0 ? Infinity : bavail * bsize;
+  const found = statfsSync(path);
+  const { blocks, bavail } = found;
+  return blocks === 0 && bavail === 0 ? Infinity : bavail * unitOf(path, found);
+}
+
+/** Linux counts blocks in `frsize`, which Node.js 20 and 22 lack. On virtiofs, `bsize` is larger. */
+function unitOf(path: string, { frsize, bsize, type }: StatsFs & { frsize?: number }): number {
+  if (frsize !== undefined && frsize > 0) return frsize;
+  if (process.platform !== 'linux' || bsize <= PAGE_BYTES) return bsize;
+  const key = `${statSync(path).dev} ${bsize}`;
+  // On NFS and ZFS a large `bsize` is the unit, and a smaller guess would report a full disk.
+  const unit = units.get(key) ?? askStat(path) ?? (type === FUSE ? PAGE_BYTES : bsize);
+  units.set(key, unit);
+  return unit;
+}
+
+function askStat(path: string): number | undefined {
+  try {
+    // The path may lead through one of this process's descriptors, which the child lacks.
+    const descriptor = openSync(path, 'r');
+    try {
+      const { stdout } = spawnSync('stat', ['-f', '-c', '%S', '/proc/self/fd/0'], {
+        stdio: [descriptor, 'pipe', 'ignore'],
+        encoding: 'utf8',
+        timeout: STAT_TIMEOUT_MS,
+      });
+      return Number(stdout) || undefined;
+    } finally {
+      closeSync(descriptor);
+    }
+  } catch {
+    // The process may not read the directory, or may not start a program.
+    return undefined;
+  }
 }

@@ -29,6 +29,7 @@ import type {
   Protocol,
 } from '../ports/network';
 import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
+import { isLoopback } from './address';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
 import { onDialFailure } from './handshake-failure';
@@ -77,8 +78,8 @@ const PROTOCOLS = new Map(
 );
 
 /**
- * With a key of zeros, ws skips its masking at both ends, which is a third of the CPU time of a
- * snapshot. Masks protect caching HTTP proxies (RFC 6455, 10.3), which members do not dial through.
+ * With a key of zeros, ws skips its masking at both ends, which costs about 6 ms of CPU per MiB.
+ * Masks protect caching HTTP proxies (RFC 6455, 10.3), which see nothing under TLS or on loopback.
  */
 function leaveUnmasked(key: Buffer): void {
   key.fill(0);
@@ -218,6 +219,7 @@ export class WsNetwork implements Network {
     const scheme = this.#security.kind === 'plaintext' ? 'ws' : 'wss';
     const path = this.#socketPath;
     const host = path === undefined ? address : 'localhost';
+    const isHidden = scheme === 'wss' || isLoopback(address);
     return new WebSocket(`${scheme}://${host}/`, [SUBPROTOCOLS[protocol]], {
       ...(path !== undefined && { createConnection: () => connect({ path }) }),
       perMessageDeflate: false,
@@ -230,7 +232,7 @@ export class WsNetwork implements Network {
         request.end();
       },
       followRedirects: false,
-      ...(protocol !== 'kv' && { generateMask: leaveUnmasked }),
+      ...(protocol !== 'kv' && isHidden && { generateMask: leaveUnmasked }),
       ...(this.#connections && { headers: { [PEER_HEADER]: '1' } }),
       // The types of ws misdescribe `checkServerIdentity`, which it passes on to Node.
       ...(this.#clientTls() as Omit<ConnectionOptions, 'checkServerIdentity'>),

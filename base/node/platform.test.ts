@@ -1,0 +1,96 @@
+/** What keelson reads from unusual systems, and sends through them. */
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { connect, createServer, type AddressInfo } from 'node:net';
+import os from 'node:os';
+import t from 'tap';
+import { systemClocks } from './elapsed-clock';
+import { freeBytesAt } from './free-bytes';
+import { cgroupLimitBytes } from './memory-limit';
+import { WsNetwork } from './ws-network';
+
+const MIB = 1024 * 1024;
+const LINUX = { skip: process.platform !== 'linux' && 'only on Linux' };
+
+t.test('free space is counted in fragments, also where Node.js lacks their size', LINUX, (t) => {
+  const directory = t.testdir();
+  const unit = fs.statfsSync(directory).bsize;
+  const freeWith = (found: object): number => {
+    const { restore } = t.capture(
+      fs,
+      'statfsSync',
+      () => ({ blocks: 9, bavail: 2, ...found }) as fs.StatsFs,
+    );
+    const bytes = freeBytesAt(directory);
+    restore();
+    return bytes;
+  };
+  t.equal(freeWith({ bsize: MIB, frsize: 512 }), 1024);
+  t.equal(freeWith({ bsize: 1024 }), 2048);
+  t.equal(freeWith({ bsize: 8 * MIB }), 2 * unit, 'as stat reports it');
+  const { PATH } = process.env;
+  process.env['PATH'] = directory;
+  t.equal(freeWith({ bsize: 8 * MIB }), 2 * unit, 'which is asked once');
+  t.equal(freeWith({ bsize: 2 * MIB, type: 0x65735546 }), 8192, 'virtiofs, without stat');
+  t.equal(freeWith({ bsize: 4 * MIB, type: 0x6969 }), 8 * MIB, 'NFS, without stat');
+  process.env['PATH'] = PATH;
+  t.end();
+});
+
+t.test("the memory limit is the lowest of the process's cgroup and its parents", (t) => {
+  const root = t.testdir({
+    slice: {
+      'memory.max': '300\n',
+      unit: { 'memory.max': 'max\n', 'memory.high': '400\n' },
+      small: { 'memory.high': '200\n' },
+    },
+    memory: {
+      'memory.limit_in_bytes': '9223372036854771712\n',
+      a: { 'memory.limit_in_bytes': '7\n' },
+    },
+  });
+  const limitOf = (cgroups: string): number => cgroupLimitBytes(cgroups, root);
+  t.equal(limitOf('0::/slice/unit\n'), 300);
+  t.equal(limitOf('0::/slice/small\n'), 200);
+  t.equal(limitOf('0::/other\n'), Infinity);
+  t.equal(limitOf('0::/../slice\n'), Infinity, 'outside of the visible tree');
+  t.equal(limitOf('5:cpu:/slice\n4:blkio,memory:/a/b\n0::/\n'), 7, 'version 1');
+  t.equal(limitOf('4:memory:/\n'), Infinity);
+  t.end();
+});
+
+t.test('under gVisor, whose uptime follows the wall clock, that is not read', (t) => {
+  const uptimeSeconds = 1e9;
+  t.capture(os, 'uptime', () => uptimeSeconds);
+  t.equal(systemClocks(() => '#45-Ubuntu SMP').uptimeMs(), uptimeSeconds * 1_000);
+  const sandboxMs = systemClocks(() => '#1 SMP Sun Jan 10 15:06:54 PST 2016').uptimeMs();
+  t.ok(sandboxMs > 0 && sandboxMs <= Number(process.hrtime.bigint()) / 1e6);
+  t.end();
+});
+
+t.test('a proxy sees masked frames, unless they cannot leave the machine', LINUX, async (t) => {
+  const network = new WsNetwork({ security: { kind: 'plaintext' } });
+  const ignored = { onFrame: () => undefined, onClose: () => undefined };
+  const listener = await network.listen('127.0.0.1:0', () => ignored);
+  let onFrame: (bytes: Buffer) => void = () => undefined;
+  const proxy = createServer((near) => {
+    const far = connect(Number(listener.address.split(':')[1]), '127.0.0.1');
+    for (const socket of [near, far]) socket.on('error', () => undefined);
+    near.pipe(far).pipe(near);
+    near.on('data', (bytes) => bytes[0] === 0x82 && onFrame(bytes));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const maskThrough = async (host: string): Promise<number> => {
+    const seen = new Promise<Buffer>((resolve) => (onFrame = resolve));
+    const link = network.dial(`${host}:${(proxy.address() as AddressInfo).port}`, 'raft', {
+      ...ignored,
+      onOpen: () => void link.send(Uint8Array.of(1)),
+    });
+    return (await seen).readUInt32BE(2);
+  };
+  // Linux connects this address to loopback too.
+  t.not(await maskThrough('0.0.0.0'), 0);
+  t.equal(await maskThrough('127.0.0.1'), 0);
+  await listener.close();
+  proxy.close();
+});
