@@ -21,6 +21,7 @@ import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
+import { benchRetention, RETENTION_PARTS } from './updates/retention';
 import { benchUpdates, UPDATES_PARTS } from './updates/updates';
 import { WORK_PARTS } from './meter/subjects';
 import { benchWork } from './meter/work';
@@ -31,6 +32,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
                              [--node PATH]...
        npm run bench -- updates [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                 [--node PATH]...
+       npm run bench -- retention [--only PART,...] [--node PATH]...
        npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                  [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
@@ -60,6 +62,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
   updates  keelson etcd beside etcd (from PATH) at the work that Kubernetes gives them; the last
           needs kube-apiserver; parts: ${Object.keys(UPDATES_PARTS).join(', ')}
+  retention  those updates with and without retained history, on an aged member;
+          parts: ${Object.keys(RETENTION_PARTS).join(', ')}
   overload  acknowledged puts against the offered load, up to ten times the capacity, beside
           etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}
   work    calls, promises, bytes, full collections and, with Linux's perf, system calls, syncs and
@@ -121,6 +125,7 @@ const BENCHMARKS = [
   'store',
   'etcd',
   'updates',
+  'retention',
   'overload',
   'work',
   'maintenance',
@@ -231,6 +236,9 @@ async function run(name: string, values: Values): Promise<number> {
   } else if (name === 'updates') {
     const parts = partsOf(UPDATES_PARTS, only);
     return parts === undefined ? 2 : benchUpdates(parts, clusterRun, runtimes);
+  } else if (name === 'retention') {
+    const parts = partsOf(RETENTION_PARTS, only);
+    return parts === undefined ? 2 : benchRetention(parts, runtimes);
   } else if (name === 'overload') {
     const parts = partsOf(OVERLOAD_PARTS, only);
     return parts === undefined ? 2 : benchOverload(parts, clusterRun, runtimes);
