@@ -8,7 +8,7 @@ const RATE = { burst: 20, perSecond: 1 };
 /** A host that keeps trying must leave the others their lines. */
 const HOST_INTERVAL_MS = 10_000;
 
-/** Anyone can cause these lines, so their rate is bounded. The next line counts the omitted ones. */
+/** Anyone can cause these lines, so their rate is bounded. The next line counts the rest. */
 export class InvalidTokenLog {
   readonly #clock: Clock;
   readonly #logger: Pick<Logger, 'warn'>;

@@ -47,7 +47,7 @@ export class Section {
     this.#clock = clock;
   }
 
-  /** Notes a write of this client that may set `isGivenUp`, even if the callback does not await it. */
+  /** Notes a write that may set `isGivenUp`, since the callback need not await it. */
   expect(write: Promise<unknown>): void {
     const forget = (): boolean => this.#ownWrites.delete(write);
     this.#ownWrites.add(write);
@@ -81,7 +81,7 @@ export class Section {
     }
   }
 
-  /** The client itself repeats a read through failovers, but not one that is rejected as overload. */
+  /** The client itself repeats a read through failovers, but not after an overload. */
   async #findLoss(lastsUntilMs: number): Promise<StoreError | undefined> {
     const untilMs = Math.min(lastsUntilMs, this.#clock.monotonicMs() + OVERLOAD_MS);
     for (;;) {

@@ -14,7 +14,7 @@ import { registryResourceOf } from '../registry-resource';
 const NAMESPACES = '/registry/namespaces/';
 const NAMESPACES_BYTES = utf8(NAMESPACES);
 const LAST_KEYS = /^\/registry\/(?:namespaces\/([^/]+)|serviceaccounts\/([^/]+)\/default)$/;
-/** A large namespace takes minutes to reach its ServiceAccounts, and Pods take their time to stop. */
+/** A large namespace takes minutes to reach its ServiceAccounts, and Pods take time to stop. */
 const IDLE_MS = 600_000;
 const RUNS_MAX = 256;
 
@@ -22,7 +22,7 @@ const RUNS_MAX = 256;
 export interface NamespaceRun {
   readonly namespace: string;
   readonly keys: number;
-  /** That of its first delete. */
+  /** The revision of the first delete. */
   readonly revision: number;
 }
 

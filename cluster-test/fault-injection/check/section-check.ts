@@ -30,7 +30,7 @@ export function checkSections(records: readonly SectionRecord[], breaches: Breac
   }
 }
 
-/** Until `keptUntilMs` the lock cannot have expired, so only a deletion can make its call reject. */
+/** Until `keptUntilMs` the lock cannot have expired, so only a deletion makes its call reject. */
 function checkCall(record: SectionRecord, breaches: Breaches): void {
   const { call, client, lock, endMs, keptUntilMs } = record;
   if (call === undefined) return;

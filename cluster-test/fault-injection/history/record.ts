@@ -181,7 +181,7 @@ export interface SectionRecord extends Call {
   readonly keptUntilMs: number;
   /** Whether every way in which the holder asked reported a loss: the signal, and the call. */
   readonly isTold: boolean;
-  /** How its `withLock` or `request` has ended. Absent for a handle, and if its client was closed. */
+  /** How its `withLock` or `request` has ended. Absent for a handle or a closed client. */
   readonly call?: {
     readonly settledMs: number;
     readonly isRejected: boolean;

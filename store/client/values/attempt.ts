@@ -22,7 +22,7 @@ export interface AttemptOptions {
   readonly kv: Pick<AbortableKvClient, 'get' | 'txn'>;
   /** Sends the commit. Resolves with undefined if that has given way to a claim. */
   readonly commit: (txn: Txn) => Promise<TxnResult | undefined>;
-  /** Adds a key to the call's claim, unless it has none or has the key. Keys may share a promise. */
+  /** Adds a missing key to the call's claim, if there is one. Keys may share a promise. */
   readonly claim: (path: string) => Promise<void> | undefined;
   readonly leases: ExpiryLeases;
   readonly signal: AbortSignal | undefined;
@@ -82,7 +82,7 @@ export class Attempt {
 
   /** Takes the place of its first read. The commit compares it like any other. */
   assume(path: string, read: Read): void {
-    this.#addRead(path, Promise.resolve(read));
+    void this.#addRead(path, Promise.resolve(read));
   }
 
   /** What a read would give for a key that it has put, after its commit at `revision`. */
@@ -176,7 +176,7 @@ export class Attempt {
     return read;
   }
 
-  /** A key may have changed just before it was claimed, and an older read of it could not commit. */
+  /** A key may have changed just before its claim, and an older read of it could not commit. */
   async #advance(claiming: Promise<void>): AtRevision {
     const from = this.#at;
     const earlier = [...this.#reads];

@@ -1,5 +1,6 @@
 /** Clients of a simulated store or cluster, for the tests of typed values. */
 import t, { type Test } from 'tap';
+import { assert } from '../../../base/assert';
 import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { realCredentials } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
@@ -50,7 +51,9 @@ export async function startCluster(t: Test) {
   cluster.credentials = { ...realCredentials(4), isPassword: () => Promise.resolve(true) };
   await cluster.startAll();
   const leader = await cluster.leader();
-  const follower = cluster.members.find((each) => each !== leader)!;
+  const follower = cluster.members.find((each) => each !== leader);
+  const { replica } = leader;
+  assert(follower !== undefined && replica !== undefined, 'a cluster has started');
   const run = <T>(work: Promise<T>) => simulator.runUntilSettled(work, 120_000);
   const range = { start: utf8('/own/'), end: prefixRangeEnd(utf8('/own/')) };
   const changes: AuthChange[] = [
@@ -62,7 +65,7 @@ export async function startCluster(t: Test) {
     ]),
     { kind: 'enable', tokenSecret: 'secret' },
   ];
-  for (const change of changes) await run(leader.replica!.kv.changeAuth(change));
+  for (const change of changes) await run(replica.kv.changeAuth(change));
   let clients = 0;
   const connect = (user: string, endpoints = cluster.endpoints) => {
     const process = simulator.process(`${user}${++clients}`);

@@ -20,9 +20,9 @@ const REQUESTS_MS = 100;
 interface Slow {
   readonly keys: number;
   readonly functionMs: number;
-  /** It draws its keys again in each run. */
+  /** The caller draws its keys again in each run. */
   readonly isRoaming: boolean;
-  /** It spreads its function's time between its reads. */
+  /** The function spreads its time between its reads. */
   readonly isSequential: boolean;
 }
 

@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { TxnKv } from '../../kv';
 import { claimTxn, LAPSE_MS, RENEWAL_MS, type ClaimRequest, type TurnGrant } from '../../wire';
 
-/** Its owner must call `end`. */
+/** A claim whose owner must call `end`. */
 export class WrittenClaim {
   readonly #kv: Pick<TxnKv, 'txn'>;
   readonly #clock: Clock;

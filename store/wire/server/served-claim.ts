@@ -14,7 +14,7 @@ import type { MemberTurns } from './member-turns';
 
 const KEYS_PER_ENTRY = STORE_LIMITS.operationsPerTxnMax;
 
-/** It keeps its rank through changes. Once it has expired, a change queues behind all others. */
+/** A claim keeps its rank through changes. After its expiry, a change queues behind all others. */
 export class ServedClaim {
   readonly #member: MemberTurns;
   readonly #propose: (txn: Txn) => Promise<TxnResult>;

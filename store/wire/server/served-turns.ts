@@ -39,7 +39,10 @@ export class ServedTurns {
   /** Leaves out the keys that the user may only read. */
   claim(id: number, { keys, holdMs }: ClaimRequest): void {
     const turn = this.#turns.get(id);
-    if (turn === undefined || !fits(keys, 0)) return this.#respond(id, { isGranted: false });
+    if (turn === undefined || !fits(keys, 0)) {
+      this.#respond(id, { isGranted: false });
+      return;
+    }
     turn.claim ??= new ServedClaim(this.#context.store.turns, (txn) => this.#propose(txn));
     const distinct = new Map(keys.map((key) => [bytesId(key), key]));
     const writable = [...distinct.values()].filter((key) => this.#mayWrite(key));
@@ -85,7 +88,7 @@ function fits(keys: readonly Uint8Array[], otherBytes: number): boolean {
   return keys.length <= STORE_LIMITS.operationsInAllMax && bytes <= TURN_BYTES_MAX;
 }
 
-/** The single keys that a transaction both compares and writes, as the commit of an attempt does. */
+/** The single keys that a transaction both compares and writes, as an attempt's commit does. */
 function updatedKeys({ compare, success }: Txn): Uint8Array[] {
   const read = new Set(compare.flatMap(({ range }) => ('key' in range ? bytesId(range.key) : [])));
   return success.flatMap((operation) => {

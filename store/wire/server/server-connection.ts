@@ -185,11 +185,14 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.write(id, { kind: 'watchEnded', failure: undefined });
         return;
       case 'takeTurn':
-        return this.#turns.take(id, body);
+        this.#turns.take(id, body);
+        return;
       case 'claim':
-        return this.#turns.claim(id, body);
+        this.#turns.claim(id, body);
+        return;
       case 'endTurn':
-        return this.#turns.end(id);
+        this.#turns.end(id);
+        return;
       case 'credit':
         return this.#watches.get(id)?.credit(body.bytes);
       case 'progress': {
