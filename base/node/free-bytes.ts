@@ -17,7 +17,7 @@ export function freeBytesAt(path: string): number {
   return blocks === 0 && bavail === 0 ? Infinity : bavail * unitOf(path, found);
 }
 
-/** Linux counts blocks in `frsize`, which Node.js 20 and 22 lack. On virtiofs, `bsize` is larger. */
+/** Linux counts in `frsize`, which Node.js 20 and 22 lack. On virtiofs, `bsize` is larger. */
 function unitOf(path: string, { frsize, bsize, type }: StatsFs & { frsize?: number }): number {
   if (frsize !== undefined && frsize > 0) return frsize;
   if (process.platform !== 'linux' || bsize <= PAGE_BYTES) return bsize;

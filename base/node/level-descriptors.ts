@@ -14,9 +14,9 @@ const REUSED_SLOTS_END = 512;
 
 /** The descriptor numbers to cover in a child. */
 export interface LevelSlots {
-  /** Those of LevelDB's open files. */
+  /** The numbers of LevelDB's open files. */
   readonly open: readonly number[];
-  /** Those that LevelDB's threads may get for a new file before the child has started. */
+  /** The numbers that LevelDB's threads may get for a new file before the child has started. */
   readonly next: readonly number[];
 }
 

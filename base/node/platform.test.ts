@@ -14,12 +14,11 @@ const LINUX = { skip: process.platform !== 'linux' && 'only on Linux' };
 
 t.test('free space is counted in fragments, also where Node.js lacks their size', LINUX, (t) => {
   const directory = t.testdir();
-  const unit = fs.statfsSync(directory).bsize;
+  const stats = fs.statfsSync(directory);
+  const unit = stats.bsize;
   const freeWith = (found: object): number => {
-    const { restore } = t.capture(
-      fs,
-      'statfsSync',
-      () => ({ blocks: 9, bavail: 2, ...found }) as fs.StatsFs,
+    const { restore } = t.capture(fs, 'statfsSync', () =>
+      Object.assign(stats, { frsize: undefined, blocks: 9, bavail: 2 }, found),
     );
     const bytes = freeBytesAt(directory);
     restore();

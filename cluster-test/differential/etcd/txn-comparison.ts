@@ -129,7 +129,7 @@ interface Headed {
   readonly header?: { readonly revision: Revision } | undefined;
 }
 
-/** Of the outer header's IDs and term, which must differ, only their presence is shown. */
+/** The outer header's IDs and term must differ, so only their presence is shown. */
 async function ask<Request extends object, Response extends Headed>(
   caller: EtcdCaller,
   method: Method<'unary', Request, Response>,

@@ -53,12 +53,7 @@ export async function askExplained(
   change('a negative revision', mapOperations(sent, withoutNegativeRevision));
   // etcd orders lease IDs as signed numbers, and keelson's apply as unsigned ones.
   change('the order of negative lease IDs', withUnsignedLeases(sent, stores.pairs));
-  let etcd = await stores.etcd(sent);
-  if (DUPLICATE.test(etcd.text)) {
-    // etcd takes a put for a second change of a key at which an empty deletion starts.
-    change('an empty deletion', mapOperations(sent, withoutEmptyDeletion));
-    etcd = await stores.etcd(sent);
-  }
+  const etcd = await stores.etcd(sent);
   // Up to 3.5, etcd checks all puts before all reads. 3.6 checks them in order, as keelson does.
   if (
     UNREADABLE.test(keelson.text) &&
@@ -150,13 +145,6 @@ function withoutNegativeRevision(operation: OperationCase): OperationCase {
 function atLatestRevision(operation: OperationCase): OperationCase {
   const { requestRange } = operation;
   return requestRange ? { requestRange: { ...requestRange, revision: 0 as Revision } } : operation;
-}
-
-function withoutEmptyDeletion(operation: OperationCase): OperationCase {
-  const { key, rangeEnd } = operation.requestDeleteRange ?? {};
-  if (key === undefined || rangeEnd === undefined || rangeEnd.length === 0) return operation;
-  const isEmpty = !isOpen(rangeEnd) && Buffer.compare(rangeEnd, key) <= 0;
-  return isEmpty ? { requestDeleteRange: { key: AFTER_ALL_KEYS } } : operation;
 }
 
 function withClosedEnd(operation: OperationCase): OperationCase {

@@ -2,8 +2,6 @@
 import { assertNever } from '../../../base/assert';
 import { pairBytes } from '../../answer-size';
 import type { KeyValue, Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
-import { STORE_LIMITS } from '../../limits';
-import { checkTxn } from '../../mvcc';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import type { HeldMemory } from '../held-memory';
@@ -14,7 +12,7 @@ import {
   toKeyRange,
   toPut,
   toRangeOperation,
-  toTxn,
+  toValidTxn,
 } from './kv-requests';
 import {
   inParts,
@@ -105,10 +103,7 @@ export function kvCalls(
         const { succeeded, revision } = result;
         return { header: headerOf(member, revision), succeeded, responses: toResponses(result) };
       };
-      const txn = toTxn(request, member.operationsPerTxnMax ?? STORE_LIMITS.operationsPerTxnMax);
-      // As in etcd, an invalid request is reported before a missing permission.
-      const invalid = checkTxn(txn);
-      if (invalid !== undefined) throw invalid;
+      const txn = toValidTxn(request, member.operationsPerTxnMax);
       return run(call, txn, respond, { serializable: isSerializable(request) });
     }),
     onUnary(KV.compact, async (request, call) => {

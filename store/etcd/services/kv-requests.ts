@@ -8,6 +8,8 @@ import type {
   Selection,
   Txn,
 } from '../../kv';
+import { STORE_LIMITS } from '../../limits';
+import { checkTxn } from '../../mvcc';
 import {
   COMPARE_RESULTS,
   COMPARE_TARGETS,
@@ -102,10 +104,20 @@ export function toDeletion({ key, rangeEnd, prevKv }: Of<typeof DeleteRangeReque
 }
 
 /**
- * Validates a `TxnRequest` and converts it to a transaction. The store counts the operations too,
- * but of several faults, etcd reports the one that comes first in this walk.
+ * Validates a `TxnRequest` and converts it to a transaction. The store checks it too, but only
+ * after the permissions, and in another order than etcd, so it would report another of two faults.
  */
-export function toTxn({ compare, success, failure }: TxnRequest, operationsMax: number): Txn {
+export function toValidTxn(
+  request: TxnRequest,
+  operationsMax: number = STORE_LIMITS.operationsPerTxnMax,
+): Txn {
+  const txn = toTxn(request, operationsMax);
+  const invalid = checkTxn(txn);
+  if (invalid !== undefined) throw invalid;
+  return txn;
+}
+
+function toTxn({ compare, success, failure }: TxnRequest, operationsMax: number): Txn {
   const left = operationsMax - Math.max(compare.length, success.length, failure.length);
   if (left < 0) throw refusal('tooManyOperations');
   return {
