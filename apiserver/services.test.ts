@@ -37,7 +37,7 @@ t.test('a Service gets a unique address, which is released when it is deleted', 
     parentRef: { name: 'a', namespace: 'default', resource: 'services' },
   });
   t.match(claim.json.metadata.managedFields, [
-    { manager: 'keelson-apiserver', fieldsV1: { 'f:spec': { 'f:parentRef': Object } } },
+    { manager: 'kube-apiserver', fieldsV1: { 'f:spec': { 'f:parentRef': Object } } },
   ]);
   t.match((await api.post(path, service('b', { clusterIP }))).json, {
     code: 422,

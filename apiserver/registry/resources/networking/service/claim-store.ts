@@ -23,7 +23,7 @@ const ALLOCATOR = 'ipallocator.k8s.io';
 
 /** The managedFields entry of a claim. Claims bypass the registry, which would otherwise add it. */
 const OWNERSHIP = {
-  manager: 'keelson-apiserver',
+  manager: 'kube-apiserver',
   operation: 'Update',
   apiVersion: 'networking.k8s.io/v1',
   fieldsType: 'FieldsV1',
