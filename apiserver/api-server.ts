@@ -94,7 +94,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const clusterIpRanges = parseClusterIpRanges(options.serviceClusterIpRange);
   const state = { isStarted: false, isSuperseded: false };
   const types = loadTypes(options, () => state.isSuperseded);
-  const definitions = builtinResources(types);
+  const definitions = builtinResources(types, options);
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
@@ -344,6 +344,7 @@ function openStorages(
     scheduler: facts.scheduler,
     cacheLimits: options.cacheLimits ?? {},
     withoutCache: options.withoutCache ?? false,
+    failAsKubernetes: options.failAsKubernetes ?? false,
     encryption: options.encryption,
     metrics: forStorage,
   });

@@ -61,7 +61,7 @@ const ROWS: readonly Row[] = [
   ['a name of dots', `${CM}/%2e%2e`, 400, /may not be/],
   ['a namespace of dots', '/api/v1/namespaces/%2e%2e/configmaps', 400, /may not be/],
   ['a label selector', `${CM}?labelSelector=a+in+(b`, 400, /unable to parse requirement/],
-  ['a field selector', `${CM}?fieldSelector=x%3Dy`, 400, /^field label not supported: x$/],
+  ['a field selector', `${CM}?fieldSelector=x%3Dy`, 400, /^"x" is not a known field selector/],
   [
     'a field that only ReplicationControllers have',
     '/apis/apps/v1/replicasets?fieldSelector=status.replicas%3D1',

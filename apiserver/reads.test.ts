@@ -33,7 +33,7 @@ t.test('lists: shape, selectors, pages, tables, metadata alone (K9, K11, K36, K3
   t.equal(names(await api.get(`${CM}?fieldSelector=metadata.name%3Db`)), 'b');
   t.match((await api.get(`${CM}?fieldSelector=data.a%3Db`)).json, {
     code: 400,
-    message: 'field label not supported: data.a',
+    message: '"data.a" is not a known field selector',
   });
   const page = await api.get(`${CM}?limit=2`);
   t.equal(names(page), 'a,b');

@@ -47,6 +47,7 @@ export interface StoragesOptions {
   readonly logger: Logger;
   readonly keyPrefix: string;
   readonly withoutCache: boolean;
+  readonly failAsKubernetes: boolean;
   readonly cacheLimits: Partial<CacherLimits>;
   readonly metrics: StorageMetrics;
   /** Without it values are stored as they are. */
@@ -140,11 +141,14 @@ export class Storages {
   /** Opens the storage of a resource. The caller must run its cache. */
   open(definition: ResourceDefinition, selectable: readonly SelectableField[]): Cacher | KvStorage {
     const { resource, keySegment } = definition;
-    const { clock, logger, withoutCache, cacheLimits } = this.#options;
+    const { clock, logger, withoutCache, cacheLimits, failAsKubernetes } = this.#options;
     const storage = this.uncached(definition, selectable);
     if (withoutCache) return storage;
     // A changed CRD may select other objects without any event, so its clients must relist.
-    const limits = { ...cacheLimits, ...(this.#opened.has(keySegment) && { historyLoadMs: 0 }) };
+    const isChanged = this.#opened.has(keySegment);
+    // Kubernetes has no history of a custom resource from before its cache.
+    const isCutOff = failAsKubernetes && definition.custom !== undefined;
+    const limits = { ...cacheLimits, ...((isChanged || isCutOff) && { historyLoadMs: 0 }) };
     const cache = new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
     this.#opened.set(keySegment, new WeakRef(cache));
     return cache;

@@ -13,7 +13,12 @@ import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import type { Revision } from '../../store/index';
-import { groupResourceName, type GroupResource, type KubernetesObject } from '../machinery/object';
+import {
+  groupResourceName,
+  isEventResource,
+  type GroupResource,
+  type KubernetesObject,
+} from '../machinery/object';
 import { tooManyRequests } from '../machinery/status';
 import {
   continueExpired,
@@ -268,7 +273,13 @@ export class Cacher implements Storage {
     if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     if (!this.isReady()) throw notReady();
     const { start, signal } = request;
-    if (start.kind === 'from') await this.#loader.reach(revisionOf(start.resourceVersion), signal);
+    if (start.kind === 'from') {
+      const after = revisionOf(start.resourceVersion);
+      await this.#loader.reach(after, signal);
+      // Kubernetes watches Events in the store, so only compaction expires their revisions (K14).
+      const isMissing = after < this.#cache.history.oldestDeliverable;
+      if (isMissing && isEventResource(this.resource)) return this.#storage.watch(request);
+    }
     return this.#streams.open(request);
   }
 

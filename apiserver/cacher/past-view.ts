@@ -5,7 +5,7 @@
  */
 import type { Work } from '../../base/async/scheduler';
 import { OrderedMap } from '../../base/collections/ordered-map';
-import { comparePaths, isInScope } from '../storage/index';
+import { comparePaths, isInScope, narrowedScope } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 import {
   countAfter,
@@ -22,7 +22,8 @@ type Undone = ReadonlyMap<string, CacheEntry | undefined>;
 
 /** Selects from a past state. `present` must be a snapshot. */
 export function* selectPast(present: Entries, then: Undone, selection: Selection): Work<Found> {
-  const { scope, predicate, startPath, limit } = selection;
+  const { predicate, startPath, limit } = selection;
+  const scope = narrowedScope(selection.scope, predicate);
   const restored = new OrderedMap<string, CacheEntry>(comparePaths);
   for (const [path, entry] of then) {
     if (entry !== undefined && isInScope(path, scope)) restored.set(path, entry);

@@ -11,6 +11,7 @@ import {
   comparePaths,
   isInScope,
   namespaceOfPath,
+  narrowedScope,
   pointPath,
   scopePrefix,
   type KvResource,
@@ -123,15 +124,37 @@ export class WatchStore {
   }
 
   /** Selects from the objects as they are at this call, whenever the work is done. */
-  select(selection: Selection): Work<Found> {
+  select(wanted: Selection): Work<Found> {
+    const selection = { ...wanted, scope: narrowedScope(wanted.scope, wanted.predicate) };
+    const last = this.#lastIndexed(selection);
+    const selecting = this.#select(selection);
+    return last === undefined ? selecting : endingAt(last, selecting);
+  }
+
+  /** The last path in the index from which Kubernetes would read this page, if it has one. */
+  #lastIndexed({ scope, predicate, startPath, limit }: Selection): string | undefined {
+    if (limit === 0 || startPath !== undefined) return undefined;
+    const indexed = this.#indexedFields.find((each) => each.isIndexedUpstream === true)?.name;
+    const term = predicate.fields.find(
+      (each) => each.field === indexed && each.operator === 'equal',
+    );
+    if (term === undefined) return undefined;
+    if (this.#fields.count(term.field, [term.value]) > CANDIDATES_MAX) return undefined;
+    let last = '';
+    for (const { entry } of this.#fields.members(term.field, [term.value])) {
+      const isInRange = entry.path.startsWith(scopePrefix(scope));
+      if (isInRange && comparePaths(entry.path, last) > 0) last = entry.path;
+    }
+    return last;
+  }
+
+  #select(selection: Selection): Work<Found> {
     const { scope, predicate, startPath, limit } = selection;
     const entries = this.snapshot();
     const named = this.#byName(scope, predicate);
     if (named !== undefined)
       return foundIn(entries, selection, 'point', sortedSelection(named, selection));
-    const namespace = scopePrefix(scope) === '' ? namespaceField(predicate) : scope.namespace;
-    const narrowed = { ...scope, namespace };
-    const walked = this.count(narrowed);
+    const walked = this.count(scope);
     const route = this.#bestRoute(predicate);
     if (walked === 0 || this.#selectsNothing(predicate))
       return foundIn(
@@ -145,11 +168,11 @@ export class WatchStore {
       return foundIn(entries, selection, route.index, sortedSelection(candidates, selection));
     }
     const walk = take(
-      entriesOf(entries, narrowed, startPath),
+      entriesOf(entries, scope, startPath),
       (entry) => predicate.isEverything || predicate.matchesAttributes(entry),
       limit,
     );
-    return foundIn(entries, selection, scopePrefix(narrowed) === '' ? '' : 'namespace', walk);
+    return foundIn(entries, selection, scopePrefix(scope) === '' ? '' : 'namespace', walk);
   }
 
   /** The entries with the selected name, at most one per namespace; undefined without a name. */
@@ -255,6 +278,12 @@ function* sortedSelection(
   return { objects, fetched };
 }
 
+/** Nothing remains after a page that ends with `last`. */
+function* endingAt(last: string, selecting: Work<Found>): Work<Found> {
+  const found = yield* selecting;
+  return found.objects.at(-1)?.path === last ? { ...found, remaining: 0 } : found;
+}
+
 function* foundIn(
   entries: Entries,
   { scope, limit }: Selection,
@@ -265,12 +294,4 @@ function* foundIn(
   const last = endOfPage(selected, limit);
   const remaining = last === undefined ? 0 : countAfter(entries, scope, last);
   return { objects: selected.objects, fetched: selected.fetched, index, remaining };
-}
-
-/** `metadata.namespace=x` is a range like the namespace of the path (K23). */
-function namespaceField(predicate: SelectionPredicate): string | undefined {
-  const found = predicate.fields.find(
-    ({ field, operator }) => field === 'metadata.namespace' && operator === 'equal',
-  );
-  return found?.value;
 }

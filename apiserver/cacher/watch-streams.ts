@@ -123,7 +123,7 @@ export class WatchStreams {
         yield { kind: 'added', object };
       }
       request.afterInitialEvents?.();
-      if (request.bookmarks && request.initialEventsEnd) {
+      if (request.initialEventsEnd) {
         const resourceVersion = resourceVersionOf(snapshotAt);
         const seconds = (clock.monotonicMs() - openedMs) / 1000;
         metrics?.watchLists.observe([resource.resource], seconds);

@@ -7,7 +7,7 @@ import type { ApiRequest } from '../machinery/api-handler';
 import { booleanParameter } from '../machinery/list-options';
 import { bodyMediaType } from './encoding/body';
 import { ALL_FORMS, namesServedType, negotiate } from './encoding/negotiate';
-import type { OpenContext } from './request-context';
+import type { OpenContext, RequestContext } from './request-context';
 import { requestInfoOf, type RequestInfo, type ResourceRequestInfo } from './request-info';
 
 type Change = Partial<Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers'>> & {
@@ -39,7 +39,16 @@ function change(context: OpenContext, needed: Change | undefined): void {
   const { verdict, ...fields } = needed;
   context.request = { ...context.request, ...fields };
   context.info = requestInfoOf(context.request);
-  context.warnings.add(`keelson accepts this request, but Kubernetes ${verdict}`);
+  tolerate(context, verdict);
+}
+
+/** Whether a request may proceed despite Kubernetes' verdict. If so, the response warns of it. */
+export function tolerate(
+  { isLenient, warnings }: Pick<RequestContext, 'isLenient' | 'warnings'>,
+  verdict: string,
+): boolean {
+  if (isLenient) warnings.add(`keelson accepts this request, but Kubernetes ${verdict}`);
+  return isLenient;
 }
 
 /** Collapses doubled slashes in a path, except after `/proxy/`, where it belongs to the Pod. */

@@ -2,6 +2,8 @@
  * Field selectors (K24): text to requirements, and the values of fields in an object. Which fields
  * exist is a closed list per resource; anything else is a 400.
  */
+import { goQuote } from './go-quote';
+import { dnsLabelProblems } from './name-validation';
 import type { Json, KubernetesObject } from './object';
 import { badRequest } from './status';
 
@@ -17,6 +19,11 @@ export interface SelectableField {
   readonly name: string;
   /** Whether the watch cache keeps an index of it (K23). */
   readonly isIndexed: boolean;
+  /**
+   * Whether Kubernetes has that index too. It then knows that no selected object follows a first
+   * page, and sends no `continue` token.
+   */
+  readonly isIndexedUpstream?: boolean;
   /** The field of an object as text; empty if absent. */
   valueOf(object: KubernetesObject): string;
 }
@@ -57,25 +64,28 @@ function unescape(text: string): string {
   return value;
 }
 
-/**
- * Parses a selector; empty text selects everything. Throws a 400 for bad syntax and for a field
- * that is not in `selectable`.
- */
-export function parseFieldSelector(
-  text: string,
+/** The message for a field that a kind does not offer. */
+export type UnknownFieldText = (field: string) => string;
+
+/** Kubernetes' message for a built-in kind that has no fields of its own. */
+export const onlyMetadataText: UnknownFieldText = (field) =>
+  `${goQuote(field)} is not a known field selector: only "metadata.name", "metadata.namespace"`;
+
+/** Throws a 400 for a field that is not in `selectable`. */
+export function checkFieldsSelectable(
+  terms: readonly FieldRequirement[],
   selectable: readonly SelectableField[],
-): readonly FieldRequirement[] {
-  const terms = parseFieldTerms(text);
+  textOf: UnknownFieldText = (field) => `field label not supported: ${field}`,
+): void {
   const unknown = terms.find(({ field }) => !selectable.some(({ name }) => name === field));
-  if (unknown !== undefined) throw badRequest(`field label not supported: ${unknown.field}`);
-  return terms;
+  if (unknown !== undefined) throw badRequest(textOf(unknown.field));
 }
 
-/** Parses a selector that may name any field. */
+/** Parses a selector that may name any field; empty text selects everything. Throws a 400. */
 export function parseFieldTerms(text: string): readonly FieldRequirement[] {
   return splitTerms(text)
     .sort()
-    .map((term) => {
+    .map((term): FieldRequirement => {
       const match = /^(.*?)(!=|==|=)(.*)$/s.exec(term);
       if (match === null) {
         throw badRequest(`invalid selector: '${text}'; can't understand '${term}'`);
@@ -83,7 +93,8 @@ export function parseFieldTerms(text: string): readonly FieldRequirement[] {
       const [, field = '', operator, right = ''] = match;
       const value = unescape(right);
       return { field, operator: operator === '!=' ? 'notEqual' : 'equal', value };
-    });
+    })
+    .filter(({ field, value }) => field !== '' || value !== '');
 }
 
 /**
@@ -95,6 +106,16 @@ export function exactName(fields: readonly FieldRequirement[]): string | undefin
     ({ field, operator }) => field === 'metadata.name' && operator === 'equal',
   );
   return found?.value === '' ? undefined : found?.value;
+}
+
+/** The namespace that `metadata.namespace=x` asks for, which narrows the range of keys (K23). */
+export function exactNamespace(fields: readonly FieldRequirement[]): string | undefined {
+  const found = fields.find(
+    ({ field, operator }) => field === 'metadata.namespace' && operator === 'equal',
+  );
+  return found !== undefined && dnsLabelProblems(found.value).length === 0
+    ? found.value
+    : undefined;
 }
 
 /** A field by its dotted path; `absent` stands for a missing or null value. */

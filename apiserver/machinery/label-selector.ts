@@ -7,6 +7,7 @@
  *   set         = ( "in" | "notin" ) "(" values ")"
  *   exact       = ( "=" | "==" | "!=" | ">" | "<" ) [ value ]
  */
+import { goQuote } from './go-quote';
 import { labelKeyProblems, labelValueProblems } from './name-validation';
 import { badRequest } from './status';
 
@@ -25,34 +26,23 @@ interface Scanned {
   readonly literal: string;
 }
 
-const SYMBOLS = new Set(['(', ')', ',', '!', '=', '==', '!=', '>', '<']);
-const SPACE = /[ \t\r\n]/;
-const SPECIAL = /[=!(),><]/;
+/** How a server reads selectors. By default it takes every one whose meaning is clear. */
+export interface LabelSyntax {
+  /** The older parser rejects `a in (b,,)`, and words the rules of labels differently. */
+  readonly isOlder?: boolean;
+  /** Decides on what Kubernetes rejects although its meaning is clear, such as `n>-1`. */
+  readonly tolerates?: (problem: string) => boolean;
+}
+
+/** A symbol or a word. Go's lexer drops a NUL after either, and ends the input at any other. */
+const TOKEN = /[ \t\r\n]*(?:(==|!=|[=!(),><])|([^\0 \t\r\n=!(),><]+))\0?/gy;
 const OPERATORS = 'in, notin, =, ==, !=, gt, lt';
 
 function scan(text: string): Scanned[] {
-  const tokens: Scanned[] = [];
-  let at = 0;
-  while (at < text.length) {
-    const char = text.charAt(at);
-    if (SPACE.test(char)) {
-      at += 1;
-    } else if (SPECIAL.test(char)) {
-      const two = text.slice(at, at + 2);
-      const literal = SYMBOLS.has(two) ? two : char;
-      tokens.push({ token: literal as Token, literal });
-      at += literal.length;
-    } else {
-      const start = at;
-      while (at < text.length && !SPACE.test(text.charAt(at)) && !SPECIAL.test(text.charAt(at))) {
-        at += 1;
-      }
-      const literal = text.slice(start, at);
-      tokens.push({ token: literal === 'in' || literal === 'notin' ? literal : 'id', literal });
-    }
-  }
-  tokens.push({ token: 'end', literal: '' });
-  return tokens;
+  return Array.from(text.matchAll(TOKEN), ([, symbol, literal = '']): Scanned => {
+    if (symbol !== undefined) return { token: symbol as Token, literal: symbol };
+    return { token: literal === 'in' || literal === 'notin' ? literal : 'id', literal };
+  });
 }
 
 /** A syntax error, which `parseLabelSelector` converts to a 400. */
@@ -60,9 +50,11 @@ class SelectorError extends Error {}
 
 class Parser {
   readonly #tokens: readonly Scanned[];
+  readonly #syntax: LabelSyntax;
   #at = 0;
 
-  constructor(text: string) {
+  constructor(text: string, syntax: LabelSyntax) {
+    this.#syntax = syntax;
     this.#tokens = scan(text);
   }
 
@@ -117,7 +109,8 @@ class Parser {
       throw new SelectorError(`found '${first.literal}', expected: identifier`);
     }
     const key = first.literal;
-    checkKey(key);
+    const problems = labelKeyProblems(key);
+    if (problems.length > 0) throw new SelectorError(this.#invalid('<nil>', key, problems));
     if (isNegated) return { key, operator: 'doesNotExist', values: [] };
     const next = this.#peek();
     if (next.token === 'end' || next.token === ',') return { key, operator: 'exists', values: [] };
@@ -131,25 +124,19 @@ class Parser {
       case 'in':
       case 'notin': {
         const values = this.#set();
-        checkValues(key, values);
+        rejectAny(this.#valueErrors(key, values));
         return { key, operator: token === 'in' ? 'in' : 'notIn', values };
       }
       case '=':
       case '==':
       case '!=': {
         const values = [this.#exact()];
-        checkValues(key, values);
+        rejectAny(this.#valueErrors(key, values));
         return { key, operator: token === '!=' ? 'notIn' : 'in', values };
       }
       case '>':
       case '<': {
-        const value = this.#exact();
-        if (!isInt64(value)) {
-          throw new SelectorError(
-            `values[0]: Invalid value: ${JSON.stringify(value)}: ` +
-              "for 'Gt', 'Lt' operators, the value must be an integer",
-          );
-        }
+        const value = this.#bound(key);
         return { key, operator: token === '>' ? 'greaterThan' : 'lessThan', values: [value] };
       }
       default:
@@ -170,37 +157,65 @@ class Parser {
     const open = this.#take();
     if (open.token !== '(') throw new SelectorError(`found '${open.literal}' expected: '('`);
     const values = new Set<string>();
-    for (;;) {
-      const item = this.#take();
-      if (item.token === ',' || item.token === ')') values.add('');
-      else if (item.token === 'id') values.add(item.literal);
-      else throw new SelectorError(`found '${item.literal}', expected: ',', ')' or identifier`);
-      if (item.token === ')') return [...values].sort();
-      if (item.token === ',') continue;
-      const after = this.#take();
+    for (let commas = 0; ; commas++) {
+      const { token, literal } = this.#take();
+      if (token !== 'id' && token !== ',' && token !== ')') {
+        const expected = values.size === 0 ? "',', ')' or identifier" : "',', or identifier";
+        throw new SelectorError(`found '${literal}', expected: ${expected}`);
+      }
+      values.add(token === 'id' ? literal : '');
+      if (token === ',') continue;
+      // The older parser takes commas in pairs, and expects no bracket after a pair.
+      if (token === ')' && commas > 0 && commas % 2 === 0 && this.#syntax.isOlder === true) {
+        this.#rejectUnlessTolerated("found ')', expected: ',', or identifier");
+      }
+      const after = token === 'id' ? this.#take() : { token, literal };
       if (after.token === ')') return [...values].sort();
       if (after.token !== ',') {
         throw new SelectorError(`found '${after.literal}', expected: ',' or ')'`);
       }
+      commas = 0;
     }
   }
-}
 
-function checkKey(key: string): void {
-  const faults = labelKeyProblems(key);
-  if (faults.length === 0) return;
-  throw new SelectorError(`<nil>: Invalid value: ${JSON.stringify(key)}: ${faults.join('; ')}`);
-}
-
-function checkValues(key: string, values: readonly string[]): void {
-  for (const [index, value] of values.entries()) {
-    const faults = labelValueProblems(value);
-    if (faults.length === 0) continue;
-    const field = `values[${String(index)}][${key}]`;
-    throw new SelectorError(
-      `${field}: Invalid value: ${JSON.stringify(value)}: ${faults.join('; ')}`,
-    );
+  /** The bound of `<` or `>`, which must also be a label value, and so has no sign. */
+  #bound(key: string): string {
+    const value = this.#exact();
+    const errors = this.#valueErrors(key, [value]);
+    if (!isInt64(value)) {
+      const text = "for 'Gt', 'Lt' operators, the value must be an integer";
+      rejectAny([this.#invalid('values[0]', value, [text]), ...errors]);
+    }
+    for (const error of errors) this.#rejectUnlessTolerated(error);
+    return value;
   }
+
+  #valueErrors(key: string, values: readonly string[]): string[] {
+    return values.flatMap((value, index) => {
+      const problems = labelValueProblems(value);
+      return problems.length === 0
+        ? []
+        : this.#invalid(`values[${index}][${key}]`, value, problems);
+    });
+  }
+
+  #invalid(field: string, value: string, problems: readonly string[]): string {
+    const text = problems.join('; ');
+    const worded =
+      this.#syntax.isOlder === true
+        ? text.replaceAll(' bytes', ' characters').replace('a valid label key', 'a qualified name')
+        : text;
+    return `${field}: Invalid value: ${goQuote(value)}: ${worded}`;
+  }
+
+  #rejectUnlessTolerated(problem: string): void {
+    if (this.#syntax.tolerates?.(problem) === false) throw new SelectorError(problem);
+  }
+}
+
+function rejectAny(errors: readonly string[]): void {
+  if (errors.length === 0) return;
+  throw new SelectorError(errors.length === 1 ? errors.join() : `[${errors.join(', ')}]`);
 }
 
 function isInt64(text: string): boolean {
@@ -214,9 +229,12 @@ function toInt64(text: string): bigint {
 }
 
 /** Parses a selector; empty text selects everything. Throws the 400 of K24. */
-export function parseLabelSelector(text: string): readonly LabelRequirement[] {
+export function parseLabelSelector(
+  text: string,
+  syntax: LabelSyntax = {},
+): readonly LabelRequirement[] {
   try {
-    return new Parser(text).parse();
+    return new Parser(text, syntax).parse();
   } catch (error) {
     if (error instanceof SelectorError) throw badRequest(error.message);
     throw error;

@@ -3,7 +3,8 @@
  * (K4) and what they ask of storage (K5, K6) as values. Pure; `registry/` turns the results into
  * `ListRequest` and `WatchRequest` of `storage/storage.ts`.
  */
-import { badRequest, invalid, type StatusCause } from './status';
+import { goQuote } from './go-quote';
+import { ApiError, badRequest, invalid, type StatusCause } from './status';
 
 /** How fresh a response must be (K5). */
 export type Freshness =
@@ -99,14 +100,23 @@ const UINT64_MAX = 2n ** 64n - 1n;
 
 /** Throws a 400 unless a resourceVersion is empty or a uint64 (K3). */
 export function checkResourceVersion(text: string): void {
-  if (text === '') return;
+  const problem = resourceVersionProblem(text);
+  if (problem !== undefined) throw badRequest(`invalid resource version: ${problem}`);
+}
+
+/** Throws the bare 500 that Kubernetes sends in some places for a bad resourceVersion. */
+export function failOnBadResourceVersion(text: string): void {
+  const message = resourceVersionProblem(text);
+  if (message !== undefined) throw new ApiError({ code: 500, reason: '', message });
+}
+
+function resourceVersionProblem(text: string): string | undefined {
+  if (text === '') return undefined;
   const isNumber = /^[0-9]+$/.test(text);
-  if (isNumber && BigInt(text) <= UINT64_MAX) return;
+  if (isNumber && BigInt(text) <= UINT64_MAX) return undefined;
   const why = isNumber ? 'value out of range' : 'invalid syntax';
-  throw badRequest(
-    `invalid resource version: resourceVersion: Invalid value: ${JSON.stringify(text)}: ` +
-      `strconv.ParseUint: parsing ${JSON.stringify(text)}: ${why}`,
-  );
+  const shown = goQuote(text);
+  return `resourceVersion: Invalid value: ${shown}: strconv.ParseUint: parsing ${shown}: ${why}`;
 }
 
 /** Whether a resourceVersion means "any": zero in any spelling. */
@@ -166,16 +176,41 @@ function listFaults(options: ListOptions): StatusCause[] {
   return causes;
 }
 
+/** How Kubernetes reads a list, where that changes what its options mean. */
+export interface ListSource {
+  /** One key is read, so there are no pages, and a limit does not make a revision exact. */
+  readonly isPoint?: boolean;
+  /** Which pages come from a watch cache, which ignores the limit at resourceVersion `0`. */
+  readonly cachedPages?: 'none' | 'first' | 'all';
+}
+
 /** What checked options ask of a LIST. Throws 400 for a bad resourceVersion (K3, K5). */
-export function selectList(options: ListOptions): ListSelection {
-  const { resourceVersion, resourceVersionMatch: match, limit, continueToken } = options;
+export function selectList(
+  options: ListOptions,
+  { isPoint = false, cachedPages = 'first' }: ListSource = {},
+): ListSelection {
+  const { resourceVersion, resourceVersionMatch: match, continueToken } = options;
+  const limit = isPoint ? 0 : options.limit;
   if (continueToken !== '') {
     if (resourceVersion !== '' && resourceVersion !== '0') {
       throw badRequest('specifying resource version is not allowed when using continue');
     }
-    return { freshness: { kind: 'consistent' }, limit, continueToken };
+    const isWhole = resourceVersion === '0' && cachedPages === 'all';
+    return { freshness: { kind: 'consistent' }, limit: isWhole ? 0 : limit, continueToken };
   }
   const freshness = getFreshness(resourceVersion);
+  if (
+    freshness.kind === 'any' &&
+    limit > 0 &&
+    (resourceVersion !== '0' || cachedPages === 'none')
+  ) {
+    // Every state is at least as new as revision 0, and such a list has pages.
+    return {
+      freshness: { kind: 'notOlderThan', resourceVersion },
+      limit,
+      continueToken: undefined,
+    };
+  }
   // The legacy rule: a limit with N and without a match means exactly N.
   const isExact = match === 'Exact' || (match === '' && limit > 0);
   if (isExact && freshness.kind === 'notOlderThan') {
@@ -187,20 +222,6 @@ export function selectList(options: ListOptions): ListSelection {
 function watchFaults(options: ListOptions, isWatchListEnabled: boolean): StatusCause[] {
   const { resourceVersionMatch: match, sendInitialEvents } = options;
   const causes: StatusCause[] = [];
-  if (match !== '') {
-    if (sendInitialEvents === undefined) {
-      causes.push(
-        forbidden(
-          MATCH,
-          'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided',
-        ),
-      );
-    }
-    if (options.continueToken !== '') {
-      causes.push(forbidden(MATCH, 'resourceVersionMatch is forbidden when continue is provided'));
-    }
-    if (match !== 'NotOlderThan') causes.push(unsupportedMatch(match, ['NotOlderThan']));
-  }
   if (sendInitialEvents !== undefined) {
     if (match !== 'NotOlderThan') {
       causes.push(
@@ -214,6 +235,20 @@ function watchFaults(options: ListOptions, isWatchListEnabled: boolean): StatusC
           'sendInitialEvents is forbidden for watch unless the WatchList feature gate is enabled',
         ),
       );
+    }
+  }
+  if (match !== '') {
+    if (sendInitialEvents === undefined) {
+      causes.push(
+        forbidden(
+          MATCH,
+          'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided',
+        ),
+      );
+    }
+    if (match !== 'NotOlderThan') causes.push(unsupportedMatch(match, ['NotOlderThan']));
+    if (options.continueToken !== '') {
+      causes.push(forbidden(MATCH, 'resourceVersionMatch is forbidden when continue is provided'));
     }
   }
   return causes;

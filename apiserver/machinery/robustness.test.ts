@@ -1,7 +1,7 @@
 /** Random and extreme patches and selectors: each is either applied correctly or rejected. */
 import fc from 'fast-check';
 import t from 'tap';
-import { parseFieldSelector, selectableFieldsOf } from './field-selector';
+import { checkFieldsSelectable, parseFieldTerms, selectableFieldsOf } from './field-selector';
 import { sameJson } from './json';
 import { applyJsonPatch, parseJsonPatch, type PatchResult } from './json-patch';
 import { labelsSatisfy, parseLabelSelector } from './label-selector';
@@ -111,7 +111,11 @@ t.test('every selector selects or is rejected with a 400 (K24)', (t) => {
         for (const each of requirements) labelsSatisfy({ a: '1' }, each);
         return requirements.length;
       });
-      attempt('field', () => parseFieldSelector(selector, fields).length);
+      attempt('field', () => {
+        const terms = parseFieldTerms(selector);
+        checkFieldsSelectable(terms, fields);
+        return terms.length;
+      });
     }),
     { numRuns: 5_000 },
   );

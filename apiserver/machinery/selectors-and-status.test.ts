@@ -2,8 +2,9 @@
 import t from 'tap';
 import { labelsSatisfy, parseLabelSelector } from './label-selector';
 import {
+  checkFieldsSelectable,
   exactName,
-  parseFieldSelector,
+  parseFieldTerms,
   pathField,
   selectableFieldsOf,
   type OwnFields,
@@ -66,6 +67,7 @@ t.test('K24: label selectors parse to requirements', (t) => {
       ['a', 'greaterThan', ['5']],
       ['b', 'lessThan', ['-1']],
     ],
+    'a\0=b \0,c': [['a', 'in', ['b']]],
     'app.kubernetes.io/name=x.y_z-1': [['app.kubernetes.io/name', 'in', ['x.y_z-1']]],
   };
   for (const [text, expected] of Object.entries(cases)) {
@@ -88,6 +90,8 @@ t.test("K24: bad label selectors are 400 with Kubernetes' messages", (t) => {
     'a in x': "unable to parse requirement: found 'x' expected: '('",
     'a in (x': "unable to parse requirement: found '', expected: ',' or ')'",
 
+    'a in (x,=)': "unable to parse requirement: found '=', expected: ',', or identifier",
+    'a in (=)': "unable to parse requirement: found '=', expected: ',', ')' or identifier",
     'a>x':
       "unable to parse requirement: values[0]: Invalid value: \"x\": for 'Gt', 'Lt' operators, " +
       'the value must be an integer',
@@ -104,6 +108,10 @@ t.test("K24: bad label selectors are 400 with Kubernetes' messages", (t) => {
     t.equal(error.message, message, text);
     t.match(error, { code: 400, reason: 'BadRequest' });
   }
+  const messageOf = (text: string): string => failureOf(() => parseLabelSelector(text)).message;
+  t.match(messageOf('a>1.'), /: \[values\[0\]: .* integer, values\[0\]\[a\]: .*\]$/);
+  t.match(messageOf('a in (x-,-x)'), /: \[values\[0\]\[a\]: .*, values\[1\]\[a\]: .*"x-"/);
+  t.match(messageOf('a=\u00a0'), 'Invalid value: "\\u00a0"');
   for (const key of ['a/b/c', '/a', 'a/', '-a', 'x'.repeat(64), 'A_B/c', `${'p'.repeat(254)}/a`]) {
     const { message } = failureOf(() => parseLabelSelector(key));
     t.match(message, /^unable to parse requirement: <nil>: Invalid value: "/, key.slice(0, 20));
@@ -140,14 +148,14 @@ t.test('K24: labels against requirements', (t) => {
 
 t.test('K24: field selectors', (t) => {
   const fields = selectableFieldsOf({ isNamespaced: true, builtin: [pathField('status.phase')] });
-  const parsed = parseFieldSelector('status.phase!=Running,metadata.name==a\\,b\\=c\\\\', fields);
+  const parsed = parseFieldTerms('status.phase!=Running,metadata.name==a\\,b\\=c\\\\');
   t.same(parsed, [
     { field: 'metadata.name', operator: 'equal', value: 'a,b=c\\' },
     { field: 'status.phase', operator: 'notEqual', value: 'Running' },
   ]);
   t.equal(exactName(parsed), 'a,b=c\\');
-  t.equal(exactName(parseFieldSelector('metadata.name!=a', fields)), undefined);
-  t.same(parseFieldSelector('', fields), []);
+  t.equal(exactName(parseFieldTerms('metadata.name!=a')), undefined);
+  t.same(parseFieldTerms(''), []);
   const cases: Readonly<Record<string, string>> = {
     'spec.nope=1': 'field label not supported: spec.nope',
     'metadata.name': "invalid selector: 'metadata.name'; can't understand 'metadata.name'",
@@ -155,7 +163,7 @@ t.test('K24: field selectors', (t) => {
     'metadata.name=a=b': 'invalid field selector: unescaped character in value: 61',
   };
   for (const [text, message] of Object.entries(cases)) {
-    const error = failureOf(() => parseFieldSelector(text, fields));
+    const error = failureOf(() => checkFieldsSelectable(parseFieldTerms(text), fields));
     t.same([error.code, error.message], [400, message]);
   }
   t.end();

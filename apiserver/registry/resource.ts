@@ -3,7 +3,7 @@
  * Built-in definitions come from the generated tables and the descriptions in `resources/`; a
  * custom resource's is derived from its CRD.
  */
-import type { SelectableField } from '../machinery/field-selector';
+import type { SelectableField, UnknownFieldText } from '../machinery/field-selector';
 import type {
   GroupResource,
   GroupVersionKind,
@@ -58,6 +58,7 @@ export interface BuiltinVersion {
   readonly format: ValueFormat;
   /** The fields that selectors may name beside the metadata. */
   readonly selectableFields: readonly SelectableField[];
+  readonly unknownFieldText?: UnknownFieldText | undefined;
 }
 
 /** A resource in one served version. */

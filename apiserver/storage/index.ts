@@ -3,7 +3,7 @@ export type * from './storage';
 export {
   attributesOf,
   everything,
-  parseSelection,
+  selectionPredicate,
   type LabelRequirement,
   type ObjectAttributes,
   type SelectableField,
@@ -36,6 +36,7 @@ export {
   isInScope,
   nameOfPath,
   namespaceOfPath,
+  narrowedScope,
   pointPath,
   scopePrefix,
 } from './object-key';

@@ -16,7 +16,7 @@ import { decodePair, flowOf, type KvResource } from './kv-resource';
 import { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
 import { continueExpired, LIST_TOO_OLD, toApiError, translated } from './errors';
 import type { Decoded, EncodedObject } from './object-codec';
-import { isInScope, pointPath, scopePrefix } from './object-key';
+import { isInScope, narrowedScope, pointPath, scopePrefix } from './object-key';
 import { NO_REVISION, resourceVersionOf, revisionOf } from './resource-version';
 import type { ListRequest, StoredList } from './storage';
 
@@ -53,16 +53,17 @@ export async function listFromStore(
 }
 
 function planOf(resource: KvResource, request: ListRequest): Plan {
-  const { freshness, scope, continueToken } = request;
+  const { freshness, scope, predicate, continueToken } = request;
+  const narrowed = narrowedScope(scope, predicate);
   if (continueToken !== undefined) {
     const position = decodeContinueToken(continueToken);
     const start = position.start.startsWith('/') ? position.start.slice(1) : position.start;
-    const range = resource.keys.rangeOf(scope, scopePrefix(scope) + start);
+    const range = resource.keys.rangeOf(narrowed, scopePrefix(scope) + start);
     const revision = Math.max(position.revision, NO_REVISION) as Revision;
     return { range, revision, isSerializable: false, position };
   }
   return {
-    range: resource.keys.rangeOf(scope),
+    range: resource.keys.rangeOf(narrowed),
     revision: freshness.kind === 'exact' ? revisionOf(freshness.resourceVersion) : NO_REVISION,
     isSerializable: freshness.kind === 'any',
     position: undefined,

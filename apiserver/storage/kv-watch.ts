@@ -79,7 +79,7 @@ async function* streamFrom(
   const after = revisionOf(resourceVersion);
   for (const object of items) yield { kind: 'added', object };
   request.afterInitialEvents?.();
-  if (start.kind === 'initialState' && request.initialEventsEnd && request.bookmarks) {
+  if (start.kind === 'initialState' && request.initialEventsEnd) {
     yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
   }
   if (signal.aborted) return;

@@ -5,6 +5,7 @@
 import { assert } from '../../base/assert';
 import { prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import type { KeyRange } from '../../store/index';
+import type { SelectionPredicate } from './selection-predicate';
 import type { Scope } from './storage';
 
 /** Builds and reads the keys of one resource. */
@@ -50,6 +51,14 @@ export class ObjectKeys {
 /** What the paths of a scope begin with: `ns/`, or nothing. */
 export function scopePrefix(scope: Pick<Scope, 'namespace'>): string {
   return scope.namespace === undefined || scope.namespace === '' ? '' : `${scope.namespace}/`;
+}
+
+/**
+ * The scope beyond which nothing is selected, so a page that ends it has no `continue` token.
+ * Tokens stay relative to the request's own scope, in which the next page reads them.
+ */
+export function narrowedScope(scope: Scope, { namespace }: SelectionPredicate): Scope {
+  return scopePrefix(scope) === '' && namespace !== undefined ? { ...scope, namespace } : scope;
 }
 
 /** Whether an object belongs to a scope. */

@@ -5,15 +5,11 @@
  */
 import {
   exactName,
-  parseFieldSelector,
+  exactNamespace,
   type FieldRequirement,
   type SelectableField,
 } from '../machinery/field-selector';
-import {
-  labelsSatisfy,
-  parseLabelSelector,
-  type LabelRequirement,
-} from '../machinery/label-selector';
+import { labelsSatisfy, type LabelRequirement } from '../machinery/label-selector';
 import type { KubernetesObject } from '../machinery/object';
 
 export type { FieldRequirement, LabelRequirement, SelectableField };
@@ -33,6 +29,8 @@ export interface SelectionPredicate {
   readonly isEverything: boolean;
   /** The name that `metadata.name=x` asks for: the list is a point read (K5), see K27. */
   readonly name: string | undefined;
+  /** The namespace that `metadata.namespace=x` asks for, if it can exist. */
+  readonly namespace: string | undefined;
   matches(object: KubernetesObject): boolean;
   matchesAttributes(attributes: ObjectAttributes): boolean;
 }
@@ -69,6 +67,7 @@ export function selectionPredicate(terms: {
     fields,
     isEverything: labels.length === 0 && fields.length === 0,
     name: exactName(fields),
+    namespace: exactNamespace(fields),
     matches: (object) => matchesAttributes(attributesOf(object, selectable)),
     matchesAttributes,
   };
@@ -80,16 +79,3 @@ export const everything: SelectionPredicate = selectionPredicate({
   fields: [],
   selectable: [],
 });
-
-/** Parses both selectors of a request; throws the 400s of K24. */
-export function parseSelection(
-  request: { readonly labelSelector: string; readonly fieldSelector: string },
-  selectable: readonly SelectableField[],
-): SelectionPredicate {
-  if (request.labelSelector === '' && request.fieldSelector === '') return everything;
-  return selectionPredicate({
-    labels: parseLabelSelector(request.labelSelector),
-    fields: parseFieldSelector(request.fieldSelector, selectable),
-    selectable,
-  });
-}

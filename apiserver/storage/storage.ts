@@ -65,8 +65,9 @@ export interface WatchRequest {
   readonly scope: Scope;
   readonly start: WatchStart;
   readonly predicate: SelectionPredicate;
+  /** Sends bookmarks from time to time (K15). */
   readonly bookmarks: boolean;
-  /** Ends the initial state with the annotated bookmark (K15); needs `bookmarks`. */
+  /** Ends the initial state with the annotated bookmark (K15). */
   readonly initialEventsEnd: boolean;
   /** When the caller will end the stream: a last bookmark comes 2 s before (K15). */
   readonly timeoutMs?: number;

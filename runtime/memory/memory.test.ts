@@ -5,7 +5,7 @@ import t from 'tap';
 import { standardPlugins } from '../../apiserver/admission';
 import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer } from '../../apiserver/auth';
-import { atNewestRevision, decodeContinueToken } from '../../apiserver/storage';
+import { atNewestRevision, decodeContinueToken, wholeList } from '../../apiserver/storage';
 import { AT_ONCE } from '../../base/async/scheduler';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
@@ -179,6 +179,29 @@ t.test('a continue token expires after five minutes on an idle server', async (t
   t.not(resumed.metadata['resourceVersion'], first.metadata['resourceVersion']);
   await t.resolves(page(resumed.metadata['continue']), 'the resumed list goes on');
   await t.rejects(page(token), { code: 410 });
+});
+
+t.test('a watch from the revision of a default object is served, however late', async (t) => {
+  const real = new RealClock();
+  let skippedMs = 0;
+  const clock = Object.assign(new RealClock(), {
+    monotonicMs: () => real.monotonicMs() + skippedMs,
+  });
+  const server = await startMemoryServer({ controllers: [] }, { ...context, clock });
+  t.teardown(() => server.close());
+  const namespaces = server.parts.storages.of({ group: '', resource: 'namespaces' });
+  const { items } = await namespaces.list(wholeList({ kind: 'consistent' }));
+  const [first, second] = items.toSorted((a, b) => +a.resourceVersion - +b.resourceVersion);
+  skippedMs = 3_600_000;
+  const events = await namespaces.watch({
+    ...wholeList({ kind: 'any' }),
+    start: { kind: 'from', resourceVersion: first!.resourceVersion },
+    bookmarks: false,
+    initialEventsEnd: false,
+    signal: new AbortController().signal,
+  });
+  const next = await events[Symbol.asyncIterator]().next();
+  t.match(next.value, { kind: 'added', object: { path: second!.path } });
 });
 
 // The order and the limits of an advance, on a real clock that the test controls.

@@ -113,8 +113,9 @@ const CACHE_LIMITS = {
   // In production, each cache grows to hold 75 s of events. A fast test suite would fill that.
   historyEventsMax: 1_600,
   historyBytesMax: 16 * 1024 * 1024,
-  // As on kube-apiserver, a watch cannot resume from before the start.
-  historyLoadMs: 0,
+  // The default objects are stored before the caches start. kube-apiserver creates them afterwards,
+  // so it serves a watch from their revisions for as long as its history lasts.
+  historyLoadMs: Infinity,
   // The store keeps its last revisions for inspection, so compaction would not end a token.
   continueExpiresMs: 5 * 60_000,
 };

@@ -14,7 +14,7 @@ export { withCondition, withNamesJudged, type DefinitionCondition } from './name
 export { customOpenapiDocument, openapiPathOf, type DocumentedCustomResource } from './openapi';
 export { customPrinter } from './printer';
 export { hasRules, RuleCompiler, typeOfSchema, validateRules, valueForRules } from './rules';
-export { definitionErrors, nameErrors } from './validation';
+export { definitionErrors, nameErrors, selectableLayoutErrors } from './validation';
 export {
   conform,
   defaultsOnTheWay,

@@ -32,6 +32,10 @@ export const CLUSTER_CHANGES = {
   BadListVersionIsBadRequest: '1.33',
   /** A watch whose initial events end with a bookmark can be a Table. */
   WatchListAsTable: '1.34',
+  /** The watch cache serves later pages, and ignores their limit at resourceVersion 0. */
+  ContinueFromCache: '1.34',
+  /** A label selector's set may end in two commas, and its errors count bytes. */
+  RevisedLabelSelectors: '1.35',
   /** A CSINode's errors are at `spec.drivers`, and a repeated pod CIDR is no Duplicate. */
   CorrectedNodeCauses: '1.33',
   /** Errors in the status of claims and certificate requests name their fields. */

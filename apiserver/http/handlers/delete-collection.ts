@@ -1,13 +1,12 @@
 /** DELETE of a collection (K49). The response lists the deleted objects. */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { selectList } from '../../machinery/list-options';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
 import { ALL_FORMS } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
 import { showList } from './list';
-import { readSelection } from './selection';
+import { listSelection, readSelection } from './selection';
 import { writeContext } from './write-context';
 
 /** Deletes the objects that match the selectors. */
@@ -24,7 +23,7 @@ export async function handleDeleteCollection(
   const list = {
     ...selection,
     // It always reads in pages, which makes a resourceVersion exact (K5).
-    ...selectList({ ...listOptions, limit: 1 }),
+    ...listSelection({ options: { ...listOptions, limit: 1 }, selection }, resource, parts),
     limit: listOptions.limit,
     flow: context.flow,
     signal: context.signal,

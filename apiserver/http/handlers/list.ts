@@ -4,9 +4,8 @@
 import type { Eventual } from '../../../base/async/eventual';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
-import { selectList, type ListOptions } from '../../machinery/list-options';
-import { apiVersionOf } from '../../machinery/object';
-import { ApiError } from '../../machinery/status';
+import { failOnBadResourceVersion, type ListOptions } from '../../machinery/list-options';
+import { apiVersionOf, isEventResource } from '../../machinery/object';
 import {
   hidesAnnotations,
   partialObjectMetadata,
@@ -21,7 +20,7 @@ import { ALL_FORMS, checkPartialKind, type Representation } from '../encoding/ne
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
-import { readSelection } from './selection';
+import { listSelection, readSelection } from './selection';
 import { includeObjectOf, listMetadata } from './show';
 
 /** Responds with the selected objects. */
@@ -31,9 +30,12 @@ export async function handleList(
   parts: HandlerParts,
 ): Promise<ApiResponse> {
   const representation = representationFor(context, ALL_FORMS);
-  const { options, selection } = readSelection(context, resource, parts);
-  if (!parts.types.gates.isEnabled('BadListVersionIsBadRequest')) failOnBadVersion(options);
-  const selected = selectList(options);
+  const read = readSelection(context, resource, parts);
+  const { options, selection } = read;
+  if (!parts.types.gates.isEnabled('BadListVersionIsBadRequest') && isCached(options, resource)) {
+    failOnBadResourceVersion(options.resourceVersion);
+  }
+  const selected = listSelection(read, resource, parts);
   const list = await readerOf(context.request, resource, parts).list({
     ...selection,
     ...selected,
@@ -45,11 +47,11 @@ export async function handleList(
   return showList(context, representation, { list, resource, parts });
 }
 
-function failOnBadVersion({ resourceVersion, continueToken }: ListOptions): void {
-  if (continueToken !== '' || /^\d*$/.test(resourceVersion)) return;
-  const shown = JSON.stringify(resourceVersion);
-  const message = `resourceVersion: Invalid value: ${shown}: strconv.ParseUint: parsing ${shown}: invalid syntax`;
-  throw new ApiError({ code: 500, reason: '', message });
+/** Whether Kubernetes 1.32 serves a list at a resourceVersion from its watch cache. */
+function isCached(options: ListOptions, { definition }: ServedResource): boolean {
+  const { resourceVersionMatch: match, limit, continueToken } = options;
+  const isExact = match === 'Exact' || (match === '' && limit > 0);
+  return !isExact && continueToken === '' && !isEventResource(definition);
 }
 
 /** Responds with a list in the negotiated form. */

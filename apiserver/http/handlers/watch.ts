@@ -1,12 +1,18 @@
 /** WATCH (K6, K10, K33, K34): validates the options, then responds with a stream of frames. */
 import { ABORTED, sharedAbortController } from '../../../base/async/shared-abort';
 import type { ApiResponse } from '../../machinery/api-handler';
-import { selectWatch } from '../../machinery/list-options';
-import { groupResourceName } from '../../machinery/object';
+import {
+  failOnBadResourceVersion,
+  selectWatch,
+  type ListOptions,
+  type WatchSelection,
+} from '../../machinery/list-options';
+import { groupResourceName, isEventResource } from '../../machinery/object';
 import { notAcceptable } from '../../machinery/status';
 import { PROTOBUF_TYPE } from '../../schema';
 import { targetLabels } from '../filters/measure';
 import { ALL_FORMS, checkPartialKind, WITHOUT_TABLE } from '../encoding/negotiate';
+import { tolerate } from '../lenient-request';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
@@ -23,7 +29,7 @@ export async function handleWatch(
   // An Accept header that cannot be served is reported before bad options.
   const preferred = representationFor(context, ALL_FORMS);
   const { options, selection } = readSelection(context, resource, parts);
-  const selected = selectWatch(options);
+  const selected = watchSelection(options, context, resource);
   const hasTable =
     !selected.initialEventsEnd ||
     context.isLenient ||
@@ -36,7 +42,7 @@ export async function handleWatch(
     throw notAcceptable(['application/json', PROTOBUF_TYPE].map((type) => `${type};stream=watch`));
   }
   checkPartialKind(form, 'object');
-  const timeoutMs = lifetimeMs(options.timeoutSeconds, parts);
+  const timeoutMs = lifetimeMs(options.timeoutSeconds ?? 0, context, parts);
 
   const seat = context.keepSeat?.();
   const end = sharedAbortController();
@@ -85,14 +91,33 @@ export async function handleWatch(
   }
 }
 
+function watchSelection(
+  options: ListOptions,
+  { isLenient }: ResourceRequestContext,
+  { definition }: ServedResource,
+): WatchSelection {
+  // Earlier releases sent 400, which a lenient server keeps.
+  if (!isLenient) failOnBadResourceVersion(options.resourceVersion);
+  const selected = selectWatch(options);
+  // In Kubernetes the watch cache sends timed bookmarks, and Events have no cache (K15).
+  return isEventResource(definition) ? { ...selected, bookmarks: false } : selected;
+}
+
 function protobufEncoding({ request }: ResourceRequestContext): FrameOptions['encoding'] {
   const isWebSocket = request.headers['upgrade']?.toLowerCase() === 'websocket';
   return isWebSocket ? 'protobufMessages' : 'protobufStream';
 }
 
 /** The client's timeout, else a random one so that clients do not all reconnect at once (K34). */
-function lifetimeMs(timeoutSeconds: number | undefined, parts: HandlerParts): number {
-  if (timeoutSeconds !== undefined && timeoutSeconds > 0) return timeoutSeconds * 1000;
+function lifetimeMs(
+  timeoutSeconds: number,
+  context: ResourceRequestContext,
+  parts: HandlerParts,
+): number {
+  if (timeoutSeconds > 0) return timeoutSeconds * 1000;
+  if (timeoutSeconds < 0 && !tolerate(context, 'ends a watch with a negative timeout at once')) {
+    return 0;
+  }
   const least = parts.limits.watchTimeoutMsMin;
   return least + parts.random.below(least);
 }

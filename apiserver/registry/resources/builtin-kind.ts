@@ -4,7 +4,7 @@
  * has the default behaviour. The values are those of k8s pkg/registry and pkg/kubeapiserver.
  */
 import type { FeatureGates } from '../../features';
-import type { SelectableField } from '../../machinery/field-selector';
+import type { SelectableField, UnknownFieldText } from '../../machinery/field-selector';
 import { valueAt } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
@@ -38,6 +38,8 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly printer?: TablePrinter;
   /** The fields that selectors may name beside the metadata (K24). They read the stored form. */
   readonly selectableFields?: readonly SelectableField[];
+  /** Only for a kind whose message differs from the usual one. */
+  readonly unknownFieldText?: UnknownFieldText;
 
   /** Applied when a request is decoded, so the client's field manager owns the results. */
   readonly defaults?: Fill;
@@ -74,12 +76,21 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly escapeStored?: ValueFormat['escape'];
 }
 
+/** Whether a server also rejects the objects that only earlier releases of keelson accepted. */
+export interface Strictness {
+  readonly failAsKubernetes?: boolean | undefined;
+}
+
 /** A kind whose defaults, validation, warnings or columns depend on gates. */
-export type GatedKind = (gates: FeatureGates) => BuiltinKind;
+export type GatedKind = (gates: FeatureGates, strictness?: Strictness) => BuiltinKind;
 
 /** The kind as a server with these gates has it. */
-export function kindWith(kind: BuiltinKind | GatedKind, gates: FeatureGates): BuiltinKind {
-  return typeof kind === 'function' ? kind(gates) : kind;
+export function kindWith(
+  kind: BuiltinKind | GatedKind,
+  gates: FeatureGates,
+  strictness?: Strictness,
+): BuiltinKind {
+  return typeof kind === 'function' ? kind(gates, strictness) : kind;
 }
 
 /** A version and its conversion. One that is no longer served has no `fromStored`. */

@@ -2,11 +2,18 @@
  * The built-in resources: generated names, scopes and verbs joined with each kind's description
  * (K93). One definition per served version; versions that share storage share the key segment.
  */
+import { onlyMetadataText } from '../../machinery/field-selector';
 import { compareVersions } from '../../crd/schema';
 import { apiVersionOf } from '../../machinery/object';
 import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../resource';
-import { builtinStrategy, kindWith, otherVersion, type BuiltinKind } from './builtin-kind';
+import {
+  builtinStrategy,
+  kindWith,
+  otherVersion,
+  type BuiltinKind,
+  type Strictness,
+} from './builtin-kind';
 import * as kinds from './kinds';
 import { storedFormat } from './stored-format';
 
@@ -23,9 +30,12 @@ export {
 } from './networking/service/ranges';
 
 /** All built-in resources in discovery order: by group preference, version, name. */
-export function builtinResources(types: BuiltinTypes): readonly ResourceDefinition[] {
+export function builtinResources(
+  types: BuiltinTypes,
+  strictness?: Strictness,
+): readonly ResourceDefinition[] {
   const hashes = new Map(types.resources.map((each) => [idOf(each), each.storageVersionHash]));
-  const descriptions = Object.values(kinds).map((kind) => kindWith(kind, types.gates));
+  const descriptions = Object.values(kinds).map((kind) => kindWith(kind, types.gates, strictness));
   return types.resources
     .toSorted((a, b) => (a.resource < b.resource ? -1 : 1))
     .map((resource) => definitionOf(types, resource, describe(descriptions, resource), hashes))
@@ -75,6 +85,7 @@ function definitionOf(
       stored,
       format: storedFormat({ ...described, apiVersion: apiVersionOf(storage) }, stored, strategy),
       selectableFields: described.selectableFields ?? [],
+      unknownFieldText: described.selectableFields ? described.unknownFieldText : onlyMetadataText,
     },
     ...(toStored && fromStored && { conversion: { toStored, fromStored } }),
     ...(printer === undefined ? {} : { printer }),

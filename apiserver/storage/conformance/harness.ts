@@ -4,7 +4,7 @@ import type { ModelKv } from '../test-support/model-kv';
 import type { ManualClock } from '../../../base/test-support/manual-clock';
 import {
   everything,
-  parseSelection,
+  selectionPredicate,
   type SelectableField,
   type SelectionPredicate,
 } from '../selection-predicate';
@@ -18,7 +18,8 @@ import type {
   StoredObject,
   WatchRequest,
 } from '../storage';
-import { pathField } from '../../machinery/field-selector';
+import { parseFieldTerms, pathField } from '../../machinery/field-selector';
+import { parseLabelSelector } from '../../machinery/label-selector';
 
 /** A `Storage` of pods over a model of the store. */
 export interface Subject {
@@ -74,7 +75,12 @@ export function pod(
 
 /** A predicate of both selectors' text. */
 export function selecting(labelSelector: string, fieldSelector = ''): SelectionPredicate {
-  return parseSelection({ labelSelector, fieldSelector }, POD_FIELDS);
+  const labels = parseLabelSelector(labelSelector);
+  return selectionPredicate({
+    labels,
+    fields: parseFieldTerms(fieldSelector),
+    selectable: POD_FIELDS,
+  });
 }
 
 /** Not older than N, or exactly N. */

@@ -184,6 +184,24 @@ function partErrors(
   ];
 }
 
+/**
+ * Kubernetes moves the schemas and the selectable fields to the top level separately, each if all
+ * versions agree. It then finds no schema for the fields if only one of the two has moved.
+ */
+export function selectableLayoutErrors(definition: KubernetesObject): Errors {
+  const versions = objectsAt(definition, 'spec', 'versions');
+  const schemas = partsOf(versions, 'schema', 'validation');
+  const parts = partsOf(versions, 'selectableFields', 'selectableFields');
+  if (parts.length === schemas.length) return [];
+  const text =
+    parts.length === 1
+      ? 'may only be set when validations.schema is included'
+      : 'may only be set when `version.schema.openAPIV3Schema` is not included';
+  return parts
+    .filter(({ version, value }) => objectsAt(value).length > 0 && version['schema'] !== undefined)
+    .map(({ at }) => invalidField(at, '', text));
+}
+
 function conversionErrors(spec: JsonObject): Errors {
   const strategy = textAt(spec, 'conversion', 'strategy');
   const webhook = valueAt(spec, 'conversion', 'webhook');

@@ -1,5 +1,5 @@
 /** Validation of CustomResourceDefinitions. */
 export { approvalOf } from './approval';
-export { definitionErrors } from './definition';
+export { definitionErrors, selectableLayoutErrors } from './definition';
 export { nameErrors } from './names';
 export { structuralErrors } from './structural';

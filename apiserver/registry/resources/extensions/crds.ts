@@ -1,6 +1,7 @@
 /** CustomResourceDefinitions as a built-in kind. Most of their validation is in `crd/schema`. */
 import {
   definitionErrors,
+  selectableLayoutErrors,
   definitionWarnings,
   hasCondition,
   nameErrors,
@@ -105,7 +106,7 @@ const printer: TablePrinter = {
 };
 
 /** Describes CustomResourceDefinitions. */
-export const crdKind: GatedKind = (gates) => ({
+export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => ({
   group: 'apiextensions.k8s.io',
   kind: 'CustomResourceDefinition',
   shortNames: ['crd', 'crds'],
@@ -125,7 +126,13 @@ export const crdKind: GatedKind = (gates) => ({
   ),
   prepare: recordStoredVersion,
   validateStatusUpdate: always(fields({ status: fields({ acceptedNames: nameErrors }) })),
-  warnings: (crd, old) => definitionWarnings(gates, crd, old),
+  warnings: (crd, old) => [
+    ...definitionWarnings(gates, crd, old),
+    ...selectableLayoutErrors(crd).map(
+      ({ field }) =>
+        `${field}: keelson accepts this, but Kubernetes requires the versions to have both equal schemas and equal selectableFields, or neither`,
+    ),
+  ],
   unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
   prepareForStatusUpdate(crd, old) {
     const updated = { ...withOwnersOf(old, crd), status: crd['status'] };
@@ -134,6 +141,7 @@ export const crdKind: GatedKind = (gates) => ({
   },
   validate: (crd, old) => [
     ...definitionErrors(gates, crd, old),
+    ...(failAsKubernetes ? selectableLayoutErrors(crd) : []),
     ...webhookAndVersions(crd, ''),
     ...conversionCaUpdateErrors(crd, old),
   ],

@@ -126,12 +126,6 @@ export const ALLOWED_ON_THE_WIRE: readonly AllowedDifference[] = [
     at: /^415 for 406/,
   },
   {
-    ...inCode,
-    reason: TWO_FAULTS,
-    keelson: /^field label not supported/,
-    reference: /^ListOptions/,
-  },
-  {
     reason: TWO_FAULTS,
     caseName: /^wire-(widgets|gadgets): PATCH .*DeleteOptions/,
     aspects: ['body', 'causes'],

@@ -2,6 +2,7 @@
 import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
+import { goQuote } from '../../../../machinery/go-quote';
 import {
   conditionOf,
   isTrueAt,
@@ -198,5 +199,6 @@ export const jobKind: GatedKind = (gates) => ({
     'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background ' +
     'to remove them or set propagationPolicy=Orphan to suppress this warning',
   selectableFields: [pathField('status.successful', { path: 'status.succeeded', absent: '0' })],
+  unknownFieldText: (field) => `field label ${goQuote(field)} not supported for Job`,
   printer: jobPrinter(gates),
 });

@@ -148,6 +148,8 @@ export const resourceSliceKind: GatedKind = (gates) => ({
     pathField('spec.driver'),
     ...(gates.isEnabled('DRAPoolSelector') ? [pathField('spec.pool.name')] : []),
   ],
+  unknownFieldText: (field) =>
+    `field label not supported for resource.k8s.io/v1, Kind=ResourceSlice: ${field}`,
   printer: printer([column('Node'), column('Driver'), column('Pool')], (object) => [
     textAt(object, 'spec', 'nodeName'),
     textAt(object, 'spec', 'driver'),

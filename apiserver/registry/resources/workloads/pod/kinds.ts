@@ -1,6 +1,6 @@
 /** Pods and PodTemplates (k8s: registry/core/{pod,podtemplate}). */
 import { pathField, type SelectableField } from '../../../../machinery/field-selector';
-import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
+import { numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { TablePrinter } from '../../../../machinery/table';
 import type { GatedKind } from '../../builtin-kind';
@@ -28,15 +28,8 @@ function gracePeriodSeconds(pod: KubernetesObject, requested: number | undefined
   return wanted < 0 ? 1 : wanted;
 }
 
-/** All addresses, joined by commas; one is usual. */
-const podIpsField: SelectableField = {
-  name: 'status.podIPs',
-  isIndexed: false,
-  valueOf: (pod) =>
-    listAt(pod, 'status', 'podIPs')
-      .map((each) => textAt(each, 'ip'))
-      .join(','),
-};
+/** Kubernetes accepts this field, and never gives it a value. */
+const podIpsField: SelectableField = { name: 'status.podIPs', isIndexed: false, valueOf: () => '' };
 
 /** Describes Pods. */
 export const podKind: GatedKind = (gates) => ({
@@ -66,7 +59,7 @@ export const podKind: GatedKind = (gates) => ({
     ...(!gates.isEnabled('EphemeralContainerOwners') && { ephemeralcontainers: ['spec'] }),
   },
   selectableFields: [
-    pathField('spec.nodeName', { isIndexed: true }),
+    { ...pathField('spec.nodeName', { isIndexed: true }), isIndexedUpstream: true },
     pathField('spec.host', { path: 'spec.nodeName' }),
     pathField('spec.restartPolicy'),
     pathField('spec.schedulerName'),
