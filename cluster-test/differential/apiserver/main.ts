@@ -14,6 +14,7 @@ import { isolated, type Case, type Suite } from './cases/case';
 import { loadSamples, type Sample } from './cases/samples';
 import { reachableSuites, servedSuites, sweep } from './cases/sweep';
 import * as cel from './cel';
+import * as reads from './reads';
 import { RecordedReference } from './recorded-reference';
 import { describeGroups, describeTotals } from './report';
 import { isUnexplained, runSuites, type Finding } from './run';
@@ -21,6 +22,7 @@ import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
 import {
   findReference,
+  hasEtcdProgress,
   referenceVersion,
   startReference,
   type ReferenceBinary,
@@ -32,6 +34,7 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
   --cases N        number of cases (10000); lifecycles, verdicts and scenarios always run
   --cel N          compare N generated CEL expressions in place of a sweep
   --requests N     compare N generated methods, paths, parameters and media types instead
+  --reads N        compare N generated selectors and list and watch options instead
   --seed S         selects the mutations and their verbs, the expressions or the requests (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
@@ -47,6 +50,7 @@ const OPTIONS = {
   cases: { type: 'string', default: '10000' },
   cel: { type: 'string' },
   requests: { type: 'string' },
+  reads: { type: 'string' },
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
@@ -112,6 +116,26 @@ async function compareCel(
   }
 }
 
+/** Returns the exit code. These responses are not cached, because they depend on a history. */
+async function compareReads(
+  binary: ReferenceBinary,
+  seed: string,
+  count: number,
+  pattern: RegExp,
+): Promise<number> {
+  if (!hasEtcdProgress()) console.log('etcd is too old for WatchList, so it runs on keelson etcd');
+  const { world, results } = await reads.compareReads(binary, {
+    seed,
+    count,
+    isWanted: (read) => pattern.test(reads.describeRead(read)),
+  });
+  if (results.length === 0) throw new Error('no case matches');
+  console.log(
+    [...reads.describeDifferences(results), ...reads.describeTotals(world, results)].join('\n'),
+  );
+  return results.some(reads.isUnexplained) ? 1 : 0;
+}
+
 async function main(): Promise<number> {
   const { values: options } = parseArgs({ options: OPTIONS });
   if (options.help) {
@@ -119,7 +143,7 @@ async function main(): Promise<number> {
     return 0;
   }
   if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
-  for (const name of ['cel', 'requests'] as const) {
+  for (const name of ['cel', 'requests', 'reads'] as const) {
     if (!/^[1-9]\d*$/.test(options[name] ?? '1'))
       throw new Error(`--${name} must be a positive number`);
   }
@@ -133,6 +157,9 @@ async function main(): Promise<number> {
     return 0;
   }
   console.log(`kube-apiserver ${version}, ${options.replay ?? `--seed ${options.seed}`}`);
+  if (options.reads !== undefined) {
+    return compareReads(binary, options.seed, Number(options.reads), pattern);
+  }
   const gates = options.enable?.split(',') ?? [];
   const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
   const features =

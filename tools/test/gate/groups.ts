@@ -31,6 +31,7 @@ export const GROUPS: readonly Group[] = [
 export const IN_EVERY_RUN: readonly string[] = [
   'store/',
   'apiserver/cacher/',
+  'cluster-test/differential/apiserver/reads/',
   'cluster-test/differential/etcd/',
   // The newest release's stored data and programs.
   'cluster-test/upgrade/formats/',

@@ -7,9 +7,15 @@ import { KUBERNETES_VERSIONS } from '../../../../apiserver/features';
 import { open1, type Target } from '../../../../apiserver/test-support/tls-client';
 import { systemCode } from '../../../../base/node';
 import { packageRoot } from '../../../../base/node/package-info';
-import { whyUnusable } from '../../etcd/etcd-oracle';
-import { startEtcd } from '../../../launch/etcd-process';
+import { etcdVersion, whyUnusable } from '../../etcd/etcd-oracle';
+import {
+  planEtcdCluster,
+  startEtcd,
+  startMember,
+  type EtcdProcess,
+} from '../../../launch/etcd-process';
 import { prepareKubeApiserver } from '../../../launch/kube-apiserver';
+import type { Endpoint } from '../reads/connection';
 import { writeFrontProxy } from './front-proxy';
 import {
   flowUidsOf,
@@ -75,13 +81,24 @@ export function referenceVersion(command = ON_PATH): string | undefined {
   return error === undefined ? /\d+\.\d+\.\d+/.exec(stdout)?.[0] : undefined;
 }
 
+/** Options of the real server. */
+export interface ReferenceOptions extends ServerOptions {
+  /** The store must answer progress requests, or the server sends no initial events. */
+  readonly needsProgress?: boolean;
+}
+
+/** The real server, which can also be reached directly. */
+export interface ReferenceServer extends Server {
+  readonly endpoint: Endpoint;
+}
+
 /** Starts an empty server with these feature gates enabled, and resolves when it is ready. */
 export async function startReference(
   featureGates: readonly string[],
   command = ON_PATH,
-  { hasFlowControl = false }: ServerOptions = {},
-): Promise<Server> {
-  const etcd = await startEtcd('etcd', progressFlags());
+  { hasFlowControl = false, needsProgress = false }: ReferenceOptions = {},
+): Promise<ReferenceServer> {
+  const etcd = await startStore(needsProgress);
   const launch = await prepareKubeApiserver(USERS);
   const betas = BETAS.filter(([gate]) => featureGates.includes(gate));
   const flags = [
@@ -95,7 +112,8 @@ export async function startReference(
     ...(await writeFrontProxy(launch.workspace.directory)),
   ];
   const agent = new Agent({ keepAlive: true });
-  const server: Server = {
+  const server: ReferenceServer = {
+    endpoint: { url: launch.url, tls: { ca: launch.authority }, token: USERS[0].name },
     send: (request) => {
       const beta = betas.find(([, path]) => request.path.includes(path))?.[2];
       const sent =
@@ -117,6 +135,19 @@ export async function startReference(
     await server.close();
     throw error;
   }
+}
+
+/** Whether kube-apiserver asks the etcd on PATH for progress: from 3.4.31 and 3.5.13. */
+export function hasEtcdProgress(): boolean {
+  const [, minor = 0, patch = 0] = (etcdVersion('etcd') ?? '').split('.').map(Number);
+  return minor > 5 || patch >= (minor === 5 ? 13 : 31);
+}
+
+/** `keelson etcd` stands in for an etcd that is too old, such as that of Debian 12. */
+async function startStore(needsProgress: boolean): Promise<EtcdProcess> {
+  if (!needsProgress || hasEtcdProgress()) return startEtcd('etcd', progressFlags());
+  const leadingArgs = [join(packageRoot(), 'dist/bin/keelson.js'), 'etcd'];
+  return startMember(await planEtcdCluster(1), 0, { command: process.execPath, leadingArgs });
 }
 
 /**

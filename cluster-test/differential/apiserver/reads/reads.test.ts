@@ -1,0 +1,47 @@
+/** Generated lists and watches against the real server, and tests of the comparison itself. */
+import t from 'tap';
+import { isLongRun } from '../../../../base/test-support/run-size';
+import { findReference } from '../servers/reference';
+import { compareReads } from './compare';
+import { FAMILIES, type ReadCase } from './generator';
+import { describeDifferences, unfilledFields } from './report';
+import { isUnexplained, resultOf } from './run';
+
+t.setTimeout(1_800_000);
+
+t.test('any other line is a difference, and only a durable server may have a listed one', (t) => {
+  const read: ReadCase = { family: 'lists', path: '/api/v1/pods', parameters: [] };
+  const outcome = (...lines: string[]) => ({ lines, warnings: '' });
+  const listed = outcome('200:', 'a', 'b');
+  const rejected = outcome('400: no');
+  const warned = { ...listed, warnings: 'keelson accepts this request, but' };
+  for (const [real, test, durable, fails] of [
+    [listed, listed, listed, false],
+    [listed, outcome('200:', 'b', 'a'), listed, true],
+    [listed, listed, outcome('200:', 'a'), true],
+    [rejected, outcome('400: never'), rejected, true],
+    [rejected, rejected, listed, true],
+    [rejected, rejected, warned, false],
+    [rejected, warned, warned, true],
+  ] as const) {
+    t.equal(isUnexplained(resultOf(read, { real, test, durable })), fails);
+  }
+  t.end();
+});
+
+const binary = findReference('1.34');
+const COUNT = isLongRun ? 20_000 : 1_000;
+const replay = `npm run diff:kubernetes -- --against 1.34 --reads ${COUNT} --seed test`;
+
+t.test('lists and watches are those of kube-apiserver', { skip: binary.skip }, async (t) => {
+  const { world, results } = await compareReads(binary, { seed: 'test', count: COUNT });
+  t.same(describeDifferences(results), [], replay);
+  t.same(unfilledFields(world), ['/api/v1/pods status.podIPs'], 'Kubernetes never fills this one');
+  for (const family of FAMILIES) {
+    const own = results.filter(({ read }) => read.family === family);
+    const withObjects = own.filter(({ real }) => real.some((line) => line.includes('/a ')));
+    t.ok(withObjects.length > own.length / 20, `${family} return objects`);
+    const isRejected = own.some(({ real }) => real[0]?.startsWith('4'));
+    t.equal(isRejected, family !== 'live watches', `${family} are valid and invalid`);
+  }
+});

@@ -1,0 +1,192 @@
+/** Sends each case to all servers at once, and compares their outcomes with the real one's. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { durableAllowance } from './allowed-differences';
+import type { Stream } from './connection';
+import { liveWrites } from './fixtures';
+import type { ReadCase } from './generator';
+import { listOutcome, parameterOf, watchOutcome, type Outcome } from './outcome';
+import type { Subject } from './subject';
+
+/** The servers, all with the same objects. */
+export interface Subjects {
+  readonly real: Subject;
+  readonly test: Subject;
+  readonly durable: Subject;
+}
+
+/** How one of keelson's servers differed. */
+export interface Mismatch {
+  readonly server: string;
+  readonly lines: readonly string[];
+  /** The reason for which it is allowed, if it is. */
+  readonly allowance: string | undefined;
+}
+
+/** The comparison of one case. */
+export interface ReadResult {
+  readonly read: ReadCase;
+  readonly real: readonly string[];
+  readonly mismatches: readonly Mismatch[];
+}
+
+type Each<T> = Readonly<Record<keyof Subjects, T>>;
+
+const LISTS_AT_ONCE = 100;
+const WATCHES_AT_ONCE = 300;
+const REPEATS_AT_ONCE = 10;
+/** An open watch has no end to wait for. It is complete once all servers have agreed this long. */
+const QUIET_MS = 400;
+const DISAGREEMENT_MS_MAX = 8_000;
+
+/** Runs a function for each server, concurrently. */
+export async function onEach<T>(
+  subjects: Subjects,
+  run: (subject: Subject) => Promise<T>,
+): Promise<Each<T>> {
+  const [real, test, durable] = await Promise.all([
+    run(subjects.real),
+    run(subjects.test),
+    run(subjects.durable),
+  ]);
+  return { real, test, durable };
+}
+
+/** Whether a result fails the run. */
+export function isUnexplained({ mismatches }: ReadResult): boolean {
+  return mismatches.some(({ allowance }) => allowance === undefined);
+}
+
+/** Compares outcomes. Every line must be equal. */
+export function resultOf(read: ReadCase, outcomes: Each<Outcome>): ReadResult {
+  const { real } = outcomes;
+  const mismatches = (['test', 'durable'] as const)
+    .filter((server) => outcomes[server].lines.join('\n') !== real.lines.join('\n'))
+    .map((server) => ({
+      server,
+      lines: outcomes[server].lines,
+      allowance: server === 'durable' ? durableAllowance(outcomes.durable, real) : undefined,
+    }));
+  return { read, real: real.lines, mismatches };
+}
+
+/** The timeout of a watch that is read to its end; 0 for one that stays open. */
+function timeoutMsOf(read: ReadCase): number {
+  const seconds = Number(parameterOf(read, 'timeoutSeconds'));
+  return seconds > 0 && seconds < 10 ? seconds * 1000 : 0;
+}
+
+/** One watch on each server. */
+class Watches {
+  readonly #subjects: Subjects;
+  readonly #read: ReadCase;
+  readonly #streams: Each<Stream>;
+
+  static async open(subjects: Subjects, read: ReadCase): Promise<Watches> {
+    const streams = await onEach(subjects, (each) => each.connection.open(each.urlOf(read)));
+    return new Watches(subjects, read, streams);
+  }
+
+  private constructor(subjects: Subjects, read: ReadCase, streams: Each<Stream>) {
+    this.#subjects = subjects;
+    this.#read = read;
+    this.#streams = streams;
+  }
+
+  /** Waits until the servers have ended their streams, or agree and are quiet, or time is up. */
+  async settled(): Promise<ReadResult> {
+    const streams = Object.values(this.#streams);
+    const ended = Promise.all(streams.map((stream) => stream.ended)).then(() => true);
+    const sizeOf = (): number => streams.reduce((sum, { text }) => sum + text.length, 0);
+    const timeoutMs = timeoutMsOf(this.#read);
+    for (let waitedMs = QUIET_MS; ; waitedMs += QUIET_MS) {
+      const size = sizeOf();
+      const hasEnded = await Promise.race([ended, sleep(QUIET_MS, false)]);
+      if (hasEnded || waitedMs > timeoutMs + DISAGREEMENT_MS_MAX) return this.#result();
+      if (waitedMs <= timeoutMs || sizeOf() !== size) continue;
+      const result = this.#result();
+      if (!isUnexplained(result)) return result;
+    }
+  }
+
+  close(): void {
+    for (const stream of Object.values(this.#streams)) stream.close();
+  }
+
+  #result(): ReadResult {
+    const outcome = (server: keyof Subjects): Outcome =>
+      watchOutcome(this.#subjects[server], this.#read, this.#streams[server]);
+    const outcomes = { real: outcome('real'), test: outcome('test'), durable: outcome('durable') };
+    return resultOf(this.#read, outcomes);
+  }
+}
+
+async function pooled(
+  reads: readonly ReadCase[],
+  width: number,
+  run: (read: ReadCase) => Promise<ReadResult>,
+): Promise<readonly ReadResult[]> {
+  const results: ReadResult[] = [];
+  const queue = reads.entries();
+  const work = async (): Promise<void> => {
+    for (const [i, read] of queue) results[i] = await run(read);
+  };
+  await Promise.all(Array.from({ length: width }, work));
+  return results;
+}
+
+/**
+ * Repeats the watches that differed and had a short timeout, a few at a time. Among hundreds of
+ * streams, any of the servers may reach a timeout of a second before it has sent its events.
+ */
+async function repeatTimed(
+  results: readonly ReadResult[],
+  watch: (read: ReadCase) => Promise<ReadResult>,
+): Promise<readonly ReadResult[]> {
+  const isDue = (result: ReadResult): boolean =>
+    isUnexplained(result) && timeoutMsOf(result.read) > 0;
+  const due = results.filter(isDue).map(({ read }) => read);
+  return [
+    ...results.filter((each) => !isDue(each)),
+    ...(await pooled(due, REPEATS_AT_ONCE, watch)),
+  ];
+}
+
+/** Opens watches in rounds, and in each round writes while they are open. */
+async function runLive(
+  subjects: Subjects,
+  reads: readonly ReadCase[],
+): Promise<readonly ReadResult[]> {
+  const results: ReadResult[] = [];
+  for (let round = 0; round * WATCHES_AT_ONCE < reads.length; round++) {
+    const batch = reads.slice(round * WATCHES_AT_ONCE, (round + 1) * WATCHES_AT_ONCE);
+    const paths = new Set(batch.map(({ path }) => path));
+    await onEach(subjects, (subject) => subject.catchUp([...paths]));
+    const watches = await Promise.all(batch.map((read) => Watches.open(subjects, read)));
+    // Without a cache, kube-apiserver reads the initial state after it has sent the headers.
+    await Promise.all(watches.map((each) => each.settled()));
+    await onEach(subjects, (subject) => subject.write(liveWrites(round)));
+    results.push(...(await Promise.all(watches.map((each) => each.settled()))));
+    for (const each of watches) each.close();
+  }
+  return results;
+}
+
+/** Runs all cases. Live watches come last, because their writes extend the history. */
+export async function runReads(
+  subjects: Subjects,
+  reads: readonly ReadCase[],
+): Promise<readonly ReadResult[]> {
+  const list = async (read: ReadCase): Promise<ReadResult> =>
+    resultOf(read, await onEach(subjects, (subject) => listOutcome(subject, read)));
+  const watch = async (read: ReadCase): Promise<ReadResult> => {
+    const watches = await Watches.open(subjects, read);
+    return watches.settled().finally(() => watches.close());
+  };
+  const of = (...families: readonly ReadCase['family'][]): readonly ReadCase[] =>
+    reads.filter(({ family }) => families.includes(family));
+  return [
+    ...(await pooled(of('lists', 'labels', 'fields'), LISTS_AT_ONCE, list)),
+    ...(await repeatTimed(await pooled(of('watches'), WATCHES_AT_ONCE, watch), watch)),
+    ...(await runLive(subjects, of('live watches'))),
+  ];
+}
