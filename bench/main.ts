@@ -5,8 +5,8 @@ import { benchCatchUp } from './catch-up/catch-up';
 import { CATCH_UP_PARTS } from './catch-up/scenarios';
 import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
-import { findBuilds } from './harness/builds';
-import { runtimeOf } from './harness/comparison';
+import { findBuilds, type ClusterRun } from './harness/builds';
+import { runtimeOf, type Runtime } from './harness/comparison';
 import { benchInspection } from './inspection/inspection';
 import { benchKind } from './kind/kind';
 import { benchBuilds, BUILD_PARTS } from './kubernetes/builds';
@@ -15,6 +15,7 @@ import { benchLibrary } from './library/library';
 import { benchExpiry } from './maintenance/expiry';
 import { benchBackup } from './maintenance/backup';
 import { benchMaintenance } from './maintenance/maintenance';
+import { benchMixed, MIXED_PARTS } from './mixed/mixed';
 import { benchNodesFailover } from './nodes/failover';
 import { benchNodes, NODES_PARTS } from './nodes/nodes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
@@ -33,6 +34,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- updates [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                 [--node PATH]...
        npm run bench -- retention [--only PART,...] [--node PATH]...
+       npm run bench -- mixed [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
+                              [--node PATH]...
        npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                  [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
@@ -64,10 +67,13 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           needs kube-apiserver; parts: ${Object.keys(UPDATES_PARTS).join(', ')}
   retention  those updates with and without retained history, on an aged member;
           parts: ${Object.keys(RETENTION_PARTS).join(', ')}
+  mixed   each kind of read on an idle store and beside writes, on quiet and on busy cores,
+          beside etcd (from PATH); the last part needs kube-apiserver;
+          parts: ${Object.keys(MIXED_PARTS).join(', ')}
   overload  acknowledged puts against the offered load, up to ten times the capacity, beside
           etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}
-  work    calls, promises, bytes, full collections and, with Linux's perf, system calls, syncs and
-          instructions of one request in each process;
+  work    calls, promises, trips through the event loop, bytes, full collections and, with Linux's
+          perf, system calls, syncs and instructions of one request in each process;
           parts: ${Object.keys(WORK_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
           with a defragmentation; needs 2.5 times the data of all members on disk
@@ -103,8 +109,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --rounds N    how often each build is measured (default 5)
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
-  --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes);
-                for catch-up, how long the outage lasts (default 60)
+  --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes,
+                0.4 for mixed); for catch-up, how long the outage lasts (default 60)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)
   --interval N  seconds between a Node's renewals (default 10)
@@ -114,7 +120,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --faults N    with --failover: only the first N of its four faults
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
-  --members N   on each side (default 3, and 1 for updates, maintenance and expiry)
+  --members N   on each side (default 3, and 1 for updates, mixed, maintenance and expiry)
   --leases N    how many leases expire (default 80)
   --gib N       the size of the large store's values (default 8, 2 for catch-up, 0.3 for backup)
   --minutes N   how long it is overwritten (default 10)
@@ -126,6 +132,7 @@ const BENCHMARKS = [
   'etcd',
   'updates',
   'retention',
+  'mixed',
   'overload',
   'work',
   'maintenance',
@@ -161,6 +168,7 @@ const NUMBERS = [
   'leases',
 ] as const;
 const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
+  mixed: '0.4',
   overload: '15',
   nodes: '20',
   'catch-up': '60',
@@ -202,7 +210,7 @@ async function main(): Promise<number> {
     return values.help ? 0 : 2;
   }
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
-  values.members ??= ['updates', 'maintenance', 'expiry'].includes(name) ? '1' : '3';
+  values.members ??= ['updates', 'mixed', 'maintenance', 'expiry'].includes(name) ? '1' : '3';
   values.gib ??= DEFAULT_GIB[name] ?? '8';
   if (name === 'maintenance') values.puts ??= '250';
   return hasValidNumbers(values) ? run(name, values) : 2;
@@ -230,18 +238,11 @@ async function run(name: string, values: Values): Promise<number> {
     const parts = partsOf(STORE_PARTS, only);
     if (parts === undefined) return 2;
     await benchStore(parts, { versions: number('versions') }, { json });
-  } else if (name === 'etcd') {
-    const parts = partsOf(ETCD_PARTS, only);
-    return parts === undefined ? 2 : benchEtcd(parts, clusterRun, runtimes);
-  } else if (name === 'updates') {
-    const parts = partsOf(UPDATES_PARTS, only);
-    return parts === undefined ? 2 : benchUpdates(parts, clusterRun, runtimes);
+  } else if (name === 'etcd' || name === 'updates' || name === 'mixed' || name === 'overload') {
+    return runBesideEtcd(name, only, clusterRun, runtimes);
   } else if (name === 'retention') {
     const parts = partsOf(RETENTION_PARTS, only);
     return parts === undefined ? 2 : benchRetention(parts, runtimes);
-  } else if (name === 'overload') {
-    const parts = partsOf(OVERLOAD_PARTS, only);
-    return parts === undefined ? 2 : benchOverload(parts, clusterRun, runtimes);
   } else if (name === 'work') {
     const parts = partsOf(WORK_PARTS, only);
     const options = { beside, listsFunctions: values.functions, inFlight: number('in-flight') };
@@ -280,6 +281,26 @@ async function run(name: string, values: Values): Promise<number> {
     await benchInspection(seconds);
   }
   return 0;
+}
+
+async function runBesideEtcd(
+  name: 'etcd' | 'updates' | 'mixed' | 'overload',
+  only: string | undefined,
+  clusterRun: ClusterRun,
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  if (name === 'etcd') {
+    const parts = partsOf(ETCD_PARTS, only);
+    return parts === undefined ? 2 : benchEtcd(parts, clusterRun, runtimes);
+  } else if (name === 'updates') {
+    const parts = partsOf(UPDATES_PARTS, only);
+    return parts === undefined ? 2 : benchUpdates(parts, clusterRun, runtimes);
+  } else if (name === 'mixed') {
+    const parts = partsOf(MIXED_PARTS, only);
+    return parts === undefined ? 2 : benchMixed(parts, clusterRun, runtimes);
+  }
+  const parts = partsOf(OVERLOAD_PARTS, only);
+  return parts === undefined ? 2 : benchOverload(parts, clusterRun, runtimes);
 }
 
 /** Prints the first number that is not above 0. */

@@ -94,6 +94,20 @@ export class EtcdClient {
     return leases.map(({ leaseId }) => leaseId);
   }
 
+  async leaseKeys(leaseId: string): Promise<readonly Uint8Array[]> {
+    const { timeToLive } = Lease;
+    return timeToLive.response.decode(await this.#call(timeToLive, { leaseId, keys: true })).keys;
+  }
+
+  async hashKv(): Promise<void> {
+    await this.#call(Maintenance.hashKv, {});
+  }
+
+  /** Receives a whole backup, and drops it. */
+  async snapshot(): Promise<void> {
+    await this.#call(Maintenance.snapshot, {});
+  }
+
   async defragment(): Promise<void> {
     await this.#call(Maintenance.defragment, {});
   }

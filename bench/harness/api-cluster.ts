@@ -1,7 +1,9 @@
 /** `keelson up` as its users run it, and clients of its API over HTTP/2. */
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { connect, type ClientHttp2Session } from 'node:http2';
+import { connect, type ClientHttp2Session, type IncomingHttpStatusHeader } from 'node:http2';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { tokenFileText, type TokenUser } from '../../cluster-test/launch/kube-apiserver';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import {
@@ -117,6 +119,15 @@ export class ApiClient {
       stream.resume();
       stream.end(body === undefined ? undefined : JSON.stringify(body));
     });
+  }
+
+  /** The body of a successful GET. */
+  async get(path: string): Promise<unknown> {
+    const stream = this.#session.request({ ':path': path, authorization: `Bearer ${this.#token}` });
+    const [headers] = (await once(stream, 'response')) as [IncomingHttpStatusHeader];
+    const body = await json(stream);
+    if (headers[':status'] !== 200) throw new Error(`GET ${path}: ${JSON.stringify(body)}`);
+    return body;
   }
 
   close(): void {

@@ -1,10 +1,11 @@
 /** What each side goes through: a fill, steady overwrites, a restart, and a large deletion. */
+import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdProcess } from '../../cluster-test/launch/etcd-process';
 import type { EtcdClient } from '../clients/etcd-client';
+import { writeDuring } from '../harness/steady-load';
 import { deleteKeys, fill, pairOf } from './data';
 import { Footprint } from './footprint';
-import { overwriteDuring } from './steady-load';
 
 /** One result, of which less is better. */
 export type Figure = readonly [title: string, value: number, unit: string];
@@ -63,9 +64,9 @@ async function* underLoad(
 ): AsyncGenerator<Figure> {
   const client = clients[0] as EtcdClient;
   const term = await client.term();
-  const { p99Ms, stallMs, failures } = await overwriteDuring(
-    clients,
-    { keys, putsPerSecond },
+  const { p99Ms, stallMs, failures } = await writeDuring(
+    clients.map((each) => () => each.put(...pairOf(randomInt(keys)))),
+    putsPerSecond,
     work(),
   );
   yield [`${phase}: p99 of a put`, p99Ms, ' ms'];

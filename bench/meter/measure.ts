@@ -7,7 +7,7 @@ import { Workspace } from '../../cluster-test/launch/workspace';
 import { sumUsage } from '../harness/process-usage';
 import { runLoad } from '../harness/workload';
 import { startKernelCounts, type KernelCounts } from './kernel-counts';
-import type { ProbeSettings, Reading } from './probe';
+import type { ProbeMode, ProbeSettings, Reading } from './probe';
 import type { Launch, WorkPart } from './subjects';
 
 /** What one process did during one load. */
@@ -24,22 +24,22 @@ export interface RoleWork {
 
 /** How a cluster is run. */
 export interface Run extends Launch {
-  readonly isTraced: boolean;
+  readonly mode: ProbeMode;
   readonly inFlight: number;
 }
 
 const WARM_UP = { loads: 10, inFlight: 4 };
 /** Enough that one of them has no scrub or flush. */
-const WARM_LOADS = { traced: 4, untraced: 7 };
+const WARM_LOADS = { trace: 4, trips: 4, bytes: 7 };
 
 /** The work for the first requests of a new cluster, and for some after a warm-up. */
 export async function measureWork(
   { start, requests }: WorkPart,
-  { command, node, isTraced, inFlight }: Run,
+  { command, node, mode, inFlight }: Run,
 ): Promise<RoleWork[]> {
   const workspace = new Workspace('work');
   const { directory } = workspace;
-  process.env['KEELSON_PROBE'] = JSON.stringify({ directory, isTraced } satisfies ProbeSettings);
+  process.env['KEELSON_PROBE'] = JSON.stringify({ directory, mode } satisfies ProbeSettings);
   const probe = `--require=${builtPath('bench/meter/probe.ts')}`;
   const subject = await start({ command, node: [...node, probe] });
   const send = async (total: number, atOnce: number): Promise<void> => {
@@ -48,7 +48,7 @@ export async function measureWork(
   };
   const count = async (phase: string): Promise<RoleWork[]> => {
     const roles = Object.entries(subject.roles).map(async ([role, pids]) => {
-      const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid, isTraced)));
+      const stops = await Promise.all(pids.map((pid) => startCounts(directory, pid, mode)));
       return { title: `${phase}, ${role}`, stops };
     });
     const started = await Promise.all(roles);
@@ -60,9 +60,9 @@ export async function measureWork(
   };
   try {
     const loads = await count('cold');
-    // Traced code is never optimized.
-    if (!isTraced) await send(WARM_UP.loads * requests, WARM_UP.inFlight);
-    for (let i = 0; i < WARM_LOADS[isTraced ? 'traced' : 'untraced']; i++) {
+    // Traced code is never optimized, and trips do not depend on that.
+    if (mode === 'bytes') await send(WARM_UP.loads * requests, WARM_UP.inFlight);
+    for (let i = 0; i < WARM_LOADS[mode]; i++) {
       loads.push(...(await count('warm')));
     }
     return loads;
@@ -75,14 +75,14 @@ export async function measureWork(
 async function startCounts(
   directory: string,
   pid: number,
-  isTraced: boolean,
+  mode: ProbeMode,
 ): Promise<() => Promise<ProcessWork>> {
   const read = (): Promise<Reading> =>
     json(connect(join(directory, String(pid)))) as Promise<Reading>;
   await read();
   // The first trace covers the whole start, and takes long.
-  if (isTraced) await read();
-  const stop = isTraced ? undefined : await startKernelCounts(pid);
+  if (mode === 'trace') await read();
+  const stop = mode === 'bytes' ? await startKernelCounts(pid) : undefined;
   const cpuBefore = sumUsage([pid]).cpuSeconds;
   return async () => {
     const cpuSeconds = sumUsage([pid]).cpuSeconds - cpuBefore;

@@ -1,8 +1,9 @@
 /**
  * Preloaded into a server of any release, to count its main thread's work. Each connection to its
- * socket gets a {@link Reading}. Tracing turns the optimizing compiler off and allocates, so a
- * process either traces or counts bytes.
+ * socket gets a {@link Reading}. Tracing turns the optimizing compiler off and allocates, and so
+ * do the hooks that count trips. A process therefore counts only one kind of work.
  */
+import { createHook } from 'node:async_hooks';
 import { Session, type Profiler } from 'node:inspector';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ import { isMainThread } from 'node:worker_threads';
 export interface Reading {
   readonly scripts?: readonly Profiler.ScriptCoverage[];
   readonly promises?: number;
+  readonly trips?: number;
   readonly heapBytes?: number;
   readonly fullCollections?: number;
 }
@@ -21,8 +23,14 @@ export interface Reading {
 export interface ProbeSettings {
   /** Where each process listens, under its id. */
   readonly directory: string;
-  readonly isTraced: boolean;
+  readonly mode: ProbeMode;
 }
+
+/** What a process counts. */
+export type ProbeMode = 'trace' | 'trips' | 'bytes';
+
+/** Jobs of LevelDB and the file system, and immediates: each ends in a later turn. */
+const JOB_TYPES = /^(classic_level|FSREQ|Immediate)/;
 
 function trace(): () => Reading {
   const session = new Session();
@@ -38,6 +46,30 @@ function trace(): () => Reading {
       reading = { promises, scripts: result.filter(({ url }) => !url.endsWith(__filename)) };
     });
     promises = 0;
+    return reading;
+  };
+}
+
+/**
+ * Counts the longest chain of jobs in which each began after the one before had ended. Concurrent
+ * jobs share a trip. On a busy server, a request waits for the other work once in each trip.
+ */
+function countTrips(): () => Reading {
+  const tripOfJob = new Map<number, number>();
+  let trips = 0;
+  let tripsBefore = 0;
+  createHook({
+    init: (id, type) => {
+      if (JOB_TYPES.test(type)) tripOfJob.set(id, trips + 1);
+    },
+    before: (id) => {
+      trips = Math.max(trips, tripOfJob.get(id) ?? 0);
+      tripOfJob.delete(id);
+    },
+  }).enable();
+  return () => {
+    const reading = { trips: trips - tripsBefore };
+    tripsBefore = trips;
     return reading;
   };
 }
@@ -61,8 +93,8 @@ function countBytes(): () => Reading {
 
 const settings = process.env['KEELSON_PROBE'];
 if (isMainThread && settings !== undefined) {
-  const { directory, isTraced } = JSON.parse(settings) as ProbeSettings;
-  const read = isTraced ? trace() : countBytes();
+  const { directory, mode } = JSON.parse(settings) as ProbeSettings;
+  const read = { trace, trips: countTrips, bytes: countBytes }[mode]();
   createServer((socket) => socket.end(JSON.stringify(read())))
     .listen(join(directory, String(process.pid)))
     .unref();

@@ -3,6 +3,7 @@ import { EtcdClient } from '../clients/etcd-client';
 import { ApiClient, startApiCluster } from '../harness/api-cluster';
 import { LARGE_QUOTA, startEtcdMembers } from '../harness/etcd-cluster';
 import { groupKey, VALUE } from '../harness/keys';
+import { oldLists } from '../mixed/store-subjects';
 import {
   catchUps,
   pastLists,
@@ -34,7 +35,10 @@ const gets = calls((client) => client.get(groupKey('work', 0)));
 
 /** Creates go to `keelson up`, and the others to the leader of `keelson etcd`. */
 export const WORK_PARTS: Readonly<
-  Record<'put' | 'get' | 'create' | 'update' | 'large-update' | 'list' | 'watch', WorkPart>
+  Record<
+    'put' | 'get' | 'create' | 'update' | 'large-update' | 'list' | 'old-list' | 'watch',
+    WorkPart
+  >
 > = {
   put: { start: (launch) => startStore(launch, 3, puts), requests: 500 },
   get: { start: (launch) => startStore(launch, 3, gets), requests: 500 },
@@ -42,6 +46,7 @@ export const WORK_PARTS: Readonly<
   update: { start: (launch) => startStore(launch, 1, updates(500)), requests: 300 },
   'large-update': { start: (launch) => startStore(launch, 1, updates(100_000)), requests: 60 },
   list: { start: (launch) => startStore(launch, 1, pastLists), requests: 5 },
+  'old-list': { start: (launch) => startStore(launch, 1, oldLists), requests: 2 },
   watch: {
     start: (launch) => startStore(launch, 1, catchUps(2_000, { prevKv: true })),
     requests: 2,

@@ -2,6 +2,7 @@
 import { THIS_BUILD, type Build } from '../harness/builds';
 import { functionsOf, isOwn, listCalls, sumCalls } from './function-calls';
 import { measureWork, type ProcessWork, type RoleWork } from './measure';
+import type { ProbeMode } from './probe';
 import { WORK_PARTS } from './subjects';
 
 /** What to run beside today's build, and what to print. */
@@ -19,6 +20,7 @@ const TRACED: Columns = {
   'own calls': ({ scripts = [] }) => sumCalls(functionsOf(scripts).filter(isOwn)),
   promises: ({ promises }) => promises,
 };
+const TRIPS: Columns = { trips: ({ trips }) => trips };
 const UNTRACED: Columns = {
   'heap bytes': ({ heapBytes }) => heapBytes,
   'system calls': ({ systemCalls }) => systemCalls,
@@ -39,15 +41,17 @@ export async function benchWork(
 ): Promise<number> {
   for (const part of parts) {
     for (const { name, command } of [...beside, THIS_BUILD]) {
-      const run = (isTraced: boolean): Promise<RoleWork[]> =>
-        measureWork(WORK_PARTS[part], { command, node: [process.execPath], inFlight, isTraced });
-      const traced = await run(true);
-      const untraced = listsFunctions ? [] : await run(false);
+      const run = (mode: ProbeMode): Promise<RoleWork[]> =>
+        measureWork(WORK_PARTS[part], { command, node: [process.execPath], inFlight, mode });
+      const traced = await run('trace');
+      const trips = listsFunctions ? [] : await run('trips');
+      const untraced = listsFunctions ? [] : await run('bytes');
       console.log(`\n${part}: ${name}`);
-      printRow('', Object.keys({ ...TRACED, ...UNTRACED, ...AVERAGED }));
+      printRow('', Object.keys({ ...TRACED, ...TRIPS, ...UNTRACED, ...AVERAGED }));
       for (const [title, role] of new Map(traced.map((each) => [each.title, each]))) {
         printRow(title, [
           ...cellsOf(TRACED, traced, title),
+          ...cellsOf(TRIPS, trips, title),
           ...cellsOf(UNTRACED, untraced, title),
           ...cellsOf(AVERAGED, untraced, title, mean),
         ]);

@@ -1,9 +1,9 @@
-/** Overwrites of random keys at a fixed rate, which does not yield to a slow member. */
-import { randomInt } from 'node:crypto';
+/** Writes at a fixed rate, which does not yield to a slow member. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EtcdClient } from '../clients/etcd-client';
-import { percentile } from '../harness/workload';
-import { pairOf } from './data';
+import { percentile } from './workload';
+
+/** Sends one write to one member. */
+type Writer = () => Promise<unknown>;
 
 /** What the clients saw. */
 export interface LoadResult {
@@ -14,24 +14,24 @@ export interface LoadResult {
 }
 
 /** Calls the members in turn while `work` runs. */
-export async function overwriteDuring(
-  clients: readonly EtcdClient[],
-  { keys, putsPerSecond }: { readonly keys: number; readonly putsPerSecond: number },
+export async function writeDuring(
+  writers: readonly Writer[],
+  putsPerSecond: number,
   work: Promise<unknown>,
 ): Promise<LoadResult> {
   const startMs = performance.now();
-  const lastMs = new Map(clients.map((client) => [client, startMs]));
+  const lastMs = new Map(writers.map((writer) => [writer, startMs]));
   const latencies: number[] = [];
   let stallMs = 0;
   let failures = 0;
-  const endStall = (client: EtcdClient): void => {
-    stallMs = Math.max(stallMs, performance.now() - (lastMs.get(client) ?? startMs));
-    lastMs.set(client, performance.now());
+  const endStall = (writer: Writer): void => {
+    stallMs = Math.max(stallMs, performance.now() - (lastMs.get(writer) ?? startMs));
+    lastMs.set(writer, performance.now());
   };
-  const put = async (client: EtcdClient): Promise<void> => {
+  const put = async (writer: Writer): Promise<void> => {
     const sentMs = performance.now();
-    await client.put(...pairOf(randomInt(keys))).then(
-      () => endStall(client),
+    await writer().then(
+      () => endStall(writer),
       () => (failures += 1),
     );
     latencies.push(performance.now() - sentMs);
@@ -40,7 +40,7 @@ export async function overwriteDuring(
   const puts: Promise<void>[] = [];
   const send = async (): Promise<void> => {
     while (!stop.signal.aborted) {
-      puts.push(put(clients[puts.length % clients.length] as EtcdClient));
+      puts.push(put(writers[puts.length % writers.length] as Writer));
       const waitMs = startMs + (1000 * puts.length) / putsPerSecond - performance.now();
       if (waitMs > 0) await sleep(waitMs);
     }
@@ -48,7 +48,7 @@ export async function overwriteDuring(
   await Promise.all([work.finally(() => stop.abort()), send()]);
   await Promise.all(puts);
   // A member may have failed every put up to the end.
-  clients.forEach(endStall);
+  writers.forEach(endStall);
   latencies.sort((a, b) => a - b);
   return { p99Ms: percentile(latencies, 0.99), stallMs, failures };
 }

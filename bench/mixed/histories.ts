@@ -1,0 +1,120 @@
+/** Groups of keys with short and long histories, and checked reads of them over etcd's API. */
+import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
+import { KV } from '../../store/etcd/proto';
+import type { Revision } from '../../store/kv';
+import { MethodClient } from '../etcd/method-client';
+import { groupKey, groupPrefix } from '../harness/keys';
+import { runLoad } from '../harness/workload';
+import { expectCount } from './subject';
+
+/** Every key is written once, and every `step`th key `versions` times. */
+export interface History {
+  readonly group: string;
+  readonly keys: number;
+  readonly step: number;
+  readonly versions: number;
+}
+
+/** A history in the store. Its old revision is the one at which half of the versions existed. */
+export interface WrittenHistory extends History {
+  readonly oldRevision: Revision;
+  readonly oldVersion: number;
+}
+
+/** The histories that are measured. */
+export const HISTORIES = {
+  short: { group: 'short', keys: 5_000, step: 1, versions: 3 },
+  long: { group: 'long', keys: 1_000, step: 1, versions: 50 },
+  heartbeats: { group: 'heartbeats', keys: 2_000, step: 10, versions: 200 },
+} as const satisfies Record<string, History>;
+
+/** A range of 1,000 such values stays below the size that keelson's range cache takes. */
+export const SMALL_VALUE = new Uint8Array(100).fill(0x61);
+
+const PAIRS_PER_TXN = 100;
+const TXNS_IN_FLIGHT = 10;
+
+/** Writes a history, in rounds over its keys. */
+export async function writeHistory(
+  urls: readonly string[],
+  history: History,
+): Promise<WrittenHistory> {
+  const { group, keys, step, versions } = history;
+  const client = new MethodClient(urls, KV.txn);
+  const oldVersion = Math.ceil(versions / 2);
+  let oldRevision = 0;
+  for (let version = 1; version <= versions; version++) {
+    const stride = version === 1 ? 1 : step;
+    const put = async (txn: number): Promise<void> => {
+      const success = Array.from({ length: PAIRS_PER_TXN }, (_, i) => {
+        const key = groupKey(group, (txn * PAIRS_PER_TXN + i) * stride);
+        return { requestPut: { key, value: SMALL_VALUE } };
+      });
+      const { header } = await client.call({ success });
+      if (version === oldVersion) oldRevision = Math.max(oldRevision, header?.revision ?? 0);
+    };
+    await runLoad(put, { inFlight: TXNS_IN_FLIGHT, requests: keys / stride / PAIRS_PER_TXN });
+  }
+  client.close();
+  return { ...history, oldRevision: oldRevision as Revision, oldVersion };
+}
+
+/** What a list asks for. By default all keys with their values, at the latest revision. */
+interface Listing {
+  readonly isOld?: boolean;
+  readonly keysOnly?: boolean;
+  readonly pageSize?: number;
+}
+
+/** Reads written histories, and checks the number and the versions of their keys. */
+export class HistoryReader {
+  readonly #client;
+
+  constructor(urls: readonly string[]) {
+    this.#client = new MethodClient(urls, KV.range);
+  }
+
+  async get(history: WrittenHistory, { isOld = false }: Listing = {}): Promise<void> {
+    const { revision, version } = pointOf(history, isOld);
+    const { kvs } = await this.#client.call({ key: groupKey(history.group, 0), revision });
+    expectCount('versions', kvs[0]?.version ?? 0, version);
+  }
+
+  async count(history: WrittenHistory, { isOld = false }: Listing = {}): Promise<void> {
+    const key = groupPrefix(history.group);
+    const { revision } = pointOf(history, isOld);
+    const request = { key, rangeEnd: prefixRangeEnd(key), revision, countOnly: true };
+    expectCount('keys', (await this.#client.call(request)).count, history.keys);
+  }
+
+  /** As kube-apiserver does, later pages ask for the revision of the first. */
+  async list(history: WrittenHistory, listing: Listing = {}): Promise<void> {
+    const { isOld = false, keysOnly = false, pageSize: limit = 0 } = listing;
+    const point = pointOf(history, isOld);
+    let { revision } = point;
+    let key = groupPrefix(history.group);
+    const rangeEnd = prefixRangeEnd(key);
+    let count = 0;
+    for (;;) {
+      const page = await this.#client.call({ key, rangeEnd, revision, limit, keysOnly });
+      for (const { version } of page.kvs) {
+        expectCount('versions', version, count++ % history.step === 0 ? point.version : 1);
+      }
+      const last = page.kvs.at(-1);
+      if (!page.more || last === undefined) break;
+      key = keyAfter(last.key);
+      revision ||= page.header?.revision ?? revision;
+    }
+    expectCount('keys', count, history.keys);
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
+
+function pointOf(history: WrittenHistory, isOld: boolean): { revision: Revision; version: number } {
+  return isOld
+    ? { revision: history.oldRevision, version: history.oldVersion }
+    : { revision: 0 as Revision, version: history.versions };
+}

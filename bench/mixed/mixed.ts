@@ -1,0 +1,160 @@
+/**
+ * `npm run bench -- mixed`: each kind of read on an idle server, and then beside writes. A read
+ * of many trips through the event loop looks fast alone, but waits for the writes in each trip.
+ */
+import { spawnSync } from 'node:child_process';
+import { availableParallelism } from 'node:os';
+import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
+import { Workspace } from '../../cluster-test/launch/workspace';
+import { startApiCluster } from '../harness/api-cluster';
+import { sidesOf, type Build, type ClusterRun } from '../harness/builds';
+import { formatRatio, formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { writeDuring } from '../harness/steady-load';
+import { runLoad } from '../harness/workload';
+import { startKubeApiserver } from '../kubernetes/kube-apiserver';
+import { USER } from '../kubernetes/measure';
+import { apiSubject } from './api-subject';
+import { rangeReads, startStoreSubject, wholeReads, type PrepareReads } from './store-subjects';
+import type { MixedSubject } from './subject';
+
+interface Part {
+  readonly peer: string;
+  /** Starts a build of keelson, or else the peer. */
+  readonly start: (members: number, side?: Build & Runtime) => Promise<MixedSubject>;
+  /** The writes that find the best rate. */
+  readonly burst: { readonly inFlight: number; readonly requests: number };
+}
+
+/** The median times of a read, in milliseconds. */
+interface Times {
+  readonly idle: number;
+  readonly besideWrites: number;
+}
+
+/** The groups of reads. Each has new servers. */
+export const MIXED_PARTS = {
+  ranges: storePart(rangeReads),
+  whole: storePart(wholeReads),
+  api: { peer: 'kube-apiserver', start: startApi, burst: { inFlight: 20, requests: 1_000 } },
+} as const satisfies Record<string, Part>;
+
+/** The processes that compete for each core, in the two tables of a part. */
+const LOOPS_PER_CORE = { quiet: 0, busy: 2 } as const;
+
+/** Prints two tables for each part, and returns the exit code. */
+export async function benchMixed(
+  parts: readonly (keyof typeof MIXED_PARTS)[],
+  { members, seconds, beside }: ClusterRun,
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  const version = etcdVersion('etcd');
+  if (version === undefined) {
+    console.error('This benchmark needs etcd on PATH.');
+    return 2;
+  }
+  printMachine(runtimes);
+  console.log(`etcd ${version}. A cell gives the time when idle, and then beside writes.`);
+  console.log("The ratios divide the last side's time beside writes, so lower is better.");
+  const sides = sidesOf(beside, runtimes);
+  for (const key of parts) {
+    if (key === 'api' && spawnSync('kube-apiserver', ['--version']).status !== 0) {
+      console.error('Skipped the part api, which needs kube-apiserver on PATH.');
+      continue;
+    }
+    const part = MIXED_PARTS[key];
+    const subjects = new Map([[part.peer, await part.start(members)]]);
+    for (const side of sides) subjects.set(side.name, await part.start(members, side));
+    for (const { write, reads } of subjects.values()) {
+      await runLoad(write, part.burst);
+      for (const read of Object.values(reads)) await medianMs(read, seconds / 2);
+    }
+    for (const [cores, loops] of Object.entries(LOOPS_PER_CORE)) {
+      await besideLoops(loops, () => printTable(`${key}, ${cores} cores`, part, subjects, seconds));
+    }
+    await Promise.all([...subjects.values()].map((subject) => subject.close()));
+  }
+  return 0;
+}
+
+/** All sides get the same writes, at half of the last side's best rate. */
+async function printTable(
+  title: string,
+  { burst }: Part,
+  subjects: ReadonlyMap<string, MixedSubject>,
+  seconds: number,
+): Promise<void> {
+  let rate = 0;
+  let titles: readonly string[] = [];
+  // The bursts also keep the stores equally large.
+  for (const { write, reads } of subjects.values()) {
+    const startMs = performance.now();
+    await runLoad(write, burst);
+    rate = (1_000 * burst.requests) / (performance.now() - startMs) / 2;
+    titles = Object.keys(reads);
+  }
+  const names = [...subjects.keys()];
+  const head = ['read', ...names, ...['idle', ...names.slice(0, -1)].map((name) => `to ${name}`)];
+  console.log(`\n${title}, ${formatValue(rate)} writes a second\n`);
+  console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
+  for (const read of titles) {
+    const row: (Times | undefined)[] = [];
+    for (const subject of subjects.values()) row.push(await measure(subject, read, rate, seconds));
+    printRow(read, row);
+  }
+}
+
+/** Undefined if the subject lacks the read. */
+async function measure(
+  { reads, write }: MixedSubject,
+  title: string,
+  rate: number,
+  seconds: number,
+): Promise<Times | undefined> {
+  const read = reads[title];
+  if (read === undefined) return undefined;
+  const idle = await medianMs(read, seconds);
+  const measured = medianMs(read, seconds);
+  const { failures } = await writeDuring([write], rate, measured);
+  if (failures > 0) console.error(`${failures} writes failed beside "${title}".`);
+  return { idle, besideWrites: await measured };
+}
+
+async function medianMs(read: () => Promise<void>, seconds: number): Promise<number> {
+  return (await runLoad(read, { inFlight: 1, seconds }))['ms p50'] ?? NaN;
+}
+
+function printRow(title: string, row: readonly (Times | undefined)[]): void {
+  const cells = row.map(
+    (times) => times && `${formatValue(times.idle)}, ${formatValue(times.besideWrites)} ms`,
+  );
+  const { idle = NaN, besideWrites = NaN } = row.at(-1) ?? {};
+  const divisors = [idle, ...row.slice(0, -1).map((times) => times?.besideWrites ?? NaN)];
+  const ratios = divisors.map((divisor) => formatRatio(besideWrites / divisor));
+  console.log(`| ${[title, ...cells, ...ratios].join(' | ')} |`);
+}
+
+async function besideLoops(loopsPerCore: number, work: () => Promise<void>): Promise<void> {
+  const workspace = new Workspace('loops');
+  for (let i = 0; i < loopsPerCore * availableParallelism(); i++) {
+    workspace.run(process.execPath, ['--eval', 'for (;;);']);
+  }
+  await work().finally(() => workspace.close());
+}
+
+function storePart(prepare: PrepareReads): Part {
+  return {
+    peer: 'etcd',
+    start: (members, side) => {
+      const launch = side && { command: side.execPath, leadingArgs: [side.command, 'etcd'] };
+      return startStoreSubject(prepare, launch ?? { command: 'etcd' }, members);
+    },
+    burst: { inFlight: 100, requests: 10_000 },
+  };
+}
+
+/** Both API servers have three members. */
+async function startApi(_members: number, side?: Build & Runtime): Promise<MixedSubject> {
+  if (side === undefined) return apiSubject(await startKubeApiserver([USER]));
+  const { command, execPath } = side;
+  return apiSubject(await startApiCluster([USER], { command, node: [execPath] }));
+}
