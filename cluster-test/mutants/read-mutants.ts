@@ -6,6 +6,8 @@ const SCRIPTS = test('raft/core/scripts');
 const LEASE_READS = test('raft/node/stall');
 const LEASE_READ = test('store/replica/lease-read');
 const PAST_VERSIONS = 'store/state/read/past-versions.ts';
+const LOGGED_VERSIONS = 'store/state/read/logged-versions.ts';
+const PAST_READS = test('store/state/read/past-reads');
 const RANGE_READER = test('store/state/read/range-reader');
 
 /** Mutants of ReadIndex, lease reads and lists at an older revision. */
@@ -133,7 +135,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'a past list trusts a revision log that has lost a record',
     rule: 'S7',
-    patches: [{ file: PAST_VERSIONS, old: ' && changesLeft === 0', new: '' }],
+    patches: [{ file: LOGGED_VERSIONS, old: ' && changesLeft === 0', new: '' }],
     killers: [RANGE_READER],
   },
   {
@@ -141,5 +143,29 @@ export const READ_MUTANTS: readonly Mutant[] = [
     rule: 'S9',
     patches: [{ file: PAST_VERSIONS, old: 'cost: isLogged ?', new: 'cost: true ?' }],
     killers: [RANGE_READER],
+  },
+  {
+    name: 'a key that a batch deletes and creates again counts as never deleted',
+    rule: 'S30',
+    patches: [
+      {
+        file: 'store/mvcc/staged-state.ts',
+        old: 'staged.wasDeleted ||= wasDeleted',
+        new: 'staged.wasDeleted = wasDeleted',
+      },
+    ],
+    killers: [PAST_READS],
+  },
+  {
+    name: 'a restart forgets that keys were deleted before it',
+    rule: 'S30',
+    patches: [
+      {
+        file: 'store/mvcc/count-index.ts',
+        old: `unknownBlock('', revision)`,
+        new: `unknownBlock('', 0 * revision)`,
+      },
+    ],
+    killers: [PAST_READS, test('store/state/read/key-counter')],
   },
 ];

@@ -275,9 +275,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'store 2.3',
     patches: [
       {
-        file: 'store/state/state-store.ts',
-        old: `this.counter.change(id, record === undefined ? -1 : 0);`,
-        new: `this.counter.change(id, 0);`,
+        file: 'store/state/read/key-counter.ts',
+        old: `this.change(id, record === undefined ? -1 : 0);`,
+        new: `this.change(id, 0);`,
       },
     ],
     killers: [COUNTS],

@@ -13,6 +13,9 @@
  * Creating a key costs one addition. Splitting a block requires reading all its keys, so the owner
  * decides when to do it. Until then a count reads larger edges, and marks those blocks as wanted.
  *
+ * Each block also knows when its set of keys last changed, and when it last lost a key. From the
+ * first revision on it has had the same count. From the second on, its keys all still exist.
+ *
  * LevelDB keeps overwritten and deleted records until it merges them, and a scan steps over each.
  * So a hot block, one with many such records, also keeps its keys once a read has wanted them.
  */
@@ -32,8 +35,16 @@ const MERGED_KEYS_MAX = 128;
  */
 const HOT = { stalePerKey: 32, staleMin: 512, halfLife: 65_536, keyBytesMax: 1024 } as const;
 
+/** Upper bounds on when a block's keys changed. */
+interface Revisions {
+  /** No key was created or deleted after it. */
+  keySetRevision: number;
+  /** No key was deleted after it. */
+  deleteRevision: number;
+}
+
 /** Keys from `start` up to the start of the next block. */
-interface Block {
+interface Block extends Revisions {
   readonly start: string;
   /** Undefined until its keys were read. */
   count: number | undefined;
@@ -66,10 +77,16 @@ export interface DueBlock {
 /** An in-memory index of key counts, by block of the current column. */
 export class CountIndex {
   /** In key order, without gaps: the first starts below every key. */
-  readonly #blocks: Block[] = [{ start: '', count: undefined, isWanted: false, stale: 0 }];
+  readonly #blocks: Block[];
   /** Blocks that were never read, are too large, or are hot and lack their keys. */
-  readonly #due = new Set<Block>(this.#blocks);
+  readonly #due: Set<Block>;
   #staleRecords = 0;
+
+  /** `revision` is that of the state, about whose earlier changes the index knows nothing. */
+  constructor(revision: number) {
+    this.#blocks = [unknownBlock('', revision)];
+    this.#due = new Set(this.#blocks);
+  }
 
   /** Whether there is a block to read. */
   get isDue(): boolean {
@@ -117,17 +134,46 @@ export class CountIndex {
     }
   }
 
-  /** Drops the counts of the blocks that overlap a range, so that their keys are read again. */
-  forget({ start, end }: KeyRange): void {
+  /** Records that a key was created or deleted at `revision`, which is the latest, or before. */
+  changeKeySet(id: string, revision: number, isDeletion: boolean): void {
+    const block = this.#blocks[this.#find(id)] as Block;
+    block.keySetRevision = revision;
+    if (isDeletion) block.deleteRevision = revision;
+  }
+
+  /** The parts of a range in blocks whose `field` is above `revision`. */
+  changedSince({ start, end }: KeyRange, revision: number, field: keyof Revisions): KeyRange[] {
+    const parts: KeyRange[] = [];
+    const from = bytesId(start);
+    const to = end && bytesId(end);
+    if (to !== undefined && from >= to) return parts;
+    let joinsLast = false;
+    for (let at = this.#find(from); at < this.#blocks.length; at++) {
+      const block = this.#blocks[at] as Block;
+      if (to !== undefined && block.start >= to) break;
+      const isChanged = block[field] > revision;
+      if (isChanged) {
+        const next = this.#blocks[at + 1]?.start;
+        const joined = joinsLast ? parts.pop() : undefined;
+        parts.push({
+          start: joined?.start ?? (block.start > from ? bytesOf(block.start) : start),
+          end: next !== undefined && (to === undefined || next < to) ? bytesOf(next) : end,
+        });
+      }
+      joinsLast = isChanged;
+    }
+    return parts;
+  }
+
+  /** Drops the counts of the blocks that overlap a range, which was deleted at `revision`. */
+  forget({ start, end }: KeyRange, revision: number): void {
     const first = this.#find(bytesId(start));
     const last = end === undefined ? this.#blocks.length - 1 : this.#find(bytesId(end));
-    const block = {
-      start: (this.#blocks[first] as Block).start,
-      count: undefined,
-      isWanted: false,
-      stale: 0,
-    };
-    for (const old of this.#blocks.splice(first, last - first + 1, block)) this.#due.delete(old);
+    const block = unknownBlock((this.#blocks[first] as Block).start, revision);
+    for (const old of this.#blocks.splice(first, last - first + 1, block)) {
+      inheritRevisions(block, old);
+      this.#due.delete(old);
+    }
     this.#due.add(block);
   }
 
@@ -204,14 +250,14 @@ export class CountIndex {
       const first = i * size;
       const pieceCount = Math.min(size, ids.length - first);
       const pieceStart = i === 0 ? start : (ids[first] as string);
-      const block: Block = { start: pieceStart, count: pieceCount, isWanted: false, stale };
-      if (isHot(block)) block.ids = ids.slice(first, first + size);
+      const block: Block = { ...old, start: pieceStart, count: pieceCount, isWanted: false, stale };
+      block.ids = isHot(block) ? ids.slice(first, first + size) : undefined;
       blocks.push(block);
     }
     if (!isWhole) {
       const left = count === undefined ? undefined : count - ids.length;
-      const { isWanted } = old;
-      const rest = { start: `${ids.at(-1) as string}\0`, count: left, isWanted, stale: 0 };
+      const restStart = `${ids.at(-1) as string}\0`;
+      const rest = { ...old, start: restStart, count: left, stale: 0, ids: undefined };
       blocks.push(rest);
       if (left === undefined || left > BLOCK_KEYS_MAX) this.#due.add(rest);
     }
@@ -266,10 +312,27 @@ export class CountIndex {
     if (left.count + right.count > MERGED_KEYS_MAX) return;
     left.count += right.count;
     left.stale += right.stale;
+    inheritRevisions(left, right);
     left.ids = right.ids && left.ids?.concat(right.ids);
     this.#due.delete(right);
     this.#blocks.splice(at + 1, 1);
   }
+}
+
+function unknownBlock(start: string, revision: number): Block {
+  return {
+    start,
+    count: undefined,
+    keySetRevision: revision,
+    deleteRevision: revision,
+    isWanted: false,
+    stale: 0,
+  };
+}
+
+function inheritRevisions(block: Block, from: Block): void {
+  block.keySetRevision = Math.max(block.keySetRevision, from.keySetRevision);
+  block.deleteRevision = Math.max(block.deleteRevision, from.deleteRevision);
 }
 
 function isHot({ stale, count = Infinity }: Block): boolean {

@@ -93,7 +93,13 @@ export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './s
 export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
-export { makeEncoders, StagedState, type Encoders, type StateSource } from './staged-state';
+export {
+  makeEncoders,
+  StagedState,
+  type Encoders,
+  type StateSource,
+  type StagedKey,
+} from './staged-state';
 export { decodeSweep, putSweptChange, putSweptVersion, sweepTouches } from './sweep';
 export type { Sweep, SweptKey } from './sweep';
 export {

@@ -155,7 +155,7 @@ export function historyKey(key: Uint8Array, main: number, sub: number): Uint8Arr
 }
 
 /** The engine range that holds the history of a key range. */
-export function historyBounds(range: KeyRange): Bounds {
+export function historyBounds(range: KeyRange): Bounds & { readonly end: Uint8Array } {
   return {
     start: escapedPrefix(range.start),
     end: range.end === undefined ? after(NAMESPACE.history) : escapedPrefix(range.end),

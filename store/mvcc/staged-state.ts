@@ -47,7 +47,7 @@ export interface StateSource {
 const LEASE_BYTES = 64;
 
 /** One key that the batch changed. */
-interface StagedKey {
+export interface StagedKey {
   /** The key's `bytesId`. */
   readonly id: string;
   /** The key before the batch. */
@@ -56,6 +56,8 @@ interface StagedKey {
   hashed: CurrentRecord | undefined;
   /** Undefined after a deletion. */
   record: CurrentRecord | undefined;
+  /** The batch has deleted it, and may have created it again. */
+  wasDeleted: boolean;
 }
 
 /** Encoders that live as long as the store, so that their buffers are reused. */
@@ -162,8 +164,13 @@ export class StagedState {
   stage(key: Uint8Array, previous?: CurrentRecord, record?: CurrentRecord): void {
     const id = this.#idOf(key);
     const staged = this.#keys.get(id);
-    if (staged === undefined) this.#keys.set(id, { id, base: previous, hashed: previous, record });
-    else staged.record = record;
+    const wasDeleted = record === undefined;
+    if (staged === undefined) {
+      this.#keys.set(id, { id, base: previous, hashed: previous, record, wasDeleted });
+    } else {
+      staged.record = record;
+      staged.wasDeleted ||= wasDeleted;
+    }
     this.#source.rangeCache.change(id, previous, record);
   }
 

@@ -134,7 +134,7 @@ export class StateStore {
       position: () => this.#position,
       publish: (position) => (this.#position = position),
     });
-    this.counter = new KeyCounter(engine, this.#serial, sweeps);
+    this.counter = new KeyCounter(engine, this.#serial, sweeps, this.revision());
     this.ranges = new RangeReader(engine, this.#views, this.counter);
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
@@ -372,10 +372,7 @@ export class StateStore {
   /** From here on reads see the batch; its events are queued in the same turn. */
   #publish({ staged, outcome }: StagedBatch): void {
     this.#source.advance(staged);
-    for (const { id, base, record } of staged.changedKeys.values()) {
-      if (base === undefined && record !== undefined) this.counter.change(id, 1);
-      else if (base !== undefined) this.counter.change(id, record === undefined ? -1 : 0);
-    }
+    for (const key of staged.changedKeys.values()) this.counter.apply(key, staged.revision);
     for (const sweep of outcome.sweeps) {
       mark('sweep queued');
       this.#source.forget();

@@ -75,14 +75,34 @@ export function iterateCurrent(
 /** Like {@link iterateCurrent}, forward and without sweeps, but looks the known keys up. */
 export function iterateKnown(
   engine: KvEngine,
+  range: KeyRange,
   { ids, rest }: KnownKeys,
   options: EngineIterateOptions & { readonly snapshot: EngineSnapshot },
 ): EngineIterator {
-  const keyOf = (id: string): Uint8Array => currentKey(Buffer.from(id, 'latin1'));
-  const lookups = iterateLookups(engine, options.snapshot, ids, keyOf);
-  const scan = rest && engine.iterate(currentBounds(rest), options);
+  const { snapshot } = options;
+  const lookups = iterateLookups(engine, snapshot, ids, (id) => currentKey(bytesOf(id)));
+  let scan = rest && engine.iterate(currentBounds(rest), options);
+  let done = 0;
   return {
-    next: (count) => (lookups.isAtEnd() && scan ? scan : lookups).next(count),
+    async next(count) {
+      const id = ids[done];
+      if (id !== undefined && !snapshot.isIteratorBacked) {
+        const chunk = await lookups.next(count);
+        done += chunk.length;
+        return chunk;
+      }
+      if (id !== undefined) {
+        // Each lookup would now take a trip through the event loop.
+        await scan?.close();
+        scan = engine.iterate(currentBounds({ start: bytesOf(id), end: range.end }), options);
+        done = ids.length;
+      }
+      return (await scan?.next(count)) ?? [];
+    },
     close: async () => scan?.close(),
   };
+}
+
+function bytesOf(id: string): Uint8Array {
+  return Buffer.from(id, 'latin1');
 }

@@ -50,6 +50,13 @@ export class EntryStream<T> {
     return this.#fetch();
   }
 
+  /** Takes the head and the rest of its chunk away. Empty only at the end. */
+  async takeChunk(): Promise<readonly T[]> {
+    const items: T[] = [];
+    for (await this.fill(); this.#head !== undefined; this.#fromChunk()) items.push(this.#head);
+    return items;
+  }
+
   async close(): Promise<void> {
     // A read ahead must end before the caller releases its snapshot.
     await this.#nextChunk?.catch(() => undefined);

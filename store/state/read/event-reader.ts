@@ -111,7 +111,8 @@ export class EventReader {
           bytes += eventSize(event);
         }
         const nextSub = (group.at(-1)?.sub ?? 0) + 1;
-        if (bytes >= SLICE.bytesMax || nextSub - fromSub >= recordsMax) return { events, nextSub };
+        const isFull = bytes >= SLICE.bytesMax || nextSub - fromSub >= recordsMax;
+        if (isFull || isSlow(view)) return { events, nextSub };
       }
       return { events, nextSub: undefined };
     } finally {
@@ -185,6 +186,7 @@ export class EventReader {
         }
         const isLarge = changeCount > this.#whole.keysMax || revisionBytes > this.#whole.bytesMax;
         if (isLarge) return main > from ? before(main) : { ...before(main), obstacle: LARGE };
+        if (main > from && isSlow(view)) return before(main);
         const isFull = bytes >= bytesMax || count >= eventsMax;
         if (isFull && nextSub === changeCount) return before(main + 1);
       }
@@ -207,4 +209,9 @@ export class EventReader {
       }
     }
   }
+}
+
+/** After a flush, each lookup takes a trip through the event loop. The next read has a new view. */
+function isSlow({ snapshot }: ReadView): boolean {
+  return snapshot.isIteratorBacked;
 }

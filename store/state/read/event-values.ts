@@ -15,6 +15,7 @@ import {
   type RevisionLogRecord,
 } from '../../mvcc';
 import type { PartRequest } from '../../watch';
+import { LOOKUPS_PER_TURN } from './lookups';
 import type { ReadView } from './read-view';
 
 /** Values that are fetched together: few at first, and more as long as they are small. */
@@ -36,6 +37,8 @@ export class EventValues {
   readonly #view: ReadView;
   /** Where most puts of the last group were found, and so where the next are looked up first. */
   #isMostlyCurrent: boolean | undefined;
+  /** The lookups that may still run on this thread before the event loop needs a turn. */
+  #lookupsLeft = 0;
 
   constructor(engine: KvEngine, view: ReadView) {
     this.#engine = engine;
@@ -71,6 +74,7 @@ export class EventValues {
     });
     const isSmall = bytes < GROUP.bytes;
     this.groupSize = isSmall ? Math.min(2 * this.groupSize, GROUP.recordsMax) : GROUP.recordsMin;
+    this.#lookupsLeft -= (LOOKUPS_PER_TURN * bytes) / GROUP.bytes;
     return events;
   }
 
@@ -90,9 +94,9 @@ export class EventValues {
 
   /** Returns how many it found. */
   async #fromCurrent(versions: readonly Wanted[]): Promise<number> {
-    const { sweeps, snapshot } = this.#view;
+    const { sweeps } = this.#view;
     const keys = versions.map(({ key, main }) => sweeps.asOf(main).locate(key));
-    const values = await this.#engine.getMany(keys, { snapshot });
+    const values = await this.#lookUp(keys);
     versions.forEach((version, at) => {
       const value = values[at];
       const current = value && decodeCurrent(this.#engine.location, currentKey(version.key), value);
@@ -106,11 +110,26 @@ export class EventValues {
   async #fromHistory(versions: readonly Wanted[]): Promise<void> {
     const { location } = this.#engine;
     const keys = versions.map(({ key, main, sub }) => historyKey(key, main, sub));
-    const values = await this.#engine.getMany(keys, { snapshot: this.#view.snapshot });
+    const values = await this.#lookUp(keys);
     versions.forEach((version, at) => {
       const value = values[at];
       version.found = value && decodeHistory(location, keys[at] as Uint8Array, value).keyValue;
     });
+  }
+
+  /**
+   * A group is small, because its values may be large. Several groups therefore share a trip
+   * through the event loop: the engine's threads read the first, and this thread the others.
+   */
+  async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const { snapshot } = this.#view;
+    if (keys.length === 0) return [];
+    if (keys.length <= this.#lookupsLeft && !snapshot.isIteratorBacked) {
+      this.#lookupsLeft -= keys.length;
+      return keys.map((key) => this.#engine.getSync(key, { snapshot }));
+    }
+    this.#lookupsLeft = LOOKUPS_PER_TURN;
+    return this.#engine.getMany(keys, { snapshot });
   }
 }
 

@@ -6,8 +6,8 @@
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
 import { chunksOf, type KvEngine } from '../../engine';
-import { isInRange } from '../../key-range';
-import type { KeyRange } from '../../kv';
+import { isInRange, subtractRanges } from '../../key-range';
+import type { KeyRange, Revision } from '../../kv';
 import {
   corrupt,
   CountIndex,
@@ -17,6 +17,7 @@ import {
   revisionBounds,
   type CountPlan,
   type KnownKeys,
+  type StagedKey,
   type Sweep,
   type SweepQueue,
 } from '../../mvcc';
@@ -31,15 +32,24 @@ const SLICE_KEYS = 1024;
 const EDGE_KEYS = 32;
 const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
 
+/** How to count a range at a revision. */
+export interface PastCountPlan {
+  /** The parts that have the same keys now. */
+  readonly same: readonly CountPlan[];
+  /** The parts in which a key may have been created or deleted since. */
+  readonly changed: readonly (CountPlan & { readonly range: KeyRange })[];
+}
+
 /** Counts the keys of one state. */
 export class KeyCounter {
   readonly #engine: KvEngine;
   readonly #serial: Serial;
   readonly #sweeps: () => SweepQueue;
-  readonly #index = new CountIndex();
+  readonly #index: CountIndex;
 
-  /** `serial` is the queue that serializes the state's applies. */
-  constructor(engine: KvEngine, serial: Serial, sweeps: () => SweepQueue) {
+  /** `serial` is the queue that serializes the state's applies, and `revision` is the state's. */
+  constructor(engine: KvEngine, serial: Serial, sweeps: () => SweepQueue, revision: Revision) {
+    this.#index = new CountIndex(revision);
     this.#sweeps = sweeps;
     this.#engine = engine;
     this.#serial = serial;
@@ -70,17 +80,34 @@ export class KeyCounter {
     this.#index.change(id, difference);
   }
 
+  /** Records what a batch that ends at `revision` has done to a key, once visible. */
+  apply({ id, base, record, wasDeleted }: Readonly<StagedKey>, revision: Revision): void {
+    if (wasDeleted || base === undefined) this.#index.changeKeySet(id, revision, wasDeleted);
+    if (base !== undefined) this.change(id, record === undefined ? -1 : 0);
+    else if (record !== undefined) this.change(id, 1);
+  }
+
   /** Records that a sweep has deleted keys, as the change becomes visible. */
-  forget({ ranges }: Sweep): void {
-    for (const range of ranges.length > 0 ? ranges : [ALL]) this.#index.forget(range);
+  forget({ ranges, main }: Sweep): void {
+    for (const range of ranges.length > 0 ? ranges : [ALL]) this.#index.forget(range, main);
   }
 
   /**
    * Prepares a count. Call it in the same turn in which the view was acquired, before any await, or
    * the index may no longer match the view.
    */
-  plan(range: KeyRange): CountPlan {
-    return this.#index.plan(range);
+  plan(range: KeyRange, revision: Revision): PastCountPlan {
+    const index = this.#index;
+    const changed = revision === 0 ? [] : index.changedSince(range, revision, 'keySetRevision');
+    return {
+      same: subtractRanges(range, changed).map((part) => index.plan(part)),
+      changed: changed.map((part) => ({ ...index.plan(part), range: part })),
+    };
+  }
+
+  /** False only if no key of the range was deleted after `revision`, up to now. */
+  mayHaveDeleted(range: KeyRange, revision: Revision): boolean {
+    return this.#index.changedSince(range, revision, 'deleteRevision').length > 0;
   }
 
   /** Prepares a walk, with the same timing as {@link plan}. */
@@ -89,13 +116,15 @@ export class KeyCounter {
   }
 
   /** The number of keys, by a plan made for `read.view`. */
-  async count(read: Walk, { counted, unread }: CountPlan): Promise<number> {
-    const { revision, view } = read;
-    const isLatest = revision === 0 || revision === view.revision;
-    const growth = isLatest ? 0 : await this.#growth(read, counted + EDGE_KEYS);
-    if (growth === undefined) return this.#countPairs(read);
-    let count = counted - growth;
-    for (const range of unread) count += await this.#countCurrent(range, view);
+  async count(read: Walk, { same, changed }: PastCountPlan): Promise<number> {
+    let count = await this.#countNow(same, read.view);
+    if (changed.length === 0) return count;
+    const keys = changed.reduce((sum, { counted }) => sum + counted, EDGE_KEYS);
+    const growth = await this.#growth(read, keys);
+    if (growth !== undefined) return count + (await this.#countNow(changed, read.view)) - growth;
+    for (const { range } of changed) {
+      count += await this.#countPairs({ ...read, range, known: undefined });
+    }
     return count;
   }
 
@@ -133,18 +162,22 @@ export class KeyCounter {
 
   /** Counts by scanning the range, which is cheaper for few keys with a long history since. */
   async #countPairs(read: Walk): Promise<number> {
+    // Without a deletion, the current pairs tell which keys existed.
+    const revision = read.mayHaveDeleted(read.range) ? read.revision : read.view.revision;
     let count = 0;
-    await walkRange(read, () => {
-      count += 1;
+    await walkRange({ ...read, revision }, ({ createRevision }) => {
+      if (createRevision <= read.revision) count += 1;
       return true;
     });
     return count;
   }
 
-  async #countCurrent(range: KeyRange, { snapshot, sweeps }: ReadView): Promise<number> {
-    const iterator = iterateCurrent(this.#engine, sweeps, range, { snapshot, keysOnly: true });
-    let count = 0;
-    for await (const chunk of chunksOf(iterator)) count += chunk.length;
+  async #countNow(plans: readonly CountPlan[], { snapshot, sweeps }: ReadView): Promise<number> {
+    let count = plans.reduce((sum, { counted }) => sum + counted, 0);
+    for (const range of plans.flatMap(({ unread }) => unread)) {
+      const iterator = iterateCurrent(this.#engine, sweeps, range, { snapshot, keysOnly: true });
+      for await (const chunk of chunksOf(iterator)) count += chunk.length;
+    }
     return count;
   }
 

@@ -3,8 +3,10 @@ import { assert } from '../../../base/assert';
 import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
 import { corrupt, describeKey } from '../../mvcc';
 
-/** A chunk takes about a millisecond. Its `leading` records are read on the engine's threads. */
-const CHUNK = { leading: 4, records: 128, bytes: 1024 * 1024 } as const;
+/** So many lookups take about a millisecond. */
+export const LOOKUPS_PER_TURN = 128;
+/** A chunk's `leading` records are read on the engine's threads. */
+const CHUNK = { leading: 4, records: LOOKUPS_PER_TURN, bytes: 1024 * 1024 } as const;
 
 /** Iterates over the records of `items`. A missing one is corruption. */
 export function iterateLookups<Item>(
@@ -12,7 +14,7 @@ export function iterateLookups<Item>(
   snapshot: EngineSnapshot,
   items: readonly Item[],
   keyOf: (item: Item) => Uint8Array,
-): EngineIterator & { isAtEnd(): boolean } {
+): EngineIterator {
   let done = 0;
   const entryOf = (key: Uint8Array, value: Uint8Array | undefined): EngineEntry => {
     if (value !== undefined) return { key, value };
@@ -35,7 +37,6 @@ export function iterateLookups<Item>(
       }
       return entries;
     },
-    isAtEnd: () => done === items.length,
     close: () => Promise.resolve(),
   };
 }

@@ -18,12 +18,12 @@ import {
   checkReadRevision,
   decodeHistory,
   historyBounds,
-  historyKey,
   META_KEYS,
   pairPicker,
   type WantedPairs,
 } from '../../mvcc';
 import { fetchCurrent, readCurrent } from './current-column';
+import { versionsFrom } from './history-lane';
 import type { KeyCounter } from './key-counter';
 import { canReverse, walkRange, type Walk } from './range-walk';
 import type { ReadView, ViewSource } from './read-view';
@@ -91,7 +91,7 @@ export class RangeReader {
     const view = this.#views.acquire();
     try {
       check(revision, view);
-      const plan = withCount ? this.#counter.plan(range) : undefined;
+      const plan = withCount ? this.#counter.plan(range, revision) : undefined;
       const walk = this.#walkOf(view, range, revision);
       // A walk from the end needs no sorting, and so can stop at the limit.
       const reverse = isReversal(read.selection) && canReverse(walk);
@@ -145,7 +145,7 @@ export class RangeReader {
     const view = this.#views.acquire();
     try {
       check(revision, view);
-      const plan = this.#counter.plan(range);
+      const plan = this.#counter.plan(range, revision);
       const count = await this.#counter.count(this.#walkOf(view, range, revision), plan);
       return { revision: view.revision, count };
     } finally {
@@ -154,12 +154,28 @@ export class RangeReader {
   }
 
   #walkOf(view: ReadView, range: KeyRange, revision: Revision): Walk {
-    return { engine: this.#engine, view, range, revision, known: this.#counter.knownKeys(range) };
+    return {
+      engine: this.#engine,
+      view,
+      range,
+      revision,
+      known: this.#counter.knownKeys(range),
+      mayHaveDeleted: (part) => this.#counter.mayHaveDeleted(part, revision),
+      newerView: () => this.#fastView(revision),
+    };
+  }
+
+  #fastView(revision: Revision): ReadView | undefined {
+    const view = this.#views.acquire();
+    const isReadable = checkReadRevision(revision, view) === undefined;
+    if (isReadable && !view.snapshot.isIteratorBacked) return view;
+    view.release();
+    return undefined;
   }
 
   /** The key's newest version of at most `revision`, if it was still there at `revision`. */
   async #past(key: Uint8Array, revision: Revision, view: ReadView): Promise<KeyValue | undefined> {
-    const start = historyKey(key, revision, 0xffff_ffff);
+    const start = versionsFrom(key, revision);
     const { end } = historyBounds({ start: key, end: keyAfter(key) });
     const { snapshot } = view;
     const iterator = this.#engine.iterate({ start, end }, { snapshot });

@@ -1,0 +1,166 @@
+/**
+ * Scans the history of a range for the versions that were visible at a revision. One lane reads
+ * straight on while that is efficient. Once it meets long runs of versions, the rest of the window
+ * is split at its current keys into lanes that read concurrently. Their seeks then share their
+ * trips through the event loop, each of which is long on a busy member.
+ *
+ *   history   a9 a8 a7 … a1 | b2 b1  c9 c8 c7 … c1 | d9 d8 d7 … d1 | …
+ *   lanes     ends with a   | ends with c          | ends with d   | the open lane
+ */
+import { inParallel } from '../../../base/async/in-parallel';
+import { compareBytes, keyAfter } from '../../../base/encoding/bytes';
+import { countBelow } from '../../key-range';
+import type { KeyRange, KeyValue, Revision } from '../../kv';
+import { historyBounds } from '../../mvcc';
+import {
+  HistoryLane,
+  versionsFrom,
+  type LanePlan,
+  type PastState,
+  type ReadTally,
+} from './history-lane';
+
+/** A range at a revision below that of the view. */
+export interface PastRange extends PastState {
+  readonly range: KeyRange;
+  /** False only if no key of that part was deleted after the revision. */
+  readonly mayHaveDeleted: (part: KeyRange) => boolean;
+}
+
+/** A part of the range, with the current pairs whose history may matter. */
+export interface Window {
+  readonly range: KeyRange;
+  readonly pairs: readonly KeyValue[];
+}
+
+/** Costs, in reads of one small record. */
+export const COST = { lookup: 4, seek: 16, perByte: 1 / 2048 } as const;
+/** The limits of one trip, which takes a few milliseconds. */
+const TRIP = { lanes: 128, records: 1024, bytes: 1024 * 1024 } as const;
+/** The open lane's first chunk, which shows whether runs are long. */
+const SAMPLE_RECORDS = 2 * COST.seek;
+
+/** Whether a current pair's key had another version at `revision`, and was not deleted since. */
+export function isReplaced({ createRevision, modRevision }: KeyValue, revision: Revision): boolean {
+  return createRevision <= revision && revision < modRevision;
+}
+
+/** Serves windows in key order. The owner closes it. */
+export class HistoryScan {
+  /** The cost so far, with that of the planned seeks, beyond looking the visible versions up. */
+  waste = 0;
+  readonly #read: PastRange;
+  /** The lanes of the current window, in key order. The open lane follows them. */
+  #lanes: HistoryLane[] = [];
+  #open: HistoryLane;
+  /** As many as fit into a trip, by the size of the last records. */
+  #recordsMax: number = TRIP.records;
+
+  constructor(read: PastRange) {
+    this.#read = read;
+    this.#open = this.#openLane(historyBounds(read.range).start);
+  }
+
+  /** The engine key below which all visible versions were found. */
+  get position(): Uint8Array {
+    return (this.#lanes[0] ?? this.#open).position;
+  }
+
+  /** Leaves out the history before a window. */
+  async skipTo({ range }: Window): Promise<void> {
+    const { start } = historyBounds(range);
+    // The revision log may have finished the last window in their place.
+    await Promise.all(this.#lanes.splice(0).map((lane) => lane.close()));
+    if (!this.#open.hasReached(start)) await this.#reopenAt(start);
+  }
+
+  /** Removes and returns the window's versions below {@link position}. */
+  take({ range: { end } }: Window): KeyValue[] {
+    const unfinished = this.#lanes.findIndex((lane) => !lane.isDone);
+    const done = this.#lanes.splice(0, unfinished === -1 ? Infinity : unfinished);
+    const { found } = this.#lanes[0] ?? this.#open;
+    const count = end === undefined ? found.length : countBelow(found, end, ({ key }) => key);
+    return [...done.flatMap((lane) => lane.found), ...found.splice(0, count)];
+  }
+
+  /** Reads on, in one trip. Call {@link take} before. */
+  async advance(window: Window): Promise<void> {
+    const isSplit = this.#lanes.length > 0;
+    const due = isSplit ? this.#dueLanes() : [this.#open];
+    const tally: ReadTally = { records: 0, visible: 0, bytes: 0 };
+    const count = Math.ceil(this.#recordsMax / due.length);
+    await inParallel(due, due.length, (lane) => lane.read(count, tally));
+    const { records, visible, bytes } = tally;
+    if (records === 0) return;
+    this.#recordsMax = Math.min(Math.ceil((TRIP.bytes * records) / bytes), TRIP.records);
+    const recordCost = 1 + (bytes / records) * COST.perByte;
+    const waste = (records - visible) * recordCost - visible * COST.lookup;
+    this.waste += waste;
+    if (!isSplit && waste >= COST.seek * Math.max(visible, 1)) await this.#split(window);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#lanes, this.#open].map((lane) => lane.close()));
+  }
+
+  /** Only the first lane's versions can be taken, so the others wait once they hold many. */
+  #dueLanes(): readonly HistoryLane[] {
+    const held = this.#lanes.reduce((sum, { found }) => sum + found.length, 0);
+    // An iterator-backed snapshot serves one read at a time, so other lanes would delay the first.
+    const isAlone = held >= this.#recordsMax || this.#read.view.snapshot.isIteratorBacked;
+    const width = isAlone ? 1 : Math.min(TRIP.lanes, this.#recordsMax);
+    return this.#lanes.filter((lane) => !lane.isDone).slice(0, width);
+  }
+
+  async #split(window: Window): Promise<void> {
+    const { end } = historyBounds(window.range);
+    const open = this.#open;
+    if (open.hasReached(end)) return;
+    const plans = planLanes(this.#read, window, open.position);
+    this.#lanes = plans.map((plan) => new HistoryLane(this.#read, plan, 1));
+    this.waste += this.#lanes.length * COST.seek;
+    await this.#reopenAt(end);
+    (this.#lanes[0] ?? this.#open).found.push(...open.found);
+  }
+
+  async #reopenAt(start: Uint8Array): Promise<void> {
+    await this.#open.close();
+    this.#open = this.#openLane(start);
+  }
+
+  #openLane(start: Uint8Array): HistoryLane {
+    const { end } = historyBounds(this.#read.range);
+    return new HistoryLane(this.#read, { start, end }, SAMPLE_RECORDS);
+  }
+}
+
+/** The lanes that find a window's visible versions from the engine key `position` on. */
+function planLanes(read: PastRange, window: Window, position: Uint8Array): LanePlan[] {
+  const { view, revision, mayHaveDeleted } = read;
+  const plans: LanePlan[] = [];
+  let start = position;
+  let from = window.range.start;
+  for (const pair of window.pairs) {
+    const { key, modRevision, version } = pair;
+    // Where compaction has removed the history, each seek would step over the same tombstones.
+    const hasLongRun = version > COST.seek && modRevision > view.retainedRevision;
+    if (!isReplaced(pair, revision) && !hasLongRun) continue;
+    const part = { start: from, end: keyAfter(key) };
+    const { end } = historyBounds(part);
+    if (compareBytes(start, end) >= 0) continue;
+    // The history before the key's own matters only if it may hold a deleted key.
+    if (mayHaveDeleted(part)) plans.push({ start, end, lastKey: key });
+    else if (isReplaced(pair, revision)) {
+      plans.push({ start: later(start, versionsFrom(key, revision)), end, lastKey: key });
+    }
+    start = end;
+    from = part.end;
+  }
+  const rest = { start: from, end: window.range.end };
+  if (mayHaveDeleted(rest)) plans.push({ start, end: historyBounds(rest).end });
+  return plans;
+}
+
+function later(a: Uint8Array, b: Uint8Array): Uint8Array {
+  return compareBytes(a, b) > 0 ? a : b;
+}
