@@ -5,6 +5,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { delay } from '../../../base/ports/clock';
 import type { Txn } from '../../kv';
+import { SimReplicas } from '../../test-support/sim-replicas';
 import { claimTxn, HOLD_MS_MAX, LAPSE_MS, type AbortableKvClient } from '../../wire';
 import type { StoreClient } from '../store-client';
 import { increment, startCluster } from './test-support';
@@ -159,17 +160,59 @@ t.test('a long claim ends with its client or its member', async (t) => {
 });
 
 t.test('a commit that is sent again does not give way, since it may be applied', async (t) => {
-  const { cluster, simulator, leader, follower, run, connect } = await startCluster(t);
-  const writer = connect('eve', [follower.address, leader.address]);
-  await run(writer.put('/own/session', ''));
-  const { memberId } = await run(writer.status());
-  const own = cluster.members.find((each) => each.memberId === memberId)!;
-  const holder = connect('eve');
+  // Without users, since no commit gives way before its connection's password is checked.
+  const cluster = new SimReplicas(t.name, 3);
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  const run = <T>(work: Promise<T>) => cluster.simulator.runUntilSettled(work);
+  const followers = cluster.members.filter((each) => each !== leader);
+  const writer = cluster.client(followers.map(({ address }) => address));
+  const holder = cluster.client([leader.address]).kv;
+  await run(writer.kv.grantLease(60));
+  const { memberId } = await run(writer.kv.status());
+  const own = followers.find((each) => each.memberId === memberId)!;
   cluster.network.clog(own.name, writer.process.name);
   const committing = writer.kv.txnInTurn(CREATION, 0);
-  await simulator.runFor(50);
-  await run(claim(holder.kv, HOLD_MS_MAX));
-  t.match(await run(committing), { succeeded: true });
+  await cluster.simulator.runFor(50);
+  t.ok((await run(holder.get(KEY))).keyValue, 'it is applied');
+  await run(claim(holder, HOLD_MS_MAX));
+  t.equal((await run(committing))?.succeeded, true);
+});
+
+t.test('a run that adds a key to its claim reads its latest value', async (t) => {
+  const { run, connect } = await startCluster(t);
+  const store = connect('eve');
+  const other = connect('eve');
+  const view = store.values<number>('/own/');
+  let runs = 0;
+  const copying = store.transaction(async (tx) => {
+    await tx.get(view, 'a');
+    await other.put(++runs === 1 ? '/own/a' : `/own/${runs}`, '7');
+    await delay(store.process.clock, 200);
+    tx.set(view, 'copy', (await tx.get(view, `${runs}`)) ?? 0);
+    if (runs > 2) throw new Error('It has read a stale value');
+  });
+  await run(copying);
+  t.equal(await run(view.get('copy')), 7);
+});
+
+t.test('a claim keeps its place through runs that it loses to an older one', async (t) => {
+  const { run, connect } = await startCluster(t);
+  const slow = connect('eve');
+  const other = connect('eve');
+  const own = [utf8('/own/m')];
+  const older = await run(claim(other.kv, HOLD_MS_MAX, own));
+  const turns = t.capture(slow.kv, 'takeTurn', slow.kv.takeTurn.bind(slow.kv));
+  let runs = 0;
+  const losing = increment(slow, async () => {
+    await delay(slow.process.clock, 200);
+    if (++runs > 5) return;
+    await older.claim!({ keys: [...own, KEY], holdMs: HOLD_MS_MAX });
+    await other.put('/own/n', '0');
+    await older.claim!({ keys: own, holdMs: HOLD_MS_MAX });
+  });
+  await run(losing);
+  t.strictSame([runs, turns.calls.length], [6, 1]);
 });
 
 t.test('a transaction that loses under its claim lets others pass after three runs', async (t) => {
