@@ -80,6 +80,10 @@ t.test('K11: Pods by Node end with their last page, and status.podIPs is empty',
     Boolean((await api.get(`${pods}?${query}`)).json.metadata.continue);
   t.ok(await continues('fieldSelector=spec.nodeName=one&limit=1'));
   t.notOk(await continues('fieldSelector=spec.nodeName=one&limit=2'));
+  const { resourceVersion } = (await api.get(pods)).json.metadata;
+  t.ok(
+    await continues(`fieldSelector=spec.nodeName=one&limit=2&resourceVersion=${resourceVersion}`),
+  );
   t.ok(await continues('fieldSelector=spec.nodeName!=two&limit=2'), 'no index tells');
   await api.patch(`${pods}/a/status`, 'merge', { status: { podIPs: [{ ip: '10.1.0.1' }] } });
   t.equal(names(await api.get(`${pods}?fieldSelector=status.podIP=10.1.0.1`)), 'a');

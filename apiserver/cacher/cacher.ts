@@ -295,7 +295,8 @@ export class Cacher implements Storage {
   ): Eventual<StoredList> {
     const { scope, predicate } = request;
     const startPath = startPathOf(request, position);
-    const selecting = this.#cache.select({ scope, predicate, startPath, limit });
+    const isExact = request.freshness.kind === 'exact';
+    const selecting = this.#cache.select({ scope, predicate, startPath, limit, isExact });
     return this.#page(request, selecting, this.#cache.revision);
   }
 

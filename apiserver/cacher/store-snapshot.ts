@@ -23,6 +23,8 @@ export interface Selection {
   readonly startPath: string | undefined;
   /** 0 for all. */
   readonly limit: number;
+  /** The request names this very revision, which Kubernetes reads without its indexes. */
+  readonly isExact?: boolean;
 }
 
 /** The objects that were selected, in key order. */

@@ -132,8 +132,8 @@ export class WatchStore {
   }
 
   /** The last path in the index from which Kubernetes would read this page, if it has one. */
-  #lastIndexed({ scope, predicate, startPath, limit }: Selection): string | undefined {
-    if (limit === 0 || startPath !== undefined) return undefined;
+  #lastIndexed({ scope, predicate, startPath, limit, isExact }: Selection): string | undefined {
+    if (limit === 0 || startPath !== undefined || isExact === true) return undefined;
     const indexed = this.#indexedFields.find((each) => each.isIndexedUpstream === true)?.name;
     const term = predicate.fields.find(
       (each) => each.field === indexed && each.operator === 'equal',

@@ -3,6 +3,7 @@
  * exist is a closed list per resource; anything else is a 400.
  */
 import { goQuote } from './go-quote';
+import { goSorted } from './go-sort';
 import { dnsLabelProblems } from './name-validation';
 import type { Json, KubernetesObject } from './object';
 import { badRequest } from './status';
@@ -83,8 +84,7 @@ export function checkFieldsSelectable(
 
 /** Parses a selector that may name any field; empty text selects everything. Throws a 400. */
 export function parseFieldTerms(text: string): readonly FieldRequirement[] {
-  return splitTerms(text)
-    .sort()
+  return goSorted(splitTerms(text))
     .map((term): FieldRequirement => {
       const match = /^(.*?)(!=|==|=)(.*)$/s.exec(term);
       if (match === null) {

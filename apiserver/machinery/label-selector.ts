@@ -8,6 +8,7 @@
  *   exact       = ( "=" | "==" | "!=" | ">" | "<" ) [ value ]
  */
 import { goQuote } from './go-quote';
+import { goSorted } from './go-sort';
 import { labelKeyProblems, labelValueProblems } from './name-validation';
 import { badRequest } from './status';
 
@@ -170,7 +171,7 @@ class Parser {
         this.#rejectUnlessTolerated("found ')', expected: ',', or identifier");
       }
       const after = token === 'id' ? this.#take() : { token, literal };
-      if (after.token === ')') return [...values].sort();
+      if (after.token === ')') return goSorted(values);
       if (after.token !== ',') {
         throw new SelectorError(`found '${after.literal}', expected: ',' or ')'`);
       }

@@ -111,6 +111,7 @@ t.test("K24: bad label selectors are 400 with Kubernetes' messages", (t) => {
   const messageOf = (text: string): string => failureOf(() => parseLabelSelector(text)).message;
   t.match(messageOf('a>1.'), /: \[values\[0\]: .* integer, values\[0\]\[a\]: .*\]$/);
   t.match(messageOf('a in (x-,-x)'), /: \[values\[0\]\[a\]: .*, values\[1\]\[a\]: .*"x-"/);
+  t.match(messageOf('a in (\u{1f600},\ufeff)'), 'values[0][a]: Invalid value: "\\ufeff"');
   t.match(messageOf('a=\u00a0'), 'Invalid value: "\\u00a0"');
   for (const key of ['a/b/c', '/a', 'a/', '-a', 'x'.repeat(64), 'A_B/c', `${'p'.repeat(254)}/a`]) {
     const { message } = failureOf(() => parseLabelSelector(key));
