@@ -5,6 +5,7 @@ import { RealClock, systemRandom } from '../../base/node';
 import type { StoreOptions } from '../../runtime/options';
 import { withStoreAccess } from '../../runtime/client/command-access';
 import type { Need } from '../../runtime/client/library-access';
+import type { StoreAccess } from '../../runtime/client/store-access';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { removeCopyOnSignal } from './exit-on-signal';
 
@@ -12,10 +13,11 @@ import { removeCopyOnSignal } from './exit-on-signal';
 export async function withStoreClient(
   flags: StoreOptions,
   need: Need,
-  run: (client: KvClient) => Promise<void>,
+  run: (client: KvClient, access: StoreAccess) => Promise<void>,
 ): Promise<void> {
   if (need === 'read') removeCopyOnSignal(flags);
-  await withStoreAccess(flags, need, async ({ network, endpoints }) => {
+  await withStoreAccess(flags, need, async (access) => {
+    const { network, endpoints } = access;
     const client = createKvClient({
       network,
       clock: new RealClock(),
@@ -23,7 +25,7 @@ export async function withStoreClient(
       endpoints,
     });
     try {
-      await run(client);
+      await run(client, access);
     } catch (error) {
       throw withHint(error);
     } finally {

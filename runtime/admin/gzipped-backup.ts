@@ -1,11 +1,14 @@
 /** Unpacks a backup that a script has compressed, since its readers seek in the file. */
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { CommandError } from '../../base/failure';
 import { systemCode } from '../../base/node';
+import { writeBackup } from '../../store/backup/snapshot-file';
 import { backupKindOf, HEAD_BYTES } from './backup-kind';
+
+const CHUNK_BYTES = 1024 * 1024;
 
 export function isGzip(head: Buffer): boolean {
   return head[0] === 0x1f && head[1] === 0x8b;
@@ -22,7 +25,7 @@ export async function unpacked(source: string, target: string): Promise<string> 
   }
   if (!isGzip(head)) return source;
   try {
-    await pipeline(createReadStream(source), createGunzip(), createWriteStream(target));
+    await pipeline(createReadStream(source), createGunzip({ chunkSize: CHUNK_BYTES }), (content) => writeBackup(target, content));
   } catch (error) {
     const advice = systemCode(error)?.startsWith('Z_')
       ? 'Use another copy, or an older backup.'

@@ -1,17 +1,22 @@
 /** Writes a plan. Each put is conditional, so it loses every race and may be repeated. */
-import { equalBytes } from '../../base/encoding/bytes';
+import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { delay, type Clock } from '../../base/ports/clock';
 import { isStoreError, type StoreError, type Txn, type TxnKv } from '../../store';
+import { batchesOf } from './batches';
+import { isForbidden } from './forbidden';
+import type { Write } from './judge';
 import { STAGES } from './kubernetes';
-import { batchesOf, type Plan, type Write } from './plan';
+import type { LaterDeletes } from './later-deletes';
+import type { Plan } from './plan';
 
 /** What became of a planned write. */
-export type Result = 'restored' | 'changed' | 'leaseGone' | 'tooLarge';
+export type Result = 'restored' | 'changed' | 'leaseGone' | 'tooLarge' | 'forbidden';
 
 export interface ApplyOptions {
   readonly kv: TxnKv;
   readonly clock: Clock;
+  readonly deletes: LaterDeletes;
   readonly withoutLease?: boolean | undefined;
   /** How long a write is retried while the store is full or unavailable. */
   readonly timeoutMs: number;
@@ -28,9 +33,10 @@ const RETRY_MS = 500;
  */
 const STAGE_PAUSE_MS = 1_000;
 
-/** Applies the plan stage by stage. */
-export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<void> {
+/** Applies the plan stage by stage. Resolves with whether `deletes` has all up to the end. */
+export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<boolean> {
   await retried(options.check, options);
+  await retried(() => options.deletes.catchUp(), options);
   const left = [...plan.stages];
   async function* untilPause(): AsyncGenerator<Write> {
     // An owner without owners is safe, and a pause would let its controller replace the dependents.
@@ -42,11 +48,12 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<void
     for await (const batch of batchesOf(untilPause())) await write(batch, options);
     if (left.length > 0) await delay(options.clock, STAGE_PAUSE_MS);
   }
+  return retried(() => options.deletes.catchUp(), options);
 }
 
 /** Halves a rejected batch, which finds both the key at fault and a member's lower limits. */
 async function write(batch: readonly Write[], options: ApplyOptions): Promise<void> {
-  const result = await retried(() => attempt(batch, options.kv), options);
+  const result = await retried(() => attempt(batch, options), options);
   if (result !== 'restored' && batch.length > 1) {
     await write(batch.slice(0, batch.length >> 1), options);
     await write(batch.slice(batch.length >> 1), options);
@@ -56,7 +63,9 @@ async function write(batch: readonly Write[], options: ApplyOptions): Promise<vo
   } else for (const { key } of batch) options.report(result, key);
 }
 
-async function attempt(batch: readonly Write[], kv: TxnKv): Promise<Result> {
+async function attempt(batch: readonly Write[], { kv, deletes }: ApplyOptions): Promise<Result> {
+  // Such a key has had a later value, although it is absent again.
+  if (batch.some(({ key }) => deletes.ids.has(bytesId(key)))) return 'changed';
   try {
     if (batch.length > 1) return (await kv.txn(txnOf(batch))).succeeded ? 'restored' : 'changed';
     const [{ key, value, modRevision, leaseId }] = batch as [Write];
@@ -65,6 +74,7 @@ async function attempt(batch: readonly Write[], kv: TxnKv): Promise<Result> {
     const isThere = put.succeeded || (put.keyValue && equalBytes(put.keyValue.value, value));
     return isThere ? 'restored' : 'changed';
   } catch (error) {
+    if (isForbidden(error)) return 'forbidden';
     const code = isStoreError(error) && error.code;
     if (code === 'STORE_LEASE_NOT_FOUND') return 'leaseGone';
     if (code === 'STORE_TOO_LARGE' || code === 'STORE_TOO_MANY_OPERATIONS') return 'tooLarge';

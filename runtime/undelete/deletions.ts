@@ -1,76 +1,82 @@
 /**
- * Groups a history's deletes into deletions, and picks the likely accident. History has no times,
- * so a deletion is one revision that deletes several keys, a run of single deletes with no write
- * between them, or all that happens while the scope's Namespace terminates. The choice ignores
- * which keys exist now, so that a repeat after an interruption makes the same one.
+ * Groups a history's deletes into deletions. A deletion is one revision that deletes several keys,
+ * a run of single deletes with no write between them, or all that happens while the scope's
+ * Namespace terminates.
  */
+import type { Span } from './past';
 
-/** Revisions, both inclusive. */
-export interface Span {
-  readonly from: number;
-  readonly to: number;
+/** The delete of one key. */
+export interface Removal {
+  readonly id: string;
+  readonly revision: number;
+  /** Those of the version that it ended. */
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** Pods, owned objects and keys of a lost lease are `routine`. Locks and Events are `noise`. */
+  readonly role: 'data' | 'routine' | 'noise';
+  /** A finalizer still holds the object, which got its `deletionTimestamp` at `revision`. */
+  readonly isHeld: boolean;
 }
 
-/** `weight` leaves out the keys that go by themselves: expired ones, locks and owned objects. */
+/** From a Namespace's `deletionTimestamp` to its removal. */
+export interface Termination extends Span {
+  /** Its start is compacted. */
+  readonly isCutOff: boolean;
+  /** Its start cannot be seen. */
+  readonly isEncrypted: boolean;
+}
+
 export interface Deletion extends Span {
-  readonly keys: number;
-  readonly weight: number;
+  readonly kind: 'batch' | 'run' | 'namespace';
+  readonly removals: readonly Removal[];
 }
 
-/** What one revision did in the scope. `mark` sets a `deletionTimestamp`. */
-export interface Step extends Deletion {
-  readonly kind: 'write' | 'mark' | 'delete' | 'namespaceMark' | 'namespaceDelete';
-}
+/** Single deletes that are more revisions apart are not one run. */
+export const GAP_MAX = 100;
 
-/** Single deletes that are more revisions apart are unrelated. */
-const GAP_MAX = 100;
-/** A deletion is routine if another is over this many times as large. */
-const ROUTINE_FACTOR = 10;
-const LISTED = 4;
-
-/** The likely accident, among the largest and the latest deletions, which are in order. */
-export interface Choice {
-  readonly chosen: Deletion | undefined;
-  readonly deletions: readonly Deletion[];
-  /** Whether more than one deletion is too large to be routine. */
-  readonly isAmbiguous: boolean;
-}
-
-/** Chooses the latest deletion that is not routine. */
-export async function chooseDeletion(steps: AsyncIterable<Step>): Promise<Choice> {
-  let largest: Deletion[] = [];
-  let latest: Deletion[] = [];
-  let chosen: Deletion[] = [];
-  const isLarge = ({ weight }: Deletion): boolean =>
-    weight * ROUTINE_FACTOR >= (largest[0]?.weight ?? 0);
-  for await (const deletion of grouped(steps)) {
-    if (deletion.keys === 0) continue;
-    largest = [deletion, ...largest].sort((a, b) => b.weight - a.weight).slice(0, LISTED);
-    latest = [deletion, ...latest].slice(0, LISTED);
-    if (isLarge(deletion)) chosen = [deletion];
-  }
-  const deletions = [...new Set([...chosen, ...largest, ...latest])].sort((a, b) => a.to - b.to);
-  return { chosen: chosen[0], deletions, isAmbiguous: largest.filter(isLarge).length > 1 };
-}
-
-/** Whether a deletion may be the end of a run whose start is compacted. */
-export function mayBeCutOff({ from, to, keys }: Deletion, oldestRevision: number): boolean {
-  return oldestRevision > 1 && from - oldestRevision < GAP_MAX && (from < to || keys === 1);
-}
-
-async function* grouped(steps: AsyncIterable<Step>): AsyncGenerator<Deletion> {
-  let run: Deletion = { from: 0, to: 0, keys: 0, weight: 0 };
-  let state = 'ended' as 'ended' | 'open' | 'terminating';
-  for await (const { kind, ...step } of steps) {
-    const isSingle = (kind === 'delete' || kind === 'mark') && step.keys <= 1;
-    if (state === 'terminating' || (state === 'open' && isSingle && step.to - run.to <= GAP_MAX)) {
-      run = { ...run, to: step.to, keys: run.keys + step.keys, weight: run.weight + step.weight };
-      if (kind === 'namespaceDelete') state = 'ended';
+/** `removals` and the revisions in `writes` are in order. */
+export function groupDeletions(
+  removals: readonly Removal[],
+  writes: ArrayLike<number>,
+  terminations: readonly Termination[],
+): Deletion[] {
+  const deletions: (Deletion & { to: number; removals: Removal[] })[] = [];
+  let nextWrite = 0;
+  for (const [i, removal] of removals.entries()) {
+    const { revision } = removal;
+    const open = deletions.at(-1);
+    const termination = terminations.find(({ from, to }) => from <= revision && revision <= to);
+    const isSingle = ![i - 1, i + 1].some((at) => removals[at]?.revision === revision);
+    while ((writes[nextWrite] ?? Infinity) < (open?.to ?? 0)) nextWrite++;
+    const continuesRun =
+      open?.kind === 'run' &&
+      isSingle &&
+      termination === undefined &&
+      revision - open.to <= GAP_MAX &&
+      revision < (writes[nextWrite] ?? Infinity);
+    if (open !== undefined && (revision <= open.to || continuesRun)) {
+      open.removals.push(removal);
+      open.to = Math.max(open.to, revision);
     } else {
-      yield run;
-      run = step;
-      state = kind === 'namespaceMark' ? 'terminating' : isSingle ? 'open' : 'ended';
+      const { from = revision, to = revision } = termination ?? {};
+      const kind = termination ? 'namespace' : isSingle ? 'run' : 'batch';
+      deletions.push({ kind, from, to, removals: [removal] });
     }
   }
-  yield run;
+  return deletions;
+}
+
+/** A deletion's size without the keys that go by themselves. */
+export function weightOf(removals: readonly Pick<Removal, 'role'>[]): number {
+  return removals.reduce((sum, { role }) => sum + Number(role === 'data'), 0);
+}
+
+/** A deletion's size without locks and Events. */
+export function sizeOf(removals: readonly Removal[]): number {
+  return removals.reduce((sum, { role }) => sum + Number(role !== 'noise'), 0);
+}
+
+/** The flag that selects these revisions. */
+export function flagOf({ from, to }: Span): string {
+  return `--deleted ${from}${to > from ? `-${to}` : ''}`;
 }

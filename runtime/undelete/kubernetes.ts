@@ -2,7 +2,9 @@
 import { listAt, textAt } from '../../apiserver/machinery/fields';
 import type { Json } from '../../apiserver/machinery/object';
 import { FieldReader, isProtobuf } from '../../apiserver/schema';
+import { equalBytes, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import type { KeyRange, KeyValue } from '../../store';
+import { overlapping } from '../../store/key-range';
 
 /** The keys to restore: those of `range`, and of `namespace` if that is set. */
 export interface Scope {
@@ -17,15 +19,26 @@ type Pair = Pick<KeyValue, 'key' | 'value'>;
 interface Metadata {
   readonly uid: string;
   readonly ownerUids: readonly string[];
+  /** In the order of `ownerUids`. */
+  readonly ownerNames: readonly string[];
   readonly isTerminating: boolean;
   readonly isEncrypted?: boolean;
   /** For keelson's claim on a cluster IP or node port: the namespace of its Service. */
   readonly parentNamespace?: string;
 }
 
-const ENCRYPTED: Metadata = { uid: '', ownerUids: [], isTerminating: false, isEncrypted: true };
+const ENCRYPTED: Metadata = {
+  uid: '',
+  ownerUids: [],
+  ownerNames: [],
+  isTerminating: false,
+  isEncrypted: true,
+};
 
-function pathOf({ registry }: Scope, { key }: Pair): string {
+/** The resources of the claims on cluster IPs and node ports. */
+const CLAIM = /^(ipaddresses|ranges)\//;
+
+function pathOf({ registry }: Scope, { key }: Pick<Pair, 'key'>): string {
   const text = Buffer.from(key).toString();
   return text.startsWith(registry) ? text.slice(registry.length) : '';
 }
@@ -38,12 +51,66 @@ export function isOwnNamespace(scope: Scope, pair: Pair): boolean {
 /** Whether a pair of the scope's range also belongs to its namespace, if it has one. */
 export function isInScope(scope: Scope, pair: Pair): boolean {
   if (scope.namespace === undefined || isOwnNamespace(scope, pair)) return true;
-  const [first = '', ...rest] = pathOf(scope, pair).split('/');
-  if (first === 'ipaddresses' || first === 'ranges') {
-    return metadataOf(scope, pair)?.parentNamespace === scope.namespace;
-  }
+  const path = pathOf(scope, pair);
+  const namespace = CLAIM.test(path) ? metadataOf(scope, pair)?.parentNamespace : namespaceOf(path);
+  return namespace === scope.namespace;
+}
+
+/** Like {@link isInScope}, but also true if only the value can tell. */
+export function mayBeInScope(scope: Scope, key: Uint8Array): boolean {
+  return CLAIM.test(pathOf(scope, { key })) || isInScope(scope, { key, value: Uint8Array.of() });
+}
+
+function namespaceOf(path: string): string | undefined {
+  const [first = '', ...rest] = path.split('/');
   const names = first.includes('.') || first === 'services' ? rest.slice(1) : rest;
-  return names.length === 2 && names[0] === scope.namespace;
+  return names.length === 2 && !CLAIM.test(path) ? names[0] : undefined;
+}
+
+/** The key of the Namespace that an object is in. */
+export function namespaceKeyOf(scope: Scope, pair: Pair): Uint8Array | undefined {
+  const namespace = metadataOf(scope, pair) && namespaceOf(pathOf(scope, pair));
+  return namespace === undefined ? undefined : utf8(`${scope.registry}namespaces/${namespace}`);
+}
+
+/** Whether the scope is one key. */
+export function isSingleKey({ range: { start, end } }: Scope): boolean {
+  return end !== undefined && equalBytes(end, keyAfter(start));
+}
+
+/** All of Kubernetes' keys. */
+export function registryRange({ registry }: Scope): KeyRange {
+  return { start: utf8(registry), end: prefixRangeEnd(utf8(registry)) };
+}
+
+/** Whether some of the scope's keys are Kubernetes'. */
+export function hasObjects(scope: Scope): boolean {
+  return overlapping([scope.range], registryRange(scope)).length > 0;
+}
+
+/** Whether all of the scope's keys are Kubernetes'. */
+export function hasOnlyObjects({ range, registry }: Scope): boolean {
+  return Buffer.from(range.start).toString().startsWith(registry);
+}
+
+/** Whether a pair is an object with a `deletionTimestamp`. */
+export function isTerminating(scope: Scope, pair: Pair): boolean {
+  return metadataOf(scope, pair)?.isTerminating === true;
+}
+
+/** Whether a key is an Event's, which expires by design. */
+export function isEvent(scope: Scope, key: Uint8Array): boolean {
+  return pathOf(scope, { key }).startsWith('events/');
+}
+
+/** Whether a key is of a resource that controllers delete and replace as a matter of course. */
+export function isReplaceable(scope: Scope, key: Uint8Array): boolean {
+  return /^(events|leases|pods|endpointslices|services\/endpoints)\//.test(pathOf(scope, { key }));
+}
+
+/** Whether a key is a Service's. */
+export function isService(scope: Scope, key: Uint8Array): boolean {
+  return pathOf(scope, { key }).startsWith('services/specs/');
 }
 
 /** Reads JSON, and protobuf of any kind or release. Undefined if the pair is not an object. */
@@ -63,6 +130,7 @@ function ofJson(object: Json): Metadata {
   return {
     uid: textAt(object, 'metadata', 'uid'),
     ownerUids: listAt(object, 'metadata', 'ownerReferences').map((each) => textAt(each, 'uid')),
+    ownerNames: listAt(object, 'metadata', 'ownerReferences').map((each) => textAt(each, 'name')),
     isTerminating: textAt(object, 'metadata', 'deletionTimestamp') !== '',
     parentNamespace: textAt(object, 'spec', 'parentRef', 'namespace'),
   };
@@ -74,6 +142,7 @@ function ofProtobuf(value: Uint8Array): Metadata {
   return {
     uid: fields(metadata, 5).join(),
     ownerUids: fields(fields(metadata, 13), 4).map(String),
+    ownerNames: fields(fields(metadata, 13), 3).map(String),
     isTerminating: fields(metadata, 9).length > 0,
   };
 }

@@ -1,30 +1,41 @@
 /**
- * Decides what happens to each key, and copies the writes to a sorter, which spills to disk. So
+ * Judges each key, and copies the writes to a sorter, which spills to disk. So
  * exactly the confirmed writes are applied, even if their history is compacted meanwhile.
  *
  *   sorted by  f64 createRevision · u32 count
  *   entry      f64 expected modRevision · lease id (8) · u32 keyLength · key · value
  */
-import { equalBytes, utf8 } from '../../base/encoding/bytes';
-import { NO_ID } from '../../base/encoding/hex-id';
+import { utf8 } from '../../base/encoding/bytes';
 import { CommandError } from '../../base/failure';
-import type { KeyValue, Revision } from '../../store';
+import type { Kv, Revision } from '../../store';
 import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
-import type { History, Version } from './history';
-import { isOwnNamespace, metadataOf, placeOf, stageOf, type Place } from './kubernetes';
+import { batchesOf } from './batches';
+import type { Judgement, Skip, Write } from './judge';
+import {
+  isOwnNamespace,
+  isService,
+  isTerminating,
+  metadataOf,
+  placeOf,
+  stageOf,
+  type Place,
+  type Scope,
+} from './kubernetes';
+import { goneOwners } from './owners';
+import type { Version } from './versions';
 
-/** A put that requires the key to be at `modRevision`, which is 0 for an absent key. */
-export type Write = Pick<KeyValue, 'key' | 'value' | 'leaseId' | 'modRevision'>;
-
-type Skip = 'same' | 'exists' | 'leaseGone' | 'lock' | 'terminating' | 'newer';
-/** What is planned for a key. A written key may also count as `encrypted` or `ownerElsewhere`. */
-export type Verdict = 'create' | 'overwrite' | Skip | 'encrypted' | 'ownerElsewhere';
+/** What else the user must know of a key that is written. */
+export type Remark = 'older' | 'late' | 'service' | 'encrypted' | 'ownerElsewhere' | 'ownerGone';
+/** What is planned for a key. */
+export type Verdict = 'create' | 'overwrite' | Skip | Remark;
 
 export interface PlanOptions {
+  readonly kv: Pick<Kv, 'get' | 'list'>;
+  readonly scope: Scope;
   readonly needsNamespace: boolean;
-  readonly overwrite?: boolean | undefined;
-  readonly withoutLease?: boolean | undefined;
-  readonly report: (verdict: Verdict, key: Uint8Array) => void;
+  readonly judge: (old: Version) => Promise<Judgement>;
+  /** `isLoss`: the user will lack something that they asked for. */
+  readonly report: (verdict: Verdict, key: Uint8Array, isLoss?: boolean) => void;
 }
 
 /** The writes by stage, each in the order in which its keys were created. */
@@ -35,46 +46,33 @@ export interface Plan {
   writes(stage: number): AsyncIterable<Write>;
 }
 
-const HEAD_BYTES = 20;
-/** Within the default limits of a transaction, and small enough not to delay other writers. */
-const BATCH = { keys: 128, bytes: 512 * 1024 } as const;
+/** Each planned object's owners by uid, with the place of those that are planned too. */
+type Owners = Map<string, Place | undefined>;
 
-/** Splits pairs into batches. A pair that is larger than a batch is alone in one. */
-export async function* batchesOf<T extends Write>(pairs: AsyncIterable<T>): AsyncGenerator<T[]> {
-  let batch: T[] = [];
-  let bytes = 0;
-  for await (const pair of pairs) {
-    const size = 2 * pair.key.length + pair.value.length;
-    if (batch.length === BATCH.keys || (bytes > 0 && bytes + size > BATCH.bytes)) {
-      yield batch;
-      batch = [];
-      bytes = 0;
-    }
-    batch.push(pair);
-    bytes += size;
-  }
-  if (batch.length > 0) yield batch;
-}
+const HEAD_BYTES = 20;
 
 /** Compares `versions` with the store, and changes nothing. The caller closes the sorter. */
 export async function makePlan(
-  history: History,
   versions: AsyncIterable<Version>,
   sorter: EntrySorter,
   options: PlanOptions,
 ): Promise<Plan> {
-  const { scope } = history;
-  const owners = new Map<string, Place | undefined>();
+  const { scope, report } = options;
+  const owners: Owners = new Map();
   let lacksNamespace = options.needsNamespace;
   let count = 0;
   for await (const batch of batchesOf(versions)) {
-    const judged = batch.map(async (each) => [each, await judge(history, each, options)] as const);
-    for (const [{ key, createRevision }, write] of await Promise.all(judged)) {
-      if (typeof write === 'string') {
-        options.report(write, key);
+    const judged = batch.map(async (each) => [each, await options.judge(each)] as const);
+    for (const [{ key, createRevision, isLate }, judgement] of await Promise.all(judged)) {
+      if ('skip' in judgement) {
+        report(judgement.skip, key, judgement.isLoss);
         continue;
       }
-      options.report(write.modRevision === 0 ? 'create' : 'overwrite', key);
+      const { write, isOlder } = judgement;
+      report(write.modRevision === 0 ? 'create' : 'overwrite', key);
+      if (isOlder) report('older', key);
+      if (isLate === true) report('late', key, true);
+      if (isService(scope, key)) report('service', key);
       lacksNamespace &&= !isOwnNamespace(scope, write);
       for (const uid of metadataOf(scope, write)?.ownerUids ?? []) owners.set(uid, undefined);
       await sorter.add(...encode(write, createRevision, count++));
@@ -86,47 +84,55 @@ export async function makePlan(
         'found. Check the name, or pass an earlier --revision or --backup.',
     );
   }
-  const stages = new Set<number>();
   async function* writes(stage?: number): AsyncGenerator<Write> {
     for await (const { value } of sorter.entries('write')) {
       const write = decode(Buffer.from(value));
       if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
     }
   }
-  for await (const write of owners.size > 0 ? writes() : []) {
-    const { uid = '', stage, ownerUids } = placeOf(scope, write);
-    if (owners.has(uid)) owners.set(uid, { stage, ownerUids });
-  }
+  if (owners.size > 0) await placeOwners(writes, owners, options);
+  const stages = new Set<number>();
   for await (const write of writes()) {
     stages.add(stageOf(placeOf(scope, write), owners));
-    const { isEncrypted = false, ownerUids = [] } = metadataOf(scope, write) ?? {};
-    if (isEncrypted) options.report('encrypted', write.key);
-    if (ownerUids.some((uid) => !owners.get(uid))) options.report('ownerElsewhere', write.key);
+    if (metadataOf(scope, write)?.isEncrypted === true) report('encrypted', write.key);
   }
   return { count, hasOwners: owners.size > 0, stages: [...stages].sort((a, b) => a - b), writes };
 }
 
+/** Finds the owners among the writes, and reports the dependents of the others. */
+async function placeOwners(
+  writes: () => AsyncIterable<Write>,
+  owners: Owners,
+  { kv, scope, report }: PlanOptions,
+): Promise<void> {
+  const names = new Map<string, string>();
+  const encrypted = new Set<string>();
+  for await (const write of writes()) {
+    const { uid = '', stage, ownerUids } = placeOf(scope, write);
+    if (owners.has(uid)) owners.set(uid, { stage, ownerUids });
+    const object = metadataOf(scope, write);
+    ownerUids.forEach((owner, i) => names.set(owner, object?.ownerNames[i] ?? ''));
+    if (object?.isEncrypted) encrypted.add(Buffer.from(write.key).toString().replace(/.*\//s, ''));
+  }
+  const unseen = [...names].filter(([uid, name]) => !owners.get(uid) && !encrypted.has(name));
+  const gone = await goneOwners(kv, scope, new Map(unseen));
+  for await (const write of writes()) {
+    const { ownerUids } = placeOf(scope, write);
+    if (ownerUids.every((uid) => owners.get(uid))) continue;
+    if (ownerUids.every((uid) => gone.has(uid))) report('ownerGone', write.key, true);
+    else report('ownerElsewhere', write.key);
+  }
+}
+
 /** Whether the scope has a namespace that does not exist. Throws if that is terminating. */
-export async function isNamespaceAbsent({ kv, scope }: History): Promise<boolean> {
+export async function isNamespaceAbsent(kv: Pick<Kv, 'get'>, scope: Scope): Promise<boolean> {
   if (scope.namespace === undefined) return false;
   const { keyValue } = await kv.get(utf8(`${scope.registry}namespaces/${scope.namespace}`));
-  if (keyValue === undefined || !metadataOf(scope, keyValue)?.isTerminating) return !keyValue;
+  if (keyValue === undefined || !isTerminating(scope, keyValue)) return !keyValue;
   throw new CommandError(
     `Namespace ${scope.namespace} is still terminating, so its controller would delete the ` +
       'objects again. Wait until it is gone, or remove the finalizers that hold it.',
   );
-}
-
-async function judge(history: History, old: Version, options: PlanOptions): Promise<Write | Skip> {
-  if (old.isNewer === true) return 'newer';
-  const { keyValue: now } = await history.kv.get(old.key);
-  if (now !== undefined && equalBytes(now.value, old.value)) return 'same';
-  if (now !== undefined && options.overwrite !== true) return 'exists';
-  if (metadataOf(history.scope, old)?.isTerminating === true) return 'terminating';
-  const obstacle = await history.leaseObstacle(old);
-  if (obstacle === 'lock' || (obstacle && options.withoutLease !== true)) return obstacle;
-  const modRevision = now?.modRevision ?? (0 as Revision);
-  return { key: old.key, value: old.value, leaseId: obstacle ? NO_ID : old.leaseId, modRevision };
 }
 
 function encode(write: Write, createRevision: number, count: number): [Buffer, Buffer] {

@@ -1,8 +1,9 @@
 /** Flags and help of `keelson undelete`. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { Span } from '../../../runtime/undelete/deletions';
+import type { Span } from '../../../runtime/undelete/past';
 import { storeUserOptions } from '../../flags/flags';
 import { intervalMs, wholeNumber } from '../../flags/parsers';
+import type { UndeleteFlags } from './parts';
 import type * as Undelete from './undelete';
 
 const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
@@ -22,17 +23,20 @@ export function registerUndelete(program: Command): void {
     .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
     .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
     .option('--etcd-prefix <prefix>', "the prefix of Kubernetes' keys", '/registry')
-    .addOption(deleted.argParser(span).conflicts(['revision', 'backup']))
+    .addOption(deleted.argParser(span).conflicts('revision'))
     .option('--revision <n>', 'restore the keys that existed at this revision', revision)
-    .option('--backup <file>', 'restore the keys in this backup of keelson or etcd')
+    .option(
+      '--backup <path>',
+      'restore from this backup of keelson or etcd, or search this directory',
+    )
     .option('--skip-hash-check', "with --backup: accept etcd's database without a checksum")
     .option('--overwrite', 'also replace existing keys, unless they change after the plan')
     .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
-    .option('-y, --yes', 'apply the plan without asking')
+    .option('-y, --yes', 'apply the plan without asking, unless several deletions could be meant')
     .option('--show <n>', 'keys to list in each group', wholeNumber(0, 10_000_000), 10)
     .option('--timeout <time>', 'wait for a full or unavailable store (default: 10m)', intervalMs)
     .option('--json', 'print JSON, and never ask')
-    .action((key: string | undefined, flags: Undelete.UndeleteFlags) =>
+    .action((key: string | undefined, flags: UndeleteFlags) =>
       (require('./undelete') as typeof Undelete).runUndelete(key, flags),
     );
   for (const option of storeUserOptions()) command.addOption(option);

@@ -1,14 +1,24 @@
 /** What `keelson undelete` shows: keys and counts, never values. */
-import { escapeControls } from '../../../base/encoding/escape-controls';
+import { plainKey, showBytes } from '../../../base/encoding/key-text';
+import { renderTable } from '../../../base/table';
 import type { Result } from '../../../runtime/undelete/apply';
-import type { Choice, Span } from '../../../runtime/undelete/deletions';
+import { describeDelete, type KnownDelete } from '../../../runtime/undelete/large-deletes';
+import type { Listed, Missing } from '../../../runtime/undelete/listing';
 import type { Verdict } from '../../../runtime/undelete/plan';
-import { textOf } from '../kv/kv-list';
 
-type Group = Verdict | Result;
+export type Group = Verdict | Result | 'deletedAgain';
 
-/** The size and the first keys of each group. */
+/** The size and the first keys of each group. Here, a key is an id with a character per byte. */
 export type Groups = Partial<Record<Group, { count: number; readonly keys: string[] }>>;
+
+/** A row to choose from: a deletion, or a backup's last keys. */
+export type Row = Pick<Listed, 'flags' | 'keys' | 'time' | 'sender' | 'sample'>;
+
+/** What is not counted as missing, because it happened before the oldest revision. */
+export interface Beyond {
+  readonly oldestRevision: number;
+  readonly compacted: readonly KnownDelete[];
+}
 
 const TITLES: Readonly<Record<Group, string>> = {
   create: 'To create',
@@ -16,47 +26,87 @@ const TITLES: Readonly<Record<Group, string>> = {
   restored: 'Restored',
   same: 'Already there',
   exists: 'Skipped, exists with another value (see --overwrite)',
+  held: 'Skipped, is being deleted, and a finalizer holds it (see --overwrite)',
+  rewritten: 'Skipped, had a later value when it was last deleted (--revision gives older values)',
   leaseGone: 'Skipped, lease is gone (see --without-lease)',
   lock: 'Skipped, part of a lock or an election',
   terminating: 'Skipped, has a deletionTimestamp (try an earlier --revision or --backup)',
+  inTerminating: 'Skipped, its namespace is terminating (wait, and then use --namespace)',
   newer: 'Skipped, created only within these revisions',
   changed: 'Skipped, changed since the plan',
   tooLarge: "Failed, over the member's --max-request-bytes",
+  forbidden: 'Failed, permission denied for the key, or for another key of its lease',
+  deletedAgain: 'Deleted again while this command ran',
+  older: 'Older than the value that it had when it was last deleted',
+  late: 'Changed while its namespace terminated, and the earlier version is compacted',
+  service: 'Services, whose cluster IP and node ports may have been given away',
   encrypted: 'Encrypted, so not checked for owners or a deletionTimestamp',
   ownerElsewhere: 'Owner not seen in this plan, so deleted again unless the owner exists',
+  ownerGone: 'Owner is gone, so deleted again (restore the owner first)',
 };
 
-/** Returns a function that adds a key to `groups`. */
-export function tally(groups: Groups, keysMax: number): (group: Group, key: Uint8Array) => void {
-  return (name, key) => {
-    if ((groups[name] ??= { count: 0, keys: [] }).count++ < keysMax) {
-      groups[name].keys.push(textOf(key));
-    }
-  };
-}
+const bytesOf = (id: string): Buffer => Buffer.from(id, 'latin1');
 
 export function groupLines(groups: Groups): string[] {
   return Object.entries(TITLES).flatMap(([name, title]) => {
     const { count = 0, keys = [] } = groups[name as Group] ?? {};
     const more = count > keys.length ? [`and ${count - keys.length} more (see --show)`] : [];
-    const listed = name === 'restored' || name === 'same' ? [] : [...keys, ...more];
-    const lines = listed.map((line) => `  ${escapeControls(line)}`);
-    return count === 0 ? [] : [`${title}: ${keyCount(count)}`, ...lines];
+    const shown = keys.map((id) => showBytes(bytesOf(id)));
+    const listed = name === 'restored' || name === 'same' ? [] : [...shown, ...more];
+    return count === 0 ? [] : [`${title}: ${keyCount(count)}`, ...listed.map((it) => `  ${it}`)];
   });
 }
 
-export function choiceLines({ chosen, deletions }: Choice, oldest: number): string[] {
-  const row = (each: (typeof deletions)[number]): string =>
-    `  ${flagOf(each).padEnd(24)} ${keyCount(each.keys)}${each === chosen ? '  <- chosen' : ''}`;
+/** Marks the row whose flags are `chosen`. */
+export function rowLines(rows: readonly Row[], chosen?: string): string[] {
+  const cells = rows.map(({ flags, keys, time, sender, sample }) => [
+    flags,
+    `${keyCount(keys)}${flags === chosen ? '  <- chosen' : ''}`,
+    time?.replace(/\.\d+Z$/, 'Z') ?? 'time unknown',
+    sender === undefined ? '' : `by ${sender}`,
+    [...sample.map((id) => showBytes(bytesOf(id))), ...(keys > sample.length ? ['...'] : [])].join(
+      ' ',
+    ),
+  ]);
+  return rows.length === 0
+    ? []
+    : renderTable(cells)
+        .trimEnd()
+        .split('\n')
+        .map((it) => `  ${it}`);
+}
+
+export function missingLines(title: string, missing: Missing, beyond: Beyond): string[] {
+  const { count, deletions } = missing;
+  const rest = count - deletions.reduce((sum, { keys }) => sum + keys, 0);
+  const since = beyond.oldestRevision > 1 ? ` since revision ${beyond.oldestRevision}` : '';
+  const how = deletions.length > 0 ? ', which these flags select:' : '';
+  const lines = [`${title}: ${keyCount(count)}${since}${how}`, ...rowLines(deletions)];
+  if (rest > 0 && deletions.length > 0) lines.push(`  and ${rest} more (see --show)`);
+  if (beyond.oldestRevision <= 1) return lines;
   return [
-    `The largest and latest deletions${oldest > 1 ? ` (history before revision ${oldest} is compacted)` : ''}:`,
-    ...deletions.map(row),
-    'To choose otherwise, pass --deleted, --revision or --backup.\n',
+    ...lines,
+    'Keys that were deleted earlier may be missing too. Only a --backup has them.',
+    ...beyond.compacted.map((each) => `  ${describeDelete(each)}`),
   ];
 }
 
-export function flagOf({ from, to }: Span): string {
-  return `--deleted ${from}${to > from ? `-${to}` : ''}`;
+/** The groups for JSON, with their keys as text. */
+export function plainGroups(groups: Groups): Groups {
+  const entries = Object.entries(groups).map(([name, { count, keys }]) => [
+    name,
+    { count, keys: keys.map(plainId) },
+  ]);
+  return Object.fromEntries(entries) as Groups;
+}
+
+/** The rows for JSON, with their keys as text. */
+export function plainRows<T extends Row>(rows: readonly T[]): T[] {
+  return rows.map((row) => ({ ...row, sample: row.sample.map(plainId) }));
+}
+
+function plainId(id: string): string {
+  return plainKey(bytesOf(id));
 }
 
 export function keyCount(count: number): string {

@@ -1,78 +1,8 @@
 /** `keelson undelete` on a store in this process: its choice, plan, order and races. */
-import t, { type Test } from 'tap';
-import { utf8 } from '../../../base/encoding/bytes';
+import t from 'tap';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { RealClock } from '../../../base/node';
-import { SeededRandom } from '../../../base/ports/random';
-import { STORE_LIMITS, storeError, type Operation, type Txn, type TxnKv } from '../../../store';
-import { MemoryEngine } from '../../../store/engine';
-import { openLocalStore } from '../../../store/replica';
-import { textOf } from '../kv/kv-list';
-import { scopeOf, undelete, type UndeleteFlags } from './undelete';
-
-const DEFAULTS = { dataDir: '', etcdPrefix: '/registry', show: 1000 };
-const APP = { prefix: '/app/' };
-const SHOP = { namespace: 'shop' };
-const NAMESPACE = '/registry/namespaces/shop';
-const rangeOf = (prefix: string) => scopeOf(undefined, { ...DEFAULTS, prefix }).range;
-const object = (uid: string, owner?: string, deletionTimestamp?: string): string =>
-  JSON.stringify({
-    metadata: { uid, deletionTimestamp, ownerReferences: owner && [{ uid: owner }] },
-  });
-const terminating = (uid: string): string => object(uid, undefined, '2027-01-01T00:00:00Z');
-
-/** Lets every wait pass at once. */
-class HastyClock extends RealClock {
-  #nowMs = 0;
-  override monotonicMs = (): number => this.#nowMs;
-  override after(ms: number, run: () => void): () => void {
-    this.#nowMs += ms;
-    return super.after(0, run);
-  }
-}
-
-async function open(t: Test) {
-  const random = new SeededRandom('undelete');
-  const local = await openLocalStore({
-    engine: new MemoryEngine(),
-    clock: new RealClock(),
-    random,
-  });
-  t.teardown(() => local.close());
-  const kv: TxnKv = local.kv;
-  const txn = kv.txn.bind(kv);
-  const change = async (operation: Operation) =>
-    (await txn({ compare: [], success: [operation], failure: [] })).revision;
-  const put = (key: string, value = 'secret', leaseId = NO_ID) =>
-    change({ kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: false });
-  const lines: string[] = [];
-  const say = (line: string): number => lines.push(line);
-  return {
-    kv,
-    put,
-    lines,
-    remove: (prefix: string) =>
-      change({ kind: 'deleteRange', range: rangeOf(prefix), withPrevious: false }),
-    get: async (key: string) => (await kv.get(utf8(key))).keyValue,
-    read: async (key: string) => textOf((await kv.get(utf8(key))).keyValue?.value ?? utf8('-')),
-    count: async () => (await kv.count(rangeOf('/'))).count,
-    async fill(count: number, value?: string) {
-      for (let i = 0; i < count; i++) await put(`/app/${i}`, value);
-    },
-    /** `hook` replaces the command's transactions. */
-    onTxn(hook: (send: () => ReturnType<typeof txn>, call: number, sent: Txn) => unknown) {
-      let calls = 0;
-      kv.txn = (sent) => hook(() => txn(sent), ++calls, sent) as ReturnType<typeof txn>;
-    },
-    /** `answer` runs at the question, and confirms unless it returns false. */
-    run(given: Partial<UndeleteFlags>, answer: () => unknown = () => true, key?: string) {
-      const flags = { ...DEFAULTS, ...given };
-      const confirm = async () => (await answer()) !== false;
-      const parts = { kv, clock: new HastyClock(), say, warn: say, confirm };
-      return undelete(scopeOf(key, flags), flags, parts);
-    },
-  };
-}
+import { STORE_LIMITS, storeError } from '../../../store';
+import { APP, NAMESPACE, object, open, SHOP, terminating } from './test-support';
 
 t.test('the default undoes the accident, and not the routine deletes around it', async (t) => {
   const s = await open(t);
@@ -82,10 +12,11 @@ t.test('the default undoes the accident, and not the routine deletes around it',
   const accident = await s.remove('/app/');
   await s.put('/app/job');
   const last = await s.remove('/app/job');
-  await s.run(APP, () => false);
+  t.equal((await s.run(APP, () => false)).failure, 'Not confirmed.');
+  t.notOk((await s.run(APP, null)).failure, 'without a terminal, only the plan was asked for');
   t.equal(await s.kv.currentRevision(), last, 'a declined plan changes nothing');
   t.match(s.lines.at(-1), `add: --deleted ${accident} --yes`);
-  t.match(s.lines.join('\n'), /1 key\n.* 30 keys {2}<- chosen\n.* 1 key\n[^]*app\/\\u001b/);
+  t.match(s.lines.join('\n'), /1 key .*\n.* 30 keys {2}<- chosen .*\n.* 1 key [^]*app\/\\x1b/);
   const report = await s.run({ ...APP, yes: true });
   t.same([await s.count(), await s.read('/app/7'), await s.read('/app/8')], [30, '-', 'secret']);
   t.match(await s.get('/app/8'), { createRevision: last + 1, version: 1 });
@@ -100,11 +31,11 @@ t.test('a loop of deletes is one deletion, and --yes does not guess between two'
   const first = await s.remove('/app/0');
   await s.put('/app/1', 'new');
   for (const key of ['/app/1', '/app/2']) await s.remove(key).then(() => s.put('/other'));
-  await t.rejects(s.run({ ...APP, yes: true }), { message: /pass --deleted 9-11 --yes/ });
+  t.match((await s.run({ ...APP, yes: true })).failure, 'Several deletions');
   t.same((await s.run(APP)).result?.restored?.keys, ['/app/1', '/app/2']);
   const deleted = { from: first, to: await s.remove('/app/') };
   const { plan } = await s.run({ ...APP, deleted, yes: true });
-  t.match(plan, { create: { count: 5 }, newer: { count: 2 } }, 'no key is written twice');
+  t.same([Object.keys(plan), plan.create?.count], [['create'], 5], 'no key is written twice');
   t.equal(await s.read('/app/1'), 'new');
 });
 
@@ -218,9 +149,9 @@ t.test('a namespace returns as it was before it terminated, owners first', async
   t.same(written, ['w', '30080', 's', 'p', 'cycle', 'e', 'of-secret', 'shop', 'of-shop']);
   const [owner, dependent] = await Promise.all(inOrder.slice(1, 3).map(([key]) => s.get(key)));
   t.equal(owner?.modRevision, dependent?.modRevision, 'no controller can come between them');
-  t.match(s.lines.at(-1), 'kube-controller-manager');
+  t.match(s.lines.join('\n'), /Warning: .*node ports[^]*kube-controller-manager/);
   for (const [key, value] of inOrder) t.equal(await s.read(key), value);
-  t.match(plan, { encrypted: { count: 1 }, ownerElsewhere: { count: 1 } });
+  t.match(plan, { encrypted: { count: 1 }, ownerElsewhere: { count: 1 }, service: { count: 1 } });
   await s.remove('/registry/');
   await t.rejects(s.run({ ...SHOP, revision: marked }), { message: /no version from before/ });
 });
@@ -242,7 +173,11 @@ t.test('a deletion whose start may be compacted gets a warning', async (t) => {
   for (let i = 0; i < 4; i++) await s.remove(`/app/${i}`);
   t.notOk((await s.run(APP, () => false))['warnings']);
   await s.kv.compact(await s.kv.currentRevision());
-  t.match(await s.run(APP), { warnings: [/compacted/], result: { restored: { count: 1 } } });
+  t.match(await s.run(APP), {
+    warnings: [/compacted/],
+    result: { restored: { count: 1 } },
+    failure: /incomplete/,
+  });
   t.match(s.lines.join('\n'), /Warning: This deletion[^]*Writing/);
 });
 

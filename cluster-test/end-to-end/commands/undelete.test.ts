@@ -1,7 +1,9 @@
 /** `keelson undelete` as a process: kills, a failover, permissions, backups and the library. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { connectStore, openStore } from '../../../runtime/store-entry';
@@ -110,7 +112,9 @@ t.test("backups of etcd and keelson, into a library's open store", { skip }, asy
     (await store.list({ prefix: '/' })).keyValues.map(({ value }) => String(value)).join();
   try {
     const { stdout } = await undelete('--backup', ofEtcd, '--json');
-    t.same(JSON.parse(stdout), { revision: 6, plan: { create: { count: 1, keys: ['/app/a'] } } });
+    const report = JSON.parse(stdout) as { plan: object };
+    t.same(report.plan, { create: { count: 1, keys: ['/app/a'] } });
+    t.match(report, { revision: 6, missing: { count: 1, deletions: [{ flags: /--deleted 5$/ }] } });
     t.equal(await state(), '');
     await undelete('--backup', ofEtcd, '--revision=4', '--yes');
     t.equal(await state(), '1,2');
@@ -123,6 +127,21 @@ t.test("backups of etcd and keelson, into a library's open store", { skip }, asy
     await undelete('--backup', own, '--yes');
     t.equal(await state(), '1,2,5');
     t.equal((await store.get('/app/typed')).keyValue?.leaseId, leaseId, 'it still expires');
+
+    const backups = join(root, 'backups');
+    mkdirSync(backups);
+    copyFileSync(own, join(backups, 'older'));
+    await store.put('/app/a', '9');
+    await store.delete(APP);
+    await keelson(['snapshot', 'save', own, `--data-dir=${directory}`]);
+    writeFileSync(join(backups, 'newer'), gzipSync(readFileSync(own)));
+    await store.compact((await store.put('other', '')).revision);
+    t.match(await undelete('--backup', backups, '--yes'), { exitCode: 0, stdout: /From .*newer/ });
+    t.equal(await state(), '9,2,5', 'the history of the gzipped backup has the last values');
+    writeFileSync(own, gzipSync(readFileSync(own)).subarray(0, -9));
+    t.match(await undelete('--backup', own), { exitCode: 1, stderr: /Cannot unpack .*own/ });
+    writeFileSync(own, Buffer.from('28b52ffd00', 'hex'));
+    t.match(await undelete('--backup', own), { exitCode: 1, stderr: /own is compressed/ });
   } finally {
     await store.close();
   }

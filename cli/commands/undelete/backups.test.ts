@@ -1,0 +1,160 @@
+/** `keelson undelete --backup`: a backup's history, and the search of a directory. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { compareBytes } from '../../../base/encoding/bytes';
+import { CommandError } from '../../../base/failure';
+import type { BackupVersions } from '../../../runtime/admin/backup-versions';
+import type { Revision } from '../../../store';
+import { isInRange } from '../../../store/key-range';
+import type { StoredVersion } from '../../../store/version-size';
+import { APP, known, NAMESPACE, object, open, rangeOf, SHOP, terminating } from './test-support';
+
+/** A store whose backups are kept in memory, each behind an empty file. */
+async function openWithBackups(t: Test) {
+  const s = await open(t);
+  const directory = t.testdir({ 'notes.txt': 'text', 'a.snapshot.partial': '' });
+  const backups = new Map<string, BackupVersions>();
+  let compactRevision = 1 as Revision;
+  s.parts.openBackup = async (path, use) => {
+    const backup = backups.get(path);
+    if (backup === undefined) throw new CommandError(`${path} is corrupt.`);
+    return use(backup);
+  };
+  const save = async (name: string, clusterId = '1') => {
+    const revision = await s.kv.currentRevision();
+    const parts: Record<string, StoredVersion[]> = { history: [] };
+    parts['current'] = (await s.kv.list(rangeOf('/'))).keyValues.map((keyValue) => ({ keyValue }));
+    const watch = s.kv.watch(rangeOf('/'), { startRevision: compactRevision });
+    void watch.requestProgress();
+    for await (const batch of watch) {
+      if (batch.kind === 'progress') break;
+      for (const { keyValue, previous } of batch.events) {
+        if (previous)
+          parts['history']!.unshift({ keyValue: previous, supersededMain: keyValue.modRevision });
+      }
+    }
+    const versions: BackupVersions['versions'] = async function* (part, range) {
+      const found = parts[part]!.filter(({ keyValue }) => isInRange(keyValue.key, range));
+      yield await Promise.resolve(
+        found.sort((a, b) => compareBytes(a.keyValue.key, b.keyValue.key)),
+      );
+    };
+    const path = join(directory, `${name}.snapshot`);
+    writeFileSync(path, '');
+    backups.set(path, { revision, compactRevision, clusterId, madeMs: 1, warnings: [], versions });
+    return path;
+  };
+  const compact = async () => s.kv.compact((compactRevision = await s.put('/other')));
+  return { ...s, directory, save, compact };
+}
+
+t.test('a backup from after the delete has the last values in its history', async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(5, 'old').then(() => s.fill(5, 'last'));
+  const at = await s.remove('/app/');
+  const backup = await s.save('after');
+  await s.put('/app/0', 'later');
+  const busy = { ...APP, yes: true, backup: await s.save('busy') };
+  await s.remove('/app/0').then(s.compact);
+  t.match(await s.run({ ...APP, backup }, null), {
+    deleted: { to: at },
+    plan: { create: { count: 5 } },
+  });
+  const deleted = { from: at, to: at };
+  t.match(await s.run({ ...busy, deleted, yes: false }, null), {
+    plan: { rewritten: { keys: ['/app/0'] } },
+  });
+  t.match(await s.run(busy), { missing: { count: 4 }, failure: `add --deleted ${at}.` });
+  await s.run({ ...busy, deleted });
+  t.same([await s.read('/app/0'), await s.read('/app/4')], ['later', 'last']);
+  t.notOk((await s.run(busy)).failure);
+});
+
+t.test('a directory gives the newest backup that has the keys, also on a repeat', async (t) => {
+  const s = await openWithBackups(t);
+  await s.put('/app/retired').then(() => s.fill(20, 'old'));
+  await s.save('z');
+  await s
+    .remove('/app/retired')
+    .then(() => s.fill(20, 'last'))
+    .then(s.compact);
+  const right = await s.save('m');
+  await s
+    .remove('/app/')
+    .then(() => s.put('/app/job'))
+    .then(s.compact);
+  await s.save('a');
+  await s.remove('/app/job').then(s.compact);
+  const flags = { ...APP, backup: s.directory, yes: true };
+  for (const run of ['first', 'repeat']) {
+    const report = await s.run(flags);
+    t.same([report['backup'], report.failure], [right, undefined], run);
+    t.same([await s.count(), await s.read('/app/7')], [21, 'last']);
+  }
+  t.match(await s.run({ ...flags, revision: 5, yes: false }, null), { backup: /z.snapshot/ });
+  await t.rejects(s.run({ ...flags, revision: 999 }), { message: /has these revisions/ });
+  await t.rejects(s.run({ ...flags, prefix: '/none/' }), { message: /has such a deleted key/ });
+  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 25, 45)]);
+  t.match((await s.run(flags)).failure, 'lacks some of the 25 keys');
+});
+
+t.test('--yes does not choose from a directory whose answer is in doubt', async (t) => {
+  const s = await openWithBackups(t);
+  const flags = { ...APP, backup: s.directory, yes: true };
+  await t.rejects(s.run(flags), { message: /has no backup/ });
+  await s.fill(30).then(() => s.save('1'));
+  for (const count of [2, 5]) {
+    await s
+      .remove('/app/')
+      .then(() => s.fill(count))
+      .then(s.compact)
+      .then(() => s.save(`${count}`));
+    await s.remove('/app/').then(s.compact);
+    const reason = count === 2 ? /lost later/ : /lost earlier/;
+    t.match(await s.run(flags), { warnings: [reason], failure: /Several/ });
+  }
+  await s.save('foreign', '2');
+  writeFileSync(join(s.directory, 'damaged.snapshot'), '');
+  t.match(await s.run(flags), { warnings: [/left out.*damaged/, /several clusters/] });
+  t.equal(await s.count(), 1);
+});
+
+t.test("a directory's backup gives way to the later values in the store's history", async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(3, 'old');
+  const file = await s.save('1');
+  await s.put('/app/0', 'last').then(() => s.put('/app/young'));
+  const at = await s.remove('/app/');
+  await s.kv.compact(at);
+  t.match(await s.run({ ...APP, backup: s.directory, yes: true }), {
+    plan: { rewritten: { keys: ['/app/0'] }, create: { count: 2 } },
+    failure: `backup lacks: --deleted ${at}`,
+  });
+  const named = await s.run({ ...APP, backup: file, yes: true });
+  t.same([named.plan.older?.keys, named.missing.count, named.failure], [['/app/0'], 1, undefined]);
+});
+
+t.test('a namespace returns whole from a backup taken during or after its end', async (t) => {
+  const s = await openWithBackups(t);
+  const keys = ['/registry/secrets/shop/a', '/registry/secrets/shop/b', NAMESPACE];
+  for (const key of keys) await s.put(key, object(key));
+  const before = await s.save('before');
+  await s.put(NAMESPACE, terminating(NAMESPACE));
+  await s.remove(keys[0]!);
+  const during = await s.save('during');
+  await s.remove(keys[1]!).then(() => s.remove(NAMESPACE));
+  const after = await s.save('after');
+  await s.compact().then(() => s.save('later'));
+  for (const [backup, file] of [
+    [before, before],
+    [during, during],
+    [s.directory, after],
+  ] as const) {
+    const report = await s.run({ ...SHOP, backup }, null);
+    t.same(
+      [report['backup'], report.plan.create?.keys.sort(), report['warnings']],
+      [file, keys.toSorted(), undefined],
+    );
+  }
+});

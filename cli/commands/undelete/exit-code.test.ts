@@ -1,0 +1,226 @@
+/** When `keelson undelete` refuses to choose, and when it says that a restore is incomplete. */
+import t from 'tap';
+import { storeError, type KvWatch } from '../../../store';
+import { authRefused } from '../../../store/auth';
+import { APP, known, NAMESPACE, object, open, SHOP, terminating } from './test-support';
+
+const YES = { ...APP, yes: true };
+
+t.test('--yes does not skip a later deletion of several keys, and lists both', async (t) => {
+  const s = await open(t);
+  await s.fill(30);
+  const cleanup = await s.remove('/app/');
+  await s.fill(2);
+  const accident = await s.remove('/app/');
+  s.parts.timeOf = (revision) => revision * 60_000;
+  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 30, cleanup)]);
+  t.match(await s.run(YES), { failure: /Several deletions/, warnings: [/later deletion/] });
+  t.equal(await s.kv.currentRevision(), accident);
+  t.match(s.lines[1], /--deleted 32 +30 keys.* 2027-01-02T05:11:54Z +by ann at host:1 +\/app\/0 /);
+  t.match(s.lines[2], /--deleted 35 +2 keys +1970-01-01T00:35:00Z +\/app\/0 \/app\/1$/);
+  await s.run(APP, null);
+  t.notMatch(s.lines.at(-1), '--deleted', 'the plan does not recommend its guess');
+});
+
+t.test(
+  '--yes skips a later single delete only for a recent deletion that is not undone',
+  async (t) => {
+    const s = await open(t);
+    await s.fill(30).then(() => s.remove('/app/'));
+    await s.put('/app/job').then(() => s.remove('/app/job'));
+    s.parts.timeOf = (revision) => revision * 3_600_000;
+    t.match(await s.run(YES), { warnings: [/over an hour/], failure: /Several/ });
+    s.parts.timeOf = (revision) => revision * 60_000;
+    t.same([(await s.run(YES)).failure, await s.count()], [undefined, 30]);
+    t.match(await s.run(YES), { warnings: [/are there/], failure: /Several/ });
+  },
+);
+
+t.test('--yes does not take a routine delete for a compacted accident', async (t) => {
+  const s = await open(t);
+  await s.fill(2);
+  for (let i = 0; i < 3; i++) await s.put('/other');
+  await s.kv.compact(await s.kv.currentRevision());
+  await s.remove('/app/');
+  const withList = (range: string, keys = 100, revision = 4) => {
+    s.parts.largeDeletes = () => Promise.resolve([known(range, keys, revision)]);
+    return s.run(APP, null).then((report) => String(report['warnings']));
+  };
+  const touching = [
+    '/app/*',
+    '/a*',
+    '/app/x/*',
+    '(all keys)',
+    '/a../b',
+    '/a..',
+    '/app/a and 9 more',
+  ];
+  for (const range of touching) t.match(await withList(range), 'larger deletion', range);
+  for (const range of ['/apple/*', '/b../c', 'lease 0a', '/b/a and 9 more', 'namespace app']) {
+    t.equal(await withList(range), 'undefined', range);
+  }
+  t.same([await withList('/app/*', 2), await withList('/app/*', 9, 6)], ['undefined', 'undefined']);
+  await withList('/app/*');
+  t.match(await s.run(YES), { failure: /Several/, compactedDeletes: [{ keys: 100 }] });
+  t.match(s.lines.join('\n'), /since revision 6\n.*Only a --backup.*\n +100 keys of \/app/);
+
+  s.parts.largeDeletes = () => Promise.resolve([]);
+  await s.kv.compact(await s.put('/other'));
+  await s.put('/app/job').then(() => s.remove('/app/job'));
+  t.match(await s.run(YES), { failure: /Several/, warnings: [/routine/] }, 'after a restart');
+  t.notOk((await s.run({ yes: true }, null, '/app/job')).failure, 'a key that is named is meant');
+});
+
+t.test('a key that was written again never gets its older value unasked', async (t) => {
+  const s = await open(t);
+  await s.fill(30, 'old');
+  const revision = (await s.remove('/app/')) - 1;
+  t.notOk((await s.run(YES)).failure);
+  await s.put('/app/29', 'new');
+  const again = await s.remove('/app/29');
+  t.match(await s.run(YES), {
+    plan: { rewritten: { keys: ['/app/29'] } },
+    missing: { count: 1, deletions: [{ flags: `--deleted ${again}` }] },
+    failure: /incomplete/,
+  });
+  t.equal(await s.read('/app/29'), '-');
+  const asked = await s.run({ ...YES, revision });
+  t.same([asked.plan.older?.keys, asked.failure], [['/app/29'], undefined]);
+  t.equal(await s.read('/app/29'), 'old');
+});
+
+t.test('a replaced key makes the restore incomplete, and an updated one does not', async (t) => {
+  const s = await open(t);
+  await s.fill(3);
+  const revision = await s.kv.currentRevision();
+  await s.put('/app/0', 'updated');
+  await s.remove('/app/1');
+  t.notOk((await s.run({ ...YES, revision })).failure);
+  await s.remove('/app/2').then(() => s.put('/app/2', 'default'));
+  t.match((await s.run({ ...YES, revision })).failure, '1 key did not return');
+});
+
+t.test("a loop that another client's writes split is not reported as restored", async (t) => {
+  const s = await open(t);
+  await s.fill(10);
+  for (let i = 10; i < 32; i++) await s.put(`/app/b${i}`);
+  const from = await s.remove('/app/b10');
+  await s.put('/app/0');
+  for (let i = 0; i < 120; i++) await s.put('/other');
+  let to = 0;
+  for (let i = 11; i < 32; i++) to = await s.remove(`/app/b${i}`);
+  t.notOk((await s.run(APP, null))['warnings'], 'far apart in revisions, and times are unknown');
+  s.parts.timeOf = () => 5;
+  const report = await s.run(YES);
+  t.match(report, { result: { restored: { count: 21 } }, missing: { count: 1 } });
+  t.match(report.failure, `pass --deleted ${from}-${to}`);
+  t.notOk((await s.run({ ...YES, deleted: { from, to } })).failure);
+  t.equal(await s.read('/app/b10'), 'secret');
+});
+
+t.test('deletes while the command runs are noticed', async (t) => {
+  const s = await open(t);
+  await s.fill(5);
+  for (const key of ['/app/0', '/app/1', '/app/2']) await s.remove(key);
+  s.onTxn((send) => send().then((result) => s.remove('/app/2').then(() => result)));
+  const report = await s.run(APP, async () => {
+    await s.put('/app/0', 'later').then(() => s.remove('/app/0'));
+    await s.remove('/app/3');
+  });
+  t.match(report, {
+    result: { changed: { keys: ['/app/0'] }, deletedAgain: { keys: ['/app/2'] } },
+    missing: { count: 3 },
+    failure: /2 keys did not return.*still deleting/,
+  });
+  t.equal(await s.read('/app/0'), '-');
+});
+
+t.test('a restore that cannot follow other deletes does not claim success', async (t) => {
+  const s = await open(t);
+  await s.fill(2).then(() => s.remove('/app/'));
+  const watch = s.kv.watch.bind(s.kv);
+  const watches: KvWatch[] = [];
+  s.kv.watch = (...call) => watches[watches.push(watch(...call)) - 1]!;
+  const report = await s.run(APP, () => watches[0]?.close());
+  t.match(report, { result: { restored: { count: 2 } }, failure: /could not be followed/ });
+});
+
+t.test('a forbidden key does not stop the others, but a lost login does', async (t) => {
+  const s = await open(t);
+  await s.fill(9).then(() => s.remove('/app/'));
+  s.onTxn(() => Promise.reject(authRefused('invalidAuthToken', 'txn')));
+  await t.rejects(s.run(YES), { code: 'STORE_AUTH_REFUSED' });
+  const denied = () => Promise.reject(authRefused('permissionDenied', 'txn'));
+  const put = s.kv.optimisticPut.bind(s.kv);
+  s.onTxn(denied);
+  s.kv.optimisticPut = (...call) => (String(call[0]) === '/app/4' ? denied() : put(...call));
+  t.match(await s.run(YES), {
+    result: { restored: { count: 8 }, forbidden: { keys: ['/app/4'] } },
+    missing: { count: 1 },
+    failure: /permission denied/,
+  });
+  s.kv.optimisticPut = () => Promise.reject(storeError('STORE_TOO_LARGE', 'large'));
+  t.match(await s.run(YES), { result: { tooLarge: { count: 1 } }, failure: /incomplete/ });
+});
+
+t.test('an object that a finalizer holds counts as deleted', async (t) => {
+  const s = await open(t);
+  const key = '/registry/example.com/widgets/shop/w';
+  await s.put(key, object('w'));
+  const marked = await s.put(key, terminating('w'));
+  await s.put(key, terminating('w'));
+  t.match(await s.run({ yes: true }, null, key), {
+    plan: { held: { count: 1 } },
+    missing: { count: 1, deletions: [{ flags: `--deleted ${marked} --overwrite` }] },
+    failure: /incomplete/,
+  });
+  await s.put(NAMESPACE, terminating('n'));
+  const flags = { yes: true, overwrite: true };
+  t.match(await s.run(flags, null, key), {
+    plan: { inTerminating: { count: 1 } },
+    failure: /incomplete/,
+  });
+  await s.put(NAMESPACE, object('n'));
+  t.notOk((await s.run(flags, null, key)).failure);
+  t.equal(await s.read(key), object('w'));
+});
+
+t.test('a dependent is restored for good only if its owner exists', async (t) => {
+  const s = await open(t);
+  const key = '/registry/secrets/shop/s';
+  await s.put('/registry/minions/node', object('node'));
+  await s.put(key, object('s', 'node')).then(() => s.remove(key));
+  t.same(Object.keys((await s.run({}, null, key)).plan), ['create', 'ownerElsewhere']);
+  await s.put('/registry/minions/node', object('namesake'));
+  t.match(await s.run({}, undefined, key), { plan: { ownerGone: { count: 1 } }, failure: /1 key/ });
+});
+
+t.test('a missing namespace is a plain choice, whatever was deleted before', async (t) => {
+  const s = await open(t);
+  const { leaseId } = await s.kv.grantLease(3600);
+  const deleteNamespace = async (names: readonly string[]) => {
+    await s.put(NAMESPACE, terminating('n'));
+    for (const name of names) await s.remove(`/registry/${name}`);
+    await s.remove(NAMESPACE);
+  };
+  await s.put(NAMESPACE, object('n'));
+  await s.put('/registry/secrets/shop/kept', object('kept'));
+  await s.put('/registry/events/shop/e', object('e'), leaseId);
+  for (let i = 0; i < 30; i++) await s.put(`/registry/pods/shop/${i}`, object(`${i}`));
+  await s.remove('/registry/pods/shop/');
+  await deleteNamespace(['secrets/shop/kept', 'events/shop/e']);
+  await s.kv.revokeLease(leaseId);
+  const watch = t.capture(s.kv, 'watch', s.kv.watch.bind(s.kv));
+  const report = await s.run({ ...SHOP, yes: true });
+  t.same([report.result?.restored?.count, report.missing.count], [2, 31]);
+  t.notOk(report.failure, 'an expired Event is no loss');
+  t.ok(
+    watch.calls.every(({ args }) => args[1]?.noPuts),
+    "Kubernetes' updates are not read",
+  );
+
+  await deleteNamespace(['secrets/shop/kept']);
+  await s.put(NAMESPACE, object('empty'));
+  await deleteNamespace([]);
+  t.match(await s.run({ ...SHOP, yes: true }), { warnings: [/also deleted/], failure: /Several/ });
+});

@@ -1,0 +1,59 @@
+/** Keeps the account of one undelete: what became of each key, and which of them the user lacks. */
+import { bytesId } from '../../../base/encoding/bytes';
+import type { Result } from '../../../runtime/undelete/apply';
+import { isEvent, isReplaceable, type Scope } from '../../../runtime/undelete/kubernetes';
+import type { Verdict } from '../../../runtime/undelete/plan';
+import type { Group, Groups } from './report';
+
+/** A key's id has a character per byte. */
+export class Outcome {
+  readonly plan: Groups = {};
+  readonly result: Groups = {};
+  /** The selected keys that exist, or will once the plan is applied. */
+  readonly back = new Set<string>();
+  /** The selected keys that do not. */
+  readonly absent = new Set<string>();
+  /** The selected keys that the user does not get as they were. */
+  readonly lost = new Set<string>();
+  readonly #scope: Scope;
+  readonly #keysMax: number;
+
+  constructor(scope: Scope, keysMax: number) {
+    this.#scope = scope;
+    this.#keysMax = keysMax;
+  }
+
+  planned(verdict: Verdict, key: Uint8Array, isLoss = false): void {
+    const id = this.#add(this.plan, verdict, key, isLoss);
+    if (['create', 'overwrite', 'same', 'exists'].includes(verdict)) this.back.add(id);
+    else if (isLoss && !this.back.has(id)) this.absent.add(id);
+  }
+
+  applied(result: Result, key: Uint8Array): void {
+    const id = this.#add(this.result, result, key, result !== 'restored');
+    if (result !== 'restored' && result !== 'changed') this.#markAbsent(id);
+  }
+
+  /** Notes that another client has deleted a key since the survey. */
+  deleted(id: string, existsAgain: boolean): void {
+    const key = Buffer.from(id, 'latin1');
+    if (this.back.has(id) && !this.lost.has(id)) {
+      this.#add(this.result, 'deletedAgain', key, !isReplaceable(this.#scope, key));
+    }
+    if (!existsAgain) this.#markAbsent(id);
+  }
+
+  #markAbsent(id: string): void {
+    this.back.delete(id);
+    this.absent.add(id);
+  }
+
+  #add(groups: Groups, name: Group, key: Uint8Array, isLoss: boolean): string {
+    const id = bytesId(key);
+    const group = (groups[name] ??= { count: 0, keys: [] });
+    if (group.count++ < this.#keysMax) group.keys.push(id);
+    // An Event that has expired meanwhile would be gone without the accident too.
+    if (isLoss && !(name === 'leaseGone' && isEvent(this.#scope, key))) this.lost.add(id);
+    return id;
+  }
+}

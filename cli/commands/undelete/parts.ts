@@ -1,0 +1,40 @@
+/** The flags of `keelson undelete`, and what it runs on. */
+import type { Clock } from '../../../base/ports/clock';
+import type { StoreOptions } from '../../../runtime/options';
+import type { OpenBackup } from '../../../runtime/undelete/backup-directory';
+import type { PastKv } from '../../../runtime/undelete/history';
+import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
+import type { Span } from '../../../runtime/undelete/past';
+import type { TxnKv } from '../../../store';
+
+export interface UndeleteFlags extends StoreOptions {
+  readonly prefix?: string | true;
+  readonly namespace?: string;
+  readonly etcdPrefix: string;
+  readonly deleted?: Span;
+  readonly revision?: number;
+  readonly backup?: string;
+  readonly skipHashCheck?: boolean;
+  readonly overwrite?: boolean;
+  readonly withoutLease?: boolean;
+  readonly yes?: boolean;
+  readonly show: number;
+  readonly timeout?: number;
+  readonly json?: boolean;
+}
+
+export interface Parts {
+  /** Reads the present, and writes. */
+  readonly kv: TxnKv;
+  readonly pastKv: PastKv;
+  /** A revision's coarse time, in milliseconds since 1970. */
+  readonly timeOf: (revision: number) => number | undefined;
+  /** Resolves with undefined if no member gives its list. */
+  readonly largeDeletes: () => Promise<readonly KnownDelete[] | undefined>;
+  readonly openBackup: OpenBackup;
+  readonly clock: Clock;
+  readonly say: (line: string) => void;
+  readonly warn: (line: string) => void;
+  /** Absent without a terminal. Only `--yes` then asks for more than the plan. */
+  readonly confirm?: ((question: string) => Promise<boolean>) | undefined;
+}

@@ -1,0 +1,232 @@
+/**
+ * The course of an undelete: it finds the versions, shows the plan, asks, applies it, and says what
+ * is still missing. It succeeds only if the user then has every key that they asked for.
+ */
+import { tmpdir } from 'node:os';
+import { escapeControls } from '../../../base/encoding/escape-controls';
+import { hasCode } from '../../../base/error';
+import { CommandError, describeFailure } from '../../../base/failure';
+import { RealDisk } from '../../../base/node';
+import { EntrySorter, NoScratchSpace } from '../../../runtime/etcd/snapshot/entry-sorter';
+import { applyPlan } from '../../../runtime/undelete/apply';
+import type { Removal } from '../../../runtime/undelete/deletions';
+import { History } from '../../../runtime/undelete/history';
+import { judgeWith } from '../../../runtime/undelete/judge';
+import { isInScope, type Scope } from '../../../runtime/undelete/kubernetes';
+import { compactedDeletes } from '../../../runtime/undelete/large-deletes';
+import { LaterDeletes } from '../../../runtime/undelete/later-deletes';
+import { leaseObstacles } from '../../../runtime/undelete/leases';
+import { listMissing, type Missing } from '../../../runtime/undelete/listing';
+import { isNamespaceAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
+import type { Source } from '../../../runtime/undelete/selection';
+import { survey } from '../../../runtime/undelete/survey';
+import { Outcome } from './outcome';
+import type { Parts, UndeleteFlags } from './parts';
+import { withProposal, type Proposal } from './proposal';
+import {
+  groupLines,
+  keyCount,
+  missingLines,
+  plainGroups,
+  plainRows,
+  rowLines,
+  type Groups,
+} from './report';
+
+/** What `--json` prints. `result` is absent unless the plan was applied. */
+export type Report = Readonly<Record<string, unknown>> & {
+  readonly plan: Groups;
+  readonly result?: Groups;
+  readonly missing: Missing;
+  /** Why the command fails. */
+  readonly failure?: string;
+};
+
+/** One run, once it has its plan. */
+interface Run {
+  readonly flags: UndeleteFlags;
+  readonly parts: Parts;
+  readonly store: Source;
+  readonly proposal: Proposal;
+  readonly plan: Plan;
+  readonly outcome: Outcome;
+  readonly deletes: LaterDeletes;
+}
+
+const COLLECTOR_ADVICE =
+  'If kube-controller-manager runs, restart it: it still remembers these owners as deleted.';
+const SERVICE_WARNING =
+  'A restored Service keeps its cluster IP and node ports, which another Service may have taken. ' +
+  'kube-apiserver reserves them again only at its next repair, within 3 minutes: create no ' +
+  'Service until then, and check `kubectl get services -A` for duplicates.';
+const UNWATCHED = 'Deletes by other clients could not be followed meanwhile. Repeat the command.';
+const STILL_DELETING = 'Another client is still deleting such keys. Stop it, and look again.';
+
+/** The whole command, on a given store and terminal. */
+export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts): Promise<Report> {
+  const { kv, timeOf } = parts;
+  const needsNamespace = await isNamespaceAbsent(kv, scope);
+  const to = await kv.currentRevision();
+  const deletes = new LaterDeletes(kv, scope.range, to);
+  const sorter = new EntrySorter(new RealDisk(tmpdir()));
+  try {
+    const history = new History(parts.pastKv, scope);
+    const obstacleOf = leaseObstacles(kv);
+    const [found, known] = await Promise.all([
+      survey(history, { from: 1, to }, obstacleOf),
+      parts.largeDeletes(),
+    ]);
+    const isMissing = (removal: Removal): boolean =>
+      found.last.get(removal.id) === removal && !found.present.has(removal.id);
+    const compacted = known && compactedDeletes(known, scope, found.from);
+    const exists = (id: string): boolean => found.present.has(id);
+    const store = { past: history, found, compacted, isMissing, exists, timeOf, needsNamespace };
+    const origin = { source: store, flags: '', known: known ?? [] };
+    const setting = { store: origin, flags, openBackup: parts.openBackup, obstacleOf };
+    const outcome = new Outcome(scope, flags.show);
+    const planned = await withProposal(setting, async (proposal) => {
+      showSource(proposal, parts);
+      const { allowsOlder, versions } = proposal;
+      const judge = judgeWith({ ...flags, kv, history, found, obstacleOf, allowsOlder });
+      const report = outcome.planned.bind(outcome);
+      const plan = await makePlan(versions, sorter, { kv, scope, needsNamespace, judge, report });
+      return { proposal, plan };
+    });
+    return await decide({ ...planned, flags, parts, store, outcome, deletes });
+  } catch (error) {
+    if (error instanceof NoScratchSpace) {
+      throw new CommandError(`Cannot keep the plan in ${tmpdir()}. Free space, or set TMPDIR.`);
+    }
+    if (!hasCode(error, 'STORE_COMPACTED')) throw error;
+    throw new CommandError(`${error.message}. Nothing was changed. Restore from a --backup.`);
+  } finally {
+    deletes.close();
+    await sorter.close();
+  }
+}
+
+function showSource({ menu, backup, revision }: Proposal, { say }: Parts): void {
+  if (menu !== undefined) {
+    [`${menu.title}:`, ...rowLines(menu.rows, menu.chosen)].forEach(say);
+    say('To choose otherwise, pass --deleted, --revision or --backup.\n');
+  }
+  if (backup !== undefined) {
+    const time = backup.madeMs > 0 ? `, taken at ${new Date(backup.madeMs).toISOString()}` : '';
+    say(`From ${escapeControls(backup.file)}${time}. It lacks all later changes.`);
+  }
+  if (revision !== undefined) say(`The keys as they were at revision ${revision}:`);
+}
+
+/** Shows the plan, and applies it if the user wants that and the choice is theirs or plain. */
+async function decide(run: Run): Promise<Report> {
+  const { flags, parts, proposal, plan, outcome } = run;
+  const { say, confirm } = parts;
+  const { doubts, gaps, pin } = proposal;
+  if (Object.keys(outcome.plan).length === 0) {
+    sayMissing('Missing', run);
+    throw new CommandError('No matching key was found.');
+  }
+  groupLines(outcome.plan).forEach(say);
+  const writes = flags.yes === true && doubts.length === 0;
+  const missing = writes ? undefined : sayMissing('Still missing after this plan', run);
+  const warnings = [...proposal.warnings, ...doubts, ...gaps];
+  if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
+  for (const text of warnings) parts.warn(`Warning: ${escapeControls(text)}`);
+  const report = {
+    ...sourceFields(run),
+    ...(warnings.length > 0 && { warnings }),
+    plan: plainGroups(outcome.plan),
+  };
+  const question = `Write ${keyCount(plan.count)}?`;
+  if (plan.count > 0 && (writes || (flags.yes !== true && (await confirm?.(question))))) {
+    const late = await apply(run);
+    const result = plainGroups(outcome.result);
+    return {
+      ...report,
+      result,
+      missing: sayMissing('Still missing', run),
+      ...failureOf(run, late),
+    };
+  }
+  const unchanged = { ...report, missing: missing ?? sayMissing('Still missing', run) };
+  const isOpen = doubts.length > 0 || (pin !== '' && gaps.length > 0);
+  const advice = isOpen
+    ? ' Check the warnings, and add the flags of what you mean, and --yes.'
+    : ` To apply this plan, add: ${`${pin} --yes`.trim()}`;
+  say(`Nothing was changed.${plan.count > 0 || isOpen ? advice : ''}`);
+  if (flags.yes !== true && confirm === undefined) return unchanged;
+  if (plan.count > 0 && flags.yes !== true) return { ...unchanged, failure: 'Not confirmed.' };
+  if (doubts.length === 0) return { ...unchanged, ...failureOf(run, []) };
+  const failure = 'Several deletions could be meant. Pass the flags of one, or another --backup.';
+  return { ...unchanged, failure };
+}
+
+/** Returns further reasons why the restore may be incomplete. */
+async function apply({
+  flags,
+  parts,
+  store,
+  proposal,
+  plan,
+  outcome,
+  deletes,
+}: Run): Promise<string[]> {
+  const { kv, say, warn } = parts;
+  const { scope } = store.past;
+  const { pin, choice } = proposal;
+  say(`Writing. If this is interrupted, repeat the command${pin && ` with ${pin} --yes`}.`);
+  const late = new Set<string>();
+  try {
+    const isWatched = await applyPlan(plan, {
+      ...parts,
+      deletes,
+      withoutLease: flags.withoutLease,
+      timeoutMs: flags.timeout ?? 600_000,
+      check: () => isNamespaceAbsent(kv, scope),
+      onWait: (error) => warn(`Keeping the plan, and retrying: ${describeFailure(error)}`),
+      report: (result, key) => outcome.applied(result, key),
+    });
+    if (!isWatched) late.add(UNWATCHED);
+    for (const id of [...deletes.ids]) {
+      const key = Buffer.from(id, 'latin1');
+      if (!outcome.back.has(id) && !isInScope(scope, { key, value: Buffer.of() })) continue;
+      const isOlder = (store.found.present.get(id) ?? Infinity) < (choice?.chosen.from ?? 0);
+      if (isOlder && choice?.chosen.kind === 'run' && choice.chosen.removals.length > 1)
+        late.add(STILL_DELETING);
+      outcome.deleted(id, (await kv.get(key)).keyValue !== undefined);
+    }
+  } finally {
+    groupLines(outcome.result).forEach(say);
+  }
+  if (plan.hasOwners) warn(COLLECTOR_ADVICE);
+  return [...late];
+}
+
+function sayMissing(title: string, { flags, parts, store, proposal, outcome }: Run): Missing {
+  const isBack = (id: string): boolean => outcome.back.has(id);
+  const missing = listMissing(proposal.origins, outcome.absent, isBack, flags.show);
+  const { found, compacted = [] } = proposal.origins.at(-1)?.source ?? store;
+  missingLines(title, missing, { oldestRevision: found.from, compacted }).forEach(parts.say);
+  return { count: missing.count, deletions: plainRows(missing.deletions) };
+}
+
+function sourceFields({ store, proposal }: Run): Readonly<Record<string, unknown>> {
+  const { revision, deleted, backup, menu } = proposal;
+  const rows = menu && plainRows(menu.rows);
+  return {
+    ...(backup && { backup: backup.file }),
+    ...(revision !== undefined && { revision }),
+    ...(deleted && { deleted: { ...rows?.find((it) => it.flags === menu?.chosen), ...deleted } }),
+    ...(rows && { deletions: rows }),
+    oldestRevision: store.found.from,
+    ...(store.compacted?.length && { compactedDeletes: store.compacted }),
+  };
+}
+
+function failureOf({ proposal, outcome }: Run, late: readonly string[]): { failure?: string } {
+  const { size } = outcome.lost;
+  const denied = outcome.result.forbidden ? ' (permission denied)' : '';
+  const reasons = [...proposal.gaps, ...late];
+  if (size > 0) reasons.unshift(`${keyCount(size)} did not return as asked${denied}.`);
+  return reasons.length > 0 ? { failure: `The restore is incomplete. ${reasons.join(' ')}` } : {};
+}

@@ -1,0 +1,96 @@
+/** Runs `keelson undelete` on a store in this process. */
+import type { Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { RealClock } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { withBackupVersions } from '../../../runtime/admin/backup-versions';
+import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
+import type { KeyRange, Operation, Txn, TxnKv } from '../../../store';
+import { MemoryEngine } from '../../../store/engine';
+import { openLocalStore } from '../../../store/replica';
+import { textOf } from '../kv/kv-list';
+import type { Parts, UndeleteFlags } from './parts';
+import { undelete } from './restore';
+import { scopeOf } from './undelete';
+
+const DEFAULTS = { dataDir: '', etcdPrefix: '/registry', show: 1000 };
+export const APP = { prefix: '/app/' };
+export const SHOP = { namespace: 'shop' };
+export const NAMESPACE = '/registry/namespaces/shop';
+export const rangeOf = (prefix: string): KeyRange =>
+  scopeOf(undefined, { ...DEFAULTS, prefix }).range;
+export const object = (uid: string, owner?: string, deletionTimestamp?: string): string =>
+  JSON.stringify({
+    metadata: { uid, deletionTimestamp, ownerReferences: owner && [{ uid: owner, name: owner }] },
+  });
+export const terminating = (uid: string): string => object(uid, undefined, '2027-01-01T00:00:00Z');
+
+/** Lets every wait pass at once. */
+class HastyClock extends RealClock {
+  #nowMs = 0;
+  override monotonicMs = (): number => this.#nowMs;
+  override after(ms: number, run: () => void): () => void {
+    this.#nowMs += ms;
+    return super.after(0, run);
+  }
+}
+
+/** A store, and the ways to change it and to run the command. */
+export async function open(t: Pick<Test, 'teardown'>) {
+  const random = new SeededRandom('undelete');
+  const local = await openLocalStore({
+    engine: new MemoryEngine(),
+    clock: new RealClock(),
+    random,
+  });
+  t.teardown(() => local.close());
+  const kv: TxnKv = local.kv;
+  const txn = kv.txn.bind(kv);
+  const change = async (operation: Operation) =>
+    (await txn({ compare: [], success: [operation], failure: [] })).revision;
+  const put = (key: string, value = 'secret', leaseId = NO_ID) =>
+    change({ kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: false });
+  const lines: string[] = [];
+  const say = (line: string): number => lines.push(line);
+  const replaceable: {
+    -readonly [Name in 'pastKv' | 'timeOf' | 'largeDeletes' | 'openBackup']: Parts[Name];
+  } = {
+    pastKv: kv,
+    timeOf: () => undefined,
+    largeDeletes: () => Promise.resolve([]),
+    openBackup: (path, use) => withBackupVersions(path, {}, use),
+  };
+  return {
+    parts: replaceable,
+    kv,
+    put,
+    lines,
+    remove: (prefix: string) =>
+      change({ kind: 'deleteRange', range: rangeOf(prefix), withPrevious: false }),
+    get: async (key: string) => (await kv.get(utf8(key))).keyValue,
+    read: async (key: string) => textOf((await kv.get(utf8(key))).keyValue?.value ?? utf8('-')),
+    count: async () => (await kv.count(rangeOf('/'))).count,
+    async fill(count: number, value?: string) {
+      for (let i = 0; i < count; i++) await put(`/app/${i}`, value);
+    },
+    /** `hook` replaces the command's transactions. */
+    onTxn(hook: (send: () => ReturnType<typeof txn>, call: number, sent: Txn) => unknown) {
+      let calls = 0;
+      kv.txn = (sent) => hook(() => txn(sent), ++calls, sent) as ReturnType<typeof txn>;
+    },
+    /** `answer` runs at the question, and confirms unless it returns false. Null: no terminal. */
+    run(given: Partial<UndeleteFlags>, answer: (() => unknown) | null = () => true, key?: string) {
+      const flags = { ...DEFAULTS, ...given };
+      const confirm = answer === null ? undefined : async () => (await answer()) !== false;
+      const parts = { ...replaceable, kv, clock: new HastyClock(), say, warn: say, confirm };
+      return undelete(scopeOf(key, flags), flags, parts);
+    },
+  };
+}
+
+/** A row of a member's list of large deletes. */
+export function known(range: string, keys: number, revision: number): KnownDelete {
+  const time = '2027-01-02T05:11:54.000Z';
+  return { range, keys, revision, time, member: 'm', client: 'host:1', user: 'ann', method: 'txn' };
+}

@@ -1,0 +1,109 @@
+/**
+ * Picks the deletion that is likely the accident, and says why it might not be. The pick ignores
+ * which keys exist now, so that a repeat after an interruption makes the same one.
+ */
+import { flagOf, GAP_MAX, sizeOf, weightOf, type Deletion, type Removal } from './deletions';
+import type { Span } from './past';
+
+/** A deletion is routine if another is over this many times as large. */
+export const ROUTINE_FACTOR = 10;
+/** A script's deletes are this close, however many revisions other clients write meanwhile. */
+const CLOSE_MS = 20_000;
+/** A large deletion this long before another is more likely an old cleanup than the accident. */
+const OLD_MS = 3_600_000;
+
+/** What is known besides the deletions. */
+export interface Circumstances {
+  /** Whether this is the key's last removal, and the key has not returned. */
+  readonly isMissing: (removal: Removal) => boolean;
+  readonly exists: (id: string) => boolean;
+  /** A revision's coarse time, in milliseconds since 1970. */
+  readonly timeOf: (revision: number) => number | undefined;
+  /** The scope is a namespace that does not exist. */
+  readonly needsNamespace: boolean;
+}
+
+/** The choice is plain if there is no doubt. */
+export interface Choice {
+  readonly chosen: Deletion;
+  readonly doubts: readonly Doubt[];
+}
+
+/** A reason not to write unasked, and the deletion that gives it. */
+export interface Doubt {
+  readonly text: string;
+  readonly rival?: Deletion;
+}
+
+/** Chooses a missing namespace's deletion, or else the latest that is not routine. */
+export function choose(deletions: readonly Deletion[], known: Circumstances): Choice | undefined {
+  const missing = ({ removals }: Deletion): Removal[] => removals.filter(known.isMissing);
+  const doubt = (rival: Deletion | undefined, text: string): Doubt[] =>
+    rival === undefined ? [] : [{ rival, text: `${text} (${flagOf(rival)}).` }];
+  const namespaces = deletions.filter(({ kind }) => kind === 'namespace');
+  const namespace = namespaces.at(-1);
+  const isLast = (deletion: Deletion): boolean =>
+    !deletions.some((each) => each.to > deletion.to && sizeOf(each.removals) > 0);
+  if (namespace !== undefined && (known.needsNamespace || isLast(namespace))) {
+    const rival = namespaces.findLast((each) => each !== namespace && weightOf(missing(each)) > 0);
+    return { chosen: namespace, doubts: doubt(rival, 'The namespace was also deleted earlier') };
+  }
+  const largest = deletions.reduce((most, each) => Math.max(most, weightOf(each.removals)), 0);
+  const large = deletions.filter((each) => weightOf(each.removals) * ROUTINE_FACTOR >= largest);
+  const chosen = large.at(-1);
+  if (chosen === undefined) return undefined;
+  const size = sizeOf(chosen.removals);
+  const later = deletions.findLast((each) => each.to > chosen.to && sizeOf(each.removals) > 1);
+  const earlier =
+    large.at(-2) ?? deletions.findLast((each) => each !== chosen && sizeOf(missing(each)) > size);
+  const single = deletions.findLast((each) => each.to > chosen.to && weightOf(missing(each)) > 0);
+  const ageMs =
+    (known.timeOf(single?.to ?? chosen.to) ?? 0) - (known.timeOf(chosen.to) ?? Infinity);
+  const isUndone = chosen.removals.every(({ id }) => known.exists(id));
+  const doubts = [
+    ...doubt(
+      isUndone ? single : undefined,
+      "The chosen keys are there, and a later deletion's are not",
+    ),
+    ...doubt(ageMs > OLD_MS ? single : undefined, 'Another deletion is over an hour later'),
+    ...doubt(later, 'A later deletion of several keys exists'),
+    ...doubt(
+      earlier === later ? undefined : earlier,
+      'Another deletion is too large to be routine',
+    ),
+  ];
+  return { chosen, doubts };
+}
+
+/**
+ * The missing keys that may belong to the same accident, and the revisions that cover both. Another
+ * client's write splits a loop of deletes, and a script may delete in several requests.
+ */
+export function closeBy(
+  deletions: readonly Deletion[],
+  chosen: Deletion,
+  { isMissing, timeOf }: Circumstances,
+): (Span & { readonly keys: number }) | undefined {
+  const isClose = (end: number, start: number): boolean =>
+    start - end <= GAP_MAX || (timeOf(start) ?? Infinity) - (timeOf(end) ?? 0) <= CLOSE_MS;
+  const at = deletions.indexOf(chosen);
+  let { from, to } = chosen;
+  let keys = 0;
+  for (const each of [...deletions.slice(0, at).reverse(), ...deletions.slice(at + 1)]) {
+    if (chosen.kind !== 'namespace' && each.kind !== chosen.kind) continue;
+    if (!(each.to < from ? isClose(each.to, from) : isClose(to, each.from))) continue;
+    // A key that was created meanwhile was not on the script's list.
+    const count = weightOf(each.removals.filter((it) => isMissing(it) && it.createRevision < from));
+    if (count === 0) continue;
+    keys += count;
+    from = Math.min(from, each.from);
+    to = Math.max(to, each.to);
+  }
+  return keys > (chosen.kind === 'namespace' ? 1 : 0) ? { from, to, keys } : undefined;
+}
+
+/** Whether a run may have begun before the oldest revision, as a loop over older keys. */
+export function mayBeCutOff({ kind, from, removals }: Deletion, oldestRevision: number): boolean {
+  const isNear = oldestRevision > 1 && from - oldestRevision < GAP_MAX;
+  return kind === 'run' && isNear && removals.some((each) => each.createRevision < oldestRevision);
+}

@@ -1,0 +1,100 @@
+/** Decides what happens to one key, by comparing its old version with the store. */
+import { bytesId, equalBytes } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import type { KeyValue, Kv, Revision } from '../../store';
+import { unlessForbidden } from './forbidden';
+import type { History } from './history';
+import { isTerminating, metadataOf, namespaceKeyOf } from './kubernetes';
+import type { LeaseObstacle } from './leases';
+import type { Survey } from './survey';
+import { intactVersion, type Version } from './versions';
+
+/** A put that requires the key to be at `modRevision`, which is 0 for an absent key. */
+export type Write = Pick<KeyValue, 'key' | 'value' | 'leaseId' | 'modRevision'>;
+
+/** Why a key is not written. */
+export type Skip =
+  | 'same'
+  | 'exists'
+  | 'held'
+  | 'rewritten'
+  | 'leaseGone'
+  | 'lock'
+  | 'terminating'
+  | 'inTerminating'
+  | 'newer';
+
+/** `isLoss`: the user lacks something that they asked for. `isOlder`: the key had a later value. */
+export type Judgement =
+  | { readonly skip: Skip; readonly isLoss: boolean }
+  | { readonly write: Write; readonly isOlder: boolean };
+
+export interface JudgeOptions {
+  /** Reads the present. */
+  readonly kv: Pick<Kv, 'get'>;
+  /** The running store's past, also if the versions come from a backup. */
+  readonly history: History;
+  readonly found: Survey;
+  readonly obstacleOf: LeaseObstacle;
+  /** The user has named a point in time, and so asked for the values of that time. */
+  readonly allowsOlder: boolean;
+  readonly overwrite?: boolean | undefined;
+  readonly withoutLease?: boolean | undefined;
+}
+
+/** Returns the function that judges a version. It changes nothing. */
+export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judgement> {
+  const { kv, history, obstacleOf } = options;
+  const { scope } = history;
+  const namespaces = new Map<string, Promise<boolean>>();
+  const isNamespaceTerminating = (key: Uint8Array | undefined): Promise<boolean> | false => {
+    if (key === undefined) return false;
+    const answer = namespaces.get(bytesId(key)) ?? isKeyTerminating(key, options);
+    namespaces.set(bytesId(key), answer);
+    return answer;
+  };
+  const lost = (skip: Skip): Judgement => ({ skip, isLoss: true });
+  return async (old) => {
+    const { keyValue: now } = await kv.get(old.key);
+    if (old.newer) return { skip: 'newer', isLoss: old.newer === 'data' && now === undefined };
+    if (isTerminating(scope, old)) return lost('terminating');
+    if (now !== undefined && equalBytes(now.value, old.value)) {
+      return { skip: 'same', isLoss: false };
+    }
+    if (now !== undefined && options.overwrite !== true) {
+      if (isTerminating(scope, now)) return lost('held');
+      return { skip: 'exists', isLoss: isReplacement(now, old, options) };
+    }
+    const isOlder = now === undefined && (await hadLaterValue(old, options));
+    if (isOlder && !options.allowsOlder) return lost('rewritten');
+    if (await isNamespaceTerminating(namespaceKeyOf(scope, old))) return lost('inTerminating');
+    const obstacle = await obstacleOf(old);
+    if (obstacle === 'lock' || (obstacle && options.withoutLease !== true)) return lost(obstacle);
+    const modRevision = now?.modRevision ?? (0 as Revision);
+    const leaseId = obstacle ? NO_ID : old.leaseId;
+    return { write: { key: old.key, value: old.value, leaseId, modRevision }, isOlder };
+  };
+}
+
+/** Whether another key has taken the place of the deleted one. An update is no such case. */
+function isReplacement(now: KeyValue, old: Version, { history }: JudgeOptions): boolean {
+  if (now.createRevision === old.createRevision) return false;
+  const uid = metadataOf(history.scope, old)?.uid ?? '';
+  return uid === '' || uid !== metadataOf(history.scope, now)?.uid;
+}
+
+/** Whether an absent key had another value when it was last deleted, or may have had one. */
+async function hadLaterValue(old: Version, { history, found }: JudgeOptions): Promise<boolean> {
+  if (old.wasRewritten === true) return true;
+  const { revision = 0, modRevision = 0 } = found.last.get(bytesId(old.key)) ?? {};
+  if (modRevision <= (old.removedAt ?? old.modRevision)) return false;
+  const stored = await history.deletedAt(old.key, revision);
+  const last = stored && (await intactVersion(history.scope, found, stored, revision));
+  return last === undefined || !equalBytes(last.value, old.value);
+}
+
+/** A user who may not read the Namespace cannot know. */
+async function isKeyTerminating(key: Uint8Array, { kv, history }: JudgeOptions): Promise<boolean> {
+  const { keyValue } = (await unlessForbidden(kv.get(key))) ?? {};
+  return keyValue !== undefined && isTerminating(history.scope, keyValue);
+}

@@ -1,0 +1,101 @@
+/**
+ * Reads a scope's whole past once, and keeps what the choice, the plan and the result need of it:
+ * which keys were deleted when, and which exist. It keeps no values.
+ */
+import { bytesId } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
+import { hasCode } from '../../base/error';
+import type { KeyValue } from '../../store';
+import { groupDeletions, type Deletion, type Removal, type Termination } from './deletions';
+import {
+  isEvent,
+  isOwnNamespace,
+  isReplaceable,
+  isTerminating,
+  metadataOf,
+  type Scope,
+} from './kubernetes';
+import type { LeaseObstacle } from './leases';
+import { beforeTermination, type Past, type Span, type Stored } from './past';
+
+/** What happened in a scope from revision `from` to `to`. A key's id has a character per byte. */
+export interface Survey extends Span {
+  /** In order. */
+  readonly deletions: readonly Deletion[];
+  /** Each key's last removal. */
+  readonly last: ReadonlyMap<string, Removal>;
+  /** The `createRevision` of each key that exists at `to`, and is not terminating. */
+  readonly present: ReadonlyMap<string, number>;
+  readonly terminations: readonly Termination[];
+}
+
+/** Surveys what is kept of `span`, and starts again if a compaction overtakes it. */
+export async function survey(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<Survey> {
+  try {
+    return await read(past, span, obstacleOf);
+  } catch (error) {
+    const from = Number(hasCode(error, 'STORE_COMPACTED') && error.details['compactRevision']);
+    if (from > span.from) return survey(past, { from, to: Math.max(from, span.to) }, obstacleOf);
+    throw error;
+  }
+}
+
+async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<Survey> {
+  const { scope } = past;
+  const removals: Removal[] = [];
+  const terminations: Termination[] = [];
+  const present = new Map<string, number>();
+  const writes = new Set<number>();
+  const noteWrite = (pair: KeyValue): void => void writes.add(writeOf(scope, pair));
+  const noteRemoval = async (stored: Stored, revision: number, isHeld: boolean): Promise<void> => {
+    const { key, createRevision, modRevision } = stored.keyValue;
+    const role = await roleOf(scope, stored.keyValue, obstacleOf);
+    removals.push({ id: bytesId(key), revision, createRevision, modRevision, role, isHeld });
+    if (!isOwnNamespace(scope, stored.keyValue)) return;
+    const { keyValue, markedAt = revision } = await beforeTermination(scope, stored);
+    terminations.push({
+      from: Math.max(markedAt, span.from),
+      to: isHeld ? span.to : revision,
+      isCutOff: isTerminating(scope, keyValue),
+      isEncrypted: metadataOf(scope, keyValue)?.isEncrypted === true,
+    });
+  };
+  for await (const change of past.changes(span, 'all')) {
+    noteWrite(change.keyValue);
+    if (change.kind === 'delete') await noteRemoval(change, change.revision, false);
+  }
+  for await (const stored of past.keysAt(span.to, 'objects')) {
+    noteWrite(stored.keyValue);
+    const { markedAt } = await beforeTermination(scope, stored);
+    if (markedAt !== undefined) await noteRemoval(stored, Math.max(markedAt, span.from), true);
+    else present.set(bytesId(stored.keyValue.key), stored.keyValue.createRevision);
+  }
+  removals.sort((a, b) => a.revision - b.revision);
+  const last = new Map<string, Removal>();
+  for (const removal of removals) last.set(removal.id, removal);
+  const deletions = groupDeletions(removals, Float64Array.from(writes).sort(), terminations);
+  return { ...span, deletions, last, present, terminations };
+}
+
+/**
+ * The revision at which a version ends a run of deletes; 0 if it does not. Controllers react to a
+ * delete with updates, replacements and Events, so of objects only other creations count.
+ */
+function writeOf(scope: Scope, pair: KeyValue): number {
+  const object = metadataOf(scope, pair);
+  if (object === undefined) return pair.modRevision;
+  return object.ownerUids.length > 0 || pair.leaseId !== NO_ID ? 0 : pair.createRevision;
+}
+
+/** How much a key's delete says about an accident. */
+export async function roleOf(
+  scope: Scope,
+  pair: KeyValue,
+  obstacleOf: LeaseObstacle,
+): Promise<Removal['role']> {
+  if (isEvent(scope, pair.key)) return 'noise';
+  const obstacle = await obstacleOf(pair);
+  if (obstacle === 'lock') return 'noise';
+  const isOwned = (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0;
+  return isOwned || isReplaceable(scope, pair.key) || obstacle === 'leaseGone' ? 'routine' : 'data';
+}
