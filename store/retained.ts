@@ -28,6 +28,8 @@ export interface EventPosition {
 /** Asks for a range's events from a position on, each with its previous value. */
 export interface RetainedEventsRequest extends EventPosition {
   readonly range: KeyRange;
+  /** Asks only for deletes, so that no value of a put is read. */
+  readonly noPuts: boolean;
 }
 
 /** Events in order. A page may be empty, and may end within a revision. */

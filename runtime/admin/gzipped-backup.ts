@@ -25,7 +25,9 @@ export async function unpacked(source: string, target: string): Promise<string> 
   }
   if (!isGzip(head)) return source;
   try {
-    await pipeline(createReadStream(source), createGunzip({ chunkSize: CHUNK_BYTES }), (content) => writeBackup(target, content));
+    await pipeline(createReadStream(source), createGunzip({ chunkSize: CHUNK_BYTES }), (content) =>
+      writeBackup(target, content),
+    );
   } catch (error) {
     const advice = systemCode(error)?.startsWith('Z_')
       ? 'Use another copy, or an older backup.'

@@ -8,7 +8,7 @@ import { batchesOf } from './batches';
 import { hasObjects, hasOnlyObjects, isInScope, mayBeInScope, type Scope } from './kubernetes';
 import type { Change, Past, Span, Stored } from './past';
 
-/** The calls that read the past. They may reach below the compact revision. */
+/** The calls that read the past. A watch may end once it has reached the present. */
 export type PastKv = Pick<Kv, 'get' | 'list' | 'watch' | 'currentRevision'>;
 
 /** The history of one scope. */
@@ -22,7 +22,10 @@ export class History implements Past {
     this.scope = scope;
   }
 
-  async *changes({ from, to }: Span, kinds: 'all' | 'deletes'): AsyncGenerator<Change> {
+  async *changes(span: Span, kinds: 'all' | 'deletes'): AsyncGenerator<Change> {
+    // An empty store has revision 1, so history from revision 2 on is complete.
+    const from = Math.max(span.from, 2);
+    const { to } = span;
     if (from > to) return;
     const kv = this.#kv;
     const { scope } = this;

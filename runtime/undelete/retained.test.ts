@@ -62,11 +62,14 @@ t.test('a compacted delete is readable for the set time, also after a kill', asy
   t.ok(lateMs >= 0 && lateMs <= 10_000, `its time is ${lateMs} ms late`);
   t.equal(await run(kv.get(utf8('a'), { revision }).catch(codeOf)), 'STORE_COMPACTED');
   const batches: unknown[] = [];
-  const watch = async () => {
-    for await (const it of retained.kv.watch(ALL, { startRevision: revision })) batches.push(it);
+  const watch = async (noPuts: boolean) => {
+    const options = { startRevision: revision, noPuts };
+    for await (const it of retained.kv.watch(ALL, options)) batches.push(it);
   };
-  await run(watch());
+  await run(watch(false));
   t.match(batches, [{ events: [{ kind: 'delete' }, { kind: 'put' }] }, { kind: 'progress' }]);
+  await run(watch(true));
+  t.match(batches[2], { events: { length: 1, 0: { kind: 'delete' } } });
   await wait(30_000);
   t.notOk(await has('a', revision));
   t.ok((await cluster.statuses())[0]!.undeleteFromMs! >= deletedMs);

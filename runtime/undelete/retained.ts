@@ -3,14 +3,12 @@ import { keyAfter } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
 import type { Clock } from '../../base/ports/clock';
 import { clientAddressOf, isStoreError, storeError } from '../../store';
-import type { KeyRange, KvWatch, ListResult, Revision, TxnKv, WatchBatch } from '../../store';
+import type { KeyRange, KvWatch, ListResult, Revision, WatchBatch } from '../../store';
 import type { EventPosition, Reach } from '../../store/retained';
 import { appliedBy } from '../../store/timeline';
 import { Questions, type KvClient } from '../../store/wire';
 import type { StoreAccess } from '../client/store-access';
-
-/** What reads the past. A watch ends with progress at the revision at which it began. */
-export type PastKv = Pick<TxnKv, 'get' | 'list' | 'watch' | 'currentRevision' | 'leaseTimeToLive'>;
+import type { PastKv } from './history';
 
 /** A cluster's past. The caller closes it. */
 export interface Retained {
@@ -121,14 +119,12 @@ class Member {
 /** No request depends on an earlier one, so each can go to the next member if one fails. */
 class RetainedKv implements PastKv {
   readonly currentRevision: PastKv['currentRevision'];
-  readonly leaseTimeToLive: PastKv['leaseTimeToLive'];
   readonly #members: readonly Member[];
 
   /** `members` begins with the one that reaches furthest. */
   constructor(client: KvClient, members: readonly Member[]) {
     this.#members = members;
     this.currentRevision = (...call) => client.currentRevision(...call);
-    this.leaseTimeToLive = (...call) => client.leaseTimeToLive(...call);
   }
 
   async get(...[key, options]: Parameters<PastKv['get']>): ReturnType<PastKv['get']> {
@@ -143,8 +139,9 @@ class RetainedKv implements PastKv {
   }
 
   watch(...[range, options]: Parameters<PastKv['watch']>): KvWatch {
+    const { startRevision = 1 as Revision, noPuts = false } = options ?? {};
     const end = this.currentRevision();
-    const batches = this.#batches(range, options?.startRevision ?? (1 as Revision), end);
+    const batches = this.#batches({ range, noPuts }, startRevision, end);
     // The consumer gets a failure from the stream, even if it asks for no progress.
     end.catch(() => undefined);
     return {
@@ -155,13 +152,13 @@ class RetainedKv implements PastKv {
   }
 
   async *#batches(
-    range: KeyRange,
+    filter: { readonly range: KeyRange; readonly noPuts: boolean },
     from: Revision,
     end: Promise<Revision>,
   ): AsyncGenerator<WatchBatch, void> {
     const revision = await end;
     for (let at: EventPosition = { revision: from, sub: 0 }; at.revision <= revision;) {
-      const request = { kind: 'retainedEvents', range, ...at } as const;
+      const request = { kind: 'retainedEvents', ...filter, ...at } as const;
       const page = await this.#ask((to) => to.ask(request, 'retainedEvents', PAGE_TIMEOUT_MS));
       const last = page.events.at(-1)?.keyValue.modRevision;
       at = page.next;

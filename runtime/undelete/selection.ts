@@ -98,7 +98,7 @@ function deletedIn({ past, found }: Source, { from, to }: Span): Selection {
 }
 
 function likeliest(source: Source): Selection {
-  const { past, found } = source;
+  const { found } = source;
   const encrypted = found.terminations.findLast(({ isEncrypted }) => isEncrypted);
   if (encrypted !== undefined) {
     throw new CommandError(

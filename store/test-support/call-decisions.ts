@@ -123,7 +123,7 @@ const NATIVE: {
   sizes: [false, true].map((isHistory) => ['member', { range, isHistory, startRevision: 0 }]),
   reach: [['cluster', {}]],
   retainedList: [['cluster', { range, revision, limit: 1 }]],
-  retainedEvents: [['cluster', { range, revision: 2 as Revision, sub: 0 }]],
+  retainedEvents: [['cluster', { range, revision: 2 as Revision, sub: 0, noPuts: false }]],
   optimisticPut: [['cluster', { key, value: key, expectedModRevision: revision, leaseId }]],
   optimisticDelete: [['cluster', { key, expectedModRevision: revision }]],
   txn: [['cluster', { txn: { compare: [], success: [deletion], failure: [] } }]],

@@ -196,7 +196,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('load') }),
   fc.record({ kind: kind('reach') }),
   fc.record({ kind: kind('retainedList'), range, revision, limit: number }),
-  fc.record({ kind: kind('retainedEvents'), range, revision, sub: fc.nat() }),
+  fc.record({ kind: kind('retainedEvents'), range, revision, sub: fc.nat(), noPuts: fc.boolean() }),
   fc.record({ kind: kind('sizes'), range, isHistory: flag, startRevision: number }),
 ) as fc.Arbitrary<ClientBody>;
 

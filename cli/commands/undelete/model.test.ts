@@ -98,6 +98,7 @@ class World {
       async () => {
         const { leaseId } = await s.kv.grantLease(3600);
         for (let i = this.below(3); i >= 0; i--) await this.put(undefined, leaseId);
+        if (this.below(3) === 0) await s.kv.revokeLease(leaseId);
       },
       async () => leases.length > 0 && s.kv.revokeLease(this.pick(leases.toSorted())),
     ];
@@ -115,7 +116,9 @@ class World {
     const [from = 1, to = 1] = [0, 0]
       .map(() => 1 + this.below(this.states.length - 1))
       .sort((a, b) => a - b);
-    const at = this.deletes[this.below(this.deletes.length)]?.revision ?? from;
+    const kept = this.deletes.filter(({ revision }) => revision >= this.oldest);
+    const absent = kept.filter(({ key }) => !this.now.has(key));
+    const at = absent[this.below(absent.length)]?.revision ?? from;
     const wishes = [
       {},
       {},
@@ -234,9 +237,9 @@ t.test('generated histories', { timeout: 600_000 }, async (t) => {
     };
     await t.resolves(run, `seed ${seed}`);
     if (!t.passing()) {
- t.comment(s.lines.slice(-40).join('\n'));
- return;
- }
+      t.comment(s.lines.slice(-40).join('\n'));
+      return;
+    }
     for (const close of closers) await close();
   }
   const expected = [

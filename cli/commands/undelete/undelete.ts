@@ -9,6 +9,8 @@ import { clusterLoad } from '../../../runtime/admin/top';
 import type { StoreAccess } from '../../../runtime/client/store-access';
 import { collectBuffersYoung } from '../../../runtime/process-tuning';
 import type { Scope } from '../../../runtime/undelete/kubernetes';
+import { readingBoth } from '../../../runtime/undelete/past-kv';
+import { openRetained } from '../../../runtime/undelete/retained';
 import { print, printJson } from '../../output/print';
 import { exitOnSignal } from '../exit-on-signal';
 import { withStoreClient } from '../store-client';
@@ -20,17 +22,19 @@ export async function runUndelete(key: string | undefined, flags: UndeleteFlags)
   collectBuffersYoung();
   exitOnSignal();
   await withStoreClient(flags, 'live', async (kv, access) => {
+    const clock = new RealClock();
+    const retained = await openRetained(access, kv, clock);
     const report = await undelete(scope, flags, {
       kv,
-      pastKv: kv,
-      timeOf: () => undefined,
+      pastKv: readingBoth(kv, retained.kv),
+      timeOf: retained.timeOf,
       largeDeletes: () => largeDeletes(access),
       openBackup: (path, use) => withBackupVersions(path, flags, use),
-      clock: new RealClock(),
+      clock,
       say: flags.json === true ? () => undefined : print,
       warn: (line) => process.stderr.write(`${line}\n`),
       confirm: flags.json !== true && process.stdin.isTTY ? ask : undefined,
-    });
+    }).finally(retained.close);
     if (flags.json === true) printJson(report);
     if (report.failure !== undefined) throw new CommandError(report.failure);
   });

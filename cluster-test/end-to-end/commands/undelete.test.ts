@@ -42,6 +42,7 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
     await Promise.all(keys.map((key) => store.put(key, key.padEnd(1000))));
   }
   await store.delete(APP);
+  await store.compact((await store.put('/later', '')).revision);
 
   /** Resolves at the command's first write. Its heap is smaller than the full size's values. */
   const start = async () => {

@@ -60,11 +60,13 @@ async function deleteAndRestore(t: Test, client: Kubectl, store: string): Promis
   t.match((await keelson(undelete)).stderr, 'still terminating');
   await kubectl(`patch widget/w secret/login ${metadata({ finalizers: null })}`);
   await kubectl('wait namespace/shop --for=delete --timeout=55s');
+  await kubectl('create namespace later');
+  t.match((await keelson(['kv', 'compact', store])).stdout, 'compacted');
   const plan = await keelson([...undelete, '--show=30']);
   const flags = /add: (.*)/.exec(plan.stdout)?.[1]?.split(' ') ?? [];
   const applied = await keelson([...undelete, ...flags]);
   t.comment(plan.stdout, applied.stdout);
-  t.match(applied.stdout, 'Restored: ', applied.stderr);
+  t.match(applied, { exitCode: 0, stdout: 'Restored: ', stderr: 'node ports' }, applied.stderr);
 
   // Once the collector has removed a later object, it has had its turn at the restored ones.
   await kubectl('create configmap orphan');

@@ -41,9 +41,9 @@ export class RetainedReader {
   }
 
   async events(request: RetainedEventsRequest): Promise<RetainedEventsPage> {
-    const { range, revision, sub } = request;
-    const needs: PartRequest['needs'] = (_, key) =>
-      isInRange(key, range) ? 'previous' : 'nothing';
+    const { range, revision, sub, noPuts } = request;
+    const needs: PartRequest['needs'] = (kind, key) =>
+      !(noPuts && kind === 'put') && isInRange(key, range) ? 'previous' : 'nothing';
     const slice = await this.#events.read(revision, { needs, eventsMax: PAGE_CHANGES_MAX });
     if (slice.obstacle?.kind === 'sweep') {
       if (!slice.obstacle.touches(range)) return endingAt(revision, []);

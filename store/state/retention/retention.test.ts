@@ -26,7 +26,7 @@ async function settle(store: StateStore): Promise<void> {
 async function eventsOf(store: StateStore, range: KeyRange, from: number): Promise<WatchEvent[]> {
   const events: WatchEvent[] = [];
   for (let next = { revision: at(from), sub: 0 }; next.revision <= store.revision();) {
-    const page = await store.retained.events({ range, ...next });
+    const page = await store.retained.events({ range, noPuts: false, ...next });
     events.push(...page.events);
     ({ next } = page);
   }
