@@ -1,4 +1,4 @@
-/** Paged and selected lists of an API server: of a cached kind, and of Events, which are not. */
+/** Paged and selected lists of ConfigMaps, and of Events, which kube-apiserver does not cache. */
 import { ApiClient, type ApiCluster } from '../harness/api-cluster';
 import { runLoad } from '../harness/workload';
 import { USER } from '../kubernetes/measure';
