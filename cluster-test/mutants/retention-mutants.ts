@@ -45,7 +45,6 @@ const OF_MEMBER: readonly Row[] = [
   ['retained history takes any share of the quota', KEEPER, `QUOTA_SHARE * quotaBytes, `, ``],
   ['retained history does not give way to data', KEEPER, `, room,`, `,`],
   ['retained history does not give way to the disk', KEEPER, `, FREE_SHARE * free)`, `)`],
-  ['a full store retains history', KEEPER, `hasAlarm(alarms(), 'noSpace')`, `false`],
   [
     'retained history counts against the quota',
     'store/replica/maintenance/space-keeper.ts',

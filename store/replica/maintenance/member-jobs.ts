@@ -76,7 +76,7 @@ export function addMemberJobs(
     ...new SpaceKeeper({ ...options, alarms }).jobs(),
     alarmCompaction: new AlarmCompactor({ ...options, alarms: automatic }),
     comparison,
-    retention: new RetentionKeeper({ ...options, alarms: automatic }),
+    retention: new RetentionKeeper(options),
     idleFlush: idleFlushJob(state, damaged),
     tableCheck: tableCheckJob({ ...options, onCorruption }),
     scrub: scrubJob({ ...options, onCorruption }),

@@ -1,7 +1,6 @@
 /** Releases retained history when it is old enough, or when its space is needed (S71). */
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
-import { hasAlarm, type Alarms } from '../../alarm';
 import type { StateStore } from '../../state';
 import { oldestWithin, revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
@@ -14,7 +13,6 @@ export interface RetentionKeeperOptions {
   readonly logger: Logger;
   readonly undeleteKeptMs: number;
   readonly quotaBytes: number;
-  readonly alarms: () => Alarms;
   readonly freeBytes: () => Promise<number>;
 }
 
@@ -37,12 +35,10 @@ export class RetentionKeeper implements Job {
   }
 
   async step(): Promise<void> {
-    const { clock, undeleteKeptMs, alarms } = this.#options;
+    const { clock, undeleteKeptMs } = this.#options;
     const state = this.#options.state.current;
     const { retention } = state;
     const expired = revisionBy(retention.timeline(), clock.wallMs() - undeleteKeptMs);
-    // In a full store, what is deleted must free its space as soon as it is compacted.
-    if (hasAlarm(alarms(), 'noSpace')) return retention.release(state.revision());
     const oldest = Math.max(expired, retention.retainedRevision);
     const fitting = oldest < state.compactRevision() ? await this.#oldestFitting(state) : 0;
     await retention.release(Math.max(expired, fitting));

@@ -159,8 +159,10 @@ t.test('history that a process without retention has touched is not offered', as
 
 t.test('an erasure survives a power cut', async (t) => {
   const { store, engine } = await deleted();
+  store.retention.timeline();
   await store.retention.release(0);
   await store.flush();
+  t.equal((await Bench.open(engine.fork(), RETAINS)).store.retention.retainedRevision, 1);
   await store.retention.erase();
   t.equal((await Bench.open(engine.crash(0), RETAINS)).store.retention.retainedRevision, 9);
 });
