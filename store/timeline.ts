@@ -48,6 +48,11 @@ export function notAfter(timeline: Timeline, nowMs: number): Timeline {
   return mapped(timeline, (period) => ({ ...period, timeMs: Math.min(period.timeMs, nowMs) }));
 }
 
+/** Moves all times, so that a step of the clock changes no period's age. */
+export function shifted(timeline: Timeline, stepMs: number): Timeline {
+  return mapped(timeline, (period) => ({ ...period, timeMs: Math.max(0, period.timeMs + stepMs) }));
+}
+
 /** Adds bytes to the period that has `revision`. */
 export function withBytes(timeline: Timeline, revision: number, bytes: number): Timeline {
   const own = timeline.find((period) => period.revision >= revision);

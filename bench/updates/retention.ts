@@ -88,12 +88,13 @@ async function startSide(execPath: string, time: string, valueBytes: number): Pr
     turn: async () => {
       process.kill(pid, 'SIGCONT');
       const { header } = await reads.call({ key: Uint8Array.of(0) });
-      const run = await runLoad(load.request, { inFlight: IN_FLIGHT, seconds: TURN_SECONDS });
+      const limits = { inFlight: IN_FLIGHT, seconds: TURN_SECONDS };
+      const { operations = 0 } = await runLoad(load.request, limits);
       await load.verify?.();
       // As kube-apiserver does, it compacts at the revision of one interval ago.
       await compactions.call({ revision: header?.revision as Revision });
       process.kill(pid, 'SIGSTOP');
-      return run.operations ?? 0;
+      return operations;
     },
     cpuSeconds: () => processUsage(pid).cpuSeconds,
     close: async () => {

@@ -99,7 +99,7 @@ t.test('the member that reaches furthest is asked, and the next if it fails', as
 t.test('an erasure removes the records, and then rewrites the files', async (t) => {
   const { cluster, run, wait, lose } = await setUp(t, 1);
   const [member] = cluster.members;
-  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
   await lose('secret', 'x'.repeat(50_000));
   t.ok((await member!.engines.current.sizeBytes()) > 50_000);
   await run(member!.replica!.kv.retained.erase());
@@ -136,9 +136,19 @@ t.test('it takes a quarter of the quota, is not in the size, and gives way to da
   t.equal(await kept(), '');
 });
 
+t.test('the old copies of deleted keys do not push their history out', async (t) => {
+  const { cluster, write, lose, has } = await setUp(t, 1, { quotaBytes: 4_000_000 });
+  const engine = cluster.members[0]!.engines.current;
+  const sizeBytes = engine.sizeBytes.bind(engine);
+  // LevelDB keeps the copy among the current keys until it merges their files.
+  engine.sizeBytes = async (range) => (await sizeBytes(range)) + (range ? 0 : 600_000);
+  for (const key of 'abc') await write(put(key, 'x'.repeat(730_000)));
+  t.ok(await has('d', await lose('d', 'x'.repeat(600_000))));
+});
+
 t.test('it gives way to a disk that fills, and has its space reclaimed', async (t) => {
   const { cluster, wait, lose, has } = await setUp(t, 1);
-  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
   const revision = await lose('a', 'x'.repeat(1_200_000));
   const { disk } = cluster.members[0]!;
   const leaveFree = (bytes: number) => (disk.conditions.capacityBytes = disk.usedBytes() + bytes);

@@ -79,7 +79,7 @@ export {
   type Configuration,
   type FlushedRecord,
 } from './meta';
-export { checkReadRevision, compactedError } from './read-revision';
+export { checkReadRevision, compactedError, futureError } from './read-revision';
 export {
   continueLogCrc,
   decodeRevisionLog,

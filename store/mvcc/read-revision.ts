@@ -33,7 +33,7 @@ export function compactedError(revision: Revision, known: KnownRevisions): Store
 }
 
 /** The error for a revision above the current one. */
-function futureError(revision: Revision, known: KnownRevisions): StoreError {
+export function futureError(revision: Revision, known: KnownRevisions): StoreError {
   return storeError(
     'STORE_FUTURE_REVISION',
     `Revision ${String(revision)} is a future revision: the current revision ` +

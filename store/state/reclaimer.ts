@@ -41,9 +41,10 @@ export class Reclaimer {
     this.#options.flusher.request(this.#flushUnpinned).catch(() => undefined);
   }
 
-  /** Reclaims all values and their history. */
-  async pass(mode: ReclaimMode): Promise<void> {
+  /** Reclaims all values and their history. Resolves with false if the state closes first. */
+  async pass(mode: ReclaimMode): Promise<boolean> {
     for (const namespace of RECLAIMED) await this.run(namespaceBounds(namespace), mode);
+    return !this.#options.isClosed();
   }
 
   async run(range: EngineRange, mode: ReclaimMode, pieceBytes?: number): Promise<void> {

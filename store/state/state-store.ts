@@ -92,7 +92,7 @@ export class StateStore {
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
     const opened = await openState(options.engine, options.clusterId, options.initialMembers ?? []);
-    const retained = await openRetention(options.engine, opened.applied, options.clock);
+    const retained = await openRetention(options.engine, opened, options.clock);
     const store = new StateStore(options, opened, retained);
     store.#position = await store.sweeper.makeReadable(store.#position);
     return store;
@@ -143,6 +143,7 @@ export class StateStore {
     this.removal = new Removal({ ...common, flusher, compactor, sweeper, retention });
     this.checks = new StateChecks({
       ...common,
+      retainedRevision: () => retention.retainedRevision,
       export: () => this.export(),
       onExcess: (bytes) => this.removal.noteExcess(bytes),
     });

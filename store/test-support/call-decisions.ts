@@ -59,7 +59,7 @@ export const ETCD_CALLS: readonly (readonly [Decider, AnyMethod, object?])[] = [
   ['cluster', Maintenance.alarm, { ...alarm, action: etcd.ALARM_ACTIONS.ACTIVATE }],
   ['cluster', Maintenance.alarm, { ...alarm, action: etcd.ALARM_ACTIONS.DEACTIVATE }],
   ['member', Maintenance.status],
-  ['member', Maintenance.defragment],
+  ['cluster', Maintenance.defragment],
   ['member', Maintenance.hash],
   ['member', Maintenance.hashKv],
   ['member', Maintenance.downgrade],

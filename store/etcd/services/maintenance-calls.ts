@@ -42,7 +42,11 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
     ),
     // The files are rewritten in the background, which takes longer than etcdctl waits.
     onUnary(Maintenance.defragment, async (_, call) => {
-      await access.storeOf(call).retained.erase();
+      const user = access.storeOf(call);
+      await user.requireRoot();
+      // The compaction may just have been made through another member.
+      if (member.knowsLeader()) await store.currentRevision();
+      await user.retained.erase();
       return {};
     }),
     onUnary(Maintenance.hash, async (_, call) => {

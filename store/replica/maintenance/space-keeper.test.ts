@@ -26,7 +26,7 @@ t.test('a state that only shrinks gets its space back, once', async (t) => {
     return 1_000 * removedBytes.call(this);
   });
   engine.sizeBytes = () => Promise.resolve(100 * 1_000_000);
-  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
   const key = (i: number) => utf8(`k${String(i).padStart(3, '0')}`);
   const remove = async (count: number): Promise<void> => {
     const range = { start: key(0), end: key(count) };
@@ -69,7 +69,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
     current: {
       grownBytes: 0,
       removal: { removedBytes: () => removedBytes },
-      retention: { hiddenBytes: () => Promise.resolve(0), reclaimed: () => undefined },
+      retention: { bytes: 0, hiddenBytes: () => Promise.resolve(0), reclaimed: () => undefined },
       revision: () => 1,
       sizeBytes: () => Promise.resolve(diskBytes),
       compactor: { compactDone: 0 },
@@ -107,6 +107,9 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   await passesAfter({ disk: 1 });
   [state.current, removedBytes] = [{ ...state.current, grownBytes: 0 }, 0];
   t.equal(await passesAfter({ put: 9, removed: 9, disk: 5_000 }), 2, 'a snapshot is no waste');
+  state.current.retention.bytes = 4_000 * MB;
+  t.equal(await passesAfter({ disk: 9_000 }), 3, 'most is deleted and retained');
+  t.equal(await passesAfter({ disk: 5_000 }), 3, 'that counts once');
 });
 
 t.test('space that an earlier run did not reclaim is found by the first scrub', async (t) => {
@@ -116,7 +119,7 @@ t.test('space that an earlier run did not reclaim is found by the first scrub', 
   const { kv } = cluster.client();
   const engine = cluster.members[0]!.engines.current;
   engine.sizeBytes = engine.checkFiles = () => Promise.resolve(100 * 1_000_000);
-  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve());
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
   const key = utf8('k');
   const value = utf8('v');
   const success = [{ kind: 'put', key, value, leaseId: NO_ID, withPrevious: false }] as const;

@@ -48,7 +48,8 @@ const REST_FACTOR = 3;
 /** A pass that is due or running. */
 interface Pass {
   readonly mode: ReclaimMode;
-  readonly isOverQuota: boolean;
+  /** Over the quota, or to erase: the pass then aborts a scrub that pins the old files. */
+  readonly isUrgent: boolean;
 }
 
 /** Checks the state's size, also while a pass runs. */
@@ -66,6 +67,7 @@ export class SpaceKeeper {
   /** The state's counters as of the last pass. */
   #removedBytes = 0;
   #grownBytes = 0;
+  #retainedBytes = 0;
   #rewriteAtMs: number;
   #furtherRewrites = 0;
 
@@ -75,8 +77,8 @@ export class SpaceKeeper {
   }
 
   jobs(): Jobs {
-    const passJob = (isOverQuota: boolean): Job => ({
-      isDue: () => typeof this.#pass === 'object' && this.#pass.isOverQuota === isOverQuota,
+    const passJob = (isUrgent: boolean): Job => ({
+      isDue: () => typeof this.#pass === 'object' && this.#pass.isUrgent === isUrgent,
       step: () => this.#run(this.#pass as Pass),
     });
     const quota: Job = { step: ({ signal }) => this.#look(signal) };
@@ -105,7 +107,7 @@ export class SpaceKeeper {
     // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes.
     if (mode !== undefined && sweeper.nextRevision > this.#dueRevision) {
       this.#dueRevision = Infinity;
-      this.#pass = { mode, isOverQuota: diskBytes > limit };
+      this.#pass = { mode, isUrgent: diskBytes > limit || mode === 'rewrite' };
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.
       if (isFull && !isReclaimed) return;
     }
@@ -122,6 +124,7 @@ export class SpaceKeeper {
       this.#bytesAfterReclaim = sample.diskBytes;
       this.#removedBytes = 0;
       this.#grownBytes = 0;
+      this.#retainedBytes = 0;
     }
     return this.#counted.size;
   }
@@ -133,7 +136,8 @@ export class SpaceKeeper {
     const { state, clock, quotaBytes } = this.#options;
     const wanted = wantedPassOf(state.current);
     if (wanted !== undefined) return wanted;
-    const isCompacted = state.current.compactor.compactDone > this.#compactDone;
+    const { compactor } = state.current;
+    const isCompacted = compactor.compactDone > this.#compactDone || this.#newlyRetainedBytes > 0;
     if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
     return isUp ? 'rewrite' : 'reclaim';
@@ -142,13 +146,19 @@ export class SpaceKeeper {
   /** Whether a pass is worth its minutes of disk work. New data must not be taken for waste. */
   #isWasteful(bytes: number): boolean {
     const { current } = this.#options.state;
-    const removedBytes = current.removal.removedBytes() - this.#removedBytes;
+    const removedBytes =
+      current.removal.removedBytes() - this.#removedBytes + this.#newlyRetainedBytes;
     const grownBytes = current.grownBytes - this.#grownBytes;
     const dataBytes = this.#bytesAfterReclaim + Math.max(0, grownBytes - removedBytes);
     const isBloated = bytes > GROWTH * dataBytes && removedBytes > BLOAT_SHARE * bytes;
     // Deletes raise `bytes` by copying their values to the history.
     const heldBytes = Math.min(bytes, this.#bytesAfterReclaim + grownBytes);
     return bytes > RECLAIM_BYTES_MIN && (isBloated || removedBytes > REMOVED_SHARE * heldBytes);
+  }
+
+  /** A compaction that is retained has removed nothing, but its changes have left old copies. */
+  get #newlyRetainedBytes(): number {
+    return Math.max(0, this.#options.state.current.retention.bytes - this.#retainedBytes);
   }
 
   async #run({ mode }: Pass): Promise<void> {
@@ -160,11 +170,14 @@ export class SpaceKeeper {
     this.#removedBytes = state.current.removal.removedBytes();
     this.#grownBytes = state.current.grownBytes;
     const { retention, reclaimer } = state.current;
+    this.#retainedBytes = retention.bytes;
     const isWanted = wantedPassOf(state.current) === mode;
     if (isWanted) retention.wantedPass = undefined;
-    await reclaimer.pass(mode);
+    const isWhole = await reclaimer.pass(mode);
     retention.reclaimed();
-    if (isWanted && mode === 'rewrite') logger.info('defragmented', { revision: compactDone });
+    if (isWanted && isWhole && mode === 'rewrite') {
+      logger.info('defragmented', { revision: compactDone });
+    }
     this.#pass = 'ended';
     const endMs = clock.monotonicMs();
     this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;

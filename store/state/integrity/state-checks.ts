@@ -13,6 +13,7 @@ export interface StateChecksOptions {
   readonly engine: KvEngine;
   readonly serial: Serial;
   readonly applied: () => AppliedRecord;
+  readonly retainedRevision: () => number;
   readonly isClosed: () => boolean;
   readonly export: () => StateExport;
   /** Called after a scrub, with how much larger the files were than the records. */
@@ -33,6 +34,7 @@ export class StateChecks {
     if (this.#scrubbed === undefined) return false;
     const seen = this.#scrubbed.view;
     const now = this.#options.applied();
+    if (seen.retainedRevision !== this.#options.retainedRevision()) return true;
     return seen.revision !== now.revision || seen.compactRevision !== now.compactRevision;
   }
 

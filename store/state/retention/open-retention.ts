@@ -8,11 +8,11 @@ import {
   NAMESPACE,
   namespaceBounds,
   revisionLogKey,
-  type AppliedRecord,
   type Bounds,
   type RetentionRecord,
 } from '../../mvcc';
 import { notAfter, withPeriod, type Period } from '../../timeline';
+import type { SweepPosition } from '../sweep/sweep-slice';
 
 /** The revision log and the history, which are neighbours. */
 export const PAST_BOUNDS: Bounds = {
@@ -31,7 +31,7 @@ export function wholeMs(clock: Clock | undefined): number {
  */
 export async function openRetention(
   engine: KvEngine,
-  { revision, compactRevision }: AppliedRecord,
+  { applied: { revision, compactRevision }, sweeps }: SweepPosition,
   clock: Clock | undefined,
 ): Promise<RetentionRecord> {
   const nowMs = wholeMs(clock);
@@ -42,7 +42,9 @@ export async function openRetention(
   const stored = decodeRetention(engine.location, value);
   // An older release may have run since. It removes in order, so this record would be gone.
   const oldest = revisionLogKey(Math.max(stored.releasedRevision, FIRST_REVISION) + 1, 0);
-  const isWhole = engine.getSync(oldest) !== undefined;
+  // Its removal waits only for a sweep, which drops the values of a delete that is compacted.
+  const isSweeping = (sweeps.staleCrcs?.main ?? Infinity) < compactRevision;
+  const isWhole = !isSweeping && engine.getSync(oldest) !== undefined;
   const releasedRevision = Math.max(stored.releasedRevision, isWhole ? 0 : compactRevision);
   const unnoted = revision - (stored.timeline.at(-1) as Period).revision;
   if (unnoted <= 0) return { releasedRevision, timeline: notAfter(stored.timeline, nowMs) };

@@ -2,6 +2,7 @@
 import type { KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { ListResult, Revision, WatchEvent } from '../../kv';
+import { futureError } from '../../mvcc';
 import type { RetainedEventsPage, RetainedEventsRequest } from '../../retained';
 import type { RetainedListRequest } from '../../retained';
 import type { PartRequest } from '../../watch';
@@ -29,9 +30,11 @@ const PAGE_CHANGES_MAX = 20_000;
 export class RetainedReader {
   readonly #ranges: RangeReader;
   readonly #events: EventReader;
+  readonly #views: ViewSource;
 
   constructor({ engine, views, counter, sweeper, limits }: RetainedReaderOptions) {
     const atRetained = compactedAt(views, (view) => view.retainedRevision);
+    this.#views = views;
     this.#ranges = new RangeReader(engine, atRetained, counter);
     this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper, limits);
   }
@@ -42,6 +45,9 @@ export class RetainedReader {
 
   async events(request: RetainedEventsRequest): Promise<RetainedEventsPage> {
     const { range, revision, sub, noPuts } = request;
+    const view = this.#views.acquire();
+    view.release();
+    if (revision > view.revision) throw futureError(revision, view);
     const needs: PartRequest['needs'] = (kind, key) =>
       !(noPuts && kind === 'put') && isInRange(key, range) ? 'previous' : 'nothing';
     const slice = await this.#events.read(revision, { needs, eventsMax: PAGE_CHANGES_MAX });

@@ -7,6 +7,7 @@ import { isLongRun } from '../../../base/test-support/run-size';
 import type { MemoryEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, WatchEvent } from '../../kv';
+import { META_KEYS } from '../../mvcc';
 import { appliedBy, thinned, withPeriod, type Timeline } from '../../timeline';
 import { SnapshotCheck } from '../snapshot/snapshot-check';
 import { withoutPauses } from '../snapshot/without-compacted';
@@ -80,7 +81,7 @@ async function runSeed(seed: number): Promise<number> {
       await retention.release(0);
       const before = retention.retainedRevision;
       own = await Bench.open(own.engine.fork(), RETAINS);
-      const isSwept = own.store.sweeper.nextRevision > before + 1;
+      const isSwept = own.store.sweeper.nextRevision >= own.store.compactRevision();
       if (isSwept) expectSame('the reach', own.store.retention.retainedRevision, before);
     }
     if (random.below(4) > 0) continue;
@@ -147,18 +148,45 @@ t.test('a backup lacks what is retained', async (t) => {
 t.test('history that a process without retention has touched is not offered', async (t) => {
   const { store, engine } = await deleted();
   t.equal((await exported(store)).store.retention.retainedRevision, 9, 'a received snapshot');
+  const pending = engine.fork();
+  await settle(store);
   await store.close();
-  const reopened = async (from: MemoryEngine) => (await Bench.open(from.fork(), RETAINS)).store;
-  t.equal((await reopened(engine)).retention.retainedRevision, 1);
+  pending.corrupt(META_KEYS.retention, engine.getSync(META_KEYS.retention));
+  const reach = async (from: MemoryEngine) =>
+    (await Bench.open(from.fork(), RETAINS)).store.retention.retainedRevision;
+  t.equal(await reach(engine), 1);
   // As an older release does, it drops the swept values, and leaves the record alone.
-  const older = await Bench.open(engine.fork(), { batchLimits: RETAINS.batchLimits });
+  const older = await Bench.open(pending, { batchLimits: RETAINS.batchLimits });
+  await older.store.sweeper.step();
+  t.equal(await reach(older.engine), 9, 'it has only swept');
   await older.store.sweeper.finish();
   await older.store.removal.historySlice(1);
-  t.equal((await reopened(older.engine)).retention.retainedRevision, 9);
+  t.equal(await reach(older.engine), 9, 'it has begun to remove');
+});
+
+t.test('events of a future revision are rejected', async (t) => {
+  const { store } = await deleted();
+  for (const revision of [at(10), at(Number.MAX_SAFE_INTEGER)]) {
+    const read = store.retained.events({ range: ALL, revision, sub: 1, noPuts: false });
+    t.match(await outcome(read), { code: 'STORE_FUTURE_REVISION' });
+  }
+});
+
+t.test('a step of the clock changes no age', async (t) => {
+  const clock = new ManualClock();
+  let wallMs = 100 * 3_600_000;
+  clock.wallMs = () => wallMs;
+  const bench = await Bench.open(undefined, { ...RETAINS, clock });
+  await bench.apply(put('a', '1'));
+  for (const hours of [0, 5, -50, 45]) {
+    wallMs += hours * 3_600_000;
+    t.equal(appliedBy(bench.store.retention.timeline(), 2), wallMs);
+  }
 });
 
 t.test('an erasure survives a power cut', async (t) => {
   const { store, engine } = await deleted();
+  await settle(store);
   store.retention.timeline();
   await store.retention.release(0);
   await store.flush();

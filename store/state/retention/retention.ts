@@ -11,7 +11,7 @@ import type { EngineWriteOptions, KvEngine } from '../../engine';
 import type { Revision, WatchEvent } from '../../kv';
 import { putRetention, RecordWriter, type AppliedRecord, type RetentionRecord } from '../../mvcc';
 import type { Reach } from '../../retained';
-import { appliedBy, bytesBetween, notAfter, startingAfter, thinned } from '../../timeline';
+import { appliedBy, bytesBetween, notAfter, shifted, startingAfter, thinned } from '../../timeline';
 import { withBytes, withPeriod, type Period, type Timeline } from '../../timeline';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
@@ -42,6 +42,8 @@ export interface WantedPass {
 const CHANGE_OVERHEAD_BYTES = 64;
 /** The timeline is stored this often. After a crash, the newest revisions get a later time. */
 const SAVE_EVERY_MS = 10_000;
+/** From this much, a difference between the wall clock and the monotonic clock is a step. */
+const STEP_MS_MIN = 2_000;
 
 /** The retained history of one state. */
 export class Retention {
@@ -54,6 +56,9 @@ export class Retention {
   #newBytes = 0;
   /** The most that was retained since the last pass, and so may still be in the files. */
   #peakBytes = 0;
+  /** What was deleted since the last pass, whose old copies may still be among the current keys. */
+  #deletedBytes = 0;
+  #clockOffsetMs: number;
   #savedRevision: number;
   #savedMs = -Infinity;
 
@@ -62,6 +67,7 @@ export class Retention {
     this.#releasedRevision = releasedRevision;
     this.#timeline = timeline;
     this.#savedRevision = this.#last.revision;
+    this.#clockOffsetMs = this.#offsetMs;
   }
 
   /** The oldest revision at which the keys can be read. */
@@ -91,8 +97,10 @@ export class Retention {
 
   /** Counts the events of applied revisions. */
   applied(events: readonly WatchEvent[]): void {
-    for (const { keyValue, previous } of events) {
-      this.#newBytes += 2 * keyValue.key.length + (previous?.value.length ?? 0);
+    for (const { kind, keyValue, previous } of events) {
+      const bytes = keyValue.key.length + (previous?.value.length ?? 0);
+      this.#newBytes += keyValue.key.length + bytes;
+      if (kind === 'delete') this.#deletedBytes += bytes;
     }
     this.#newBytes += CHANGE_OVERHEAD_BYTES * events.length;
   }
@@ -100,6 +108,7 @@ export class Retention {
   /** Counts what a sweep has moved to the history, which may be long after its revision. */
   swept(revision: number, recordBytes: number, keys: number): void {
     const bytes = recordBytes + CHANGE_OVERHEAD_BYTES * keys;
+    this.#deletedBytes += recordBytes;
     if (revision > this.#last.revision) this.#newBytes += bytes;
     else this.#timeline = withBytes(this.#timeline, revision, bytes);
   }
@@ -108,7 +117,7 @@ export class Retention {
   timeline(): Timeline {
     const { revision, compactRevision } = this.#options.applied();
     const timeMs = this.#nowMs;
-    let timeline = notAfter(this.#timeline, timeMs);
+    let timeline = notAfter(this.#afterClockStep(), timeMs);
     if (revision > this.#last.revision) {
       timeline = withPeriod(timeline, { revision, timeMs, bytes: this.#newBytes });
       timeline = thinned(timeline, timeMs, compactRevision);
@@ -155,6 +164,7 @@ export class Retention {
   /** Called when a pass has dropped from the files what was removed. */
   reclaimed(): void {
     this.#peakBytes = this.bytes;
+    this.#deletedBytes = 0;
   }
 
   /**
@@ -179,8 +189,17 @@ export class Retention {
     const visible = this.#uncompactedBytes;
     return views.use(async () => {
       const past = await engine.sizeBytes(PAST_BOUNDS);
-      return (await engine.sizeBytes()) - Math.max(0, past - visible);
+      const others = (await engine.sizeBytes()) - past;
+      return Math.max(0, others - this.#deletedBytes) + Math.min(past, visible);
     });
+  }
+
+  #afterClockStep(): Timeline {
+    const stepMs = this.#offsetMs - this.#clockOffsetMs;
+    this.#clockOffsetMs += stepMs;
+    if (Math.abs(stepMs) < STEP_MS_MIN) return this.#timeline;
+    this.#savedRevision = 0;
+    return shifted(this.#timeline, stepMs);
   }
 
   async #saveInTurn(revision: number, options?: EngineWriteOptions): Promise<void> {
@@ -207,6 +226,10 @@ export class Retention {
 
   get #nowMs(): number {
     return wholeMs(this.#options.clock);
+  }
+
+  get #offsetMs(): number {
+    return this.#nowMs - Math.floor(this.#options.clock?.monotonicMs() ?? 0);
   }
 
   get #retainsAny(): boolean {
