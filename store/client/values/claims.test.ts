@@ -164,6 +164,8 @@ t.test('a commit that is sent again does not give way, since it may be applied',
   const cluster = new SimReplicas(t.name, 3);
   await cluster.startAll();
   const leader = await cluster.leader();
+  // A write is repeated only in a session, which needs the members to have agreed on their format.
+  await cluster.simulator.runFor(5_000);
   const run = <T>(work: Promise<T>) => cluster.simulator.runUntilSettled(work);
   const followers = cluster.members.filter((each) => each !== leader);
   const writer = cluster.client(followers.map(({ address }) => address));
