@@ -29,6 +29,8 @@ interface Part {
 interface Times {
   readonly idle: number;
   readonly besideWrites: number;
+  /** How many of those writes failed. */
+  readonly failures: number;
 }
 
 /** The groups of reads. Each has new servers. */
@@ -98,7 +100,11 @@ async function printTable(
   console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
   for (const read of titles) {
     const row: (Times | undefined)[] = [];
-    for (const subject of subjects.values()) row.push(await measure(subject, read, rate, seconds));
+    for (const [name, subject] of subjects) {
+      const times = await measure(subject, read, rate, seconds);
+      if (times?.failures) console.error(`${name}: ${times.failures} writes failed.`);
+      row.push(times);
+    }
     printRow(read, row);
   }
 }
@@ -115,8 +121,7 @@ async function measure(
   const idle = await medianMs(read, seconds);
   const measured = medianMs(read, seconds);
   const { failures } = await writeDuring([write], rate, measured);
-  if (failures > 0) console.error(`${failures} writes failed beside "${title}".`);
-  return { idle, besideWrites: await measured };
+  return { idle, besideWrites: await measured, failures };
 }
 
 async function medianMs(read: () => Promise<void>, seconds: number): Promise<number> {
