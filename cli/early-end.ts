@@ -30,7 +30,7 @@ export function runToEnd(words: readonly string[], command: () => Promise<unknow
     }
     if (typeof exitCode === 'number') process.exit(process.exitCode ?? exitCode);
   });
-  // A message that nobody can read must not end a command between two writes.
+  // A message without a reader must not end a command between two writes.
   process.stderr.on('error', () => undefined);
   const abandoned = (): void =>
     reportFailure(

@@ -1,5 +1,4 @@
 /** Bytes as text that can be typed back: `\xNN` stands for a byte that would not be legible. */
-import { isUtf8 } from 'node:buffer';
 
 const ESCAPE = /\\x([\da-fA-F]{2})/;
 const ILLEGIBLE = /(?! )[\p{C}\p{Z}]|\\(?=x[\da-fA-F]{2})/gu;
@@ -33,4 +32,9 @@ function isBinaryOrItsText(bytes: Uint8Array): boolean {
     if (!ESCAPE.test(rest.toString())) return false;
   }
   return true;
+}
+
+/** Decoding replaces an invalid sequence, so only UTF-8 survives it. */
+function isUtf8(bytes: Uint8Array): boolean {
+  return Buffer.from(Buffer.from(bytes).toString()).equals(bytes);
 }

@@ -25,8 +25,10 @@ export async function unpacked(source: string, target: string): Promise<string> 
   }
   if (!isGzip(head)) return source;
   try {
-    await pipeline(createReadStream(source), createGunzip({ chunkSize: CHUNK_BYTES }), (content) =>
-      writeBackup(target, content),
+    await pipeline(
+      createReadStream(source),
+      createGunzip({ chunkSize: CHUNK_BYTES }),
+      (content: AsyncIterable<Buffer>) => writeBackup(target, content),
     );
   } catch (error) {
     const advice = systemCode(error)?.startsWith('Z_')

@@ -41,7 +41,7 @@ export interface Loss {
 
 export interface DirectorySearch {
   readonly scope: Scope;
-  /** Of the running store. */
+  /** The survey of the running store. */
   readonly found: Survey;
   readonly needsNamespace: boolean;
   readonly obstacleOf: LeaseObstacle;

@@ -9,7 +9,7 @@ import type { Span } from './past';
 export interface Removal {
   readonly id: string;
   readonly revision: number;
-  /** Those of the version that it ended. */
+  /** The revisions of the deleted version. */
   readonly createRevision: number;
   readonly modRevision: number;
   /** Pods, owned objects and keys of a lost lease are `routine`. Locks and Events are `noise`. */
@@ -20,9 +20,9 @@ export interface Removal {
 
 /** From a Namespace's `deletionTimestamp` to its removal. */
 export interface Termination extends Span {
-  /** Its start is compacted. */
+  /** The start is compacted. */
   readonly isCutOff: boolean;
-  /** Its start cannot be seen. */
+  /** The start cannot be seen. */
   readonly isEncrypted: boolean;
 }
 

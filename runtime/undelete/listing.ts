@@ -1,4 +1,4 @@
-/** Describes deletions for the user: those to choose from, and those whose keys are still missing. */
+/** Describes the deletions to choose from, and those whose keys are still missing. */
 import { flagOf, weightOf, type Deletion, type Removal } from './deletions';
 import { senderOf, type KnownDelete } from './large-deletes';
 import type { Span } from './past';

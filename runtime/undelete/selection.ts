@@ -1,7 +1,7 @@
 /** Turns the flags into the versions to put back, and says what is uncertain about them. */
 import { CommandError } from '../../base/failure';
 import { choose, closeBy, mayBeCutOff, type Circumstances } from './choice';
-import { flagOf, sizeOf, weightOf, type Deletion } from './deletions';
+import { flagOf, GAP_MAX, sizeOf, weightOf, type Deletion } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, type KnownDelete } from './large-deletes';
 import type { Past, Span } from './past';
@@ -61,11 +61,21 @@ export function selectFromBackup(source: Source, wish: Wish, store: Survey): Sel
   const larger = found.deletions.findLast(
     ({ removals }) => weightOf(removals.filter((it) => !it.isHeld && isMissing(it))) > absent,
   );
+  const latest = found.deletions.at(-1);
+  if (larger === undefined && absent > 0 && latest && isUnfinishedRun(source, latest)) {
+    const gap = `This backup may be from during the deletion. Also restore ${flagOf(latest)}.`;
+    return { ...last, gaps: [...last.gaps, gap] };
+  }
   if (larger === undefined) return last;
   const gap =
     'More keys were deleted before this backup was taken than since. For those, add ' +
     `${flagOf(larger)}. For only its last keys, add --revision ${found.to}.`;
   return { ...last, gaps: [...last.gaps, gap] };
+}
+
+/** Whether a loop of deletes may have been running at the last revision, and is not undone. */
+function isUnfinishedRun({ found, isMissing }: Source, { kind, to, removals }: Deletion): boolean {
+  return kind === 'run' && found.to - to <= GAP_MAX && weightOf(removals.filter(isMissing)) > 1;
 }
 
 function atRevision({ past, found }: Source, revision: number): Selection {
@@ -102,8 +112,8 @@ function likeliest(source: Source): Selection {
   const encrypted = found.terminations.findLast(({ isEncrypted }) => isEncrypted);
   if (encrypted !== undefined) {
     throw new CommandError(
-      `The Namespace was removed at revision ${encrypted.to}. It is encrypted, so the start of its ` +
-        'termination cannot be seen. Pass a --revision from before that, or --backup.',
+      `The Namespace was removed at revision ${encrypted.to}. It is encrypted, so the start ` +
+        'of its termination cannot be seen. Pass a --revision from before that, or --backup.',
     );
   }
   const choice = choose(found.deletions, source);

@@ -10,9 +10,9 @@ import type { Survey } from './survey';
 export interface Version extends KeyValue {
   /** The revision of the chosen delete. Absent for the keys at a revision. */
   readonly removedAt?: number;
-  /** Its key was created only within the chosen revisions: by a controller's reaction, or not. */
+  /** The key was created only within the chosen revisions: by a controller's reaction, or not. */
   readonly newer?: 'reaction' | 'data';
-  /** Its version from before its namespace began to terminate is compacted. */
+  /** The version from before its namespace began to terminate is compacted. */
   readonly isLate?: boolean;
   /** In the same history, its key had another value after the chosen delete. */
   readonly wasRewritten?: boolean;

@@ -71,6 +71,15 @@ t.test('a backup from after the delete has the last values in its history', asyn
   t.notOk((await s.run(busy)).failure);
 });
 
+t.test('a backup from the middle of a loop of deletes does not pass for all of it', async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(6);
+  for (const key of ['/app/0', '/app/1']) await s.remove(key);
+  const flags = { ...APP, yes: true, backup: await s.save('middle') };
+  await s.remove('/app/').then(s.compact);
+  t.match(await s.run(flags), { missing: { count: 2 }, failure: 'Also restore --deleted 8-9' });
+});
+
 t.test('a directory gives the newest backup that has the keys, also on a repeat', async (t) => {
   const s = await openWithBackups(t);
   await s.put('/app/retired').then(() => s.fill(20, 'old'));

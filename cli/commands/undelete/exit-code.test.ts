@@ -100,6 +100,15 @@ t.test('a replaced key makes the restore incomplete, and an updated one does not
   t.match((await s.run({ ...YES, revision })).failure, '1 key did not return');
 });
 
+t.test('a key that cannot be overwritten is not counted as missing', async (t) => {
+  const s = await open(t);
+  const { leaseId } = await s.kv.grantLease(3600);
+  const revision = await s.put('/app/a', 'leased', leaseId);
+  await s.put('/app/a').then(() => s.kv.revokeLease(leaseId));
+  const report = await s.run({ ...YES, revision, overwrite: true });
+  t.match(report, { plan: { leaseGone: { count: 1 } }, missing: { count: 0 }, failure: /1 key/ });
+});
+
 t.test("a loop that another client's writes split is not reported as restored", async (t) => {
   const s = await open(t);
   await s.fill(10);

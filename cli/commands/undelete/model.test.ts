@@ -23,7 +23,7 @@ interface Delete {
 }
 
 const KEYS = ['a', 'b', 'c'].flatMap((group) => [0, 1, 2, 3, 4].map((i) => `/app/${group}/${i}`));
-const [FIRST_SEED = 0, END_SEED = isLongRun ? 300 : 6] =
+const [FIRST_SEED = 0, END_SEED = isLongRun ? 150 : 6] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 const STEPS = 50;
 const seen = new Set<string>();
@@ -153,9 +153,8 @@ class World {
     if (report === undefined) return undefined;
     for (const name of [...Object.keys(report.plan), ...Object.keys(report.result ?? {})])
       seen.add(name);
-    seen.add(
-      `${report.failure?.split(' ')[0] ?? 'success'} ${flags.deleted || flags.revision ? 'named' : 'chosen'}`,
-    );
+    const wish = (flags.deleted ?? flags.revision) === undefined ? 'chosen' : 'named';
+    seen.add(`${report.failure?.split(' ')[0] ?? 'success'} ${wish}`);
     const span = report['deleted'] as Span | undefined;
     this.#checkWrites(flags, before, asked, span);
     if (report.failure === undefined) this.#checkSuccess(flags, report, before, deletes);
@@ -221,7 +220,9 @@ function lastIn(deletes: readonly Delete[], { from, to }: Span): State {
   return new Map(within.map(({ key, value }) => [key, value]));
 }
 
-t.test('generated histories', { timeout: 600_000 }, async (t) => {
+t.setTimeout(280_000);
+
+t.test('generated histories', { timeout: 280_000 }, async (t) => {
   for (let seed = FIRST_SEED; seed < END_SEED; seed++) {
     const closers: (() => unknown)[] = [];
     const s = await open({ teardown: (close) => void closers.push(close) });

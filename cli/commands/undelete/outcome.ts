@@ -17,8 +17,11 @@ export class Outcome {
   readonly lost = new Set<string>();
   readonly #scope: Scope;
   readonly #keysMax: number;
+  readonly #existed: (id: string) => boolean;
 
-  constructor(scope: Scope, keysMax: number) {
+  /** `existed` tells whether a key was there when the command began. */
+  constructor(scope: Scope, keysMax: number, existed: (id: string) => boolean) {
+    this.#existed = existed;
     this.#scope = scope;
     this.#keysMax = keysMax;
   }
@@ -26,12 +29,12 @@ export class Outcome {
   planned(verdict: Verdict, key: Uint8Array, isLoss = false): void {
     const id = this.#add(this.plan, verdict, key, isLoss);
     if (['create', 'overwrite', 'same', 'exists'].includes(verdict)) this.back.add(id);
-    else if (isLoss && !this.back.has(id)) this.absent.add(id);
+    else if (isLoss && !this.back.has(id) && !this.#existed(id)) this.absent.add(id);
   }
 
   applied(result: Result, key: Uint8Array): void {
     const id = this.#add(this.result, result, key, result !== 'restored');
-    if (result !== 'restored' && result !== 'changed') this.#markAbsent(id);
+    if (result !== 'restored' && result !== 'changed' && !this.#existed(id)) this.#markAbsent(id);
   }
 
   /** Notes that another client has deleted a key since the survey. */

@@ -83,7 +83,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
     const store = { past: history, found, compacted, isMissing, exists, timeOf, needsNamespace };
     const origin = { source: store, flags: '', known: known ?? [] };
     const setting = { store: origin, flags, openBackup: parts.openBackup, obstacleOf };
-    const outcome = new Outcome(scope, flags.show);
+    const outcome = new Outcome(scope, flags.show, exists);
     const planned = await withProposal(setting, async (proposal) => {
       showSource(proposal, parts);
       const { allowsOlder, versions } = proposal;
