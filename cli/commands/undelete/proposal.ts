@@ -158,5 +158,8 @@ function proposalOf(
   const note = oldest > 1 ? ` (history before revision ${oldest} is compacted)` : '';
   const chosen = rows.find(({ to }) => to === choice.chosen.to)?.flags ?? '';
   const menu = { title: `The largest and latest deletions${note}`, rows, chosen };
-  return { ...base, menu, pin: flagOf(choice.chosen) };
+  const later = rows.findLast(({ to, weight }) => to > choice.chosen.to && weight > 0);
+  const isPassedOver = later !== undefined && selection.doubts.length === 0;
+  const warnings = isPassedOver ? [`A later delete is taken for routine (${later.flags}).`] : [];
+  return { ...base, menu, warnings, pin: flagOf(choice.chosen) };
 }

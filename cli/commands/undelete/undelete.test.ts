@@ -20,6 +20,7 @@ t.test('the default undoes the accident, and not the routine deletes around it',
   const report = await s.run({ ...APP, yes: true });
   t.same([await s.count(), await s.read('/app/7'), await s.read('/app/8')], [30, '-', 'secret']);
   t.match(await s.get('/app/8'), { createRevision: last + 1, version: 1 });
+  t.same(report['warnings'], [`A later delete is taken for routine (--deleted ${last}).`]);
   t.notMatch(JSON.stringify([report, s.lines]), 'secret');
   await s.run({}, undefined, '/app/7');
   t.equal(await s.count(), 31);
