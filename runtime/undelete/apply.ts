@@ -1,6 +1,7 @@
 /** Writes a plan. Each put is conditional, so it loses every race and may be repeated. */
 import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { CommandError } from '../../base/failure';
 import { delay, type Clock } from '../../base/ports/clock';
 import { isStoreError, type StoreError, type Txn, type TxnKv } from '../../store';
 import { batchesOf } from './batches';
@@ -36,7 +37,12 @@ const STAGE_PAUSE_MS = 1_000;
 /** Applies the plan stage by stage. Resolves with whether `deletes` has all up to the end. */
 export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<boolean> {
   await retried(options.check, options);
-  await retried(() => options.deletes.catchUp(), options);
+  if (!(await retried(() => options.deletes.catchUp(), options))) {
+    throw new CommandError(
+      'Deletes by other clients could not be followed, so the plan may hold older values. ' +
+        'Nothing was changed. Repeat the command.',
+    );
+  }
   const left = [...plan.stages];
   async function* untilPause(): AsyncGenerator<Write> {
     // An owner without owners is safe, and a pause would let its controller replace the dependents.

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { bytesId } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import { isEtcdSnapshot } from '../../store/backup/snapshot-file';
+import { isEtcdSnapshot, openSnapshotFile } from '../../store/backup/snapshot-file';
 import { backupKindOf } from '../admin/backup-kind';
 import type { BackupVersions } from '../admin/backup-versions';
 import { headOf, isGzip } from '../admin/gzipped-backup';
@@ -35,6 +35,8 @@ export interface Loss {
   readonly keys: number;
   /** Without the keys that go by themselves. */
   readonly weight: number;
+  /** Whether one of the keys that count for `weight` is not back. */
+  readonly isMissing: boolean;
   readonly sample: readonly string[];
   readonly hasNamespace: boolean;
 }
@@ -52,6 +54,8 @@ export interface DirectorySearch {
 export interface DirectoryChoice {
   readonly losses: readonly Loss[];
   readonly chosen: Loss | undefined;
+  /** The files that were read, the newest first. */
+  readonly files: readonly string[];
   readonly doubts: readonly string[];
 }
 
@@ -66,13 +70,17 @@ export function isBackupDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true && !hasDatabase;
 }
 
-/** The newest backup that has these revisions. */
-export async function backupWith(directory: string, span: Span, open: OpenBackup): Promise<string> {
-  const { files, doubts } = await listBackups(directory, open);
+/** The newest backup that has these revisions, and the files that are newer, the newest first. */
+export async function backupWith(
+  directory: string,
+  span: Span,
+  search: DirectorySearch,
+): Promise<{ readonly file: string; readonly newer: readonly string[] }> {
+  const { files, doubts } = await listBackups(directory, search);
   if (doubts.length > 0) throw new CommandError(`${doubts.join(' ')} Pass one file as --backup.`);
-  for (const file of files) {
-    const kept = await open(file, (backup) => Promise.resolve(spanOf(backup)));
-    if (kept.from <= span.from && span.to <= kept.to) return file;
+  for (const [i, file] of files.entries()) {
+    const kept = await search.open(file, (backup) => Promise.resolve(spanOf(backup)));
+    if (kept.from <= span.from && span.to <= kept.to) return { file, newer: files.slice(0, i) };
   }
   throw new CommandError(`No backup in ${directory} has these revisions.`);
 }
@@ -82,25 +90,32 @@ export async function searchDirectory(
   directory: string,
   search: DirectorySearch,
 ): Promise<DirectoryChoice> {
-  const { files, doubts } = await listBackups(directory, search.open);
+  const { files: listed, doubts } = await listBackups(directory, search);
   const seen = new Set<string>();
   const losses: Loss[] = [];
-  for (const file of files) {
+  const files: string[] = [];
+  for (const file of listed) {
     const read = (backup: BackupVersions) => lossesOf(file, backup, seen, search);
-    losses.push(...((await search.open(file, read).catch(noteIn(doubts))) ?? []));
+    const found = await search.open(file, read).catch(noteIn(doubts));
+    if (found === undefined) continue;
+    files.push(file);
+    for (const loss of found) losses.push(loss);
     const namespace = search.needsNamespace && losses.find((each) => each.hasNamespace);
-    if (namespace) return { losses, chosen: namespace, doubts };
+    if (namespace) return { losses, chosen: namespace, files, doubts };
   }
   const largest = losses.reduce((most, { weight }) => Math.max(most, weight), 0);
-  const at = losses.findIndex(({ weight }) => weight * ROUTINE_FACTOR >= largest);
+  const isLarge = ({ weight }: Loss): boolean => weight * ROUTINE_FACTOR >= largest;
+  const at = losses.findIndex(isLarge);
   const chosen = search.needsNamespace ? undefined : losses[at];
-  if (chosen !== undefined && losses.slice(0, at).some(({ keys }) => keys > 1)) {
-    doubts.push('Several keys were also lost later.');
+  if (chosen === undefined) return { losses, chosen, files, doubts };
+  if (losses.slice(0, at).some(({ keys, isMissing }) => keys > 1 || isMissing)) {
+    doubts.push('Other keys were lost later.');
   }
-  if (chosen !== undefined && losses.slice(at + 1).some(({ keys }) => keys >= chosen.keys)) {
-    doubts.push('As many keys or more were lost earlier.');
+  // A backup from during the accident splits it into two losses.
+  if (losses.slice(at + 1).some((each) => isLarge(each) || each.keys >= chosen.keys)) {
+    doubts.push('Too many keys to be routine were lost earlier.');
   }
-  return { losses, chosen, doubts };
+  return { losses, chosen, files, doubts };
 }
 
 /** `seen` has the keys of later losses. A restored key stays a loss, so a repeat chooses alike. */
@@ -125,6 +140,7 @@ async function lossesOf(
       ...(deleted && { deleted: { from: deleted.from, to: deleted.to } }),
       keys: keys.length,
       weight: weightOf(keys),
+      isMissing: keys.some(({ id, role }) => role === 'data' && !found.present.has(id)),
       sample: keys.slice(0, SAMPLE_KEYS).map(({ id }) => id),
       hasNamespace: keys.some(({ id }) => id === namespaceId),
     };
@@ -147,7 +163,7 @@ async function lossesOf(
 /** The backups, newest first, and what speaks against trusting that order. */
 async function listBackups(
   directory: string,
-  open: OpenBackup,
+  { open, found: live }: DirectorySearch,
 ): Promise<{ readonly files: readonly string[]; readonly doubts: string[] }> {
   const doubts: string[] = [];
   const found: { path: string; revision: number; clusterId: string; timeMs: number }[] = [];
@@ -156,10 +172,9 @@ async function listBackups(
     const stats = statSync(path, { throwIfNoEntry: false });
     if (stats?.isFile() !== true || name.endsWith('.partial') || !(await mayBeBackup(path)))
       continue;
-    const head =
-      (await readBackup(path)) ??
-      (await open(path, (backup) => Promise.resolve(backup)).catch(noteIn(doubts)));
-    if (head !== undefined) found.push({ ...head, path, timeMs: stats.mtimeMs });
+    const head = await headerOf(path, open).catch(noteIn(doubts));
+    // A copy changes a file's time, so that counts only if the backup records none.
+    if (head !== undefined) found.push({ ...head, path, timeMs: head.madeMs || stats.mtimeMs });
   }
   if (found.length === 0) {
     throw new CommandError([`${directory} has no backup that can be read.`, ...doubts].join(' '));
@@ -167,9 +182,23 @@ async function listBackups(
   if (new Set(found.map(({ clusterId }) => clusterId).filter((id) => id !== NO_ID)).size > 1) {
     doubts.push(`${directory} has backups of several clusters.`);
   }
-  // A copy changes a file's time, but not its revision.
   found.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
+  // etcd's format has no cluster ID, and a restore changes the ID, so these show a foreign file.
+  const ahead = found.find(({ revision }) => revision > live.to);
+  if (ahead) doubts.push(`${ahead.path} has a higher revision than the store.`);
+  const early = found.find(({ timeMs }, i) => timeMs < (found[i + 1]?.timeMs ?? 0));
+  if (early) doubts.push(`${early.path} is older than a backup with a lower revision.`);
   return { files: found.map(({ path }) => path), doubts };
+}
+
+/** Reads only the start of a file in keelson's format. Others must be converted. */
+async function headerOf(
+  path: string,
+  open: OpenBackup,
+): Promise<{ readonly revision: number; readonly clusterId: string; readonly madeMs: number }> {
+  const own = await readBackup(path);
+  if (own === undefined) return open(path, (backup) => Promise.resolve(backup));
+  return { ...own, madeMs: (await openSnapshotFile(path)).madeMs };
 }
 
 async function mayBeBackup(path: string): Promise<boolean> {

@@ -1,6 +1,7 @@
 /** Reads a scope's past from a backup. */
-import { compareBytes, equalBytes } from '../../base/encoding/bytes';
+import { compareBytes, equalBytes, keyAfter } from '../../base/encoding/bytes';
 import { CommandError } from '../../base/failure';
+import type { KeyRange, KeyValue } from '../../store';
 import type { StoredVersion } from '../../store/version-size';
 import type { BackupVersions } from '../admin/backup-versions';
 import { isInScope, type Scope } from './kubernetes';
@@ -10,6 +11,15 @@ import type { Change, Past, Span, Stored } from './past';
 export function spanOf({ compactRevision, revision }: BackupVersions): Span {
   return { from: Math.min(Math.max(compactRevision, 1), revision), to: revision };
 }
+
+/** Some versions of one key, newest first. They tell its state from revision `from` to `to`. */
+interface Segment extends Span {
+  readonly versions: readonly StoredVersion[];
+}
+
+/** A key that is often updated may have more history than fits in memory. */
+const SEGMENT_VERSIONS = 10_000;
+const SEGMENT_BYTES = 16 * 1024 * 1024;
 
 /** The keys and the history of one scope in a backup. Each call reads the file again. */
 export class BackupPast implements Past {
@@ -24,13 +34,14 @@ export class BackupPast implements Past {
   async *changes({ from, to }: Span, kinds: 'all' | 'deletes'): AsyncGenerator<Change> {
     this.#check(from, to);
     const isWanted = (revision: number): boolean => from <= revision && revision <= to;
-    for await (const versions of this.#byKey()) {
+    for await (const segment of this.#segments()) {
+      const { versions } = segment;
       for (const [i, { keyValue, supersededMain: end = Infinity }] of versions.entries()) {
         if (!isInScope(this.scope, keyValue)) continue;
-        const stored = { keyValue, at: readerOf(versions) };
+        const stored = { keyValue, at: this.#readerOf(keyValue.key, segment) };
         const revision = keyValue.modRevision;
         if (kinds === 'all' && isWanted(revision)) yield { kind: 'put', revision, ...stored };
-        const isDeleted = versions[i - 1]?.keyValue.modRevision !== end;
+        const isDeleted = (versions[i - 1]?.keyValue.modRevision ?? segment.to + 1) !== end;
         if (isDeleted && isWanted(end)) yield { kind: 'delete', revision: end, ...stored };
       }
     }
@@ -38,11 +49,32 @@ export class BackupPast implements Past {
 
   async *keysAt(revision: number): AsyncGenerator<Stored> {
     this.#check(revision, revision);
-    for await (const versions of this.#byKey()) {
-      const at = readerOf(versions);
-      const keyValue = await at(revision);
-      if (keyValue !== undefined && isInScope(this.scope, keyValue)) yield { keyValue, at };
+    for await (const segment of this.#segments()) {
+      const keyValue = versionAt(segment, revision);
+      if (keyValue === undefined || !isInScope(this.scope, keyValue)) continue;
+      yield { keyValue, at: this.#readerOf(keyValue.key, segment) };
     }
+  }
+
+  /** Each key's newest version, whether it still exists or not. */
+  async *lastVersions(): AsyncGenerator<Stored> {
+    for await (const segment of this.#segments()) {
+      const keyValue = segment.to === Infinity ? segment.versions[0]?.keyValue : undefined;
+      if (keyValue === undefined || !isInScope(this.scope, keyValue)) continue;
+      yield { keyValue, at: this.#readerOf(keyValue.key, segment) };
+    }
+  }
+
+  /** Reads the file again for a revision outside the segment that it has. */
+  #readerOf(key: Uint8Array, segment: Segment): Stored['at'] {
+    return async (revision) => {
+      if (revision < segment.from || revision > segment.to) {
+        for await (segment of this.#segments({ start: key, end: keyAfter(key) })) {
+          if (segment.from <= revision) break;
+        }
+      }
+      return versionAt(segment, revision);
+    };
   }
 
   #check(from: number, to: number): void {
@@ -51,24 +83,30 @@ export class BackupPast implements Past {
     throw new CommandError(`The backup has only the revisions ${kept.from} to ${kept.to}.`);
   }
 
-  /** Merges the backup's two parts into each key's versions, newest first. */
-  async *#byKey(): AsyncGenerator<readonly StoredVersion[]> {
-    const current = this.#versions('current');
-    const history = this.#versions('history');
+  /** Merges the backup's two parts into each key's segments, newest first. */
+  async *#segments(range = this.scope.range): AsyncGenerator<Segment> {
+    const current = this.#versions('current', range);
+    const history = this.#versions('history', range);
     try {
       let now = (await current.next()).value;
       let old = (await history.next()).value;
       let versions: StoredVersion[] = [];
+      let bytes = 0;
+      let to = Infinity;
       for (;;) {
         const isOld = old && (!now || compareBytes(old.keyValue.key, now.keyValue.key) < 0);
         const next = isOld ? old : now;
-        const open = versions[0]?.keyValue.key;
-        if (open && !(next && equalBytes(open, next.keyValue.key))) {
-          yield versions;
+        const open = versions.at(-1)?.keyValue;
+        const goesOn = open && next && equalBytes(open.key, next.keyValue.key);
+        if (open && (!goesOn || versions.length >= SEGMENT_VERSIONS || bytes >= SEGMENT_BYTES)) {
+          yield { versions, from: goesOn ? open.modRevision : 0, to };
+          to = goesOn ? open.modRevision - 1 : Infinity;
           versions = [];
+          bytes = 0;
         }
         if (next === undefined) return;
         versions.push(next);
+        bytes += next.keyValue.value.length;
         if (isOld) old = (await history.next()).value;
         else now = (await current.next()).value;
       }
@@ -77,15 +115,15 @@ export class BackupPast implements Past {
     }
   }
 
-  async *#versions(part: 'current' | 'history'): AsyncGenerator<StoredVersion, undefined> {
-    for await (const chunk of this.#backup.versions(part, this.scope.range)) yield* chunk;
+  async *#versions(
+    part: 'current' | 'history',
+    range: KeyRange,
+  ): AsyncGenerator<StoredVersion, undefined> {
+    for await (const chunk of this.#backup.versions(part, range)) yield* chunk;
   }
 }
 
-function readerOf(versions: readonly StoredVersion[]): Stored['at'] {
-  return (revision) => {
-    const found = versions.find(({ keyValue }) => keyValue.modRevision <= revision);
-    const isVisible = revision < (found?.supersededMain ?? Infinity);
-    return Promise.resolve(isVisible ? found?.keyValue : undefined);
-  };
+function versionAt({ versions }: Segment, revision: number): KeyValue | undefined {
+  const found = versions.find(({ keyValue }) => keyValue.modRevision <= revision);
+  return revision < (found?.supersededMain ?? Infinity) ? found?.keyValue : undefined;
 }

@@ -9,8 +9,8 @@ import type { Span } from './past';
 export const ROUTINE_FACTOR = 10;
 /** A script's deletes are this close, however many revisions other clients write meanwhile. */
 const CLOSE_MS = 20_000;
-/** A large deletion this long before another is more likely an old cleanup than the accident. */
-const OLD_MS = 3_600_000;
+/** Sizes cannot tell an accident before a routine delete from a cleanup before an accident. */
+const PASSED_OVER = 'A key of a later deletion is still missing';
 
 /** What is known besides the deletions. */
 export interface Circumstances {
@@ -40,13 +40,19 @@ export function choose(deletions: readonly Deletion[], known: Circumstances): Ch
   const missing = ({ removals }: Deletion): Removal[] => removals.filter(known.isMissing);
   const doubt = (rival: Deletion | undefined, text: string): Doubt[] =>
     rival === undefined ? [] : [{ rival, text: `${text} (${flagOf(rival)}).` }];
+  const passedOver = (chosen: Deletion): Deletion | undefined =>
+    deletions.findLast((each) => each.to > chosen.to && weightOf(missing(each)) > 0);
   const namespaces = deletions.filter(({ kind }) => kind === 'namespace');
   const namespace = namespaces.at(-1);
   const isLast = (deletion: Deletion): boolean =>
     !deletions.some((each) => each.to > deletion.to && sizeOf(each.removals) > 0);
   if (namespace !== undefined && (known.needsNamespace || isLast(namespace))) {
     const rival = namespaces.findLast((each) => each !== namespace && weightOf(missing(each)) > 0);
-    return { chosen: namespace, doubts: doubt(rival, 'The namespace was also deleted earlier') };
+    const doubts = [
+      ...doubt(passedOver(namespace), PASSED_OVER),
+      ...doubt(rival, 'The namespace was also deleted earlier'),
+    ];
+    return { chosen: namespace, doubts };
   }
   const largest = deletions.reduce((most, each) => Math.max(most, weightOf(each.removals)), 0);
   const large = deletions.filter((each) => weightOf(each.removals) * ROUTINE_FACTOR >= largest);
@@ -56,16 +62,8 @@ export function choose(deletions: readonly Deletion[], known: Circumstances): Ch
   const later = deletions.findLast((each) => each.to > chosen.to && sizeOf(each.removals) > 1);
   const earlier =
     large.at(-2) ?? deletions.findLast((each) => each !== chosen && sizeOf(missing(each)) > size);
-  const single = deletions.findLast((each) => each.to > chosen.to && weightOf(missing(each)) > 0);
-  const ageMs =
-    (known.timeOf(single?.to ?? chosen.to) ?? 0) - (known.timeOf(chosen.to) ?? Infinity);
-  const isUndone = chosen.removals.every(({ id }) => known.exists(id));
   const doubts = [
-    ...doubt(
-      isUndone ? single : undefined,
-      "The chosen keys are there, and a later deletion's are not",
-    ),
-    ...doubt(ageMs > OLD_MS ? single : undefined, 'Another deletion is over an hour later'),
+    ...doubt(later === undefined ? passedOver(chosen) : undefined, PASSED_OVER),
     ...doubt(later, 'A later deletion of several keys exists'),
     ...doubt(
       earlier === later ? undefined : earlier,
@@ -99,7 +97,34 @@ export function closeBy(
     from = Math.min(from, each.from);
     to = Math.max(to, each.to);
   }
-  return keys > (chosen.kind === 'namespace' ? 1 : 0) ? { from, to, keys } : undefined;
+  return keys > 0 ? { from, to, keys } : undefined;
+}
+
+/**
+ * The deletes at the end of a backup that may be the start of a script's work: several keys that
+ * existed together, and are missing. `bornAt` is when the oldest key that was lost since was made.
+ */
+export function unfinishedAt(
+  lastRevision: number,
+  deletions: readonly Deletion[],
+  bornAt: number,
+  { isMissing }: Circumstances,
+): Span | undefined {
+  let from = lastRevision;
+  let to = 0;
+  let oldest = Infinity;
+  let isSeveral = false;
+  for (const each of deletions.toReversed()) {
+    if (from - each.to > GAP_MAX || each.to < bornAt) break;
+    for (const removal of each.removals.toReversed()) {
+      if (removal.role !== 'data' || removal.isHeld || !isMissing(removal)) continue;
+      isSeveral ||= oldest < removal.revision;
+      oldest = Math.min(oldest, removal.createRevision);
+      from = each.from;
+      to ||= each.to;
+    }
+  }
+  return isSeveral ? { from, to } : undefined;
 }
 
 /** Whether a run may have begun before the oldest revision, as a loop over older keys. */

@@ -4,6 +4,7 @@
  * Namespace terminates.
  */
 import type { Span } from './past';
+import type { RevisionSet } from './revision-set';
 
 /** The delete of one key. */
 export interface Removal {
@@ -16,6 +17,8 @@ export interface Removal {
   readonly role: 'data' | 'routine' | 'noise';
   /** A finalizer still holds the object, which got its `deletionTimestamp` at `revision`. */
   readonly isHeld: boolean;
+  /** When the key went, if `revision` is that of its earlier `deletionTimestamp`. */
+  readonly releasedAt?: number;
 }
 
 /** From a Namespace's `deletionTimestamp` to its removal. */
@@ -34,26 +37,24 @@ export interface Deletion extends Span {
 /** Single deletes that are more revisions apart are not one run. */
 export const GAP_MAX = 100;
 
-/** `removals` and the revisions in `writes` are in order. */
+/** `removals` are in order. */
 export function groupDeletions(
   removals: readonly Removal[],
-  writes: ArrayLike<number>,
+  writes: RevisionSet,
   terminations: readonly Termination[],
 ): Deletion[] {
   const deletions: (Deletion & { to: number; removals: Removal[] })[] = [];
-  let nextWrite = 0;
   for (const [i, removal] of removals.entries()) {
     const { revision } = removal;
     const open = deletions.at(-1);
     const termination = terminations.find(({ from, to }) => from <= revision && revision <= to);
     const isSingle = ![i - 1, i + 1].some((at) => removals[at]?.revision === revision);
-    while ((writes[nextWrite] ?? Infinity) < (open?.to ?? 0)) nextWrite++;
     const continuesRun =
       open?.kind === 'run' &&
       isSingle &&
       termination === undefined &&
       revision - open.to <= GAP_MAX &&
-      revision < (writes[nextWrite] ?? Infinity);
+      !writes.hasAny(open.to, revision);
     if (open !== undefined && (revision <= open.to || continuesRun)) {
       open.removals.push(removal);
       open.to = Math.max(open.to, revision);

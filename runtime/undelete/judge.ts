@@ -61,6 +61,9 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     if (now !== undefined && equalBytes(now.value, old.value)) {
       return { skip: 'same', isLoss: false };
     }
+    const obstacle = await obstacleOf(old);
+    // No flag brings a lock back, and its holder would have released it anyway.
+    if (obstacle === 'lock') return { skip: 'lock', isLoss: false };
     if (now !== undefined && options.overwrite !== true) {
       if (isTerminating(scope, now)) return lost('held');
       return { skip: 'exists', isLoss: isReplacement(now, old, options) };
@@ -68,8 +71,7 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     const isOlder = now === undefined && (await hadLaterValue(old, options));
     if (isOlder && !options.allowsOlder) return lost('rewritten');
     if (await isNamespaceTerminating(namespaceKeyOf(scope, old))) return lost('inTerminating');
-    const obstacle = await obstacleOf(old);
-    if (obstacle === 'lock' || (obstacle && options.withoutLease !== true)) return lost(obstacle);
+    if (obstacle && options.withoutLease !== true) return lost(obstacle);
     const modRevision = now?.modRevision ?? (0 as Revision);
     const leaseId = obstacle ? NO_ID : old.leaseId;
     return { write: { key: old.key, value: old.value, leaseId, modRevision }, isOlder };

@@ -85,10 +85,13 @@ function rowOf(
   const timeMs = source.timeOf(from);
   const time = sent?.time ?? (timeMs === undefined ? undefined : new Date(timeMs).toISOString());
   const data = removals.filter(({ role }) => role === 'data');
+  // The flag applies to the whole deletion, so it would also replace a key that was created again.
+  const overwrites =
+    removals.some(({ isHeld }) => isHeld) && !deletion.removals.some(({ id }) => source.exists(id));
   return {
     from,
     to,
-    flags: `${flags}${flagOf(deletion)}${removals.some((it) => it.isHeld) ? ' --overwrite' : ''}`,
+    flags: `${flags}${flagOf(deletion)}${overwrites ? ' --overwrite' : ''}`,
     keys: removals.length,
     weight: data.length,
     ...(time !== undefined && { time }),

@@ -1,7 +1,7 @@
 /** Turns the flags into the versions to put back, and says what is uncertain about them. */
 import { CommandError } from '../../base/failure';
-import { choose, closeBy, mayBeCutOff, type Circumstances } from './choice';
-import { flagOf, GAP_MAX, sizeOf, weightOf, type Deletion } from './deletions';
+import { choose, closeBy, mayBeCutOff, unfinishedAt, type Circumstances } from './choice';
+import { flagOf, sizeOf, weightOf, type Deletion } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, type KnownDelete } from './large-deletes';
 import type { Past, Span } from './past';
@@ -20,9 +20,10 @@ export interface Source extends Circumstances {
 export interface Wish {
   readonly deleted?: Span | undefined;
   readonly revision?: number | undefined;
+  readonly overwrite?: boolean | undefined;
 }
 
-export interface Selection extends Wish {
+export interface Selection extends Omit<Wish, 'overwrite'> {
   readonly versions: AsyncIterable<Version>;
   /** Set if the command chose, with the deletions that speak against its choice. */
   readonly choice?: { readonly chosen: Deletion; readonly rivals: readonly Deletion[] };
@@ -30,6 +31,8 @@ export interface Selection extends Wish {
   readonly doubts: readonly string[];
   /** Reasons why the versions may be only a part of what is meant. */
   readonly gaps: readonly string[];
+  /** What the user should know, although it is no reason to fail. */
+  readonly warnings?: readonly string[];
 }
 
 const BEGAN_EARLIER =
@@ -46,7 +49,7 @@ export function selectFromHistory(source: Source, { deleted, revision }: Wish): 
 
 /** Selects a backup's last keys. If it has none of the scope, it was taken after the deletion. */
 export function selectFromBackup(source: Source, wish: Wish, store: Survey): Selection {
-  const { found, isMissing } = source;
+  const { found } = source;
   if ((wish.deleted ?? wish.revision) !== undefined) return selectFromHistory(source, wish);
   const termination = found.terminations.at(-1);
   const hasEnded = termination !== undefined && found.deletions.at(-1)?.kind === 'namespace';
@@ -56,26 +59,36 @@ export function selectFromBackup(source: Source, wish: Wish, store: Survey): Sel
   }
   const hasDeletes = found.deletions.some(({ removals }) => removals.some((it) => !it.isHeld));
   if (found.present.size === 0 && hasDeletes) return likeliest(source);
-  const last = atRevision(source, found.to);
-  const absent = [...found.present.keys()].filter((id) => !store.present.has(id)).length;
-  const larger = found.deletions.findLast(
-    ({ removals }) => weightOf(removals.filter((it) => !it.isHeld && isMissing(it))) > absent,
-  );
-  const latest = found.deletions.at(-1);
-  if (larger === undefined && absent > 0 && latest && isUnfinishedRun(source, latest)) {
-    const gap = `This backup may be from during the deletion. Also restore ${flagOf(latest)}.`;
-    return { ...last, gaps: [...last.gaps, gap] };
-  }
-  if (larger === undefined) return last;
-  const gap =
-    'More keys were deleted before this backup was taken than since. For those, add ' +
-    `${flagOf(larger)}. For only its last keys, add --revision ${found.to}.`;
-  return { ...last, gaps: [...last.gaps, gap] };
+  return lastKeys(source, wish, store);
 }
 
-/** Whether a loop of deletes may have been running at the last revision, and is not undone. */
-function isUnfinishedRun({ found, isMissing }: Source, { kind, to, removals }: Deletion): boolean {
-  return kind === 'run' && found.to - to <= GAP_MAX && weightOf(removals.filter(isMissing)) > 1;
+/** A backup's last keys, with the signs that it was taken during or after the accident. */
+function lastKeys(source: Source, { overwrite }: Wish, store: Survey): Selection {
+  const { found, isMissing } = source;
+  const last = atRevision(source, found.to);
+  const withGap = (text: string): Selection => ({
+    ...last,
+    gaps: [...last.gaps, `${text} For only its last keys, add --revision ${found.to}.`],
+  });
+  // A restored key has a new `createRevision`, so a repeat judges alike.
+  const lost = [...found.present].filter(([id, created]) => store.present.get(id) !== created);
+  const bornAt = lost.reduce((least, [, created]) => Math.min(least, created), Infinity);
+  // The store's own history would show a batch as a deletion apart from the later ones.
+  const candidates = found.deletions.filter(({ kind }) => kind === 'run' || store.from > found.to);
+  const begun = unfinishedAt(found.to, candidates, bornAt, source);
+  if (begun !== undefined) {
+    return withGap(`This backup may be from during the deletion. Also restore ${flagOf(begun)}.`);
+  }
+  const larger = found.deletions.findLast(
+    ({ removals }) => weightOf(removals.filter((it) => !it.isHeld && isMissing(it))) > lost.length,
+  );
+  if (larger === undefined) return last;
+  const text =
+    'More keys were deleted before this backup was taken than since. For those, add ' +
+    `${flagOf(larger)}.`;
+  const leftNoKey = [...found.present.values()].every((created) => created > larger.to);
+  const bringsNothing = lost.length === 0 && overwrite !== true;
+  return leftNoKey || bringsNothing ? withGap(text) : { ...last, warnings: [text] };
 }
 
 function atRevision({ past, found }: Source, revision: number): Selection {

@@ -17,6 +17,7 @@ import {
 } from './kubernetes';
 import type { LeaseObstacle } from './leases';
 import { beforeTermination, type Past, type Span, type Stored } from './past';
+import { RevisionSet } from './revision-set';
 
 /** What happened in a scope from revision `from` to `to`. A key's id has a character per byte. */
 export interface Survey extends Span {
@@ -26,6 +27,7 @@ export interface Survey extends Span {
   readonly last: ReadonlyMap<string, Removal>;
   /** The `createRevision` of each key that exists at `to`, and is not terminating. */
   readonly present: ReadonlyMap<string, number>;
+  /** In order. */
   readonly terminations: readonly Termination[];
 }
 
@@ -45,14 +47,21 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
   const removals: Removal[] = [];
   const terminations: Termination[] = [];
   const present = new Map<string, number>();
-  const writes = new Set<number>();
-  const noteWrite = (pair: KeyValue): void => void writes.add(writeOf(scope, pair));
+  const marks = new Map<Removal, number>();
+  const writes = new RevisionSet();
+  const noteWrite = (pair: KeyValue): void => {
+    const revision = writeOf(scope, pair);
+    if (revision >= span.from) writes.add(revision);
+  };
   const noteRemoval = async (stored: Stored, revision: number, isHeld: boolean): Promise<void> => {
     const { key, createRevision, modRevision } = stored.keyValue;
     const role = await roleOf(scope, stored.keyValue, obstacleOf);
-    removals.push({ id: bytesId(key), revision, createRevision, modRevision, role, isHeld });
-    if (!isOwnNamespace(scope, stored.keyValue)) return;
+    const removal = { id: bytesId(key), revision, createRevision, modRevision, role, isHeld };
+    removals.push(removal);
+    if (scope.namespace === undefined) return;
     const { keyValue, markedAt = revision } = await beforeTermination(scope, stored);
+    if (markedAt < revision) marks.set(removal, Math.max(markedAt, span.from));
+    if (!isOwnNamespace(scope, stored.keyValue)) return;
     terminations.push({
       from: Math.max(markedAt, span.from),
       to: isHeld ? span.to : revision,
@@ -70,11 +79,23 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
     if (markedAt !== undefined) await noteRemoval(stored, Math.max(markedAt, span.from), true);
     else present.set(bytesId(stored.keyValue.key), stored.keyValue.createRevision);
   }
-  removals.sort((a, b) => a.revision - b.revision);
+  terminations.sort((a, b) => a.from - b.from);
+  const dated = removals
+    .map((each) => datedBy(marks.get(each) ?? each.revision, each, terminations))
+    .sort((a, b) => a.revision - b.revision);
   const last = new Map<string, Removal>();
-  for (const removal of removals) last.set(removal.id, removal);
-  const deletions = groupDeletions(removals, Float64Array.from(writes).sort(), terminations);
+  for (const removal of dated) last.set(removal.id, removal);
+  const deletions = groupDeletions(dated, writes, terminations);
   return { ...span, deletions, last, present, terminations };
+}
+
+/** An object that was deleted before its namespace is no part of that, even if it went with it. */
+function datedBy(markedAt: number, removal: Removal, ends: readonly Termination[]): Removal {
+  const { revision } = removal;
+  const isEarlier = ends.some(
+    ({ from, to }) => markedAt < from && from <= revision && revision <= to,
+  );
+  return isEarlier ? { ...removal, revision: markedAt, releasedAt: revision } : removal;
 }
 
 /**

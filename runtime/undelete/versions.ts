@@ -14,7 +14,7 @@ export interface Version extends KeyValue {
   readonly newer?: 'reaction' | 'data';
   /** The version from before its namespace began to terminate is compacted. */
   readonly isLate?: boolean;
-  /** In the same history, its key had another value after the chosen delete. */
+  /** In the same history or a newer backup, its key had another value after the chosen delete. */
   readonly wasRewritten?: boolean;
 }
 
@@ -57,10 +57,13 @@ export async function* versionsDeletedIn(
     return { ...version, removedAt, wasRewritten };
   }
   const removalOf = ({ keyValue }: Stored) => wanted.get(bytesId(keyValue.key));
-  let left = [...wanted.values()].filter(({ isHeld }) => !isHeld).length;
-  for await (const change of left > 0 ? past.changes(span, 'deletes') : []) {
-    if (removalOf(change)?.revision !== change.revision) continue;
-    yield await take(change, change.revision);
+  const gone = [...wanted.values()].filter(({ isHeld }) => !isHeld);
+  const to = gone.reduce((last, { releasedAt = 0 }) => Math.max(last, releasedAt), span.to);
+  let left = gone.length;
+  for await (const change of left > 0 ? past.changes({ from: span.from, to }, 'deletes') : []) {
+    const removal = removalOf(change);
+    if (!removal || (removal.releasedAt ?? removal.revision) !== change.revision) continue;
+    yield await take(change, removal.revision);
     if (--left === 0) break;
   }
   for await (const stored of wanted.size > 0 ? past.keysAt(found.to, 'objects') : []) {
@@ -86,7 +89,7 @@ async function laterVersion(
 /** A deleted key before the deletion began: controllers rewrite what a namespace's end touches. */
 export async function intactVersion(
   scope: Scope,
-  { terminations }: Survey,
+  { terminations }: Pick<Survey, 'terminations'>,
   stored: Stored,
   removedAt: number,
 ): Promise<Version> {

@@ -46,7 +46,7 @@ async function openWithBackups(t: Test) {
     return path;
   };
   const compact = async () => s.kv.compact((compactRevision = await s.put('/other')));
-  return { ...s, directory, save, compact };
+  return { ...s, directory, backups, save, compact };
 }
 
 t.test('a backup from after the delete has the last values in its history', async (t) => {
@@ -80,6 +80,90 @@ t.test('a backup from the middle of a loop of deletes does not pass for all of i
   t.match(await s.run(flags), { missing: { count: 2 }, failure: 'Also restore --deleted 8-9' });
 });
 
+t.test('nor does one from between batches, or between scattered deletes', async (t) => {
+  for (const steps of [['/app/1'], ['/app/10', '/app/11']]) {
+    const s = await openWithBackups(t);
+    await s.fill(12);
+    for (const prefix of steps) await s.remove(prefix).then(() => s.put('/app/9'));
+    const backup = await s.save('middle');
+    await s.remove('/app/').then(s.compact);
+    for (const run of ['first', 'repeat']) {
+      t.match((await s.run({ ...APP, yes: true, backup })).failure, 'during the deletion', run);
+    }
+  }
+});
+
+t.test('an older backup shows that a compacted one is from during the deletion', async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(12).then(() => s.save('before'));
+  await s.remove('/app/1').then(s.compact);
+  await s.save('middle');
+  await s.remove('/app/').then(s.compact);
+  const report = await s.run({ ...APP, yes: true, backup: s.directory });
+  t.match(report, { warnings: [/lost earlier/], failure: /Several/ });
+});
+
+t.test(
+  "a routine deletion in a file's history fails neither a restore nor its repeat",
+  async (t) => {
+    const s = await openWithBackups(t);
+    await s.put('/app/kept').then(() => s.fill(20));
+    await s.remove('/app/1');
+    const flags = { ...APP, yes: true, backup: await s.save('1') };
+    t.match(
+      (await s.run(flags)).failure,
+      'More keys were deleted before',
+      'it brings nothing back',
+    );
+    t.notOk((await s.run({ ...flags, overwrite: true })).failure);
+    await s.remove('/app/kept');
+    for (const run of ['first', 'repeat']) {
+      const report = await s.run(flags);
+      t.same([report.failure, await s.read('/app/kept')], [undefined, 'secret'], run);
+      t.match(report['warnings'], [/More keys were deleted before/]);
+    }
+  },
+);
+
+t.test('a directory gives no value that a newer backup contradicts', async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(12).then(() => s.put('/app/x', 'v1'));
+  await s.save('1');
+  await s.remove('/app/').then(s.compact);
+  await s.put('/app/x', 'v2').then(() => s.save('2'));
+  await s.remove('/app/x').then(s.compact);
+  const flags = { ...APP, backup: s.directory };
+  const stale = { plan: { rewritten: { keys: ['/app/x'] } }, failure: /1 key did not return/ };
+  t.match(await s.run(flags), stale);
+  t.notMatch(s.lines.join('\n'), /repeat the command with/, 'the file alone would give v1');
+
+  await s.put('/app/x', 'v3');
+  const at = await s.remove('/app/');
+  await s.save('3').then(s.compact);
+  await s.put('/app/x', 'v4').then(() => s.save('4'));
+  await s.remove('/app/x').then(s.compact);
+  t.match(await s.run({ ...flags, deleted: { from: at, to: at } }), stale);
+  t.same([await s.count(), await s.read('/app/x')], [13, '-']);
+});
+
+t.test("a directory's choice is in doubt beside a later delete, or a foreign file", async (t) => {
+  const s = await openWithBackups(t);
+  const flags = { ...APP, backup: s.directory, yes: true };
+  await s.fill(3);
+  const first = await s.save('1');
+  await s.remove('/app/').then(s.compact);
+  await s.save('2');
+  await s.put('/app/young').then(() => s.remove('/app/young'));
+  t.match(await s.run(flags), { warnings: [/later deletion in the store/], failure: /Several/ });
+  await s.put('/app/young');
+  const saved = s.backups.get(first)!;
+  s.backups.set(first, { ...saved, madeMs: 2 });
+  t.match(await s.run(flags), { warnings: [/2.snapshot is older/], failure: /Several/ });
+  s.backups.set(first, { ...saved, revision: 999 as Revision });
+  t.match(await s.run(flags), { warnings: [/higher revision/], failure: /Several/ });
+  t.equal(await s.count(), 2);
+});
+
 t.test('a directory gives the newest backup that has the keys, also on a repeat', async (t) => {
   const s = await openWithBackups(t);
   await s.put('/app/retired').then(() => s.fill(20, 'old'));
@@ -96,10 +180,12 @@ t.test('a directory gives the newest backup that has the keys, also on a repeat'
   await s.save('a');
   await s.remove('/app/job').then(s.compact);
   const flags = { ...APP, backup: s.directory, yes: true };
+  t.match(await s.run(flags), { warnings: [/lost later/], failure: /Several/ });
+  await s.put('/app/job');
   for (const run of ['first', 'repeat']) {
     const report = await s.run(flags);
     t.same([report['backup'], report.failure], [right, undefined], run);
-    t.same([await s.count(), await s.read('/app/7')], [21, 'last']);
+    t.same([await s.count(), await s.read('/app/7')], [22, 'last']);
   }
   t.match(await s.run({ ...flags, revision: 5, yes: false }, null), { backup: /z.snapshot/ });
   await t.rejects(s.run({ ...flags, revision: 999 }), { message: /has these revisions/ });

@@ -22,19 +22,40 @@ t.test('--yes does not skip a later deletion of several keys, and lists both', a
   t.notMatch(s.lines.at(-1), '--deleted', 'the plan does not recommend its guess');
 });
 
-t.test(
-  '--yes skips a later single delete only for a recent deletion that is not undone',
-  async (t) => {
-    const s = await open(t);
-    await s.fill(30).then(() => s.remove('/app/'));
-    await s.put('/app/job').then(() => s.remove('/app/job'));
-    s.parts.timeOf = (revision) => revision * 3_600_000;
-    t.match(await s.run(YES), { warnings: [/over an hour/], failure: /Several/ });
-    s.parts.timeOf = (revision) => revision * 60_000;
-    t.same([(await s.run(YES)).failure, await s.count()], [undefined, 30]);
-    t.match(await s.run(YES), { warnings: [/are there/], failure: /Several/ });
-  },
-);
+t.test('--yes passes over no later delete whose key is missing', async (t) => {
+  const s = await open(t);
+  await s.fill(30).then(() => s.remove('/app/'));
+  const { leaseId } = await s.kv.grantLease(3600);
+  await s.put('/app/job');
+  const last = await s.remove('/app/job');
+  await s.put('/app/session', 'v', leaseId).then(() => s.kv.revokeLease(leaseId));
+  t.match(await s.run(YES), { warnings: [`missing (--deleted ${last})`], failure: /Several/ });
+  t.equal(await s.count(), 0);
+  await s.put('/app/job');
+  const report = await s.run(YES);
+  t.same([report.failure, await s.count()], [undefined, 31], 'an expired key goes by itself');
+  t.match(report['warnings'], [/exists again/]);
+});
+
+t.test('--yes does not undo a cleanup in place of many scattered deletes', async (t) => {
+  const s = await open(t);
+  await s.fill(12).then(() => s.remove('/app/'));
+  for (let i = 0; i < 20; i++) await s.put(`/app/b${i}/`);
+  for (let i = 0; i < 20; i++) await s.remove(`/app/b${i}/`).then(() => s.put('/app/busy'));
+  t.match(await s.run(YES), { failure: /Several/ });
+  t.equal(await s.count(), 1);
+});
+
+t.test('a released lock is no loss, unless nothing else is selected', async (t) => {
+  const s = await open(t);
+  const { leaseId } = await s.kv.grantLease(3600);
+  await s.fill(2);
+  const revision = await s.put(`/app/lock/${leaseId}`, '', leaseId);
+  await s.remove('/app/');
+  const report = await s.run({ ...YES, revision });
+  t.same([report.plan.lock?.count, report.failure, await s.count()], [1, undefined, 2]);
+  t.match((await s.run({ ...YES, revision, prefix: '/app/lock/' })).failure, 'Locks never');
+});
 
 t.test('--yes does not take a routine delete for a compacted accident', async (t) => {
   const s = await open(t);
@@ -78,7 +99,8 @@ t.test('a key that was written again never gets its older value unasked', async 
   t.notOk((await s.run(YES)).failure);
   await s.put('/app/29', 'new');
   const again = await s.remove('/app/29');
-  t.match(await s.run(YES), {
+  t.match((await s.run(YES)).failure, 'Several');
+  t.match(await s.run({ ...YES, deleted: { from: revision + 1, to: revision + 1 } }), {
     plan: { rewritten: { keys: ['/app/29'] } },
     missing: { count: 1, deletions: [{ flags: `--deleted ${again}` }] },
     failure: /incomplete/,
@@ -150,7 +172,14 @@ t.test('a restore that cannot follow other deletes does not claim success', asyn
   const watch = s.kv.watch.bind(s.kv);
   const watches: KvWatch[] = [];
   s.kv.watch = (...call) => watches[watches.push(watch(...call)) - 1]!;
-  const report = await s.run(APP, () => watches[0]?.close());
+  await t.rejects(
+    s.run(APP, () => watches[0]?.close()),
+    { message: /Nothing was changed/ },
+  );
+  t.equal(await s.count(), 0);
+  watches.length = 0;
+  s.onTxn((send) => send().finally(() => watches[0]?.close()));
+  const report = await s.run(APP);
   t.match(report, { result: { restored: { count: 2 } }, failure: /could not be followed/ });
 });
 
@@ -192,6 +221,36 @@ t.test('an object that a finalizer holds counts as deleted', async (t) => {
   await s.put(NAMESPACE, object('n'));
   t.notOk((await s.run(flags, null, key)).failure);
   t.equal(await s.read(key), object('w'));
+});
+
+t.test('--overwrite is not suggested where it would replace a new object', async (t) => {
+  const s = await open(t);
+  const held = '/registry/persistentvolumeclaims/shop/p';
+  const map = '/registry/configmaps/shop/c';
+  await s.put(held, object('p')).then(() => s.put(map, object('c')));
+  const from = await s.remove(map);
+  const to = await s.put(held, terminating('p'));
+  const flags = async () => (await s.run(SHOP, null)).missing.deletions.map((it) => it.flags);
+  await s.put(NAMESPACE, object('n'));
+  t.same(await flags(), [`--deleted ${from}-${to} --overwrite`]);
+  await s.put(map, object('new'));
+  t.same(await flags(), [`--deleted ${from}-${to}`]);
+});
+
+t.test('an object that was deleted before its namespace is a deletion of its own', async (t) => {
+  const s = await open(t);
+  const key = '/registry/persistentvolumeclaims/shop/p';
+  await s.put(NAMESPACE, object('n')).then(() => s.put(key, object('p')));
+  const marked = await s.put(key, terminating('p'));
+  await s.put(NAMESPACE, terminating('n'));
+  await s.remove(key).then(() => s.remove(NAMESPACE));
+  t.match(await s.run({ ...SHOP, yes: true }), {
+    result: { restored: { count: 1 } },
+    missing: { deletions: [{ flags: `--deleted ${marked}` }] },
+    failure: /close to this one/,
+  });
+  t.notOk((await s.run({ ...SHOP, deleted: { from: marked, to: marked } })).failure);
+  t.equal(await s.read(key), object('p'));
 });
 
 t.test('a dependent is restored for good only if its owner exists', async (t) => {

@@ -13,6 +13,7 @@ import { flagOf, weightOf, type Removal } from '../../../runtime/undelete/deleti
 import { describeDelete, isWithin } from '../../../runtime/undelete/large-deletes';
 import type { LeaseObstacle } from '../../../runtime/undelete/leases';
 import { listChoice, type Origin } from '../../../runtime/undelete/listing';
+import { checkedAgainst } from '../../../runtime/undelete/newer-backups';
 import {
   gapsOfGuess,
   selectFromBackup,
@@ -64,12 +65,19 @@ export async function withProposal<T>(
   const fromFile = (file: string, wish: Wish, adjust = (it: Proposal) => it): Promise<T> =>
     openBackup(file, async (backup) => use(adjust(await ofBackup(file, backup, wish, setting))));
   if (!isBackupDirectory(path)) return fromFile(path, flags);
-  const span = revision === undefined ? deleted : { from: revision, to: revision };
-  if (span !== undefined) return fromFile(await backupWith(path, span, openBackup), flags);
-
   const { past, found, needsNamespace } = store.source;
   const search = { ...setting, scope: past.scope, found, needsNamespace, open: openBackup };
-  const { losses, chosen, doubts } = await searchDirectory(path, search);
+  const checked = (proposal: Proposal, newer: readonly string[]): Proposal => ({
+    ...proposal,
+    versions: checkedAgainst(newer, proposal.versions, search),
+  });
+  const span = revision === undefined ? deleted : { from: revision, to: revision };
+  if (span !== undefined) {
+    const { file, newer } = await backupWith(path, span, search);
+    return fromFile(file, flags, (proposal) => checked(proposal, newer));
+  }
+
+  const { losses, chosen, files, doubts } = await searchDirectory(path, search);
   if (chosen === undefined) {
     throw new CommandError([`No backup in ${path} has such a deleted key.`, ...doubts].join(' '));
   }
@@ -82,10 +90,10 @@ export async function withProposal<T>(
     ...(each.madeMs > 0 && { time: new Date(each.madeMs).toISOString() }),
   }));
   return fromFile(chosen.file, chosen, (proposal) => ({
-    ...proposal,
+    ...checked(proposal, files.slice(0, files.indexOf(chosen.file))),
     menu: { title: 'The backups, with the keys that no newer one has', rows, chosen: pin },
     pin,
-    doubts: [...doubts, ...proposal.doubts],
+    doubts: [...doubts, ...proposal.doubts, ...passedOverBy(proposal, store)],
     gaps: [...new Set([...proposal.gaps, ...lackedBy(proposal, chosen, store)])],
     allowsOlder: false,
   }));
@@ -93,6 +101,18 @@ export async function withProposal<T>(
 
 function flagsOf({ file, deleted }: Loss): string {
   return `--backup ${quoteForShell(file)}${deleted ? ` ${flagOf(deleted)}` : ''}`;
+}
+
+/** The accident may be a later deletion, of keys that are younger than the backup. */
+function passedOverBy({ origins }: Proposal, { source }: Origin): string[] {
+  const saved = (origins.at(-1)?.source ?? source).found;
+  const later = source.found.deletions.findLast(
+    ({ to, removals }) =>
+      to > saved.to &&
+      weightOf(removals.filter(source.isMissing)) > 0 &&
+      !removals.some(({ id }) => saved.present.has(id)),
+  );
+  return later ? [`A key of a later deletion in the store is missing (${flagOf(later)}).`] : [];
 }
 
 /** Why a loss may be only a part of the accident, such as keys that are younger than its backup. */
@@ -131,10 +151,11 @@ async function ofBackup(
   // The backup may be another cluster's, whose revisions have other times.
   const source = { ...store.source, past, found, isMissing, compacted, timeOf: () => undefined };
   const origin = { source, flags: `--backup ${quoteForShell(file)} `, known: [] };
+  const proposal = proposalOf([store, origin], selectFromBackup(source, wish, live), flags);
   return {
-    ...proposalOf([store, origin], selectFromBackup(source, wish, live), flags),
+    ...proposal,
     backup: { file, madeMs: backup.madeMs },
-    warnings: backup.warnings,
+    warnings: [...backup.warnings, ...proposal.warnings],
   };
 }
 
@@ -148,7 +169,7 @@ function proposalOf(
     ...selection,
     origins,
     pin: '',
-    warnings: [],
+    warnings: selection.warnings ?? [],
     allowsOlder: revision !== undefined,
   };
   const origin = origins.at(-1);
@@ -160,6 +181,6 @@ function proposalOf(
   const menu = { title: `The largest and latest deletions${note}`, rows, chosen };
   const later = rows.findLast(({ to, weight }) => to > choice.chosen.to && weight > 0);
   const isPassedOver = later !== undefined && selection.doubts.length === 0;
-  const warnings = isPassedOver ? [`A later delete is taken for routine (${later.flags}).`] : [];
+  const warnings = isPassedOver ? [`The key of a later delete exists again (${later.flags}).`] : [];
   return { ...base, menu, warnings, pin: flagOf(choice.chosen) };
 }

@@ -90,7 +90,9 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
       const judge = judgeWith({ ...flags, kv, history, found, obstacleOf, allowsOlder });
       const report = outcome.planned.bind(outcome);
       const plan = await makePlan(versions, sorter, { kv, scope, needsNamespace, judge, report });
-      return { proposal, plan };
+      // A file that is named gives its older values, so its flags would not repeat this plan.
+      const isPinned = outcome.plan.rewritten === undefined || proposal.revision === undefined;
+      return { proposal: isPinned ? proposal : { ...proposal, pin: '' }, plan };
     });
     return await decide({ ...planned, flags, parts, store, outcome, deletes });
   } catch (error) {
@@ -227,6 +229,7 @@ function failureOf({ proposal, outcome }: Run, late: readonly string[]): { failu
   const { size } = outcome.lost;
   const denied = outcome.result.forbidden ? ' (permission denied)' : '';
   const reasons = [...proposal.gaps, ...late];
+  if (Object.keys(outcome.plan).join() === 'lock') reasons.push('Locks never return.');
   if (size > 0) reasons.unshift(`${keyCount(size)} did not return as asked${denied}.`);
   return reasons.length > 0 ? { failure: `The restore is incomplete. ${reasons.join(' ')}` } : {};
 }

@@ -15,12 +15,13 @@ t.test('the default undoes the accident, and not the routine deletes around it',
   t.equal((await s.run(APP, () => false)).failure, 'Not confirmed.');
   t.notOk((await s.run(APP, null)).failure, 'without a terminal, only the plan was asked for');
   t.equal(await s.kv.currentRevision(), last, 'a declined plan changes nothing');
-  t.match(s.lines.at(-1), `add: --deleted ${accident} --yes`);
+  t.match(s.lines.at(-1), 'add the flags of what you mean');
   t.match(s.lines.join('\n'), /1 key .*\n.* 30 keys {2}<- chosen .*\n.* 1 key [^]*app\/\\x1b/);
-  const report = await s.run({ ...APP, yes: true });
+  const report = await s.run(APP);
+  t.match(report['deleted'], { to: accident });
   t.same([await s.count(), await s.read('/app/7'), await s.read('/app/8')], [30, '-', 'secret']);
   t.match(await s.get('/app/8'), { createRevision: last + 1, version: 1 });
-  t.same(report['warnings'], [`A later delete is taken for routine (--deleted ${last}).`]);
+  t.same(report['warnings'], [`A key of a later deletion is still missing (--deleted ${last}).`]);
   t.notMatch(JSON.stringify([report, s.lines]), 'secret');
   await s.run({}, undefined, '/app/7');
   t.equal(await s.count(), 31);
@@ -80,7 +81,9 @@ t.test('--overwrite replaces only the versions that the plan saw', async (t) => 
 t.test('it waits for a full store, and a repeat finishes the same job', async (t) => {
   const s = await open(t);
   await s.fill(400);
-  await s.remove('/app/');
+  const at = await s.remove('/app/');
+  await s.run(APP, null);
+  t.match(s.lines.at(-1), `add: --deleted ${at} --yes`);
   const full = storeError('STORE_NO_SPACE', 'full');
   s.onTxn((send, call) => (call === 3 ? send() : Promise.reject(full)));
   await t.rejects(s.run({ ...APP, timeout: 5000 }), full);
@@ -88,7 +91,7 @@ t.test('it waits for a full store, and a repeat finishes the same job', async (t
   await s.put('/app/job').then(() => s.remove('/app/job'));
   const lost = () => Promise.reject(storeError('STORE_CONNECTION_LOST', 'lost'));
   s.onTxn((send, call) => (call === 1 ? send().then(lost) : send()));
-  const report = await s.run({ ...APP, yes: true });
+  const report = await s.run({ ...APP, deleted: { from: at, to: at }, yes: true });
   t.match(report, { plan: { same: { count: 128 } }, result: { restored: { count: 272 } } });
   t.equal(await s.count(), 400);
 });

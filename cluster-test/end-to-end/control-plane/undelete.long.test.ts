@@ -63,8 +63,9 @@ async function deleteAndRestore(t: Test, client: Kubectl, store: string): Promis
   await kubectl('create namespace later');
   t.match((await keelson(['kv', 'compact', store])).stdout, 'compacted');
   const plan = await keelson([...undelete, '--show=30']);
-  const flags = /add: (.*)/.exec(plan.stdout)?.[1]?.split(' ') ?? [];
-  const applied = await keelson([...undelete, ...flags]);
+  t.match(plan.stderr, '1 more missing', 'the retired Secret was deleted just before');
+  const flags = /(--deleted \S+).*<- chosen/.exec(plan.stdout)?.[1]?.split(' ') ?? [];
+  const applied = await keelson([...undelete, ...flags, '--yes']);
   t.comment(plan.stdout, applied.stdout);
   t.match(applied, { exitCode: 0, stdout: 'Restored: ', stderr: 'node ports' }, applied.stderr);
 
