@@ -6,6 +6,7 @@
  */
 import { waitFor, type Steps } from '../../base/async/steps';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { plainKey } from '../../base/encoding/key-text';
 import { pairBytes } from '../answer-size';
 import { storeError, type StoreError } from '../errors';
 import type { RangeOrKey } from '../key-range';
@@ -120,7 +121,7 @@ class Evaluation {
     if (needsKey && found === undefined) {
       return storeError(
         'STORE_KEY_NOT_FOUND',
-        `Key "${Buffer.from(key).toString()}" not found: ignoreValue and ignoreLease require ` +
+        `Key "${plainKey(key)}" not found: ignoreValue and ignoreLease require ` +
           'an existing key',
       );
     }

@@ -81,6 +81,8 @@ t.test('Filter: a watcher sees only its range, even where other ranges overlap i
   t.equal(inner.watcher.state, 'ended');
   const empty = { start: utf8('b'), end: utf8('a') };
   t.match(checkWatch(empty, at(0)), { code: 'STORE_INVALID', message: /"b" to "a"/ });
+  const binary = { start: Uint8Array.of(0xff), end: Uint8Array.of(0xfe) };
+  t.match(checkWatch(binary, at(0)), { message: /xff" to .*xfe"/ });
   t.match(checkWatch(all, at(-1)), { code: 'STORE_INVALID', message: /got -1/ });
   t.end();
 });

@@ -1,5 +1,6 @@
 /** Ranges of keys as watches use them. */
 import { bytesId } from '../../base/encoding/bytes';
+import { plainKey } from '../../base/encoding/key-text';
 import { isCounter } from '../../base/encoding/safe-integer';
 import { storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision } from '../kv';
@@ -10,7 +11,7 @@ export function checkWatch(
   startRevision: Revision,
 ): StoreError | undefined {
   if (end !== undefined && Buffer.compare(start, end) >= 0) {
-    const [from, to] = [start, end].map((key) => JSON.stringify(Buffer.from(key).toString()));
+    const [from, to] = [start, end].map((key) => JSON.stringify(plainKey(key)));
     const message = `Watch range is empty: ${from} to ${to}`;
     return storeError('STORE_INVALID', message);
   }
