@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import { compareBytes } from '../../../base/encoding/bytes';
 import { CommandError } from '../../../base/failure';
 import type { BackupVersions } from '../../../runtime/admin/backup-versions';
+import { BackupPast, spanOf } from '../../../runtime/undelete/backup';
 import type { Revision } from '../../../store';
 import { isInRange } from '../../../store/key-range';
 import type { StoredVersion } from '../../../store/version-size';
@@ -228,6 +229,42 @@ t.test("a directory's backup gives way to the later values in the store's histor
   });
   const named = await s.run({ ...APP, backup: file, yes: true });
   t.same([named.plan.older?.keys, named.missing.count, named.failure], [['/app/0'], 1, undefined]);
+});
+
+t.test("a backup's long history of one key is read in parts", async (t) => {
+  const s = await openWithBackups(t);
+  await s.put('/app/hot');
+  const first = (await s.get('/app/hot'))!;
+  const saved = s.backups.get(await s.save('1'))!;
+  const history = Array.from({ length: 10_002 }, (_, i) => ({
+    keyValue: { ...first, modRevision: (i + 2) as Revision },
+    supersededMain: (i + 3) as Revision,
+  })).reverse();
+  const versions: BackupVersions['versions'] = async function* (part) {
+    if (part === 'history') yield await Promise.resolve(history);
+  };
+  const backup = { ...saved, revision: 10_004 as Revision, versions };
+  const past = new BackupPast(backup, { range: rangeOf('/app/'), registry: '/registry/' });
+  const seen: (number | undefined)[] = [];
+  for await (const { revision, at } of past.changes(spanOf(backup), 'deletes')) {
+    seen.push(revision);
+    for (const each of [3, 4, 1, 10_003, 10_004]) seen.push((await at(each))?.modRevision);
+  }
+  t.same(seen, [10_004, 3, 4, undefined, 10_003, undefined]);
+  const found: number[] = [];
+  for await (const { keyValue } of past.keysAt(3)) found.push(keyValue.modRevision);
+  t.same(found, [3]);
+});
+
+t.test('a backup counts although an earlier end of the namespace is cut off', async (t) => {
+  const s = await openWithBackups(t);
+  await s.put(NAMESPACE, terminating('first')).then(s.compact);
+  await s.remove(NAMESPACE);
+  for (const value of [object('n'), terminating('n')]) await s.put(NAMESPACE, value);
+  await s.remove(NAMESPACE);
+  await s.save('1').then(s.compact);
+  await s.run({ ...SHOP, backup: s.directory });
+  t.equal(await s.read(NAMESPACE), object('n'));
 });
 
 t.test('a namespace returns whole from a backup taken during or after its end', async (t) => {
