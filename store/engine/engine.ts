@@ -27,6 +27,8 @@ export interface EngineSnapshot {
    * slower, and has no `getSync` or `reverse`.
    */
   readonly isIteratorBacked: boolean;
+  /** The engine shares this thread, and yields in `getMany`. A long read must avoid `getSync`. */
+  readonly takesTurns?: boolean;
   close(): void;
 }
 

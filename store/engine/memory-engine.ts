@@ -56,10 +56,12 @@ export interface MemoryEngineOptions {
 
 class MemorySnapshot implements EngineSnapshot {
   readonly pairs: ReadonlyPairs;
+  readonly takesTurns: boolean;
   readonly #isIteratorBacked: () => boolean;
 
-  constructor(pairs: ReadonlyPairs, isIteratorBacked: () => boolean) {
+  constructor(pairs: ReadonlyPairs, isIteratorBacked: () => boolean, takesTurns: boolean) {
     this.pairs = pairs;
+    this.takesTurns = takesTurns;
     this.#isIteratorBacked = isIteratorBacked;
   }
 
@@ -233,7 +235,8 @@ export class MemoryEngine implements KvEngine {
 
   snapshot(): EngineSnapshot {
     const writes = this.#writes;
-    return new MemorySnapshot(this.#pairs.snapshot(), () => writes < this.#flushedWrites);
+    const isIteratorBacked = (): boolean => writes < this.#flushedWrites;
+    return new MemorySnapshot(this.#pairs.snapshot(), isIteratorBacked, this.#turn !== undefined);
   }
 
   async flush(onRoom: () => void = () => undefined): Promise<void> {

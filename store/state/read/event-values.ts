@@ -124,7 +124,8 @@ export class EventValues {
   async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     const { snapshot } = this.#view;
     if (keys.length === 0) return [];
-    if (keys.length <= this.#lookupsLeft && !snapshot.isIteratorBacked) {
+    const allowsSync = !snapshot.isIteratorBacked && snapshot.takesTurns !== true;
+    if (keys.length <= this.#lookupsLeft && allowsSync) {
       this.#lookupsLeft -= keys.length;
       return keys.map((key) => this.#engine.getSync(key, { snapshot }));
     }
