@@ -334,7 +334,8 @@ function openStorages(
   const { clock, logger } = options;
   const { kv, keyPrefix, types } = facts;
   // An older version has the default one's storage, also for the resources that it does not serve.
-  const stored = types.stored === undefined ? facts.definitions : builtinResources(types.stored);
+  const stored =
+    types.stored === undefined ? facts.definitions : builtinResources(types.stored, options);
   const forStorage = storageMetrics(facts.metrics);
   const storages = new Storages(stored, {
     kv,

@@ -90,6 +90,32 @@ t.test('K11: Pods by Node end with their last page, and status.podIPs is empty',
   t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs=`)), 'a,b,c');
 });
 
+t.test('K24: a durable server selects and deletes no more than earlier releases', async (t) => {
+  const api = await startTestApi(t);
+  const pods = `${DEFAULT}/pods`;
+  const { resourceVersion } = (await api.post(CM, configMap('earlier'))).json.metadata;
+  const addresses = { a: ['10.0.0.1'], b: ['10.0.0.2', 'fd00::2'], c: [] };
+  for (const [name, ips] of Object.entries(addresses)) {
+    const containers = [{ name: 'main', image: 'app' }];
+    await api.post(pods, { metadata: { name }, spec: { containers } });
+    const status = { podIPs: ips.map((ip) => ({ ip })) };
+    await api.patch(`${pods}/${name}/status`, 'merge', { status });
+  }
+  t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs=10.0.0.1`)), 'a');
+  t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs=10.0.0.2%5C,fd00::2`)), 'b');
+  t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs!=10.0.0.1`)), 'b,c');
+  t.equal(names(await api.delete(`${pods}?fieldSelector=status.podIPs=`)), 'c');
+  const strict = await startTestApi(t, { ...STRICT, kv: api.kv });
+  for (const query of ['fieldSelector==', 'fieldSelector=!=', 'labelSelector=%00app=web']) {
+    t.equal(names(await strict.get(`${pods}?${query}`)), 'a,b', query);
+    t.equal((await api.delete(`${pods}?${query}`)).status, 400, query);
+  }
+  const past = `${pods}?fieldSelector=metadata.name=a&resourceVersion=${resourceVersion}`;
+  t.equal(names(await api.get(`${past}&limit=1`)), '');
+  t.equal(names(await api.delete(past)), '');
+  t.equal(names(await api.get(pods)), 'a,b');
+});
+
 for (const withoutCache of [false, true]) {
   t.test(
     `K11: a selected namespace bounds the pages, cache ${String(!withoutCache)}`,

@@ -31,6 +31,8 @@ interface Scanned {
 export interface LabelSyntax {
   /** The older parser rejects `a in (b,,)`, and words the rules of labels differently. */
   readonly isOlder?: boolean;
+  /** Kubernetes may end a selector at a NUL, and so select more than the whole of it would. */
+  readonly acceptsNul?: boolean;
   /** Decides on what Kubernetes rejects although its meaning is clear, such as `n>-1`. */
   readonly tolerates?: (problem: string) => boolean;
 }
@@ -234,6 +236,9 @@ export function parseLabelSelector(
   text: string,
   syntax: LabelSyntax = {},
 ): readonly LabelRequirement[] {
+  if (syntax.acceptsNul !== true && text.includes('\0')) {
+    throw badRequest('a label selector must not contain a NUL character');
+  }
   try {
     return new Parser(text, syntax).parse();
   } catch (error) {

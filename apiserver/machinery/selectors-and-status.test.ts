@@ -71,11 +71,9 @@ t.test('K24: label selectors parse to requirements', (t) => {
     'app.kubernetes.io/name=x.y_z-1': [['app.kubernetes.io/name', 'in', ['x.y_z-1']]],
   };
   for (const [text, expected] of Object.entries(cases)) {
-    const parsed = parseLabelSelector(text).map(({ key, operator, values }) => [
-      key,
-      operator,
-      values,
-    ]);
+    const parsed = parseLabelSelector(text, { acceptsNul: true }).map(
+      ({ key, operator, values }) => [key, operator, values],
+    );
     t.strictSame(parsed, expected, JSON.stringify(text));
   }
   t.end();

@@ -20,10 +20,11 @@ export async function handleDeleteCollection(
   const options = await readDeleteOptions(context, parts);
   const warning = policyWarning(resource.definition, options);
   if (warning !== undefined) context.warnings.add(warning);
+  // It always reads in pages, which makes a resourceVersion exact (K5).
+  const paged = { options: { ...listOptions, limit: 1 }, selection };
   const list = {
     ...selection,
-    // It always reads in pages, which makes a resourceVersion exact (K5).
-    ...listSelection({ options: { ...listOptions, limit: 1 }, selection }, resource, parts),
+    ...listSelection(context, paged, resource, parts),
     limit: listOptions.limit,
     flow: context.flow,
     signal: context.signal,

@@ -35,7 +35,7 @@ export async function handleList(
   if (!parts.types.gates.isEnabled('BadListVersionIsBadRequest') && isCached(options, resource)) {
     failOnBadResourceVersion(options.resourceVersion);
   }
-  const selected = listSelection(read, resource, parts);
+  const selected = listSelection(context, read, resource, parts);
   const list = await readerOf(context.request, resource, parts).list({
     ...selection,
     ...selected,

@@ -76,7 +76,7 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly escapeStored?: ValueFormat['escape'];
 }
 
-/** Whether a server also rejects the objects that only earlier releases of keelson accepted. */
+/** Whether a server follows Kubernetes even where earlier releases of keelson did not. */
 export interface Strictness {
   readonly failAsKubernetes?: boolean | undefined;
 }

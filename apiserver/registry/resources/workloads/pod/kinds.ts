@@ -1,6 +1,6 @@
 /** Pods and PodTemplates (k8s: registry/core/{pod,podtemplate}). */
 import { pathField, type SelectableField } from '../../../../machinery/field-selector';
-import { numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
+import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { KubernetesObject } from '../../../../machinery/object';
 import type { TablePrinter } from '../../../../machinery/table';
 import type { GatedKind } from '../../builtin-kind';
@@ -28,11 +28,21 @@ function gracePeriodSeconds(pod: KubernetesObject, requested: number | undefined
   return wanted < 0 ? 1 : wanted;
 }
 
+/** All addresses, joined by commas; one is usual. */
+const podIpsField: SelectableField = {
+  name: 'status.podIPs',
+  isIndexed: false,
+  valueOf: (pod) =>
+    listAt(pod, 'status', 'podIPs')
+      .map((each) => textAt(each, 'ip'))
+      .join(','),
+};
+
 /** Kubernetes accepts this field, and never gives it a value. */
-const podIpsField: SelectableField = { name: 'status.podIPs', isIndexed: false, valueOf: () => '' };
+const emptyPodIpsField: SelectableField = { ...podIpsField, valueOf: () => '' };
 
 /** Describes Pods. */
-export const podKind: GatedKind = (gates) => ({
+export const podKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => ({
   group: '',
   kind: 'Pod',
   shortNames: ['po'],
@@ -67,7 +77,7 @@ export const podKind: GatedKind = (gates) => ({
     pathField('spec.hostNetwork', { absent: 'false' }),
     pathField('status.phase'),
     pathField('status.podIP'),
-    podIpsField,
+    failAsKubernetes ? emptyPodIpsField : podIpsField,
     pathField('status.nominatedNodeName'),
   ],
   printer: podPrinter(gates),
