@@ -38,6 +38,7 @@ async function populate(subjects: Subjects, samples: readonly Write[]): Promise<
     await subject.write(setUp);
     // kube-apiserver starts the cache of a custom resource at its first request.
     await subject.catchUp(CUSTOM_PATHS);
+    await subject.markStart();
   });
   // A sample adds an APIService, which is discovered but serves nothing.
   const listed = await discoverCollections(real);

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { objectAt, textAt, withoutFields } from '../../../../apiserver/machinery/fields';
+import { objectAt, objectsAt, textAt, withoutFields } from '../../../../apiserver/machinery/fields';
 import type { Json, JsonObject } from '../../../../apiserver/machinery/object';
 import { packageRoot } from '../../../../base/node/package-info';
 import type { Sample } from '../cases/samples';
@@ -136,4 +136,20 @@ export function liveWrites(turn: number): readonly Write[] {
     ...changeEach('ab', { app: null, step: 'two' }),
     ...changeEach('ab', undefined),
   ];
+}
+
+/** Every value that a label of a main kind's object ever has. */
+export function labelValues(): readonly string[] {
+  const values = [...historyWrites(), ...liveWrites(0)].flatMap(({ body }) =>
+    Object.values(objectAt(body, 'metadata', 'labels')),
+  );
+  return [...new Set(values)].filter((value) => typeof value === 'string');
+}
+
+/** The addresses of each Pod that has any. */
+export function podAddresses(): readonly (readonly string[])[] {
+  return Object.values(OBJECTS.collections)
+    .flat()
+    .map((manifest) => objectsAt(manifest, 'status', 'podIPs').map((each) => textAt(each, 'ip')))
+    .filter((addresses) => addresses.length > 0);
 }

@@ -52,6 +52,20 @@ function everyField({ collections }: World): readonly ReadCase[] {
   );
 }
 
+/** Watches each main kind from before its history, and so from before the cache of a CRD. */
+function everyEarlyWatch({ collections }: World): readonly ReadCase[] {
+  return collections.filter(isMain).flatMap((collection) =>
+    ['$0', '$default'].map((start): ReadCase => ({
+      family: 'watches',
+      path: pathOf(collection),
+      parameters: [
+        ['watch', 'true'],
+        ['resourceVersion', start],
+      ],
+    })),
+  );
+}
+
 /** Leaves out a made-up token from a list whose later pages are not compared. */
 function withoutForeignToken(read: ReadCase): ReadCase {
   if (!hasBrokenPages(read)) return read;
@@ -98,12 +112,12 @@ function draw(family: Family, random: Random, { collections, history }: World): 
   }
 }
 
-/** `count` cases, and those that cover every field. A larger count only appends to each family. */
+/** `count` cases, and the fixed ones. A larger count only appends to each family. */
 export function generateReads(seed: string, count: number, world: World): readonly ReadCase[] {
   const drawn = FAMILIES.flatMap((family) => {
     const random = new SeededRandom(seed).fork(family);
     const length = Math.ceil((count * SHARES[family]) / 100);
     return Array.from({ length }, () => draw(family, random, world));
   });
-  return [...everyField(world), ...drawn];
+  return [...everyField(world), ...everyEarlyWatch(world), ...drawn];
 }

@@ -21,10 +21,36 @@ t.test('any other line is a difference, and only a durable server may have a lis
     [listed, listed, outcome('200:', 'a'), true],
     [rejected, outcome('400: never'), rejected, true],
     [rejected, rejected, listed, true],
-    [rejected, rejected, warned, false],
+    [rejected, rejected, warned, true],
     [rejected, warned, warned, true],
   ] as const) {
-    t.equal(isUnexplained(resultOf(read, { real, test, durable })), fails);
+    t.equal(isUnexplained(resultOf(read, { real, test, durable }, [])), fails);
+  }
+  t.end();
+});
+
+t.test('an allowed difference has exactly the lines of an equivalent request', (t) => {
+  const read: ReadCase = { family: 'watches', path: '/api/v1/pods', parameters: [] };
+  const events = ['200:', 'ADDED a', 'DELETED a', 'open'];
+  const failed = ['200:', 'ERROR 500', 'ended'];
+  const expired = ['200:', 'ERROR 410', 'ended'];
+  const rejected = ['400: no'];
+  const warning = 'keelson accepts this request, but';
+  for (const [real, ours, warnings, lines, fails] of [
+    [expired, events, '', events, false],
+    [expired, ['200:', 'open'], '', events, true],
+    [expired, ['200:', 'ADDED a', 'open'], '', events, true],
+    [expired, failed, '', events, true],
+    [expired, failed, '', failed, true],
+    [rejected, events, warning, events, false],
+    [rejected, events, '', events, true],
+    [rejected, ['200:', 'open'], warning, events, true],
+    [rejected, ['500: no'], warning, events, true],
+  ] as const) {
+    const upstream = { lines: real, warnings: '' };
+    const outcomes = { real: upstream, test: upstream, durable: { lines: ours, warnings } };
+    const expected = { lines, reason: 'listed', isResumed: real === expired };
+    t.equal(isUnexplained(resultOf(read, outcomes, [expected])), fails, ours.join());
   }
   t.end();
 });

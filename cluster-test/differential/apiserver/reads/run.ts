@@ -1,7 +1,8 @@
 /** Sends each case to all servers at once, and compares their outcomes with the real one's. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { durableAllowance } from './allowed-differences';
+import { durableAllowance, type Expected } from './allowed-differences';
 import type { Stream } from './connection';
+import { equivalentsOf, type Equivalent } from './equivalents';
 import { liveWrites } from './fixtures';
 import type { ReadCase } from './generator';
 import { listOutcome, parameterOf, watchOutcome, type Outcome } from './outcome';
@@ -57,14 +58,18 @@ export function isUnexplained({ mismatches }: ReadResult): boolean {
 }
 
 /** Compares outcomes. Every line must be equal. */
-export function resultOf(read: ReadCase, outcomes: Each<Outcome>): ReadResult {
-  const { real } = outcomes;
+export function resultOf(
+  read: ReadCase,
+  outcomes: Each<Outcome>,
+  expected: readonly Expected[],
+): ReadResult {
+  const { real, durable } = outcomes;
   const mismatches = (['test', 'durable'] as const)
     .filter((server) => outcomes[server].lines.join('\n') !== real.lines.join('\n'))
     .map((server) => ({
       server,
       lines: outcomes[server].lines,
-      allowance: server === 'durable' ? durableAllowance(outcomes.durable, real) : undefined,
+      allowance: server === 'durable' ? durableAllowance(read, durable, real, expected) : undefined,
     }));
   return { read, real: real.lines, mismatches };
 }
@@ -75,26 +80,45 @@ function timeoutMsOf(read: ReadCase): number {
   return seconds > 0 && seconds < 10 ? seconds * 1000 : 0;
 }
 
-/** One watch on each server. */
+/** An equivalent watch on the real server. */
+interface EquivalentWatch extends Equivalent {
+  readonly stream: Stream;
+}
+
+/** One watch on each server, and its equivalents. */
 class Watches {
   readonly #subjects: Subjects;
   readonly #read: ReadCase;
   readonly #streams: Each<Stream>;
+  readonly #equivalents: readonly EquivalentWatch[];
 
   static async open(subjects: Subjects, read: ReadCase): Promise<Watches> {
     const streams = await onEach(subjects, (each) => each.connection.open(each.urlOf(read)));
-    return new Watches(subjects, read, streams);
+    const { real } = subjects;
+    const equivalents = await Promise.all(
+      equivalentsOf(read).map(async (each) => ({
+        ...each,
+        stream: await real.connection.open(real.urlOf(each)),
+      })),
+    );
+    return new Watches(subjects, read, streams, equivalents);
   }
 
-  private constructor(subjects: Subjects, read: ReadCase, streams: Each<Stream>) {
+  private constructor(
+    subjects: Subjects,
+    read: ReadCase,
+    streams: Each<Stream>,
+    equivalents: readonly EquivalentWatch[],
+  ) {
     this.#subjects = subjects;
     this.#read = read;
     this.#streams = streams;
+    this.#equivalents = equivalents;
   }
 
   /** Waits until the servers have ended their streams, or agree and are quiet, or time is up. */
   async settled(): Promise<ReadResult> {
-    const streams = Object.values(this.#streams);
+    const streams = this.#allStreams();
     const ended = Promise.all(streams.map((stream) => stream.ended)).then(() => true);
     const sizeOf = (): number => streams.reduce((sum, { text }) => sum + text.length, 0);
     const timeoutMs = timeoutMsOf(this.#read);
@@ -109,15 +133,35 @@ class Watches {
   }
 
   close(): void {
-    for (const stream of Object.values(this.#streams)) stream.close();
+    for (const stream of this.#allStreams()) stream.close();
+  }
+
+  #allStreams(): readonly Stream[] {
+    return [...Object.values(this.#streams), ...this.#equivalents.map(({ stream }) => stream)];
   }
 
   #result(): ReadResult {
     const outcome = (server: keyof Subjects): Outcome =>
       watchOutcome(this.#subjects[server], this.#read, this.#streams[server]);
     const outcomes = { real: outcome('real'), test: outcome('test'), durable: outcome('durable') };
-    return resultOf(this.#read, outcomes);
+    const expected = this.#equivalents.map((each) => ({
+      ...each,
+      ...watchOutcome(this.#subjects.real, each, each.stream),
+    }));
+    return resultOf(this.#read, outcomes, expected);
   }
+}
+
+async function compareList(subjects: Subjects, read: ReadCase): Promise<ReadResult> {
+  const expecting = equivalentsOf(read).map(async (each) => ({
+    ...each,
+    ...(await listOutcome(subjects.real, each)),
+  }));
+  const [outcomes, expected] = await Promise.all([
+    onEach(subjects, (subject) => listOutcome(subject, read)),
+    Promise.all(expecting),
+  ]);
+  return resultOf(read, outcomes, expected);
 }
 
 async function pooled(
@@ -171,13 +215,15 @@ async function runLive(
   return results;
 }
 
-/** Runs all cases. Live watches come last, because their writes extend the history. */
+/**
+ * Runs all cases. Watches come first, while a durable server still resumes from before its caches.
+ * Live watches come last, because their writes extend the history.
+ */
 export async function runReads(
   subjects: Subjects,
   reads: readonly ReadCase[],
 ): Promise<readonly ReadResult[]> {
-  const list = async (read: ReadCase): Promise<ReadResult> =>
-    resultOf(read, await onEach(subjects, (subject) => listOutcome(subject, read)));
+  const list = (read: ReadCase): Promise<ReadResult> => compareList(subjects, read);
   const watch = async (read: ReadCase): Promise<ReadResult> => {
     const watches = await Watches.open(subjects, read);
     return watches.settled().finally(() => watches.close());
@@ -185,8 +231,8 @@ export async function runReads(
   const of = (...families: readonly ReadCase['family'][]): readonly ReadCase[] =>
     reads.filter(({ family }) => families.includes(family));
   return [
-    ...(await pooled(of('lists', 'labels', 'fields'), LISTS_AT_ONCE, list)),
     ...(await repeatTimed(await pooled(of('watches'), WATCHES_AT_ONCE, watch), watch)),
+    ...(await pooled(of('lists', 'labels', 'fields'), LISTS_AT_ONCE, list)),
     ...(await runLive(subjects, of('live watches'))),
   ];
 }

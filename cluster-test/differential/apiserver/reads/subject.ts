@@ -12,7 +12,7 @@ const SERVED_INTERVAL_MS = 50;
 
 /**
  * A request for a collection. In a value, `$3` is the revision of write 3, `$now` the latest,
- * and `$default` that of the namespace `default`.
+ * `$default` that of the namespace `default`, and `$start` the one just before the history.
  */
 export interface Read {
   readonly path: string;
@@ -27,6 +27,7 @@ export class Subject {
   #marks = 0;
   #now = '';
   #default = '';
+  #start = '';
 
   constructor(endpoint: Endpoint) {
     this.connection = new Connection(endpoint);
@@ -56,6 +57,12 @@ export class Subject {
     );
   }
 
+  /** Makes the revision `$start`. Call it once all caches run, and before the history. */
+  async markStart(): Promise<void> {
+    await this.catchUp([]);
+    this.#start = this.#now;
+  }
+
   async #whenServed(path: string): Promise<void> {
     for (let tries = 1; tries < SERVED_TRIES; tries++) {
       if ((await this.connection.send(path)).code === 200) return;
@@ -78,6 +85,7 @@ export class Subject {
   #expand(template: string): string {
     return template
       .replace('$now', this.#now)
+      .replace('$start', this.#start)
       .replace('$default', this.#default)
       .replace(/\$(\d+)/, (_, write) => String(this.#revisions[Number(write)]));
   }
