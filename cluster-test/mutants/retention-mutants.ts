@@ -44,7 +44,7 @@ const OF_MEMBER: readonly Row[] = [
   ['retained history is never released', KEEPER, `clock.wallMs() - undeleteKeptMs)`, `-1)`],
   ['retained history takes any share of the quota', KEEPER, `QUOTA_SHARE * quotaBytes, `, ``],
   ['retained history does not give way to data', KEEPER, `, room,`, `,`],
-  ['retained history does not give way to the disk', KEEPER, `, FREE_SHARE * free)`, `)`],
+  ['retained history does not give way to the disk', KEEPER, `, diskRoom)`, `)`],
   [
     'retained history counts against the quota',
     'store/replica/maintenance/space-keeper.ts',

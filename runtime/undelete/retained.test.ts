@@ -152,10 +152,10 @@ t.test('it gives way to a disk that fills, and has its space reclaimed', async (
   const revision = await lose('a', 'x'.repeat(1_200_000));
   const { disk } = cluster.members[0]!;
   const leaveFree = (bytes: number) => (disk.conditions.capacityBytes = disk.usedBytes() + bytes);
-  leaveFree(3_000_000);
+  leaveFree(2 ** 28 + 6_000_000);
   await wait(3_000);
   t.ok(await has('a', revision));
-  leaveFree(2_000_000);
+  leaveFree(2 ** 28 + 4_000_000);
   await wait(5_000);
   t.notOk(await has('a', revision));
   t.same(

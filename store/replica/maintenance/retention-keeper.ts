@@ -19,8 +19,11 @@ export interface RetentionKeeperOptions {
 const QUOTA_SHARE = 0.25;
 /** With the state's own data it stays within this share, below where a pass would be forced. */
 const FILLED_SHARE = 0.8;
-/** The share of the disk's free space. Removing records needs space before it frees any. */
-const FREE_SHARE = 0.5;
+/**
+ * The share of the disk's free space beyond a reserve. Released records stay in the files until a
+ * pass, which first writes a copy of a whole piece, and the WAL must be able to grow meanwhile.
+ */
+const FREE = { share: 0.25, reserveBytes: 256 * 1024 * 1024 } as const;
 /** Less than this is not worth a pass over the files. */
 const PASS_BYTES_MIN = 1024 * 1024;
 const LOG_EVERY_MS = 60 * 60_000;
@@ -51,7 +54,8 @@ export class RetentionKeeper implements Job {
     const free = await freeBytes().catch(() => Infinity);
     if (state !== this.#options.state.current) return 0;
     const room = FILLED_SHARE * quotaBytes - (await state.retention.ownBytes());
-    const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, FREE_SHARE * free);
+    const diskRoom = FREE.share * (free - FREE.reserveBytes);
+    const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom);
     return oldestWithin(state.retention.timeline(), state.compactRevision(), bytesMax);
   }
 
