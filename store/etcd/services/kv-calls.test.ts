@@ -84,3 +84,17 @@ t.test('a negative minimum revision makes a sort consider all pairs, as in etcd'
   t.equal(await firstWith({ minModRevision: -1 }), 'c');
   t.equal(await firstWith({ minCreateRevision: -1 }), 'c');
 });
+
+t.test(
+  "a transaction over the member's limit is refused before its keys are compared",
+  async (t) => {
+    const { caller } = await withEtcd(t);
+    const puts = Array.from({ length: 64 }, () => ({ requestPut: { key: utf8('twice') } }));
+    const nested = (length: number) =>
+      caller.ask(KV.txn, {
+        success: Array.from({ length }, () => ({ requestTxn: { success: puts } })),
+      });
+    await t.rejects(nested(15), /duplicate key/);
+    await t.rejects(nested(16), /too many operations/);
+  },
+);

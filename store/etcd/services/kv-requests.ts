@@ -112,7 +112,7 @@ export function toValidTxn(
   operationsMax: number = STORE_LIMITS.operationsPerTxnMax,
 ): Txn {
   const txn = toTxn(request, operationsMax);
-  const invalid = checkTxn(txn);
+  const invalid = checkTxn(txn, operationsMax);
   if (invalid !== undefined) throw invalid;
   return txn;
 }
