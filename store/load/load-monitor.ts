@@ -63,7 +63,7 @@ export class LoadMonitor implements TraceSink {
   readonly #thresholds: SlowThresholds | undefined;
   readonly #startMs: number;
   readonly #deletes: ListedDelete[] = [];
-  readonly #namespaces = new NamespaceDeletions(() => this.nowMs());
+  readonly #namespaces = new NamespaceDeletions();
   readonly #invalidTokens: InvalidTokenLog;
   #lines: Readonly<Record<'slow' | 'deletes', BoundedLines>> | undefined;
   #period = newPeriod(0);

@@ -196,12 +196,15 @@ t.test('connections that a table would cut off are summed by host', (t) => {
   t.end();
 });
 
-t.test("a namespace's deletion is one large delete, and routine deletes are none", (t) => {
+const MARKED = '{"metadata":{"deletionTimestamp":"2027-01-01T00:00:00Z"}}';
+
+function monitoredRegistry() {
   const { clock, monitor, begin, load } = monitored();
   let revision = 0;
-  const apply = (kind: 'put' | 'delete', path: string, version = 2) => {
+  const apply = (kind: 'put' | 'delete', path: string, stored = '', version = 2) => {
     const key = utf8(`/registry/${path}`);
-    const events = [{ kind, keyValue: { key, version } } as WatchEvent];
+    const value: Uint8Array = Buffer.from(stored, 'latin1');
+    const events = [{ kind, keyValue: { key, value, version } } as WatchEvent];
     monitor.applied([{ revision: ++revision as never, events }]);
     return key;
   };
@@ -209,16 +212,38 @@ t.test("a namespace's deletion is one large delete, and routine deletes are none
     const key = apply('delete', path);
     begin('api:1', '').deleted(1, revision, { key });
   };
-  apply('put', 'namespaces/labelled');
-  for (let i = 0; i < 20; i++) {
-    for (const namespace of ['labelled', 'shop']) remove(`pods/${namespace}/p${i}`);
-    clock.advance(60_000);
+  return { clock, load, apply, remove, nextRevision: () => revision + 1 };
+}
+
+t.test("only a deletionTimestamp begins a namespace's deletion", (t) => {
+  const field = (tag: number, body: string) => String.fromCharCode(tag, body.length) + body;
+  const protobuf = (metadata: string) =>
+    `k8s\0${field(0x0a, field(0x0a, 'v1'))}${field(0x12, field(0x0a, `\x38\x01${metadata}`))}`;
+  const timestamp = field(0x4a, '\x08\x01');
+  const unmarked = [
+    '{"metadata":{"labels":{"deletionTimestamp":"x"},"deletionTimestamp":null}}',
+    '"deletionTimestamp',
+    protobuf(field(0x5a, timestamp)),
+    protobuf(timestamp).slice(0, -1),
+    'k8s:enc:aescbc:v1:key:',
+  ];
+  for (const stored of [...unmarked, MARKED, protobuf(timestamp)]) {
+    const { load, apply, remove } = monitoredRegistry();
+    apply('put', 'namespaces/shop', stored);
+    remove('serviceaccounts/shop/default');
+    t.equal(load().deletes.length, unmarked.includes(stored) ? 0 : 1, JSON.stringify(stored));
   }
-  for (const namespace of ['labelled', 'shop']) remove(`serviceaccounts/${namespace}/default`);
+  t.end();
+});
+
+t.test("a namespace's deletion is one large delete, and routine deletes are none", (t) => {
+  const { clock, load, apply, remove, nextRevision } = monitoredRegistry();
+  apply('put', 'namespaces/shop', '{"metadata":{"labels":{"a":"b"}}}');
+  for (const path of ['pods/shop/p', 'serviceaccounts/shop/default']) remove(path);
   t.strictSame(load().deletes, []);
 
-  apply('put', 'namespaces/shop');
-  const first = revision + 1;
+  apply('put', 'namespaces/shop', MARKED);
+  const first = nextRevision();
   // Another member has served these.
   for (const resource of ['pods', 'services/specs', 'example.com/widgets', 'secrets']) {
     apply('delete', `${resource}/shop/a`);
@@ -228,10 +253,12 @@ t.test("a namespace's deletion is one large delete, and routine deletes are none
   const deletion = { range: 'namespace shop', client: 'api:1', revision: first };
   t.match(load().deletes, [{ ...deletion, keys: 5 }], 'while a finalizer holds it');
   for (const path of ['pods/shop/b', 'namespaces/shop']) {
-    clock.advance(400_000);
+    clock.advance(3_600_000);
+    apply('put', 'namespaces/shop', MARKED);
     remove(path);
   }
-  apply('put', 'namespaces/shop', 1);
+  remove('pods/shop/orphan');
+  apply('put', 'namespaces/shop', '{}', 1);
   remove('pods/shop/c');
   t.match(load().deletes, [{ ...deletion, keys: 7 }]);
   t.equal(load().deletes.length, 1);

@@ -1,0 +1,34 @@
+/** Tells from a stored object of Kubernetes whether its deletion has begun. */
+import { Reader } from 'protobufjs/minimal';
+
+const PROTOBUF_MAGIC = 'k8s\0';
+/** The envelope's object, that object's ObjectMeta, and its `deletionTimestamp`. */
+const TIMESTAMP_PATH = [2, 1, 9];
+const LENGTH_DELIMITED = 2;
+
+/** Whether it has a `deletionTimestamp`. False if the value is encrypted, or is no object. */
+export function isTerminating(stored: Uint8Array): boolean {
+  const value = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  try {
+    if (value.toString('latin1', 0, PROTOBUF_MAGIC.length) === PROTOBUF_MAGIC) {
+      return hasField(value.subarray(PROTOBUF_MAGIC.length), TIMESTAMP_PATH);
+    }
+    if (!value.includes('"deletionTimestamp"')) return false;
+    const object = JSON.parse(value.toString()) as { metadata?: { deletionTimestamp?: unknown } };
+    return typeof object.metadata?.deletionTimestamp === 'string';
+  } catch {
+    // Any client may have written any bytes.
+    return false;
+  }
+}
+
+function hasField(message: Uint8Array, [number, ...rest]: readonly number[]): boolean {
+  if (number === undefined) return message.length > 0;
+  const reader = new Reader(message);
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag === ((number << 3) | LENGTH_DELIMITED)) return hasField(reader.bytes(), rest);
+    reader.skipType(tag & 7);
+  }
+  return false;
+}
