@@ -161,9 +161,7 @@ export class Leases {
   #isOwnAct({ lease, isGivenUp }: Section): boolean {
     const reason: unknown = lease.kept.reason;
     if (this.#isJustClosed && reason === this.#closedBy) return true;
-    const isGone =
-      hasCode(reason, 'STORE_KEY_NOT_FOUND') || hasCode(reason, 'STORE_LEASE_NOT_FOUND');
-    return isGivenUp && isGone;
+    return isGivenUp && isGone(reason);
   }
 
   async #start(ttlSeconds: number, tracker: LockTracker | undefined): Promise<RenewedLease> {
@@ -219,6 +217,8 @@ export class RenewedLease implements Lease {
   readonly #keeping = sharedAbortController();
   /** What the last successful renewal proves, by the time at which it was sent. */
   #lostAtMs = Infinity;
+  /** Takes the place of `#lostAtMs` once the lease is lost. */
+  #lastedUntilMs: number | undefined;
   /** If the renewals have stopped by the holder's own act, until when that is no loss. */
   #excusedUntilMs = -Infinity;
   #cancelDeadline: Cancel | undefined;
@@ -246,9 +246,9 @@ export class RenewedLease implements Lease {
     return this.#keeping.signal;
   }
 
-  /** While it is kept, the monotonic time before which it cannot have expired. */
+  /** The monotonic time before which no expiry can have deleted its lock. */
   get lastsUntilMs(): number {
-    return this.#lostAtMs;
+    return this.#lastedUntilMs ?? this.#lostAtMs;
   }
 
   /** Aborts the signal alone. The first reason counts. */
@@ -274,6 +274,8 @@ export class RenewedLease implements Lease {
   /** Like `abort`, and the client no longer revokes the lease when it is disposed of. */
   lose(reason: unknown): void {
     if (this.kept.aborted) return;
+    const wasDeleted = isGone(reason) && this.#host.clock.monotonicMs() < this.#lostAtMs;
+    this.#lastedUntilMs = wasDeleted ? Infinity : this.#lostAtMs;
     this.#lostAtMs = Infinity;
     this.#host.onDone(false);
     this.abort(reason);
@@ -350,6 +352,10 @@ export class RenewedLease implements Lease {
       this.#host.onDone(hasEnded);
     }
   }
+}
+
+function isGone(reason: unknown): boolean {
+  return hasCode(reason, 'STORE_KEY_NOT_FOUND') || hasCode(reason, 'STORE_LEASE_NOT_FOUND');
 }
 
 function notFound(leaseId: string): StoreError {

@@ -120,3 +120,23 @@ t.test('a failover during the release neither hides a loss nor invents one', asy
     await cluster.start(leader);
   }
 });
+
+t.test('a slow read shows a loss, unless the lease may have expired first', async (t) => {
+  const { store, other, holder, run } = await start('slow read');
+  const { kv, process } = holder;
+  const get = kv.get.bind(kv);
+  const ends = [
+    (lock: Lock) => other.delete(lock.key),
+    (lock: Lock) => other.revokeLease(lock.leaseId),
+  ];
+  for (const end of ends) {
+    const holding = WAYS['withLock']!(store, async (lock) => {
+      await end(lock as Lock);
+      kv.get = (...given) => (
+        (kv.get = get),
+        delay(process.clock, 8_000).then(() => get(...given))
+      );
+    });
+    await t.rejects(run(holding), LOST);
+  }
+});

@@ -70,11 +70,10 @@ export class Section {
   }
 
   async #inspect(): Promise<void> {
-    const { lastsUntilMs } = this.lease;
     try {
-      const loss = await this.#findLoss(lastsUntilMs);
+      const loss = await this.#findLoss();
       // A later response may show an expiry after the callback was done with the lock.
-      if (this.#clock.monotonicMs() < lastsUntilMs) this.#loss = loss;
+      if (this.#clock.monotonicMs() < this.lease.lastsUntilMs) this.#loss = loss;
     } catch (error) {
       // Nothing shows a loss, and a rejection would hide the callback's result.
       if (!isStoreError(error)) throw error;
@@ -82,13 +81,13 @@ export class Section {
   }
 
   /** The client itself repeats a read through failovers, but not after an overload. */
-  async #findLoss(lastsUntilMs: number): Promise<StoreError | undefined> {
-    const untilMs = Math.min(lastsUntilMs, this.#clock.monotonicMs() + OVERLOAD_MS);
+  async #findLoss(): Promise<StoreError | undefined> {
+    const untilMs = this.#clock.monotonicMs() + OVERLOAD_MS;
     for (;;) {
       try {
         return await this.#lock.findLoss();
       } catch (error) {
-        const hasTime = this.#clock.monotonicMs() < untilMs;
+        const hasTime = this.#clock.monotonicMs() < Math.min(untilMs, this.lease.lastsUntilMs);
         if (!hasTime || !hasCode(error, 'STORE_OVERLOADED')) throw error;
       }
       await delay(this.#clock, RETRY_DELAY_MS);
