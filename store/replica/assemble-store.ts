@@ -182,7 +182,8 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     holdLog: () => options.holdLog?.(state.current.applied().index),
     onDamage: (error) => options.onDamage?.(error),
   });
-  const turns = new MemberTurns(clock);
+  const limits = requestLimitsOf(options.limits);
+  const turns = new MemberTurns(clock, limits.operationsPerTxnMax);
   const store = new ReplicatedStore({
     state,
     readings,
@@ -201,7 +202,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     turns,
     formatGate: options.formatGate ?? (() => undefined),
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
-    limits: requestLimitsOf(options.limits),
+    limits,
   });
   const scheduler = new MaintenanceScheduler({ clock, random: random.fork('maintenance'), fail });
 

@@ -174,6 +174,12 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('ping') }),
   fc.record({ kind: kind('takeTurn'), key: bytes, otherKeys: fc.array(bytes, { maxLength: 3 }) }),
   fc.record({ kind: kind('claim'), keys: fc.array(bytes, { maxLength: 3 }), holdMs: fc.nat() }),
+  fc.record({
+    kind: kind('claim'),
+    keys: fc.array(bytes, { maxLength: 3 }),
+    readKeys: fc.array(bytes, { minLength: 1, maxLength: 3 }),
+    holdMs: fc.nat(),
+  }),
   fc.record({ kind: kind('endTurn') }),
   fc.record({
     kind: kind('watch'),

@@ -3,9 +3,10 @@
  * holds. So it checks the permission to write and makes no revision, and every release can replay
  * it, which a new command would prevent. Release 0.7.0 takes it for a claim on its first key.
  */
-import { equalBytes, utf8 } from '../../base/encoding/bytes';
+import { bytesId, equalBytes, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import type { Compare, Txn } from '../kv';
+import type { Compare, Operation, Txn } from '../kv';
+import type { ClaimedKeys } from './messages';
 
 /** A turn lapses after this time, and so does a claim without a renewal: its owner may be gone. */
 export const LAPSE_MS = 500;
@@ -15,11 +16,23 @@ export const RENEWAL_MS = 0.4 * LAPSE_MS;
 export const HOLD_MS_MAX = 60_000;
 
 const HELD = utf8('keelson: claim');
+const SHARED = utf8('keelson: shared claim');
 const RELEASED = utf8('keelson: end of claim');
 
+/** Claims that only read a key may have it at the same time. */
+export type Mode = 'read' | 'update';
+/** By the `bytesId` of each key, which unlike its bytes does not keep a whole frame in memory. */
+export type KeyModes = ReadonlyMap<string, Mode>;
+
+/** Removes duplicates. A key that is in both lists is updated. */
+export function modesOf({ keys, readKeys = [] }: ClaimedKeys): KeyModes {
+  const modes = new Map<string, Mode>(keys.map((key) => [bytesId(key), 'update']));
+  for (const id of readKeys.map(bytesId)) if (!modes.has(id)) modes.set(id, 'read');
+  return modes;
+}
+
 /** Makes or renews a claim on some keys, or ends it. */
-export interface ClaimEntry {
-  readonly keys: readonly Uint8Array[];
+export interface ClaimEntry extends ClaimedKeys {
   readonly isHeld: boolean;
   /**
    * The log index of the claim's first entry, which itself has 0. The lower rank goes first.
@@ -29,25 +42,33 @@ export interface ClaimEntry {
 }
 
 /** Encodes an entry, which has at least one key. */
-export function claimTxn({ keys, isHeld, rank }: ClaimEntry): Txn {
-  const value = isHeld ? HELD : RELEASED;
-  const range = { key: keys[0] as Uint8Array };
+export function claimTxn({ keys, readKeys = [], isHeld, rank }: ClaimEntry): Txn {
+  const range = { key: (keys[0] ?? readKeys[0]) as Uint8Array };
   const compare: Compare[] = [{ range, target: 'version', operator: 'less', number: 0 }];
   if (rank !== undefined)
     compare.push({ range, target: 'version', operator: 'less', number: rank });
-  return {
-    compare,
-    success: keys.map((key) => ({ kind: 'put', key, value, leaseId: NO_ID, withPrevious: false })),
-    failure: [],
-  };
+  const success = [
+    ...keys.map((key) => putOf(key, isHeld ? HELD : RELEASED)),
+    ...readKeys.map((key) => putOf(key, isHeld ? SHARED : RELEASED)),
+  ];
+  return { compare, success, failure: [] };
+}
+
+function putOf(key: Uint8Array, value: Uint8Array): Operation {
+  return { kind: 'put', key, value, leaseId: NO_ID, withPrevious: false };
 }
 
 /** The entry that a failed transaction stands for, if any. */
 export function claimOf({ compare: [, ranking], success }: Txn): ClaimEntry | undefined {
   const [first] = success;
   if (first?.kind !== 'put') return undefined;
-  const isHeld = equalBytes(first.value, HELD);
+  const isHeld = equalBytes(first.value, HELD) || equalBytes(first.value, SHARED);
   if (!isHeld && !equalBytes(first.value, RELEASED)) return undefined;
-  const keys = success.flatMap((each) => (each.kind === 'put' ? [each.key] : []));
-  return { keys, isHeld, rank: ranking?.target === 'version' ? ranking.number : undefined };
+  const keys: Uint8Array[] = [];
+  const readKeys: Uint8Array[] = [];
+  for (const each of success) {
+    if (each.kind === 'put') (equalBytes(each.value, SHARED) ? readKeys : keys).push(each.key);
+  }
+  const rank = ranking?.target === 'version' ? ranking.number : undefined;
+  return { keys, readKeys, isHeld, rank };
 }

@@ -52,9 +52,16 @@ export interface TurnKeys {
   readonly otherKeys: readonly Uint8Array[];
 }
 
-/** The keys that a turn reserves on all members, and for how long after the response. */
-export interface ClaimRequest {
+/** The keys of a claim. */
+export interface ClaimedKeys {
+  /** Those that its caller expects to update. */
   readonly keys: readonly Uint8Array[];
+  /** Those that it expects only to read, which other claims may read at the same time. */
+  readonly readKeys?: readonly Uint8Array[];
+}
+
+/** The keys that a turn reserves on all members, and for how long after the response. */
+export interface ClaimRequest extends ClaimedKeys {
   readonly holdMs: number;
 }
 

@@ -334,3 +334,18 @@ t.test('a closed client stops renewing the claim that it writes itself', async (
   await simulator.runFor(1_000);
   t.equal(claims.calls.length, 1);
 });
+
+t.test('a claim counts as overtaken for as long as an older one reads its key', async (t) => {
+  const { run, connect } = await startCluster(t);
+  const { kv } = connect('eve');
+  const older = await run(claim(kv, HOLD_MS_MAX, [utf8('/own/a')]));
+  const request = { keys: [], readKeys: [KEY], holdMs: HOLD_MS_MAX };
+  const younger = await run(claim(kv, HOLD_MS_MAX, [utf8('/own/b')]));
+  const wasOvertaken = async (turn = younger) =>
+    (await run(turn.claim!(request))).wasOvertaken === true;
+  const seen = [await wasOvertaken(), await wasOvertaken(older), await wasOvertaken()];
+  older.end();
+  await run(delay(connect('eve').process.clock, 100));
+  seen.push(await wasOvertaken(), await wasOvertaken());
+  t.strictSame(seen, [false, false, true, true, false]);
+});

@@ -2,6 +2,8 @@
  * Decides when a call repeats its attempt after a conflict. It waits for a turn in its client, and
  * then at its member. If it loses even so, as to a client of another member, or if it is slow, it
  * claims every key that it reads. Then only older claims and writes without turns can come between.
+ * It shares the keys that its lost run has not written. If the next run writes one after all, its
+ * commit gives way to the older readers, as any commit does, and the younger ones run again.
  */
 import { abortable } from '../../../base/async/abortable';
 import { backoff } from '../../../base/backoff';
@@ -47,6 +49,8 @@ interface Turn {
   readonly claim: NonNullable<MemberTurn['claim']>;
   /** The keys of its claim, once it has one. */
   paths?: Set<string> | undefined;
+  /** Those of them that the lost run has written. */
+  updatedPaths?: ReadonlySet<string>;
   /** The latest change of the claim, which the next one has to await. */
   changed: Promise<void>;
   /** The change that has not been sent yet, and so can take more keys. */
@@ -145,12 +149,13 @@ export class Contender {
   }
 
   /** Claims the keys of the lost run. Resolves with whether the next run may use the claim. */
-  async #claim({ readPaths }: Loss, signal: AbortSignal | undefined): Promise<boolean> {
+  async #claim(loss: Loss, signal: AbortSignal | undefined): Promise<boolean> {
     const turn = this.#turn;
     if (turn === undefined) return false;
     await abortable(turn.changed, signal);
     const hasRun = turn.paths !== undefined;
-    turn.paths = new Set(readPaths);
+    turn.paths = new Set(loss.readPaths);
+    turn.updatedPaths = new Set(loss.updatedPaths);
     turn.changed = this.#sendClaim(turn, this.#holdMs());
     await abortable(turn.changed, signal);
     // Older claims are finite, so a run that was lost to one need not count.
@@ -161,7 +166,11 @@ export class Contender {
 
   async #sendClaim(turn: Turn, holdMs: number): Promise<void> {
     if (turn.paths === undefined) return;
-    const grant = await turn.claim({ keys: [...turn.paths].map(utf8), holdMs: Math.ceil(holdMs) });
+    const keys: Uint8Array[] = [];
+    const readKeys: Uint8Array[] = [];
+    for (const path of turn.paths)
+      (turn.updatedPaths?.has(path) ? keys : readKeys).push(utf8(path));
+    const grant = await turn.claim({ keys, readKeys, holdMs: Math.ceil(holdMs) });
     turn.wasOvertaken ||= grant.wasOvertaken === true;
     if (grant.isGranted || this.#turn !== turn) return;
     this.#wasRefused = true;

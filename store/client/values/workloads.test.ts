@@ -4,7 +4,7 @@
  * `KEELSON_SEEDS=from..to` chooses other seeds.
  */
 import t from 'tap';
-import { delay } from '../../../base/ports/clock';
+import { delay, type Clock } from '../../../base/ports/clock';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { SimReplicas } from '../../test-support/sim-replicas';
@@ -15,6 +15,7 @@ const [FROM = 0, TO = isLongRun ? 60 : 4] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 /** For the requests of one run on the simulated network and disks. */
 const REQUESTS_MS = 100;
+const WORKER_MS = 1_000;
 
 /** A slow caller, which makes two transactions. */
 interface Slow {
@@ -34,6 +35,8 @@ interface Workload {
   readonly writers: number;
   readonly writerFunctionMs: number;
   readonly slow: readonly Slow[];
+  /** Each reads one unchanging key that all share, and updates a busy key of its own. */
+  readonly workers: number;
 }
 
 function generate(random: Random): Workload {
@@ -50,12 +53,36 @@ function generate(random: Random): Workload {
       isRoaming: random.below(2) === 0,
       isSequential: keys <= 12 && random.below(2) === 0,
     })),
+    workers: random.pick([0, 4, 8]),
   };
 }
 
 function draw(random: Random, count: number, from: number): string[] {
   const keys = Array.from({ length: from }, (_, i) => `k${i}`);
   return Array.from({ length: count }, () => keys.splice(random.below(keys.length), 1)).flat();
+}
+
+/** Resolves with the time that it took. A fast writer keeps the worker's own key busy. */
+async function work(store: StoreClient, rival: StoreClient, key: string, clock: Clock) {
+  const view = store.values<number>('workers/');
+  const startMs = clock.monotonicMs();
+  let isDone = false;
+  const compete = async () => {
+    while (!isDone) {
+      await rival.values<number>('workers/').update(key, (n = 0) => n + 1);
+      await delay(clock, WORKER_MS / 3);
+    }
+  };
+  const competing = compete();
+  await store.transaction(async (tx) => {
+    const step = (await tx.get(view, 'config')) ?? 1;
+    tx.set(view, key, ((await tx.get(view, key)) ?? 0) + step);
+    await delay(clock, WORKER_MS);
+  });
+  const tookMs = clock.monotonicMs() - startMs;
+  isDone = true;
+  await competing;
+  return tookMs;
 }
 
 async function simulate(seed: number, workload: Workload) {
@@ -109,10 +136,14 @@ async function simulate(seed: number, workload: Workload) {
     const store = random.pick(clients);
     for (let i = 0; i < 2; i++) await transact(store, slow);
   });
+  const working = Array.from({ length: workload.workers }, (_, i) =>
+    work(random.pick(clients), random.pick(clients), `w${i}`, clock),
+  );
   await run(Promise.all([Promise.all(transacting).finally(() => (isDone = true)), ...writing]));
+  const longestWorkMs = Math.max(0, ...(await run(Promise.all(working))));
   const entries = await run(clients[0]!.values<number>('/').list());
   const sum = entries.reduce((total, { value }) => total + value, 0);
-  return { ...seen, sum, failures: cluster.failures };
+  return { ...seen, sum, longestWorkMs, failures: cluster.failures };
 }
 
 for (let seed = FROM; seed < TO; seed++) {
@@ -125,6 +156,7 @@ for (let seed = FROM; seed < TO; seed++) {
       t.comment(JSON.stringify({ ...workload, ...seen }));
       t.equal(seen.sum, seen.increments);
       t.strictSame(seen.failures, []);
+      t.ok(seen.longestWorkMs < 3 * WORKER_MS, 'the workers make their two runs side by side');
       // One run without a turn, one under its claim, and one for each older claim that may roam.
       const runsMax = 2 + slow.filter(({ isRoaming }) => isRoaming).length;
       t.ok(seen.mostRuns <= runsMax, `${seen.mostRuns} runs, at most ${runsMax}`);

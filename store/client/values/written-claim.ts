@@ -20,10 +20,11 @@ export class WrittenClaim {
   }
 
   /** Claims these keys. Those that it no longer has lapse. */
-  async change({ keys, holdMs }: ClaimRequest): Promise<TurnGrant> {
+  async change(request: ClaimRequest): Promise<TurnGrant> {
+    const keys = [...request.keys, ...(request.readKeys ?? [])];
     const known = new Set(this.#keys.map(bytesId));
     this.#keys = keys;
-    this.#renew(holdMs);
+    this.#renew(request.holdMs);
     const added = keys.filter((key) => !known.has(bytesId(key)));
     return { isGranted: await this.#write(added.length > 0 ? added : keys, true) };
   }

@@ -8,29 +8,44 @@ import { bytesId } from '../../../base/encoding/bytes';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Command, CommandResult } from '../../command';
 import type { TxnResult } from '../../kv';
-import { claimOf, LAPSE_MS } from '../claims';
+import { claimOf, LAPSE_MS, modesOf, type KeyModes, type Mode } from '../claims';
+
+/** The rank of a claim, or the session of a client that writes its own. */
+type Owner = number | string;
 
 /** One key of one claim. */
 interface Hold {
   readonly rank: number;
+  readonly mode: Mode;
+  /** Aborts when the hold ends or changes its mode. */
   readonly ended: AbortController;
-  wasOvertaken: boolean;
   cancelLapse?: Cancel;
+}
+
+interface HeldKey {
+  readonly holds: Map<Owner, Hold>;
+  /** The rank of the one claim that has not shared the key with an older one, if there is one. */
+  first: number | undefined;
 }
 
 /** The claims by key. They are only advice, so they live in memory. */
 export class MemberClaims {
   readonly #clock: Clock;
-  /** By key, and then by the claim's rank, or by the session of a client that writes its own. */
-  readonly #holds = new Map<string, Map<number | string, Hold>>();
+  readonly #keys = new Map<string, HeldKey>();
   readonly #ranks = new WeakMap<TxnResult, number>();
+  #nextRank = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   get isEmpty(): boolean {
-    return this.#holds.size === 0;
+    return this.#keys.size === 0;
+  }
+
+  /** The present claims are older than this, and no later one is. */
+  get nextRank(): number {
+    return this.#nextRank;
   }
 
   /** The rank of the claim whose entry had this result. */
@@ -38,26 +53,36 @@ export class MemberClaims {
     return this.#ranks.get(result);
   }
 
-  /** Whether a claim that is older than `rank` has one of the keys. */
+  /** Whether a claim that is older than `rank` has one of the keys, in either mode. */
   hasOlder(keys: readonly Uint8Array[], rank = Infinity): boolean {
-    return this.#older(keys, rank).length > 0;
+    return keys.some((key) => this.#hasOlder(bytesId(key), rank));
   }
 
   /**
-   * Resolves when the present claims on the keys that are older than `rank` have ended. It also
-   * does so with `givenUp`, or a long claim would collect the waits of ended turns.
+   * Resolves when no claim that is older than `rank` has one of the keys, except those that both
+   * only read. It also does so with `givenUp`, or a long claim would collect the waits of ended
+   * turns. It waits for one hold at a time, so that a waiter's memory does not grow with the queue.
    */
-  async outlast(keys: readonly Uint8Array[], rank: number, givenUp: Promise<void>): Promise<void> {
-    const holds = this.#older(keys, rank);
-    await Promise.allSettled(holds.map(({ ended }) => abortable(givenUp, ended.signal)));
+  async outlast(keys: KeyModes, rank: number, givenUp: Promise<void>): Promise<void> {
+    for (let hold; (hold = this.#lastInTheWay(keys, rank)) !== undefined;) {
+      const [givingUp] = await Promise.allSettled([abortable(givenUp, hold.ended.signal)]);
+      if (givingUp.status === 'fulfilled') return;
+    }
   }
 
-  /** Whether a claim has shared one of the keys with an older one since the previous call. */
-  takeOvertaken(keys: readonly Uint8Array[], rank: number): boolean {
-    const holds = keys.flatMap((key) => this.#holds.get(bytesId(key))?.get(rank) ?? []);
-    const overtaken = holds.filter((hold) => hold.wasOvertaken);
-    for (const hold of overtaken) hold.wasOvertaken = false;
-    return overtaken.length > 0;
+  /**
+   * Whether a claim has shared one of the keys with an older one since the previous call. Two
+   * readers count, since the older one may write the key after all.
+   */
+  takeOvertaken(keys: KeyModes, rank: number): boolean {
+    let wasOvertaken = false;
+    for (const id of keys.keys()) {
+      const key = this.#keys.get(id);
+      if (key?.holds.has(rank) !== true || key.first === rank) continue;
+      wasOvertaken = true;
+      if (!this.#hasOlder(id, rank)) key.first = rank;
+    }
+    return wasOvertaken;
   }
 
   /** Follows the log. */
@@ -68,42 +93,57 @@ export class MemberClaims {
     const rank = entry.rank === undefined || entry.rank === 0 ? index : entry.rank;
     const owner = entry.rank === undefined ? `session ${command.writeId?.sessionId}` : rank;
     this.#ranks.set(result.result, rank);
-    for (const id of entry.keys.map(bytesId)) {
-      if (entry.isHeld) this.#hold(id, owner, rank);
+    this.#nextRank = index + 1;
+    for (const [id, mode] of modesOf(entry)) {
+      if (entry.isHeld) this.#hold(id, owner, rank, mode);
       else this.#release(id, owner);
     }
   }
 
   stop(): void {
-    for (const holds of this.#holds.values()) {
+    for (const { holds } of this.#keys.values()) {
       for (const hold of holds.values()) hold.cancelLapse?.();
     }
   }
 
-  #older(keys: readonly Uint8Array[], rank: number): Hold[] {
-    const holds = keys.flatMap((key) => [...(this.#holds.get(bytesId(key))?.values() ?? [])]);
-    return holds.filter((hold) => hold.rank < rank);
+  #hasOlder(id: string, rank: number): boolean {
+    for (const hold of this.#keys.get(id)?.holds.values() ?? []) if (hold.rank < rank) return true;
+    return false;
   }
 
-  #hold(id: string, owner: number | string, rank: number): void {
-    const holds = this.#holds.get(id) ?? new Map<number | string, Hold>();
-    this.#holds.set(id, holds);
-    let hold = holds.get(owner);
-    if (hold === undefined) {
-      hold = { rank, ended: new AbortController(), wasOvertaken: false };
-      for (const other of holds.values()) (other.rank < rank ? hold : other).wasOvertaken = true;
-      holds.set(owner, hold);
+  /** The hold that is likely to end last: the youngest claim's, on the key that it releases last. */
+  #lastInTheWay(keys: KeyModes, rank: number): Hold | undefined {
+    let last: Hold | undefined;
+    for (const [id, mode] of keys) {
+      for (const hold of this.#keys.get(id)?.holds.values() ?? []) {
+        const isInTheWay = hold.rank < rank && (mode === 'update' || hold.mode === 'update');
+        if (isInTheWay && hold.rank >= (last?.rank ?? 0)) last = hold;
+      }
     }
-    hold.cancelLapse?.();
+    return last;
+  }
+
+  #hold(id: string, owner: Owner, rank: number, mode: Mode): void {
+    const key = this.#keys.get(id) ?? { holds: new Map<Owner, Hold>(), first: rank };
+    this.#keys.set(id, key);
+    if (key.first !== undefined && rank < key.first) key.first = rank;
+    let hold = key.holds.get(owner);
+    hold?.cancelLapse?.();
+    if (hold?.mode !== mode) {
+      hold?.ended.abort(ABORTED);
+      hold = { rank, mode, ended: new AbortController() };
+      key.holds.set(owner, hold);
+    }
     hold.cancelLapse = this.#clock.after(LAPSE_MS, () => this.#release(id, owner));
   }
 
-  #release(id: string, owner: number | string): void {
-    const holds = this.#holds.get(id);
-    const hold = holds?.get(owner);
-    if (holds === undefined || hold === undefined) return;
-    holds.delete(owner);
-    if (holds.size === 0) this.#holds.delete(id);
+  #release(id: string, owner: Owner): void {
+    const key = this.#keys.get(id);
+    const hold = key?.holds.get(owner);
+    if (key === undefined || hold === undefined) return;
+    key.holds.delete(owner);
+    if (key.first === hold.rank) key.first = undefined;
+    if (key.holds.size === 0) this.#keys.delete(id);
     hold.cancelLapse?.();
     hold.ended.abort(ABORTED);
   }

@@ -5,21 +5,31 @@
 import { bytesId } from '../../../base/encoding/bytes';
 import type { Cancel } from '../../../base/ports/clock';
 import type { Txn, TxnResult } from '../../kv';
-import { STORE_LIMITS } from '../../limits';
 import type { WriteAttempt } from '../../write-id';
+import { modesOf } from '../claims';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ClaimRequest, ClientBody, TurnGrant } from '../messages';
+import { BYTES_PER_KEY, KeyBudget, weightOf } from './key-budget';
 import { ServedClaim } from './served-claim';
 import type { ServerContext } from './server-context';
 
-/** For all the keys of a turn or a claim. An update names its key twice. */
-const TURN_BYTES_MAX = 2 * STORE_LIMITS.keyBytesMax;
+/** The keys of all the turns of one connection. */
+const QUEUED_KEYS_MAX = 65_536;
+
+interface ServedTurn {
+  readonly end: Cancel;
+  readonly weight: number;
+  hasStarted: boolean;
+  claim?: ServedClaim;
+}
 
 /** Each turn has the id of the message that asked for it. */
 export class ServedTurns {
   readonly #context: ServerContext;
   readonly #respond: (id: number, grant: TurnGrant) => void;
-  readonly #turns = new Map<number, { readonly end: Cancel; claim?: ServedClaim }>();
+  readonly #turns = new Map<number, ServedTurn>();
+  readonly #queued = new KeyBudget(QUEUED_KEYS_MAX);
+  #claimed: KeyBudget | undefined;
 
   constructor(context: ServerContext, respond: (id: number, grant: TurnGrant) => void) {
     this.#context = context;
@@ -27,26 +37,38 @@ export class ServedTurns {
   }
 
   take(id: number, request: Extract<ClientBody, { readonly kind: 'takeTurn' }>): void {
-    const { key, otherKeys } = request;
+    const { key, otherKeys, givesWay } = request;
     const hasRoom = this.#turns.size < WIRE_LIMITS.requestsPerConnectionMax && !this.#turns.has(id);
-    const mayWriteAll = [key, ...otherKeys].every((each) => this.#mayWrite(each));
-    if (hasRoom && fits(otherKeys, key.length) && mayWriteAll) {
-      const onStart = (): void => this.#respond(id, { isGranted: true });
-      this.#turns.set(id, { end: this.#context.store.turns.take(request, onStart) });
-    } else this.#respond(id, { isGranted: false });
-  }
-
-  /** Leaves out the keys that the user may only read. */
-  claim(id: number, { keys, holdMs }: ClaimRequest): void {
-    const turn = this.#turns.get(id);
-    if (turn === undefined || !fits(keys, 0)) {
+    const all = [key, ...otherKeys];
+    const isValid = this.#fits(otherKeys, key.length) && all.every((each) => this.#mayWrite(each));
+    const keys = hasRoom && isValid ? modesOf({ keys: all }) : undefined;
+    if (keys === undefined || !this.#queued.take(weightOf(keys))) {
       this.#respond(id, { isGranted: false });
       return;
     }
-    turn.claim ??= new ServedClaim(this.#context.store.turns, (txn) => this.#propose(txn));
-    const distinct = new Map(keys.map((key) => [bytesId(key), key]));
-    const writable = [...distinct.values()].filter((key) => this.#mayWrite(key));
-    void turn.claim.change({ keys: writable, holdMs }).then((grant) => this.#respond(id, grant));
+    const end = this.#context.store.turns.take({ id: bytesId(key), keys, givesWay }, () => {
+      turn.hasStarted = true;
+      this.#respond(id, { isGranted: true });
+    });
+    const turn: ServedTurn = { end, weight: weightOf(keys), hasStarted: false };
+    this.#turns.set(id, turn);
+  }
+
+  /** Leaves out the keys that the user may only read. */
+  claim(id: number, { keys, readKeys = [], holdMs }: ClaimRequest): void {
+    const turn = this.#turns.get(id);
+    if (turn?.hasStarted !== true || !this.#fits([...keys, ...readKeys], 0)) {
+      this.#respond(id, { isGranted: false });
+      return;
+    }
+    const member = this.#context.store.turns;
+    this.#claimed ??= member.newClaimBudget();
+    turn.claim ??= new ServedClaim(member, this.#claimed, (txn) => this.#propose(txn));
+    const writable = modesOf({
+      keys: keys.filter((key) => this.#mayWrite(key)),
+      readKeys: readKeys.filter((key) => this.#mayWrite(key)),
+    });
+    void turn.claim.change(writable, holdMs).then((grant) => this.#respond(id, grant));
   }
 
   /** Whether a write has offered to give way, and would update a key of an older claim. */
@@ -61,13 +83,21 @@ export class ServedTurns {
 
   end(id: number): void {
     const turn = this.#turns.get(id);
+    if (turn === undefined) return;
     this.#turns.delete(id);
-    turn?.claim?.end();
-    turn?.end();
+    this.#queued.giveBack(turn.weight);
+    turn.claim?.end();
+    turn.end();
   }
 
   close(): void {
     for (const id of this.#turns.keys()) this.end(id);
+  }
+
+  #fits(keys: readonly Uint8Array[], otherBytes: number): boolean {
+    const { keysMax } = this.#context.store.turns;
+    const bytes = keys.reduce((sum, each) => sum + each.length, otherBytes);
+    return keys.length <= keysMax && bytes <= keysMax * BYTES_PER_KEY;
   }
 
   #mayWrite(key: Uint8Array): boolean {
@@ -81,11 +111,6 @@ export class ServedTurns {
     if (refusal !== undefined) throw refusal;
     return access.storeFor(body).txn(txn);
   }
-}
-
-function fits(keys: readonly Uint8Array[], otherBytes: number): boolean {
-  const bytes = keys.reduce((sum, each) => sum + each.length, otherBytes);
-  return keys.length <= STORE_LIMITS.operationsInAllMax && bytes <= TURN_BYTES_MAX;
 }
 
 /** The single keys that a transaction both compares and writes, as an attempt's commit does. */
