@@ -1,10 +1,9 @@
 /** Tells from a stored object of Kubernetes whether its deletion has begun. */
-import { Reader } from 'protobufjs/minimal';
+import { hasField } from '../../base/protobuf';
 
 const PROTOBUF_MAGIC = 'k8s\0';
 /** The envelope's object, that object's ObjectMeta, and its `deletionTimestamp`. */
 const TIMESTAMP_PATH = [2, 1, 9];
-const LENGTH_DELIMITED = 2;
 
 /** Whether it has a `deletionTimestamp`. False if the value is encrypted, or is no object. */
 export function isTerminating(stored: Uint8Array): boolean {
@@ -20,15 +19,4 @@ export function isTerminating(stored: Uint8Array): boolean {
     // Any client may have written any bytes.
     return false;
   }
-}
-
-function hasField(message: Uint8Array, [number, ...rest]: readonly number[]): boolean {
-  if (number === undefined) return message.length > 0;
-  const reader = new Reader(message);
-  while (reader.pos < reader.len) {
-    const tag = reader.uint32();
-    if (tag === ((number << 3) | LENGTH_DELIMITED)) return hasField(reader.bytes(), rest);
-    reader.skipType(tag & 7);
-  }
-  return false;
 }

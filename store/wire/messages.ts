@@ -54,9 +54,9 @@ export interface TurnKeys {
 
 /** The keys of a claim. */
 export interface ClaimedKeys {
-  /** Those that its caller expects to update. */
+  /** The keys that its caller expects to update. */
   readonly keys: readonly Uint8Array[];
-  /** Those that it expects only to read, which other claims may read at the same time. */
+  /** The keys that it expects only to read, which other claims may read at the same time. */
   readonly readKeys?: readonly Uint8Array[];
 }
 

@@ -49,7 +49,7 @@ interface Turn {
   readonly claim: NonNullable<MemberTurn['claim']>;
   /** The keys of its claim, once it has one. */
   paths?: Set<string> | undefined;
-  /** Those of them that the lost run has written. */
+  /** The claimed keys that the lost run has written. */
   updatedPaths?: ReadonlySet<string>;
   /** The latest change of the claim, which the next one has to await. */
   changed: Promise<void>;

@@ -111,7 +111,7 @@ export class MemberClaims {
     return false;
   }
 
-  /** The hold that is likely to end last: the youngest claim's, on the key that it releases last. */
+  /** The hold that is likely to end last: that of the youngest claim on its last key. */
   #lastInTheWay(keys: KeyModes, rank: number): Hold | undefined {
     let last: Hold | undefined;
     for (const [id, mode] of keys) {
