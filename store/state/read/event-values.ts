@@ -15,11 +15,14 @@ import {
   type RevisionLogRecord,
 } from '../../mvcc';
 import type { PartRequest } from '../../watch';
-import { LOOKUPS_PER_TURN } from './lookups';
 import type { ReadView } from './read-view';
 
-/** Values that are fetched together: few at first, and more as long as they are small. */
-const GROUP = { recordsMin: 4, recordsMax: 32, bytes: 1024 * 1024 } as const;
+/** The records of one call. They are few, because the size of their values is unknown. */
+export const GROUP_RECORDS = 4;
+/** What this thread looks up before the event loop needs a turn. */
+const TURN = { lookups: 160, bytes: 1024 * 1024 } as const;
+/** A put of so few revisions ago is probably still current. */
+const RECENT_REVISIONS = 32;
 
 /** A version that an event needs, and its pair once that is found. */
 interface Wanted {
@@ -31,14 +34,12 @@ interface Wanted {
 
 /** Fetches the values of consecutive groups of records from one view. */
 export class EventValues {
-  /** How many records the next call should have. */
-  groupSize: number = GROUP.recordsMin;
   readonly #engine: KvEngine;
   readonly #view: ReadView;
   /** Where most puts of the last group were found, and so where the next are looked up first. */
   #isMostlyCurrent: boolean | undefined;
-  /** The lookups that may still run on this thread before the event loop needs a turn. */
-  #lookupsLeft = 0;
+  /** What is left of {@link TURN}. */
+  #left = { lookups: 0, bytes: 0 };
 
   constructor(engine: KvEngine, view: ReadView) {
     this.#engine = engine;
@@ -63,25 +64,18 @@ export class EventValues {
       return { kind: type, put, previous };
     });
     await this.#find(puts, replaced);
-    let bytes = 0;
-    const events = wanted.map((each) => {
+    return wanted.map((each) => {
       if (each === undefined) return undefined;
       const { kind, put, previous } = each;
       const keyValue = put.found ?? tombstone(put.key, put.main);
-      const event = { kind, keyValue, previous: previous.found };
-      bytes += eventSize(event);
-      return event;
+      return { kind, keyValue, previous: previous.found };
     });
-    const isSmall = bytes < GROUP.bytes;
-    this.groupSize = isSmall ? Math.min(2 * this.groupSize, GROUP.recordsMax) : GROUP.recordsMin;
-    this.#lookupsLeft -= (LOOKUPS_PER_TURN * bytes) / GROUP.bytes;
-    return events;
   }
 
   async #find(puts: readonly Wanted[], replaced: readonly Wanted[]): Promise<void> {
     const all = [...puts, ...replaced];
     if (all.length === 0) return;
-    const isRecent = ({ main }: Wanted): boolean => this.#view.revision - main < GROUP.recordsMax;
+    const isRecent = ({ main }: Wanted): boolean => this.#view.revision - main < RECENT_REVISIONS;
     const isCurrentFirst = this.#isMostlyCurrent ?? puts.every(isRecent);
     if (!isCurrentFirst) await this.#fromHistory(all);
     const currentCount = await this.#fromCurrent(puts.filter(isMissing));
@@ -118,19 +112,26 @@ export class EventValues {
   }
 
   /**
-   * A group is small, because its values may be large. Several groups therefore share a trip
-   * through the event loop: the engine's threads read the first, and this thread the others.
+   * Many groups share a trip through the event loop: the engine's threads read the first, and this
+   * thread the others, where it can stop at an exact size.
    */
   async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     const { snapshot } = this.#view;
-    if (keys.length === 0) return [];
     const allowsSync = !snapshot.isIteratorBacked && snapshot.takesTurns !== true;
-    if (keys.length <= this.#lookupsLeft && allowsSync) {
-      this.#lookupsLeft -= keys.length;
-      return keys.map((key) => this.#engine.getSync(key, { snapshot }));
+    const left = this.#left;
+    const values: (Uint8Array | undefined)[] = [];
+    for (const key of keys) {
+      if (left.lookups <= 0 || left.bytes <= 0 || !allowsSync) break;
+      const value = this.#engine.getSync(key, { snapshot });
+      values.push(value);
+      left.lookups -= 1;
+      left.bytes -= value?.length ?? 0;
     }
-    this.#lookupsLeft = LOOKUPS_PER_TURN;
-    return this.#engine.getMany(keys, { snapshot });
+    if (values.length === keys.length) return values;
+    const rest = await this.#engine.getMany(keys.slice(values.length), { snapshot });
+    const bytes = rest.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+    this.#left = { lookups: TURN.lookups, bytes: TURN.bytes - bytes };
+    return [...values, ...rest];
   }
 }
 

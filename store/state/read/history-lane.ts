@@ -1,13 +1,14 @@
 /**
  * Reads one stretch of the history, a chunk at a time, and collects the versions that were visible
  * at a revision. A key's versions are adjacent, newest first, so a seek can pass a long run.
- * A seek costs a trip through the event loop, like a whole chunk. The lane therefore seeks only
- * within a run that has filled a chunk, and in the run that it was told to end with.
+ * A seek costs a trip through the event loop, like a whole chunk. The lane therefore seeks only in
+ * its last run. It ends early with any long run, and leaves the rest to lanes that run beside it.
  */
 import { compareBytes, equalBytes, keyAfter } from '../../../base/encoding/bytes';
-import type { EngineIterator, KvEngine } from '../../engine';
+import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
 import { corrupt, decodeHistory, historyKey, type HistoryRecord } from '../../mvcc';
+import { afterVersions, plansAfter, type LanePlan } from './lane-plans';
 import type { ReadView } from './read-view';
 
 /** A revision below that of the view. */
@@ -24,14 +25,12 @@ export interface ReadTally {
   bytes: number;
 }
 
-/** A stretch of the history, in engine keys. */
-export interface LanePlan {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-  /** The last key in the stretch, if that is known. */
-  readonly lastKey?: Uint8Array;
-}
-
+/** Costs, in reads of one small record. */
+export const COST = { lookup: 4, seek: 16, perByte: 1 / 2048 } as const;
+/** The limits of one trip, which takes a few milliseconds. */
+export const TRIP = { lanes: 128, records: 1024, bytes: 1024 * 1024 } as const;
+/** The cost from which a run is worth the seeks that pass it, and those of the new lanes. */
+const LONG_RUN = 4 * COST.seek;
 /** By how much each chunk is longer than the one before. */
 const GROWTH = 4;
 
@@ -53,11 +52,11 @@ export class HistoryLane {
   /** The engine key below which all visible versions were found. */
   position: Uint8Array;
   readonly #state: PastState;
-  readonly #plan: LanePlan;
+  #plan: LanePlan;
   #iterator: EngineIterator | undefined;
   #count: number;
-  /** The last version read, if the next read seeks within its run. */
-  #seeksFrom: KeyValue | undefined;
+  /** The last version read, and how many of its key were read before it. */
+  #run: { readonly last: KeyValue; readonly passed: number } | undefined;
 
   constructor(state: PastState, plan: LanePlan, firstCount: number) {
     this.#state = state;
@@ -74,34 +73,45 @@ export class HistoryLane {
     return compareBytes(this.position, engineKey) >= 0;
   }
 
-  /** Reads the next chunk, of at most `countMax` records, and adds it to `tally`. */
-  async read(countMax: number, tally: ReadTally): Promise<void> {
-    const { engine, view, revision } = this.#state;
-    const { end, lastKey } = this.#plan;
-    const sought = this.#seeksFrom && (await this.#seek(this.#seeksFrom));
-    this.#iterator ??= engine.iterate({ start: this.position, end }, { snapshot: view.snapshot });
+  /**
+   * Reads the next chunk, of at most `countMax` records, and adds it to `tally`. The engine limits
+   * the bytes of each chunk, but not their sum. So only one lane of a trip `isFirst`.
+   */
+  async read(countMax: number, tally: ReadTally, isFirst: boolean): Promise<void> {
+    const { engine, revision } = this.#state;
+    const sought = await this.#seekInLastRun();
     const count = Math.min(this.#count, countMax);
-    const chunk = await this.#iterator.next(count);
+    const chunk = await (isFirst ? this.#scan(count, tally) : this.#lookUp(count, tally));
+    if (chunk === undefined) return;
     const records = chunk.map(({ key, value }) => decodeHistory(engine.location, key, value));
     // A seek passes a record with a damaged key without verifying it (S7).
     if (sought && !isVersionAt(records[0], sought, revision)) throw missingVersion(engine);
-    const visible = records.filter((record) => isVisibleAt(record, revision));
-    for (const { keyValue } of visible) this.found.push(keyValue);
-    tally.records += chunk.length;
-    tally.visible += visible.length;
-    for (const { key, value } of chunk) tally.bytes += key.length + value.length;
-
-    const lastEntry = chunk.at(-1);
-    const last = records.at(-1)?.keyValue;
-    const isInLastRun = last && lastKey && equalBytes(last.key, lastKey);
-    if (!lastEntry || !last || (isInLastRun && last.modRevision <= revision)) {
-      this.position = end;
-      return this.close();
+    for (const record of records) {
+      const last = record.keyValue;
+      const run = this.#run;
+      this.#run = { last, passed: run && hasKey(run.last.key)(record) ? run.passed + 1 : 0 };
+      if (!isVisibleAt(record, revision)) continue;
+      this.found.push(last);
+      tally.visible += 1;
     }
-    const isOneRun = records.length > 1 && records.every(hasKey(last.key));
-    this.position = keyAfter(lastEntry.key);
-    this.#seeksFrom = isInLastRun || isOneRun ? last : undefined;
-    this.#count = isInLastRun ? 1 : GROWTH * count;
+    tally.records += chunk.length;
+    const lastEntry = chunk.at(-1);
+    this.position = lastEntry ? keyAfter(lastEntry.key) : this.#plan.end;
+    this.#count = GROWTH * count;
+    await this.#closeIfDone();
+  }
+
+  /** In a long run, makes that the lane's last, and returns the plans for the rest. */
+  async divide(): Promise<readonly LanePlan[]> {
+    const run = this.#run;
+    if (run === undefined || this.isDone || this.#lastRunVersion()) return [];
+    const { key, value } = run.last;
+    const length = Math.max(run.passed, olderVersions(run.last, this.#state.view));
+    if (length * (1 + (key.length + value.length) * COST.perByte) < LONG_RUN) return [];
+    const rest = plansAfter(this.#plan, key);
+    this.#plan = { start: this.#plan.start, end: afterVersions(key), lastKey: key };
+    await this.#closeIfDone();
+    return rest;
   }
 
   async close(): Promise<void> {
@@ -109,17 +119,72 @@ export class HistoryLane {
     this.#iterator = undefined;
   }
 
-  /**
-   * Moves to the key's visible version, or past its run. Returns the key if it must have such a
-   * version. Uses a new iterator: LevelDB's own seek would skip tombstones on this thread.
-   */
-  async #seek({ key, createRevision, modRevision }: KeyValue): Promise<Uint8Array | undefined> {
-    const { revision } = this.#state;
-    const isTooNew = modRevision > revision;
-    this.position = versionsFrom(key, isTooNew ? revision : 0);
-    await this.close();
-    return isTooNew && createRevision <= revision ? key : undefined;
+  async #scan(count: number, tally: ReadTally): Promise<readonly EngineEntry[]> {
+    this.#iterator ??= this.#iterate(false);
+    const chunk = await this.#iterator.next(count);
+    for (const { key, value } of chunk) tally.bytes += key.length + value.length;
+    return chunk;
   }
+
+  /**
+   * Scans only keys, and reads their values on this thread, which can stop at an exact size.
+   * Undefined if no value could be read in this trip.
+   */
+  async #lookUp(count: number, tally: ReadTally): Promise<readonly EngineEntry[] | undefined> {
+    const { engine, view } = this.#state;
+    const { snapshot } = view;
+    const iterator = this.#iterate(true);
+    const keys = await iterator.next(count).finally(() => iterator.close());
+    const chunk: EngineEntry[] = [];
+    for (const { key } of keys) {
+      if (tally.bytes >= TRIP.bytes || snapshot.isIteratorBacked) break;
+      const value = engine.getSync(key, { snapshot });
+      if (value === undefined) throw missingVersion(engine);
+      chunk.push({ key, value });
+      tally.bytes += key.length + value.length;
+    }
+    return chunk.length === 0 && keys.length > 0 ? undefined : chunk;
+  }
+
+  #iterate(keysOnly: boolean): EngineIterator {
+    const { engine, view } = this.#state;
+    const range = { start: this.position, end: this.#plan.end };
+    return engine.iterate(range, { snapshot: view.snapshot, keysOnly });
+  }
+
+  /** The last version read, if it belongs to the lane's last key. */
+  #lastRunVersion(): KeyValue | undefined {
+    const { lastKey } = this.#plan;
+    const last = this.#run?.last;
+    return last && lastKey && equalBytes(last.key, lastKey) ? last : undefined;
+  }
+
+  async #closeIfDone(): Promise<void> {
+    const last = this.#lastRunVersion();
+    if (last && last.modRevision <= this.#state.revision) this.position = this.#plan.end;
+    if (this.isDone) await this.close();
+  }
+
+  /**
+   * Moves to the last key's visible version, once its run has begun. Returns the key if it must
+   * have one. Uses a new iterator: LevelDB's own seek would skip tombstones on this thread.
+   */
+  async #seekInLastRun(): Promise<Uint8Array | undefined> {
+    const { revision } = this.#state;
+    const last = this.#lastRunVersion();
+    if (last === undefined) return undefined;
+    this.position = versionsFrom(last.key, revision);
+    this.#count = 1;
+    await this.close();
+    return last.createRevision <= revision ? last.key : undefined;
+  }
+}
+
+/** About how many versions before this one are stored, if they came at their mean interval. */
+function olderVersions(keyValue: KeyValue, { retainedRevision }: ReadView): number {
+  const { createRevision, modRevision, version } = keyValue;
+  if (createRevision >= retainedRevision || version === 1) return version - 1;
+  return ((version - 1) * (modRevision - retainedRevision)) / (modRevision - createRevision);
 }
 
 function isVisibleAt(record: HistoryRecord, revision: Revision): boolean {

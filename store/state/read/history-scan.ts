@@ -2,7 +2,8 @@
  * Scans the history of a range for the versions that were visible at a revision. One lane reads
  * straight on while that is efficient. Once it meets long runs of versions, the rest of the window
  * is split at its current keys into lanes that read concurrently. Their seeks then share their
- * trips through the event loop, each of which is long on a busy member.
+ * trips through the event loop, each of which is long on a busy member. Deleted keys are not known
+ * in advance, so a lane is divided further whenever it meets one with a long run.
  *
  *   history   a9 a8 a7 … a1 | b2 b1  c9 c8 c7 … c1 | d9 d8 d7 … d1 | …
  *   lanes     ends with a   | ends with c          | ends with d   | the open lane
@@ -13,12 +14,14 @@ import { countBelow } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
 import { historyBounds } from '../../mvcc';
 import {
+  COST,
   HistoryLane,
+  TRIP,
   versionsFrom,
-  type LanePlan,
   type PastState,
   type ReadTally,
 } from './history-lane';
+import type { LanePlan } from './lane-plans';
 
 /** A range at a revision below that of the view. */
 export interface PastRange extends PastState {
@@ -33,10 +36,10 @@ export interface Window {
   readonly pairs: readonly KeyValue[];
 }
 
-/** Costs, in reads of one small record. */
-export const COST = { lookup: 4, seek: 16, perByte: 1 / 2048 } as const;
-/** The limits of one trip, which takes a few milliseconds. */
-const TRIP = { lanes: 128, records: 1024, bytes: 1024 * 1024 } as const;
+/** How many trips' worth of versions may wait for the first lane. */
+const HELD_TRIPS = 8;
+/** How fast the lanes of a trip multiply. Even a scan of keys makes LevelDB load their values. */
+const WIDTH_GROWTH = 16;
 /** The open lane's first chunk, which shows whether runs are long. */
 const SAMPLE_RECORDS = 2 * COST.seek;
 
@@ -55,6 +58,7 @@ export class HistoryScan {
   #open: HistoryLane;
   /** As many as fit into a trip, by the size of the last records. */
   #recordsMax: number = TRIP.records;
+  #widthMax = WIDTH_GROWTH;
 
   constructor(read: PastRange) {
     this.#read = read;
@@ -89,7 +93,9 @@ export class HistoryScan {
     const due = isSplit ? this.#dueLanes() : [this.#open];
     const tally: ReadTally = { records: 0, visible: 0, bytes: 0 };
     const count = Math.ceil(this.#recordsMax / due.length);
-    await inParallel(due, due.length, (lane) => lane.read(count, tally));
+    await inParallel(due, due.length, (lane) => lane.read(count, tally, lane === due[0]));
+    if (isSplit) await this.#divide(due);
+    this.#widthMax = Math.min(WIDTH_GROWTH * due.length, TRIP.lanes);
     const { records, visible, bytes } = tally;
     if (records === 0) return;
     this.#recordsMax = Math.min(Math.ceil((TRIP.bytes * records) / bytes), TRIP.records);
@@ -103,22 +109,34 @@ export class HistoryScan {
     await Promise.all([...this.#lanes, this.#open].map((lane) => lane.close()));
   }
 
-  /** Only the first lane's versions can be taken, so the others wait once they hold many. */
+  /** Only the first lane's versions can be taken, so the others wait once they hold much. */
   #dueLanes(): readonly HistoryLane[] {
-    const held = this.#lanes.reduce((sum, { found }) => sum + found.length, 0);
+    const held = this.#lanes.reduce((sum, { found }) => sum + tripsOf(found), 0);
     // An iterator-backed snapshot serves one read at a time, so other lanes would delay the first.
-    const isAlone = held >= this.#recordsMax || this.#read.view.snapshot.isIteratorBacked;
-    const width = isAlone ? 1 : Math.min(TRIP.lanes, this.#recordsMax);
+    const isAlone = held >= HELD_TRIPS || this.#read.view.snapshot.isIteratorBacked;
+    const width = isAlone ? 1 : Math.min(this.#widthMax, this.#recordsMax);
     return this.#lanes.filter((lane) => !lane.isDone).slice(0, width);
+  }
+
+  async #divide(due: readonly HistoryLane[]): Promise<void> {
+    const rests = await Promise.all(due.map((lane) => lane.divide()));
+    for (const [at, plans] of rests.entries()) {
+      if (plans.length === 0) continue;
+      const after = this.#lanes.indexOf(due[at] as HistoryLane) + 1;
+      this.#lanes.splice(after, 0, ...this.#lanesOf(plans));
+    }
+  }
+
+  #lanesOf(plans: readonly LanePlan[]): HistoryLane[] {
+    this.waste += plans.length * COST.seek;
+    return plans.map((plan) => new HistoryLane(this.#read, plan, 1));
   }
 
   async #split(window: Window): Promise<void> {
     const { end } = historyBounds(window.range);
     const open = this.#open;
     if (open.hasReached(end)) return;
-    const plans = planLanes(this.#read, window, open.position);
-    this.#lanes = plans.map((plan) => new HistoryLane(this.#read, plan, 1));
-    this.waste += this.#lanes.length * COST.seek;
+    this.#lanes = this.#lanesOf(planLanes(this.#read, window, open.position));
     await this.#reopenAt(end);
     (this.#lanes[0] ?? this.#open).found.push(...open.found);
   }
@@ -159,6 +177,12 @@ function planLanes(read: PastRange, window: Window, position: Uint8Array): LaneP
   const rest = { start: from, end: window.range.end };
   if (mayHaveDeleted(rest)) plans.push({ start, end: historyBounds(rest).end });
   return plans;
+}
+
+/** How many trips these versions would fill. */
+function tripsOf(versions: readonly KeyValue[]): number {
+  const bytes = versions.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  return Math.max(versions.length / TRIP.records, bytes / TRIP.bytes);
 }
 
 function later(a: Uint8Array, b: Uint8Array): Uint8Array {

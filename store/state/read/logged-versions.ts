@@ -8,8 +8,8 @@ import { chunksOf, type Chunks } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyValue, Revision } from '../../kv';
 import { decodeRevisionLog, historyKey, NAMESPACE, revisionBounds } from '../../mvcc';
-import type { PastState } from './history-lane';
-import { COST, type PastRange } from './history-scan';
+import { COST, type PastState } from './history-lane';
+import type { PastRange } from './history-scan';
 
 /** Bounds the memory of the keys from the log. */
 export const LOG_COST_MAX = 16_384;

@@ -4,7 +4,7 @@ import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../.
 import { corrupt, describeKey } from '../../mvcc';
 
 /** So many lookups take about a millisecond. */
-export const LOOKUPS_PER_TURN = 128;
+const LOOKUPS_PER_TURN = 128;
 /** A chunk's `leading` records are read on the engine's threads. */
 const CHUNK = { leading: 4, records: LOOKUPS_PER_TURN, bytes: 1024 * 1024 } as const;
 

@@ -3,79 +3,16 @@
  * loop, each of which is long on a busy member. Method: an engine whose concurrent calls end in the
  * same turn, and which can flush in any turn. Random reads are compared with a model.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
-import type { EngineSnapshot, KvEngine } from '../../engine';
 import type { Operation } from '../../kv';
 import { StateStore } from '../state-store';
 import { expectSame } from '../sweep/test-support';
-import { ALL, at, Bench, CLUSTER, put, ReadCounter, remove } from '../test-support';
-
-/** Counts trips as LevelDB takes them. An iterator-backed snapshot serves one key at a time. */
-class TripCounter extends ReadCounter {
-  trips = 0;
-  openSnapshots = 0;
-  /** The trip in which a flush makes all open snapshots iterator-backed. */
-  flushTrip = Infinity;
-  #flushes = 0;
-  #turn: Promise<void> | undefined;
-  #serial: Promise<void> = Promise.resolve();
-
-  override snapshot(): EngineSnapshot {
-    const snapshot = super.snapshot();
-    const close = snapshot.close.bind(snapshot);
-    const flushes = this.#flushes;
-    this.openSnapshots += 1;
-    return Object.defineProperties(snapshot, {
-      isIteratorBacked: { get: () => this.#flushes > flushes },
-      close: {
-        value: () => {
-          this.openSnapshots -= 1;
-          close();
-        },
-      },
-    });
-  }
-
-  override iterate(...given: Parameters<KvEngine['iterate']>): ReturnType<KvEngine['iterate']> {
-    const iterator = super.iterate(...given);
-    const isSerial = given[1]?.snapshot?.isIteratorBacked === true;
-    let isAtEnd = false;
-    return {
-      close: () => iterator.close(),
-      next: async (count) => {
-        if (!isAtEnd) await (isSerial ? this.#tripAlone() : this.#trip());
-        const chunk = await iterator.next(count);
-        isAtEnd = chunk.length < count;
-        return chunk;
-      },
-    };
-  }
-
-  override async getMany(
-    ...[keys, options]: Parameters<KvEngine['getMany']>
-  ): ReturnType<KvEngine['getMany']> {
-    const values = super.getMany(keys, options);
-    if (options?.snapshot?.isIteratorBacked) await Promise.all(keys.map(() => this.#tripAlone()));
-    else if (keys.length > 0) await this.#trip();
-    return values;
-  }
-
-  #trip(): Promise<void> {
-    return (this.#turn ??= nextTurn().then(() => {
-      this.#turn = undefined;
-      if (++this.trips === this.flushTrip) this.#flushes += 1;
-    }));
-  }
-
-  #tripAlone(): Promise<void> {
-    return (this.#serial = this.#serial.then(() => this.#trip()));
-  }
-}
+import { ALL, at, Bench, CLUSTER, put, remove } from '../test-support';
+import { ByteCounter, TripCounter } from './test-support';
 
 const keyOf = (i: number): string => String(i).padStart(4, '0');
 const times = <T>(length: number, make: (i: number) => T): T[] =>
@@ -84,6 +21,11 @@ const txn = (success: Operation[]): CommandBody => ({
   kind: 'txn',
   txn: { compare: [], success, failure: [] },
 });
+
+/** Over 16,000 changes, which is too many to find versions in the revision log. */
+const laterChanges = (): CommandBody[] =>
+  times(170, () => txn(times(100, (i) => put(`z${i}`, ''))));
+const NUMBERED = { start: utf8('0'), end: utf8('1') };
 
 async function open(engine: TripCounter): Promise<Bench<TripCounter>> {
   const batchLimits = { keysMax: 400, bytesMax: 1e7 };
@@ -95,6 +37,7 @@ async function readIndex({ counter }: StateStore): Promise<void> {
 }
 
 const KEYS = 1_200;
+const LEASE = '0000000000000001';
 
 /** Each key's changes, oldest first. A put has its revision as its value. */
 class Model {
@@ -134,6 +77,11 @@ function drawBatch(random: SeededRandom, model: Model): CommandBody[] {
       return [model.remove(key, key + 1), model.put([key])];
     case 2:
       return [model.put([key]), model.remove(key, key + 1)];
+    case 3:
+      return [
+        ...times(70, () => model.put(times(12, (i) => from + 95 + i * stride))),
+        model.remove(from + 95, from + 95 + random.pick([5, 120])),
+      ];
     default:
       return times(random.pick([1, 2, 20]), () => model.put(times(30, (i) => from + i * stride)));
   }
@@ -207,20 +155,29 @@ async function history(step: number) {
   const engine = new TripCounter();
   const bench = await open(engine);
   const putAll = (stride: number): CommandBody[] =>
-    times(10 / stride, (n) => txn(times(100, (i) => put(keyOf((100 * n + i) * stride), ''))));
-  await bench.apply(...putAll(1));
+    times(10 / stride, (n) =>
+      txn(times(100, (i) => put(keyOf((100 * n + i) * stride), '', LEASE))),
+    );
+  await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 }, ...putAll(1));
   await readIndex(bench.store);
   await bench.apply(...times(19, () => putAll(step)).flat());
   const old = bench.store.revision();
   await bench.apply(...times(20, () => putAll(step)).flat());
   /** The trips and the records of a read, which a flush interrupts in trip `flushTrip`. */
   const costOf = async (read: () => Promise<unknown>, flushTrip = Infinity) => {
-    engine.trips = engine.entries = engine.lookups = engine.iterators = 0;
+    engine.trips = engine.entries = engine.lookups = engine.iterators = engine.bareKeys = 0;
     engine.flushTrip = flushTrip;
     await read();
-    return { trips: engine.trips, records: engine.entries + engine.lookups };
+    return { trips: engine.trips, records: engine.entries + engine.lookups - engine.bareKeys };
   };
   return { engine, bench, store: bench.store, old, costOf };
+}
+
+async function backUp(store: StateStore): Promise<void> {
+  const backup = store.export('backup');
+  await backup.meta();
+  while ((await backup.next(1024 * 1024)) !== undefined);
+  backup.close();
 }
 
 /** The most trips for each read: without a deleted key in the range, and with some. */
@@ -229,12 +186,14 @@ const TRIPS_MAX = {
   list: [3, 3],
   'keys only': [3, 3],
   count: [0, 0],
-  'old list': [12, 25],
-  'old page': [6, 42],
-  'old count': [0, 29],
+  'old list': [12, 27],
+  'old page': [6, 45],
+  'old count': [0, 31],
   events: [20, 20],
   hash: [13, 13],
   sizes: [2, 2],
+  backup: [35, 35],
+  "a lease's keys": [2, 2],
 } as const;
 
 t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
@@ -252,15 +211,17 @@ t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
       events: () => events.read(old),
       hash: () => events.historyHash(at(0)),
       sizes: () => events.sizes({ range: ALL, isHistory: true, startRevision: at(0) }),
+      backup: () => backUp(store),
+      "a lease's keys": () => store.attachedKeys(LEASE),
     };
     for (const column of [0, 1] as const) {
       for (const name of Object.keys(reads) as (keyof typeof reads)[]) {
         const { trips } = await costOf(reads[name]);
         const title = `${name}, step ${step}, column ${column}`;
         t.ok(trips <= TRIPS_MAX[name][column], `${title}: ${trips} trips`);
-        // What is in flight at a flush ends in the slow view: at most a group of 32 events.
+        // What is in flight at a flush ends in the slow view.
         const flushed = (await costOf(reads[name], 6)).trips;
-        t.ok(flushed <= trips + 2 * 32, `${title}, with a flush: ${flushed} trips`);
+        t.ok(flushed <= trips + 2 * 16, `${title}, with a flush: ${flushed} trips`);
       }
       await bench.apply(...times(10, (i) => remove(keyOf(100 * i + 50))));
     }
@@ -269,12 +230,10 @@ t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
 
 t.test('long histories cost a list few records, and removed ones no seeks', async (t) => {
   const { engine, bench, store, old, costOf } = await history(1);
-  const others = times(170, () => txn(times(100, (i) => put(`z${i}`, ''))));
   const quietSince = store.revision();
-  const range = { start: utf8('0'), end: utf8('1') };
   const listCost = (revision: number) =>
-    costOf(() => store.ranges.list(range, { revision: at(revision) }));
-  await bench.apply(...others, put(keyOf(1_000), ''));
+    costOf(() => store.ranges.list(NUMBERED, { revision: at(revision) }));
+  await bench.apply(...laterChanges(), put(keyOf(1_000), ''));
   await readIndex(store);
   t.equal((await listCost(quietSince)).records, 1_000, 'unchanged keys need no history');
   await listCost(old);
@@ -309,4 +268,63 @@ t.test('a list of hot keys goes on with a scan after a flush', async (t) => {
   };
   const { trips } = await costOf(list, 1);
   t.ok(engine.lookups > 0 && trips < 10, `${engine.lookups} lookups in ${trips} trips`);
+});
+
+t.test('deleted keys with long histories share their trips, and cost few records', async (t) => {
+  const versions = isLongRun ? 500 : 100;
+  const engine = new TripCounter();
+  const bench = await open(engine);
+  const round = (value: number): CommandBody[] =>
+    times(5, (n) => txn(times(100, (i) => put(keyOf(100 * n + i), String(value)))));
+  for (let value = 1; value <= versions; value++) await bench.apply(...round(value));
+  const beforeDelete = bench.store.revision();
+  // Two deletes are too small for a sweep, which would keep the keys in a shadow column.
+  await bench.apply(remove('0', keyOf(250)), remove('0', '1'), ...laterChanges());
+  for (const back of [0, 50]) {
+    engine.trips = engine.entries = engine.lookups = engine.bareKeys = 0;
+    const revision = at(beforeDelete - 5 * back);
+    const { keyValues } = await bench.store.ranges.list(NUMBERED, { revision });
+    t.same(
+      keyValues.map(({ key, value }) => `${bytesId(key)}=${bytesId(value)}`),
+      times(500, (i) => `${keyOf(i)}=${versions - back}`),
+    );
+    const records = engine.entries + engine.lookups - engine.bareKeys;
+    t.ok(records < 1_200 && engine.trips <= 40, `${records} records in ${engine.trips} trips`);
+  }
+});
+
+const LARGE = 'x'.repeat(128 * 1024);
+const mostMiB = (counts: Map<number, number>): number => Math.max(...counts.values()) / 2 ** 20;
+
+t.test('a trip of a list reads about 1 MiB, also where large values follow small', async (t) => {
+  const engine = new ByteCounter();
+  const bench = await open(engine);
+  const values = times(300, (i) => (i < 200 ? '' : LARGE));
+  await bench.apply(...times(40, () => put(keyOf(0), '')));
+  await bench.apply(...values.map((value, i) => put(keyOf(i), value)));
+  const revision = bench.store.revision();
+  await bench.apply(...laterChanges(), ...times(300, (i) => put(keyOf(i), '')));
+  await bench.apply(...times(40, () => put(keyOf(0), '')), remove(keyOf(1)));
+  for (const bytesMax of [1e8, 1e5]) {
+    engine.bytesByTrip.clear();
+    const { keyValues } = await bench.store.ranges.list(NUMBERED, { revision, bytesMax });
+    t.same(
+      keyValues.map(({ value }) => value.length),
+      values.slice(0, bytesMax > 1e5 ? 300 : 201).map(({ length }) => length),
+    );
+    t.ok(mostMiB(engine.bytesByTrip) < 2.5, `${mostMiB(engine.bytesByTrip)} MiB in a trip`);
+  }
+});
+
+t.test('a watch reads about 1 MiB at a time, also where large values follow small', async (t) => {
+  const engine = new ByteCounter();
+  const bench = await open(engine);
+  await bench.apply(...times(28, () => put('a', '')), ...times(40, () => put('a', LARGE + LARGE)));
+  engine.bytesByTrip.clear();
+  engine.syncBytesByTrip.clear();
+  const { changes } = await bench.store.events.read(at(2));
+  t.equal(changes.length, 31);
+  t.ok(mostMiB(engine.syncBytesByTrip) < 1.3, `${mostMiB(engine.syncBytesByTrip)} MiB at once`);
+  const total = [...engine.bytesByTrip.values()].reduce((sum, bytes) => sum + bytes);
+  t.ok(total < 3 * 2 ** 20, `${total} bytes for a slice`);
 });

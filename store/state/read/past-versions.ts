@@ -14,7 +14,8 @@ import { chunksOf } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyValue } from '../../kv';
 import { decodeHistory, historyBounds } from '../../mvcc';
-import { COST, HistoryScan, isReplaced, type PastRange, type Window } from './history-scan';
+import { COST } from './history-lane';
+import { HistoryScan, isReplaced, type PastRange, type Window } from './history-scan';
 import {
   LOG_COST_MAX,
   readLogUntil,
