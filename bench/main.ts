@@ -35,7 +35,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
                                 [--node PATH]...
        npm run bench -- retention [--only PART,...] [--node PATH]...
        npm run bench -- mixed [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                              [--node PATH]...
+                              [--node PATH]... [--rows REGEXP]
        npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                  [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
@@ -102,6 +102,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   inspection  what an open inspection page costs a large, busy cluster
 
   --only PART   these parts (default: all)
+  --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages"
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --beside BUILD  also measure a release from 0.4.0 on, a later git revision, or the folder of
@@ -178,6 +179,7 @@ const DEFAULT_GIB: Readonly<Record<string, string>> = { backup: '0.3', 'catch-up
 const FLAGS = {
   json: { type: 'boolean', default: false },
   only: { type: 'string' },
+  rows: { type: 'string', default: '' },
   node: { type: 'string', multiple: true },
   seconds: { type: 'string' },
   versions: { type: 'string', default: '1000000' },
@@ -239,7 +241,7 @@ async function run(name: string, values: Values): Promise<number> {
     if (parts === undefined) return 2;
     await benchStore(parts, { versions: number('versions') }, { json });
   } else if (name === 'etcd' || name === 'updates' || name === 'mixed' || name === 'overload') {
-    return runBesideEtcd(name, only, clusterRun, runtimes);
+    return runBesideEtcd(name, values, clusterRun, runtimes);
   } else if (name === 'retention') {
     const parts = partsOf(RETENTION_PARTS, only);
     return parts === undefined ? 2 : benchRetention(parts, runtimes);
@@ -285,7 +287,7 @@ async function run(name: string, values: Values): Promise<number> {
 
 async function runBesideEtcd(
   name: 'etcd' | 'updates' | 'mixed' | 'overload',
-  only: string | undefined,
+  { only, rows }: Values,
   clusterRun: ClusterRun,
   runtimes: readonly Runtime[],
 ): Promise<number> {
@@ -297,7 +299,7 @@ async function runBesideEtcd(
     return parts === undefined ? 2 : benchUpdates(parts, clusterRun, runtimes);
   } else if (name === 'mixed') {
     const parts = partsOf(MIXED_PARTS, only);
-    return parts === undefined ? 2 : benchMixed(parts, clusterRun, runtimes);
+    return parts === undefined ? 2 : benchMixed(parts, clusterRun, runtimes, RegExp(rows));
   }
   const parts = partsOf(OVERLOAD_PARTS, only);
   return parts === undefined ? 2 : benchOverload(parts, clusterRun, runtimes);

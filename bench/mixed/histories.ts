@@ -26,6 +26,7 @@ export const HISTORIES = {
   short: { group: 'short', keys: 5_000, step: 1, versions: 3 },
   long: { group: 'long', keys: 1_000, step: 1, versions: 50 },
   heartbeats: { group: 'heartbeats', keys: 2_000, step: 10, versions: 200 },
+  deleted: { group: 'deleted', keys: 1_000, step: 1, versions: 200 },
 } as const satisfies Record<string, History>;
 
 /** A range of 1,000 such values stays below the size that keelson's range cache takes. */
@@ -57,6 +58,21 @@ export async function writeHistory(
   }
   client.close();
   return { ...history, oldRevision: oldRevision as Revision, oldVersion };
+}
+
+/** Writes a history and deletes its keys. Its old revision is the last one before that. */
+export async function writeDeleted(
+  urls: readonly string[],
+  history: History,
+): Promise<WrittenHistory> {
+  await writeHistory(urls, history);
+  const client = new MethodClient(urls, KV.deleteRange);
+  const key = groupPrefix(history.group);
+  const { header, deleted } = await client.call({ key, rangeEnd: prefixRangeEnd(key) });
+  client.close();
+  expectCount('keys', deleted, history.keys);
+  const oldRevision = ((header?.revision ?? 0) - 1) as Revision;
+  return { ...history, oldRevision, oldVersion: history.versions };
 }
 
 /** What a list asks for. By default all keys with their values, at the latest revision. */

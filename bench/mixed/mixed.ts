@@ -43,11 +43,12 @@ export const MIXED_PARTS = {
 /** The processes that compete for each core, in the two tables of a part. */
 const LOOPS_PER_CORE = { quiet: 0, busy: 2 } as const;
 
-/** Prints two tables for each part, and returns the exit code. */
+/** Prints two tables for each part, and returns the exit code. `rows` tests "CORES: READ". */
 export async function benchMixed(
   parts: readonly (keyof typeof MIXED_PARTS)[],
   { members, seconds, beside }: ClusterRun,
   runtimes: readonly Runtime[],
+  rows: RegExp,
 ): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined) {
@@ -66,12 +67,20 @@ export async function benchMixed(
     const part = MIXED_PARTS[key];
     const subjects = new Map([[part.peer, await part.start(members)]]);
     for (const side of sides) subjects.set(side.name, await part.start(members, side));
+    const known = Object.keys([...subjects.values()].at(-1)?.reads ?? {});
+    const tables = Object.entries(LOOPS_PER_CORE).map(([cores, loops]) => {
+      const titles = known.filter((title) => rows.test(`${cores}: ${title}`));
+      return { title: `${key}, ${cores} cores`, loops, titles };
+    });
     for (const { write, reads } of subjects.values()) {
       await runLoad(write, part.burst);
-      for (const read of Object.values(reads)) await medianMs(read, seconds / 2);
+      for (const [title, read] of Object.entries(reads)) {
+        const isWanted = tables.some(({ titles }) => titles.includes(title));
+        if (isWanted) await medianMs(read, seconds / 2);
+      }
     }
-    for (const [cores, loops] of Object.entries(LOOPS_PER_CORE)) {
-      await besideLoops(loops, () => printTable(`${key}, ${cores} cores`, part, subjects, seconds));
+    for (const table of tables.filter(({ titles }) => titles.length > 0)) {
+      await besideLoops(table.loops, () => printTable(table, part, subjects, seconds));
     }
     await Promise.all([...subjects.values()].map((subject) => subject.close()));
   }
@@ -80,19 +89,17 @@ export async function benchMixed(
 
 /** All sides get the same writes, at half of the last side's best rate. */
 async function printTable(
-  title: string,
+  { title, titles }: { readonly title: string; readonly titles: readonly string[] },
   { burst }: Part,
   subjects: ReadonlyMap<string, MixedSubject>,
   seconds: number,
 ): Promise<void> {
   let rate = 0;
-  let titles: readonly string[] = [];
   // The bursts also keep the stores equally large.
-  for (const { write, reads } of subjects.values()) {
+  for (const { write } of subjects.values()) {
     const startMs = performance.now();
     await runLoad(write, burst);
     rate = (1_000 * burst.requests) / (performance.now() - startMs) / 2;
-    titles = Object.keys(reads);
   }
   const names = [...subjects.keys()];
   const head = ['read', ...names, ...['idle', ...names.slice(0, -1)].map((name) => `to ${name}`)];

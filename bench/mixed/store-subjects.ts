@@ -8,7 +8,7 @@ import { MethodClient } from '../etcd/method-client';
 import { startEtcdMembers } from '../harness/etcd-cluster';
 import { groupKey, groupPrefix } from '../harness/keys';
 import { catchUps, type StoreLoad } from '../updates/store-loads';
-import { HISTORIES, HistoryReader, SMALL_VALUE, writeHistory } from './histories';
+import { HISTORIES, HistoryReader, SMALL_VALUE, writeDeleted, writeHistory } from './histories';
 import { expectCount, type MixedSubject, type Reads } from './subject';
 
 /** Fills the store behind these client URLs. */
@@ -47,6 +47,8 @@ export async function startStoreSubject(
 
 /** Reads of some of a store's keys. */
 export const rangeReads: PrepareReads = async (urls) => {
+  // First, so that the other histories put its old revision far back.
+  const deleted = await writeDeleted(urls, HISTORIES.deleted);
   const short = await writeHistory(urls, HISTORIES.short);
   const long = await writeHistory(urls, HISTORIES.long);
   const heartbeats = await writeHistory(urls, HISTORIES.heartbeats);
@@ -64,6 +66,7 @@ export const rangeReads: PrepareReads = async (urls) => {
       'count, short histories': () => reader.count(short),
       'pages, short histories': () => reader.list(short, PAGE),
       'range, old revision, long histories': () => reader.list(long, OLD),
+      'range, old revision, deleted keys': () => reader.list(deleted, OLD),
       'count, old revision, long histories': () => reader.count(long, OLD),
       'pages, old revision, short histories': () => reader.list(short, { ...OLD, ...PAGE }),
       'pages, old revision, long histories': () => reader.list(long, { ...OLD, ...PAGE }),
