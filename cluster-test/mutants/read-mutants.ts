@@ -7,6 +7,7 @@ const LEASE_READS = test('raft/node/stall');
 const LEASE_READ = test('store/replica/lease-read');
 const PAST_VERSIONS = 'store/state/read/past-versions.ts';
 const LOGGED_VERSIONS = 'store/state/read/logged-versions.ts';
+const HISTORY_LANE = 'store/state/read/history-lane.ts';
 const PAST_READS = test('store/state/read/past-reads');
 const RANGE_READER = test('store/state/read/range-reader');
 
@@ -143,6 +144,18 @@ export const READ_MUTANTS: readonly Mutant[] = [
     rule: 'S9',
     patches: [{ file: PAST_VERSIONS, old: 'cost: isLogged ?', new: 'cost: true ?' }],
     killers: [RANGE_READER],
+  },
+  {
+    name: 'concurrent lanes read values beyond the size of a trip',
+    rule: 'S9',
+    patches: [{ file: HISTORY_LANE, old: 'tally.bytes >= TRIP.bytes || ', new: '' }],
+    killers: [PAST_READS],
+  },
+  {
+    name: 'a lane ends when a full trip leaves its values unread',
+    rule: 'S30',
+    patches: [{ file: HISTORY_LANE, old: 'keys.length > 0 ?', new: 'keys.length < 0 ?' }],
+    killers: [PAST_READS],
   },
   {
     name: 'a key that a batch deletes and creates again counts as never deleted',
