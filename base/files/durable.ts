@@ -103,6 +103,13 @@ export async function linkOrCopy(from: string, to: string): Promise<void> {
   await syncDirectory(dirname(to));
 }
 
+/** Gives files of one directory a second name in another. Fails where there are no hard links. */
+export async function linkAll(from: string, to: string, names: readonly string[]): Promise<void> {
+  // A link takes a tenth of the time of a trip to another thread.
+  for (const name of names) fs.linkSync(`${from}/${name}`, `${to}/${name}`);
+  await syncDirectory(to);
+}
+
 /**
  * Copies a file or directory without any sync, for work that starts over after a crash. A file
  * whose path matches `linked` gets a symbolic link instead.

@@ -44,7 +44,7 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     rule: 'S7',
     patches: [
       {
-        file: 'store/engine/level-recovery.ts',
+        file: 'store/engine/level-prepare.ts',
         old: `    await files.checkTable(table, () => Promise.resolve());\n`,
         new: '',
       },

@@ -24,6 +24,7 @@ import { STORE_MUTANTS } from './store-mutants';
 import { SWEEP_MUTANTS } from './sweep-mutants';
 import { THREAD_MUTANTS } from './thread-mutants';
 import { TLS_MUTANTS } from './tls-mutants';
+import { UNVERIFIED_MUTANTS } from './unverified-mutants';
 
 /** What `npm run mutants` runs, unless `--only` narrows it. */
 export const MUTANTS: readonly Mutant[] = [
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...HOT_RANGE_MUTANTS,
   ...AUTH_MUTANTS,
   ...INTEGRITY_MUTANTS,
+  ...UNVERIFIED_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...BACKUP_MUTANTS,

@@ -41,8 +41,8 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/engine/level-recovery.ts',
-        old: `hasTables && names.has(fileName(logNumber, 'log'))`,
-        new: `hasTables && logNumber > 0`,
+        old: `names.has(fileName(version.manifest.logNumber, 'log')) &&`,
+        new: `version.manifest.logNumber > 0 &&`,
       },
     ],
     killers: [test('store/engine/level-recovery')],

@@ -9,6 +9,7 @@ import type { Random } from '../../base/ports/random';
 import type { EtcdServer, MeterCall, ServedMember, WebPages } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import type { DownloadParts } from '../etcd/snapshot/downloads';
+import { startingPage } from './slow-start';
 
 /** How passwords are hashed, and which tokens a login gets. */
 export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
@@ -28,7 +29,7 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly random: Random;
 }
 
-/** Handles the etcd API's connections. It rejects them until `begin` supplies the replica. */
+/** Handles the etcd API's connections. Only `/livez` passes until `begin` supplies the replica. */
 export class EtcdFace implements WebHandler {
   #options: EtcdFaceOptions | undefined;
   #server: EtcdServer | undefined;
@@ -57,8 +58,13 @@ export class EtcdFace implements WebHandler {
 
   onRequest(request: IncomingMessage, response: ServerResponse): void {
     const server = this.#serving();
-    if (server === undefined) response.writeHead(503, { connection: 'close' }).end();
-    else server.onRequest(request, response);
+    if (server !== undefined) {
+      server.onRequest(request, response);
+      return;
+    }
+    const [path = '', query] = (request.url ?? '').split('?');
+    const { status, contentType, body } = startingPage(path, new URLSearchParams(query));
+    response.writeHead(status, { 'content-type': contentType, connection: 'close' }).end(body);
   }
 
   /** Rejects new calls, and lets those in flight finish. */

@@ -2,7 +2,7 @@
 import { closeSync, openSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { MetricsRegistry } from '../../base/metrics';
-import { openFilesLimit, RealClock, WsNetwork } from '../../base/node';
+import { openFilesLimit, RealClock, startHttpListener, WsNetwork } from '../../base/node';
 import { addProcessMetrics } from '../../base/node/process-metrics';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
@@ -12,7 +12,7 @@ import { KV, Watch } from '../../store/etcd/proto';
 import type { Replica, ReplicaFigures } from '../../store/replica';
 import { EtcdFace } from './etcd-api';
 import { packageVersion } from '../../base/node/package-info';
-import { startReplicaListener } from './replica-listener';
+import { replicaPages } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 
 const HEALTHY: ReplicaFigures = {
@@ -59,17 +59,20 @@ interface Condition {
 async function withListener(t: Test, now: Condition): Promise<(path: string) => Promise<string>> {
   const currentRevision = (): Promise<Revision> =>
     now.readError ? Promise.reject(now.readError) : Promise.resolve(HEALTHY.revision);
-  const listener = await startReplicaListener('127.0.0.1:0', {
-    replica: {
-      figures: () => now.figures,
-      status: () => Promise.resolve({ alarms: now.alarms } as MemberStatus),
-      kv: { currentRevision },
-      mayServe: now.mayServe ?? true,
-    },
-    scrape: () => Promise.resolve(''),
-    isEtcdMember: now.isEtcdMember === true,
-    onHealth: (isHealthy) => now.results?.push(isHealthy),
-  });
+  const listener = await startHttpListener(
+    '127.0.0.1:0',
+    replicaPages({
+      replica: {
+        figures: () => now.figures,
+        status: () => Promise.resolve({ alarms: now.alarms } as MemberStatus),
+        kv: { currentRevision },
+        mayServe: now.mayServe ?? true,
+      },
+      scrape: () => Promise.resolve(''),
+      isEtcdMember: now.isEtcdMember === true,
+      onHealth: (isHealthy) => now.results?.push(isHealthy),
+    }),
+  );
   t.teardown(() => listener.close());
   return async (path) => {
     const response = await fetch(`http://${listener.address}${path}`);

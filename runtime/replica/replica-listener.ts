@@ -1,5 +1,5 @@
 /**
- * The small HTTP server beside a replica: health checks, `/metrics` and `/version`. It tells
+ * The pages of the HTTP server beside a replica: health checks, `/metrics` and `/version`. It tells
  * nothing secret; by default there is none, and `keelson up` has it listen on loopback.
  */
 import {
@@ -9,13 +9,7 @@ import {
   type HealthPath,
   type HealthQuestion,
 } from '../../base/health';
-import {
-  startHttpListener,
-  type ConnectionLimit,
-  type HttpAnswer,
-  type HttpListener,
-  type ServerTls,
-} from '../../base/node';
+import type { HttpAnswer } from '../../base/node';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
 import {
@@ -60,15 +54,6 @@ export interface ShownReplica {
   readonly isEtcdMember?: boolean;
   /** Is told the result of each request for `/health`. */
   readonly onHealth?: (isHealthy: boolean) => void;
-}
-
-export function startReplicaListener(
-  address: string,
-  replica: ShownReplica,
-  tls?: ServerTls,
-  connections?: ConnectionLimit,
-): Promise<HttpListener> {
-  return startHttpListener(address, replicaPages(replica), tls, connections);
 }
 
 /** The page at a path; undefined if there is none. */

@@ -9,8 +9,6 @@ import {
   realCredentials,
   RealDisk,
   systemRandom,
-  type HttpListener,
-  type ServerTls,
 } from '../../base/node';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
@@ -42,13 +40,15 @@ import { historyOf, UNDELETE_KEPT_MS } from './history';
 import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
 import { sharedPort, type MemberNetwork } from './member-network';
+import { MetricsPorts } from './metrics-ports';
 import { observeCluster } from './observe-cluster';
 import { openOnFullDisk } from './open-on-full-disk';
 import { hasCertifiedPeers, type ReplicaPorts } from './ports';
 import { probeLevel } from './probe-level';
-import { replicaPages, startReplicaListener, type ShownReplica } from './replica-listener';
+import { replicaPages } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
+import { SlowStart } from './slow-start';
 
 export interface StartReplicaOptions
   extends
@@ -151,7 +151,12 @@ async function assemble(
   const sizes = bufferSizes(options.retainedLogBytes);
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
+  const metricsPorts = new MetricsPorts({ plain: options.metricsListen, ports, connections });
+  defer(() => metricsPorts.close());
+  // The second call, below, reports a failure.
+  const onSlow = (): void => void metricsPorts.listen().catch(() => undefined);
   // A start can wait long, for a rebuild or for disk space.
+  const slow = new SlowStart({ network, address: config.address, clock, logger, onSlow });
   const lost = held.whenLost(clock);
   const opening = openReplica({
     config: {
@@ -171,7 +176,8 @@ async function assemble(
     logRandom: systemRandom().random,
     disk,
     directory,
-    network,
+    network: slow.network,
+    onStartStep: slow.onStep,
     originOf,
     clientUrls,
     peerUrlsOf,
@@ -192,7 +198,7 @@ async function assemble(
     waitsForSpace: true,
     logger,
   });
-  const replica = await unlessLostFirst(opening, lost);
+  const replica = await unlessLostFirst(opening, lost).finally(() => slow.end());
   defer(() => replica.close());
   held.confirm();
   defer(disk.waitForDescriptors(context));
@@ -213,7 +219,10 @@ async function assemble(
     config: { ...config, ...sizes, ...tuning },
     ...context,
   });
-  const metricsAddress = await serveMetrics(options, ports, { ...shown, connections }, defer);
+  metricsPorts.pages = pages;
+  // The ports close before the replica, whose figures they read.
+  defer(() => metricsPorts.close());
+  const metricsAddress = await metricsPorts.listen();
   return {
     replica,
     addresses: [replica.address],
@@ -267,23 +276,6 @@ function openPorts(
   const { web, connections } = parts;
   const port = { config, tls, redirects, listenAddress, isCertificateOptional, web, connections };
   return sharedPort(port, parts.certificates);
-}
-
-/** Returns the first address. */
-async function serveMetrics(
-  { metricsListen }: StartReplicaOptions,
-  ports: MemberNetwork,
-  shown: ShownReplica & { readonly connections: ConnectionLimit },
-  defer: Defer,
-): Promise<string | undefined> {
-  const start = async (address: string, tls?: ServerTls): Promise<HttpListener> => {
-    const listener = await startReplicaListener(address, shown, tls, shown.connections);
-    defer(() => listener.close());
-    return listener;
-  };
-  const plain = metricsListen === undefined ? undefined : await start(metricsListen);
-  const [first] = (await ports.serveMetrics?.(start)) ?? [];
-  return plain?.address ?? first;
 }
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;

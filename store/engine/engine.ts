@@ -100,6 +100,8 @@ export interface KvEngine {
   readonly unflushedBytes: number;
   /** Set while a flush would have to wait for a merge, and resolves after that. Writes go on. */
   readonly flushBlocker?: Promise<void> | undefined;
+  /** Set after a start, while a read may have to verify whole files (S72). See `allowsSync`. */
+  readonly isVerifying?: boolean | undefined;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
   /** Values in the order of the keys. */
@@ -138,13 +140,18 @@ export interface KvEngine {
   close(): Promise<void>;
 }
 
+/** Whether `getSync` is available and quick. Otherwise a read that can wait uses `getMany`. */
+export function allowsSync(engine: KvEngine, snapshot: EngineSnapshot | undefined): boolean {
+  return snapshot?.isIteratorBacked !== true && engine.isVerifying !== true;
+}
+
 /** Reads one value from a snapshot, even an iterator-backed one. */
 export async function readValue(
   engine: KvEngine,
   key: Uint8Array,
   snapshot: EngineSnapshot | undefined,
 ): Promise<Uint8Array | undefined> {
-  if (snapshot?.isIteratorBacked !== true) return engine.getSync(key, { snapshot });
+  if (allowsSync(engine, snapshot)) return engine.getSync(key, { snapshot });
   return (await engine.getMany([key], { snapshot }))[0];
 }
 

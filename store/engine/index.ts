@@ -3,6 +3,7 @@
  * imported by `bin` and tests alone.
  */
 export {
+  allowsSync,
   chunksOf,
   readAll,
   readValue,

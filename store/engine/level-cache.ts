@@ -25,6 +25,8 @@ export async function cacheTables(
 
 /** Knows whether a read may have to open a table. */
 export class CacheCoverage {
+  /** Whether {@link cacheTables} has ended. */
+  isFilled = false;
   readonly #property: (name: string) => string;
   /** Undefined once a table may be missing from the cache, even if the store shrinks again. */
   #tablesMax: number | undefined;
@@ -45,6 +47,6 @@ export class CacheCoverage {
       tables += Number(this.#property(`leveldb.num-files-at-level${level}`));
     }
     if (tables > this.#tablesMax) this.#tablesMax = undefined;
-    return this.#tablesMax === undefined;
+    return this.#tablesMax === undefined || !this.isFilled;
   }
 }

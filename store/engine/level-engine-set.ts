@@ -19,7 +19,6 @@ import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
 import type { EngineSet, OpenOptions, ShortageHandler } from './engine-set';
-import { cacheTables } from './level-cache';
 import { openLevelEngine, type LevelEngineOptions, type OpenedLevel } from './level-engine';
 import { isShortage } from './level-errors';
 import { LevelFiles } from './level-files';
@@ -32,6 +31,8 @@ export const POINTER_FILE = 'CURRENT-STATE';
 const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
+/** Verifying this much takes about a tenth of a second. */
+const VERIFIED_FIRST_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The location of an engine set, and the options of its engines. */
 export interface LevelEngineSetOptions extends Omit<
@@ -45,6 +46,8 @@ export interface LevelEngineSetOptions extends Omit<
   /** The engine set's directory on `disk`. Default `state`. */
   readonly directory?: string;
 }
+
+type OpenChecks = Pick<LevelEngineOptions, 'probe' | 'loggedSequence' | 'verifiedFirstBytesMax'>;
 
 /** Directories of LevelDB, and a pointer file. */
 export class LevelEngineSet implements EngineSet {
@@ -81,7 +84,8 @@ export class LevelEngineSet implements EngineSet {
     if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
       throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
     }
-    return this.#open(this.#pointer, isSuspect ? this.#options.probe : undefined);
+    const { probe, verifiedFirstBytesMax = VERIFIED_FIRST_BYTES_MAX } = this.#options;
+    return this.#open(this.#pointer, isSuspect ? { probe } : { verifiedFirstBytesMax });
   }
 
   async replaceDamaged(): Promise<KvEngine> {
@@ -141,8 +145,8 @@ export class LevelEngineSet implements EngineSet {
     for (const engine of this.#engines.values()) await engine.close();
   }
 
-  async #open(generation: number, probe?: LevelEngineOptions['probe']): Promise<KvEngine> {
-    const engine = new PatientEngine(await this.#openLevel(generation, { probe }), {
+  async #open(generation: number, checks: OpenChecks = {}): Promise<KvEngine> {
+    const engine = new PatientEngine(await this.#openLevel(generation, checks), {
       freeBytes: () => this.#disk.freeBytes(this.#directory),
       reopen: (failed) => this.#reopen(failed),
       discard: async (failed) => {
@@ -156,6 +160,8 @@ export class LevelEngineSet implements EngineSet {
 
   /** Moves an engine to a new generation with the same files. A crash leaves either one, whole. */
   async #reopen(failed: OpenedLevel): Promise<OpenedLevel> {
+    // The new generation would lack the originals of the tables that were merged.
+    await failed.verified();
     const from = generationAt(failed);
     const to = this.#nextGeneration();
     const engine = this.#engines.get(from);
@@ -163,7 +169,7 @@ export class LevelEngineSet implements EngineSet {
     this.#origins.set(to, this.#originOf(from));
     const { loggedSequence } = failed;
     const opened = await linkLevelFiles(this.#options, this.#path(from), this.#path(to))
-      .then(() => this.#openLevel(to, { probe: undefined, loggedSequence }))
+      .then(() => this.#openLevel(to, { loggedSequence }))
       .catch(async (error: unknown) => {
         await this.#remove(to);
         throw error;
@@ -208,28 +214,19 @@ export class LevelEngineSet implements EngineSet {
     return this.#origins.get(generation) ?? generation;
   }
 
-  async #openLevel(
-    generation: number,
-    checks: Pick<LevelEngineOptions, 'probe' | 'loggedSequence'>,
-  ): Promise<OpenedLevel> {
+  async #openLevel(generation: number, checks: OpenChecks): Promise<OpenedLevel> {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
     const files = new LevelFiles({ disk: this.#disk, directory, location });
     const pinned = this.#disk.pin?.(directory);
-    const options = { ...this.#options, directory: location, pinned, files, ...checks };
-    const engine = await openLevelEngine(options).catch((error: unknown) => {
+    const { probe, verifiedFirstBytesMax } = checks;
+    const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, pinned, files };
+    const options = { ...this.#options, ...own };
+    return openLevelEngine(options).catch((error: unknown) => {
       const explained = pinned?.explain(error) ?? error;
       pinned?.release();
       throw explained;
     });
-    try {
-      const { openFilesLimit } = options;
-      if (openFilesLimit !== undefined) await cacheTables(engine, files, openFilesLimit);
-    } catch (error) {
-      await engine.close();
-      throw error;
-    }
-    return engine;
   }
 
   async #remove(generation: number): Promise<void> {

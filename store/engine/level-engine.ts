@@ -12,11 +12,9 @@
 import { Level } from 'level';
 import { assert } from '../../base/assert';
 import { descriptorShares } from '../../base/descriptor-shares';
-import type { Clock } from '../../base/ports/clock';
 import { ChangeBatch, type Changes } from './change-batch';
 import type {
   EngineBatch,
-  EngineEntry,
   EngineIterateOptions,
   EngineIterator,
   EngineRange,
@@ -26,8 +24,9 @@ import type {
   KvEngine,
   ReclaimOptions,
 } from './engine';
+import { spanAt } from './level-admitted';
 import { shareChecksumAddon } from './level-checksum';
-import { CacheCoverage } from './level-cache';
+import { CacheCoverage, cacheTables } from './level-cache';
 import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
 import { LevelGuard } from './level-guard';
@@ -35,9 +34,11 @@ import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
 import { pollLogs } from './level-logs';
 import { LevelManifest } from './level-manifest';
 import { mustCreate, prepareLevelFiles, type PrepareOptions } from './level-prepare';
+import { LevelReads } from './level-reads';
 import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
 import { repairSplitKeys } from './level-split-keys';
+import type { UnverifiedTables } from './level-unverified';
 import { writeChanges } from './level-write';
 import { NativeGarbage } from './native-garbage';
 import { tableBytesFor } from './table-size';
@@ -75,15 +76,7 @@ export interface LevelEngineOptions extends PrepareOptions {
   readonly quotaBytes?: number | undefined;
   /** Memory for blocks that were read. */
   readonly cacheBytes?: number;
-  /**
-   * With it and `files`, a flush that overlaps writes finishes when the old log is deleted.
-   * Otherwise it waits for LevelDB's callback, which comes only after any running merge.
-   */
-  readonly clock?: Clock;
-  /**
-   * The process's limit on file descriptors, of which the engine holds a share. With it, the
-   * owner must call `cacheTables`.
-   */
+  /** The process's limit on file descriptors, of which the engine holds a share. */
   readonly openFilesLimit?: number;
   /** Called when a batch write starts. The returned function is called when it ends. */
   readonly onWrite?: () => () => void;
@@ -95,6 +88,8 @@ export interface OpenedLevel extends KvEngine {
   readonly loggedSequence: number;
   /** About how much of the logs may not be in tables yet. */
   readonly loggedBytes: number;
+  /** Resolves when the tables that it was opened with have all passed their check (S72). */
+  verified(): Promise<void>;
 }
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
@@ -106,7 +101,7 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
     cacheBytes = 8 * 1024 * 1024,
   } = options;
   shareChecksumAddon();
-  const split = await prepareLevelFiles(options);
+  const { split, unverified } = await prepareLevelFiles(options);
   const createIfMissing = await mustCreate(options);
   const database = new Level<Uint8Array, Uint8Array>(pinned?.path ?? directory, {
     createIfMissing,
@@ -124,12 +119,20 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
   } catch (error) {
     throw openError(directory, pinned?.explain(error) ?? error);
   }
-  const engine = new LevelEngine(database, options);
+  const engine = new LevelEngine(database, options, unverified);
   try {
+    await unverified?.start();
     const manifest = new LevelManifest();
     await options.files?.tables(manifest);
     engine.sequence = manifest.lastSequence;
-    if (split.length > 0) await repairSplitKeys(engine, new LevelCursor(database, {}), split);
+    if (split.length > 0) {
+      await engine.verified();
+      await repairSplitKeys(engine, new LevelCursor(database, {}), split);
+    }
+    const cached = engine.cacheTables();
+    // If it fails, reads open their tables themselves, and report what is wrong.
+    if (engine.isVerifying) cached.catch(() => undefined);
+    else await cached;
   } catch (error) {
     await engine.close();
     throw readError(directory, error);
@@ -145,8 +148,10 @@ class LevelEngine implements OpenedLevel {
   readonly #database: Database;
   readonly #options: LevelEngineOptions;
   readonly #guard: LevelGuard | undefined;
+  readonly #unverified: UnverifiedTables | undefined;
   readonly #coverage: CacheCoverage;
   readonly #snapshots: LevelSnapshots;
+  readonly #reads: LevelReads;
   readonly #reclaimed: ReclaimedLevel;
   readonly #compactions = new Set<Promise<void>>();
   readonly #garbage = new NativeGarbage();
@@ -159,7 +164,8 @@ class LevelEngine implements OpenedLevel {
   #hasNewLog = false;
   #isFlushing = false;
 
-  constructor(database: Database, options: LevelEngineOptions) {
+  constructor(database: Database, options: LevelEngineOptions, unverified?: UnverifiedTables) {
+    this.#unverified = unverified;
     this.#database = database;
     this.#options = options;
     this.#coverage = new CacheCoverage(
@@ -168,6 +174,14 @@ class LevelEngine implements OpenedLevel {
     );
     this.#snapshots = new LevelSnapshots(database, () => this.#coverage.update());
     this.#guard = options.files && new LevelGuard(options.files, options.openFilesLimit);
+    this.#reads = new LevelReads({
+      database,
+      snapshots: this.#snapshots,
+      guard: this.#guard,
+      unverified,
+      garbage: this.#garbage,
+      translate: (error) => readError(this.location, this.#explain(error)),
+    });
     this.#reclaimed = {
       clock: options.clock,
       stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
@@ -191,59 +205,36 @@ class LevelEngine implements OpenedLevel {
     return Math.min(this.#unflushedBytes + this.#flushingBytes, bytesMax);
   }
 
-  getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
-    this.#guard?.recordRead(key, key);
-    return this.#unlessClosed(() =>
-      options.snapshot === undefined
-        ? this.#database.getSync(key)
-        : this.#snapshots.read(options.snapshot, (each) => each.getSync(key)),
-    );
+  get isVerifying(): boolean {
+    return this.#unverified?.isPending === true;
   }
 
-  async getMany(
+  async verified(): Promise<void> {
+    await this.#unverified?.verified;
+  }
+
+  /** Fills the table cache, once the tables can be trusted. */
+  async cacheTables(): Promise<void> {
+    const { files, openFilesLimit } = this.#options;
+    if (files === undefined || openFilesLimit === undefined) return;
+    await this.verified();
+    await cacheTables(this, files, openFilesLimit);
+    this.#coverage.isFilled = true;
+  }
+
+  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
+    return this.#reads.getSync(key, options);
+  }
+
+  getMany(
     keys: readonly Uint8Array[],
-    options: EngineReadOptions = {},
-  ): Promise<readonly (Uint8Array | undefined)[]> {
-    if (keys.length === 0) return [];
-    try {
-      const values = await this.#snapshots.read(options.snapshot, (each) => each.getMany(keys));
-      for (const key of keys) this.#guard?.recordRead(key, key);
-      return values;
-    } catch (error) {
-      throw readError(this.location, this.#explain(error));
-    }
+    options?: EngineReadOptions,
+  ): ReturnType<KvEngine['getMany']> {
+    return this.#reads.getMany(keys, options);
   }
 
-  iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
-    const { reverse = false, snapshot } = options;
-    // Falling back from text keys reads the snapshot again.
-    const wanted = snapshot === undefined ? { ...options, expectsTextKeys: false } : options;
-    const next = this.#unlessClosed(() =>
-      this.#snapshots.read(snapshot, (each) => each.iterate(range, wanted)),
-    );
-    let position = range.start;
-    /** The iterator keeps a native copy of its last chunk. */
-    let lastChunk: readonly EngineEntry[] = [];
-    return {
-      next: async (count) => {
-        assert(count >= 1, 'an iterator is asked for at least one pair', { count });
-        try {
-          const entries = await next.next(count);
-          const last = reverse ? undefined : entries.at(-1)?.key;
-          this.#guard?.recordRead(position, last ?? range.end);
-          position = last ?? position;
-          lastChunk = entries;
-          return entries;
-        } catch (error) {
-          throw readError(this.location, this.#explain(error));
-        }
-      },
-      close: () => {
-        for (const { key, value } of lastChunk) this.#garbage.add(key.length + value.length);
-        lastChunk = [];
-        return next.close();
-      },
-    };
+  iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator {
+    return this.#reads.iterate(range, options);
   }
 
   batch(): EngineBatch {
@@ -301,8 +292,10 @@ class LevelEngine implements OpenedLevel {
     await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
   }
 
-  reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
-    return reclaimInPieces(this.#reclaimed, range, options);
+  async reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
+    // The links of unverified tables would keep their space, and an erased value.
+    if (this.#unverified) await this.verified();
+    await reclaimInPieces(this.#reclaimed, range, options);
   }
 
   pieceBytes(): Promise<number> {
@@ -363,12 +356,16 @@ class LevelEngine implements OpenedLevel {
   }
 
   async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
+    this.#unverified?.throwIfDamaged();
     return (await (scope === 'all' ? this.#options.files : this.#guard)?.check(pause)) ?? 0;
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {
     if (range !== undefined) {
-      return this.#database.approximateSize(range.start, range.end ?? END_KEY);
+      const ends = [range.start, range.end ?? END_KEY] as const;
+      // An estimate reads the indexes of the tables at both ends.
+      if (this.isVerifying) await this.#unverified?.admit(ends.map(spanAt));
+      return this.#database.approximateSize(...ends);
     }
     // Read first: a flush that ends meanwhile must count twice rather than not at all.
     const inMemory = this.loggedBytes;
@@ -378,6 +375,7 @@ class LevelEngine implements OpenedLevel {
 
   async close(): Promise<void> {
     await Promise.all([this.#database.close(), this.#guard?.close()]);
+    await this.#unverified?.close();
     this.#options.pinned?.release();
   }
 

@@ -1,8 +1,7 @@
 /**
  * Reads LevelDB's files directly. Its reads and merges skip the table checksums, and classic-level
- * has no option to enable them. All tables are therefore verified before a directory is opened,
- * since a merge would give corrupt data new checksums, and again by the scrubber. `level-guard.ts`
- * verifies those in use far more often.
+ * has no option to enable them. All tables are therefore verified at a start, before their data is
+ * trusted (S72), and again by the scrubber. `level-guard.ts` verifies those in use far more often.
  *
  * It also syncs what LevelDB does not, and changes files for `level-recovery.ts` (S3).
  */
@@ -38,6 +37,11 @@ export class LevelFiles {
 
   constructor(options: LevelFilesOptions) {
     this.#options = options;
+  }
+
+  /** The files in a folder of this directory. Their damage is reported as this directory's. */
+  folder(name: string): LevelFiles {
+    return new LevelFiles({ ...this.#options, directory: this.#path(name) });
   }
 
   /** The names of LevelDB's logs. */
@@ -80,7 +84,7 @@ export class LevelFiles {
 
   /** Checks one table. Resolves with the checksum of its file, or undefined if that is gone. */
   async checkTable(
-    table: LevelTable,
+    table: Pick<LevelTable, 'number' | 'size'>,
     pause: (bytes: number) => Promise<void>,
     { opened, fileChecksum }: KnownTable = {},
   ): Promise<number | undefined> {
@@ -111,7 +115,7 @@ export class LevelFiles {
 
   /** The name of the manifest in use; undefined before the database is created. */
   async current(): Promise<string | undefined> {
-    const current = await this.#options.disk.readFile(this.#path('CURRENT'));
+    const current = await this.readFile('CURRENT');
     if (current === undefined) {
       // LevelDB would create a new database and delete the existing tables.
       if (await this.hasTables()) throw this.damaged('file CURRENT is missing');
@@ -123,7 +127,20 @@ export class LevelFiles {
   }
 
   setCurrent(manifest: string): Promise<void> {
-    return this.#options.disk.replaceFile(this.#path('CURRENT'), utf8(`${manifest}\n`));
+    return this.replaceFile('CURRENT', utf8(`${manifest}\n`));
+  }
+
+  readFile(name: string): Promise<Uint8Array | undefined> {
+    return this.#options.disk.readFile(this.#path(name));
+  }
+
+  replaceFile(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#options.disk.replaceFile(this.#path(name), bytes);
+  }
+
+  /** 0 for a missing file. */
+  async sizeOf(name: string): Promise<number> {
+    return (await this.#read(name, (file) => file.size())) ?? 0;
   }
 
   /** Reads a log or manifest as far as it is valid. Resolves with its size, if it exists. */
@@ -156,8 +173,13 @@ export class LevelFiles {
 
   /** Removes files durably. */
   async remove(names: readonly string[]): Promise<void> {
-    for (const name of names) await this.#options.disk.remove(this.#path(name));
+    for (const name of names) await this.discard(name);
     if (names.length > 0) await this.syncDirectory();
+  }
+
+  /** Removes a file, which a power cut may bring back. */
+  discard(name: string): Promise<void> {
+    return this.#options.disk.remove(this.#path(name));
   }
 
   /** Syncs all logs and their names. LevelDB syncs only the newest log, and not its name. */
@@ -192,23 +214,26 @@ export class LevelFiles {
     return damagedState(this.#options.location, reason);
   }
 
+  /** What to throw for a failed read or check of a file. */
+  readFailure(name: string, error: unknown): unknown {
+    if (!(error instanceof RangeError) && codeOf(error) !== 'EIO') return error;
+    const reason = error instanceof RangeError ? error.message : 'disk read error';
+    return damagedState(this.#options.location, `file ${name}: ${reason}`, error);
+  }
+
   /** Ignores a missing file: it was merged away, or LevelDB will report it when it opens. */
   async #read<T>(
     name: string,
     read: (file: DiskFile) => Promise<T>,
     opened?: DiskFile,
   ): Promise<T | undefined> {
-    const { location } = this.#options;
     let file = opened;
     try {
       file ??= await this.#open(name);
       return await read(file);
     } catch (error) {
-      const code = codeOf(error);
-      if (code === 'ENOENT') return undefined;
-      if (!(error instanceof RangeError) && code !== 'EIO') throw error;
-      const reason = error instanceof RangeError ? error.message : 'disk read error';
-      throw damagedState(location, `file ${name}: ${reason}`, error);
+      if (codeOf(error) === 'ENOENT') return undefined;
+      throw this.readFailure(name, error);
     } finally {
       await file?.close();
     }
@@ -228,7 +253,7 @@ export function fileName(number: number, extension: 'ldb' | 'log'): string {
   return `${String(number).padStart(6, '0')}.${extension}`;
 }
 
-function nameOf({ number }: LevelTable): string {
+function nameOf({ number }: Pick<LevelTable, 'number'>): string {
   return fileName(number, 'ldb');
 }
 

@@ -110,6 +110,10 @@ export class PatientEngine implements KvEngine {
     return this.#postponed ?? this.#current.engine.flushBlocker;
   }
 
+  get isVerifying(): boolean | undefined {
+    return this.#current.engine.isVerifying;
+  }
+
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
     const held = heldOf(options);
     if (held === undefined) return this.#current.engine.getSync(key);

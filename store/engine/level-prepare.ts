@@ -1,12 +1,17 @@
 /** What happens to a directory before LevelDB opens it. */
 import { Level } from 'level';
+import type { Clock } from '../../base/ports/clock';
 import type { PinnedPath } from '../../base/ports/disk';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { damagedState, storeError } from '../errors';
 import { openError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
+import type { LevelTable } from './level-manifest';
+import { OriginalTables } from './level-originals';
+import { logVerification } from './level-progress';
 import { recoverLevelFiles } from './level-recovery';
 import { splitKeys } from './level-split-keys';
+import { UnverifiedTables } from './level-unverified';
 
 /** A directory, and how to check it. */
 export interface PrepareOptions {
@@ -23,29 +28,67 @@ export interface PrepareOptions {
   readonly probe?: ((directory: string) => Promise<string | undefined>) | undefined;
   /** The logs must reach this sequence number. After a failed sync they may not (S66). */
   readonly loggedSequence?: number;
+  /**
+   * With it and `files`, a flush that overlaps writes finishes when the old log is deleted.
+   * Otherwise it waits for LevelDB's callback, which comes only after any running merge.
+   */
+  readonly clock?: Clock;
+  /** With more than this and a `clock`, tables are verified after the open (S72). */
+  readonly verifiedFirstBytesMax?: number | undefined;
 }
 
-/** Recovers and checks the files. Resolves with the keys that `repairSplitKeys` must repair. */
-export async function prepareLevelFiles(
-  options: PrepareOptions,
-): Promise<ReturnType<typeof splitKeys>> {
+/** What is left to do once LevelDB is open. */
+export interface Prepared {
+  /** The keys that `repairSplitKeys` must repair. */
+  readonly split: ReturnType<typeof splitKeys>;
+  readonly unverified?: UnverifiedTables | undefined;
+}
+
+/** Recovers and checks the files. */
+export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepared> {
   const { directory, files, logger = nullLogger, loggedSequence = 0 } = options;
   const path = options.pinned?.path ?? directory;
+  let prepared: Prepared = { split: [] };
   if (files) {
     await files.makeDirectory();
     await rejectLocked(directory, path);
-    if ((await recoverLevelFiles(files, logger)) < loggedSequence) {
+    const { tables, loggedSequence: found } = await recoverLevelFiles(files, logger);
+    if (found < loggedSequence) {
       throw storeError(
         'STORE_STOPPED',
         `The disk of ${directory} has lost writes while it was full. Restart the member, which ` +
           'applies them again from the WAL',
       );
     }
+    const unverified = await verifyTables(options, files, new OriginalTables(files, path), tables);
+    prepared = { split: splitKeys(tables.values()), unverified };
   }
-  const split = splitKeys((await files?.tables())?.values() ?? []);
   const signal = await options.probe?.(path);
   if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
-  return split;
+  return prepared;
+}
+
+/** Verifies all tables, or only those of level 0, which every read uses. Returns the others. */
+async function verifyTables(
+  { clock, logger = nullLogger, verifiedFirstBytesMax = Infinity }: PrepareOptions,
+  files: LevelFiles,
+  originals: OriginalTables,
+  live: ReadonlyMap<number, LevelTable>,
+): Promise<UnverifiedTables | undefined> {
+  const mayDefer = await originals.checkLeftovers(live);
+  const all = [...live.values()];
+  const tables = all.filter(({ level }) => level > 0);
+  const isLarge = tables.reduce((sum, { size }) => sum + size, 0) > verifiedFirstBytesMax;
+  const isDeferred = mayDefer && isLarge && clock !== undefined && (await originals.link(tables));
+  const first = isDeferred ? all.filter(({ level }) => level === 0) : all;
+  const onChecked = logVerification(first, { clock, logger });
+  for (const table of first) {
+    await files.checkTable(table, () => Promise.resolve());
+    onChecked(table);
+  }
+  if (isDeferred) return new UnverifiedTables({ tables, originals, clock, logger });
+  await originals.remove();
+  return undefined;
 }
 
 /**

@@ -16,7 +16,7 @@ import { viewOf } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
 import type { Logger } from '../../base/ports/logger';
 import { fileName, type LevelFiles } from './level-files';
-import { LevelManifest } from './level-manifest';
+import { LevelManifest, type LevelTable } from './level-manifest';
 import type { LevelRecord } from './level-records';
 
 /** Describes an empty database, and is replaced before the first write. */
@@ -31,11 +31,18 @@ interface Version {
   readonly end: number;
 }
 
+/** What recovery has left. */
+export interface Recovered {
+  readonly tables: ReadonlyMap<number, LevelTable>;
+  /** The sequence number of the last change in the logs, or 0 if they are empty. */
+  readonly loggedSequence: number;
+}
+
 /**
- * Recovers and verifies a directory that no process has open. Throws `STORE_CORRUPT`. Resolves with
- * the sequence number of the last change in its logs, or 0 if they are empty.
+ * Recovers a directory that no process has open. Throws `STORE_CORRUPT`. It verifies only the tables
+ * that decide which version is kept.
  */
-export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Promise<number> {
+export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Promise<Recovered> {
   const current = await files.current();
   const newer = numbered(await files.names(), /^MANIFEST-\d+$/).filter(
     (name) => current !== undefined && numberOf(name) > numberOf(current),
@@ -53,7 +60,8 @@ export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Prom
   await files.remove(
     tables.filter((name) => version?.manifest.tables.has(numberOf(name)) === false),
   );
-  return cutLogs(files, version?.manifest.logNumber ?? 0, logger);
+  const loggedSequence = await cutLogs(files, version?.manifest.logNumber ?? 0, logger);
+  return { tables: version?.manifest.tables ?? new Map(), loggedSequence };
 }
 
 /** What an earlier open wrote completely, although CURRENT does not name it. */
@@ -62,7 +70,7 @@ async function newerVersion(
   names: readonly string[],
 ): Promise<Version | undefined> {
   for (const name of [...names].reverse()) {
-    const version = await completeVersion(files, name);
+    const version = await completeVersion(files, name, 'all');
     if (version !== undefined) return version;
   }
   return undefined;
@@ -75,7 +83,7 @@ async function currentVersion(
 ): Promise<Version | undefined> {
   if (name === undefined) return undefined;
   if (name === FIRST_MANIFEST && !(await files.hasTables())) return undefined;
-  const complete = await completeVersion(files, name);
+  const complete = await completeVersion(files, name, 'new');
   if (complete !== undefined) return complete;
   const { changes, size } = await readChanges(files, name);
   if (size === undefined) throw files.damaged(`file ${name} is missing`);
@@ -92,19 +100,33 @@ async function currentVersion(
   const lost = tablesOf(version).find((table) => !names.has(table));
   if (lost !== undefined) throw files.damaged(`file ${lost} is missing`);
   // Without any log, the tables alone are a prefix.
-  return verified(files, version);
+  return version;
 }
 
-/** The version after the last readable change or the one before, if all its files are intact. */
-async function completeVersion(files: LevelFiles, name: string): Promise<Version | undefined> {
+/**
+ * The version after the last readable change or the one before, if all its files exist and the
+ * `checked` tables are intact. The new ones are those of a last change that could be dropped.
+ */
+async function completeVersion(
+  files: LevelFiles,
+  name: string,
+  checked: 'all' | 'new',
+): Promise<Version | undefined> {
   const names = new Set(await files.names());
   const { changes } = await readChanges(files, name);
-  for (const kept of [changes, changes.slice(0, -1)]) {
-    const version = versionOf(name, kept);
-    const { logNumber } = version.manifest;
-    const hasTables = tablesOf(version).every((table) => names.has(table));
+  const before = versionOf(name, changes.slice(0, -1));
+  const isComplete = (version: Version): boolean =>
+    names.has(fileName(version.manifest.logNumber, 'log')) &&
+    tablesOf(version).every((table) => names.has(table));
+  const mayDrop = isComplete(before);
+  const isChecked = ({ number }: LevelTable): boolean =>
+    checked === 'all' || (mayDrop && !before.manifest.tables.has(number));
+  for (const version of [versionOf(name, changes), before].filter(isComplete)) {
     try {
-      if (hasTables && names.has(fileName(logNumber, 'log'))) return await verified(files, version);
+      for (const table of [...version.manifest.tables.values()].filter(isChecked)) {
+        await files.checkTable(table, () => Promise.resolve());
+      }
+      return version;
     } catch (error) {
       // Up to 0.4.0, an abandoned table could come back under the name of a new one.
       if (!hasCode(error, 'STORE_CORRUPT')) throw error;
@@ -129,13 +151,6 @@ function versionOf(name: string, changes: readonly LevelRecord[]): Version {
 
 function tablesOf({ manifest }: Version): string[] {
   return [...manifest.tables.keys()].map((number) => fileName(number, 'ldb'));
-}
-
-async function verified(files: LevelFiles, version: Version): Promise<Version> {
-  for (const table of version.manifest.tables.values()) {
-    await files.checkTable(table, () => Promise.resolve());
-  }
-  return version;
 }
 
 /**

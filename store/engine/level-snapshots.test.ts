@@ -127,6 +127,8 @@ t.test('no chunk of an iterator-backed snapshot lacks what LevelDB has skipped',
 t.test('chunks are checked for good once the tables may have outgrown the cache', (t) => {
   let perLevel = 17;
   const coverage = new CacheCoverage(() => String(perLevel), 1024);
+  t.ok(coverage.update(), 'and until it is filled');
+  coverage.isFilled = true;
   const seen = [17, 18, 1].map((count) => ((perLevel = count), coverage.update()));
   t.same(seen, [false, true, true]);
   t.end();

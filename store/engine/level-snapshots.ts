@@ -130,6 +130,19 @@ export class LevelSnapshots {
     }
   }
 
+  /** Like {@link read}, for a read that waits before it begins. */
+  async hold<T>(
+    given: EngineSnapshot | undefined,
+    read: (snapshot: LevelSnapshot) => Promise<T>,
+  ): Promise<T> {
+    const snapshot = given ?? this.open();
+    try {
+      return await this.read(snapshot, read);
+    } finally {
+      if (given === undefined) snapshot.close();
+    }
+  }
+
   /** Runs a write. A log that it closes also has the writes that are in flight now. */
   write(write: () => Promise<void>, maySwitchLogs: boolean): Promise<void> {
     const convert = (): Promise<void> => this.convertOutdated();

@@ -38,6 +38,13 @@ interface Block {
 /** Reads a part of a file; less only at its end. The next call may overwrite the result. */
 export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
 
+interface Read {
+  readonly offset: number;
+  readonly length: number;
+  /** It has data blocks, as opposed to the footer or the indexes. */
+  readonly isPiece?: boolean;
+}
+
 type Pause = (bytes: number) => Promise<void>;
 
 /**
@@ -45,21 +52,43 @@ type Pause = (bytes: number) => Promise<void>;
  * file, or throws a `RangeError` that describes the defect.
  */
 export async function checkTable(readAt: ReadAt, size: number, pause: Pause): Promise<number> {
+  const reads = readsOfCheck(size);
+  let read = reads.next();
+  while (read.done !== true) {
+    const { offset, length, isPiece } = read.value;
+    read = reads.next(await readAt(offset, length));
+    if (isPiece === true) await pause(length);
+  }
+  return read.value;
+}
+
+/** Like {@link checkTable}, without a pause. */
+export function checkTableSync(
+  readAt: (offset: number, length: number) => Uint8Array,
+  size: number,
+): void {
+  const reads = readsOfCheck(size);
+  let read = reads.next();
+  while (read.done !== true) read = reads.next(readAt(read.value.offset, read.value.length));
+}
+
+/** The check itself. It yields each read that it needs, and is resumed with the bytes. */
+function* readsOfCheck(size: number): Generator<Read, number, Uint8Array> {
   const footerAt = Math.max(0, size - FOOTER_BYTES);
-  const footer = copyBytes(await readAt(footerAt, size - footerAt));
+  const footer = copyBytes(yield { offset: footerAt, length: size - footerAt });
   const { metaindex, index } = readFooter(footer, footerAt);
-  const indexes = copyBytes(await readAt(metaindex.offset, footerAt - metaindex.offset));
+  const { offset: indexesAt } = metaindex;
+  const indexes = copyBytes(yield { offset: indexesAt, length: footerAt - indexesAt });
   const blocks = [index, metaindex].flatMap((block) =>
-    blocksIn(contentOf(indexes, metaindex.offset, block)),
+    blocksIn(contentOf(indexes, indexesAt, block)),
   );
   let checksum = 0;
-  for (const piece of inPieces(blocks, metaindex.offset)) {
+  for (const piece of inPieces(blocks, indexesAt)) {
     const start = piece[0]?.offset ?? 0;
-    const bytes = await readAt(start, (piece.at(-1)?.end ?? 0) - start);
+    const bytes = yield { offset: start, length: (piece.at(-1)?.end ?? 0) - start, isPiece: true };
     const view = viewOf(bytes);
     for (const block of piece) checkBlock(bytes, view, start, block);
     checksum = crc32c(bytes, checksum);
-    await pause(bytes.length);
   }
   return crc32c(footer, crc32c(indexes, checksum));
 }

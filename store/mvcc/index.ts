@@ -10,7 +10,7 @@ export {
   type RecordSink,
 } from './checked-record';
 export { dueRevisions, supersededKey } from './compaction-plan';
-export { CountIndex, type CountPlan, type KnownKeys } from './count-index';
+export { CountIndex, type CountPlan, type DueBlock, type KnownKeys } from './count-index';
 export {
   addToStateHash,
   CurrentRecordMaker,

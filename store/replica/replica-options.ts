@@ -89,8 +89,8 @@ export interface ReplicaConfig {
   readonly walSegmentBytes?: number;
   /** A smaller size for a new log's segments, and for the applied log that a start reads. */
   readonly smallWal?: { readonly firstSegmentBytes: number; readonly catchUpBytes: number };
-  /** A state up to this size serves before its keys are counted. Default: none does. */
-  readonly uncountedBytesMax?: number;
+  /** A larger state serves before its keys are counted. Default 1 MiB. */
+  readonly countedBytesMax?: number;
   /** How many entries the log writes at once; default of `raft/limits`. */
   readonly walBatchEntriesMax?: number;
   /** How much of the applied log is kept; default of `raft/node`. */
@@ -140,6 +140,8 @@ export interface ReplicaOptions {
   /** The clock of lease TTLs, if it differs from `clock`. */
   readonly leaseClock?: Clock | undefined;
   readonly logger?: Logger;
+  /** Is told each step of the start that can take long. */
+  readonly onStartStep?: (step: string) => void;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;
 }

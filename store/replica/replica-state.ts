@@ -23,6 +23,9 @@ import {
 } from '../state';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 
+/** About 30,000 keys at most. */
+const COUNTED_BYTES_MAX = 1024 * 1024;
+
 /** A state that a snapshot may replace. Read `current` again after every wait. */
 export interface ServedState {
   readonly current: StateStore;
@@ -52,8 +55,8 @@ export interface ReplicaStateOptions {
   readonly engine: KvEngine;
   /** Options for this state and each one that replaces it. */
   readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
-  /** A state up to this size opens at once, and builds its count index in the background. */
-  readonly uncountedBytesMax?: number | undefined;
+  /** A larger state builds its count index in the background. */
+  readonly countedBytesMax?: number | undefined;
   readonly random: Random;
   /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
@@ -72,11 +75,7 @@ export class ReplicaState implements ServedState {
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
-    const { engine, uncountedBytesMax } = options;
-    const isSmall =
-      uncountedBytesMax !== undefined && (await engine.sizeBytes()) <= uncountedBytesMax;
-    const store = { ...options.store, engine };
-    return new ReplicaState(options, await (isSmall ? StateStore.open(store) : openCounted(store)));
+    return new ReplicaState(options, await openStore(options, options.engine));
   }
 
   private constructor(options: ReplicaStateOptions, current: StateStore) {
@@ -184,7 +183,7 @@ export class ReplicaState implements ServedState {
     this.#received = this.#received.filter((each) => each !== receiver);
     const { engines, store } = this.#options;
     const { engine } = receiver;
-    const next = await openCounted({ ...store, engine });
+    const next = await openStore(this.#options, engine);
     this.#checkForward(next);
     next.syncEveryBatch = isAlone(next.applied().confState);
     const { faults = noFaults } = store;
@@ -239,12 +238,13 @@ export class ReplicaState implements ServedState {
   }
 }
 
-/**
- * Opens a state and builds its count index. Without one, the first count of a million keys can
- * outlast its request on a member that reports ready, and a large delete would keep reads waiting.
- */
-async function openCounted(options: StateStoreOptions): Promise<StateStore> {
-  const state = await StateStore.open(options);
+/** Opens a state. A small one has its keys counted at once, for its status and its peers. */
+async function openStore(
+  { store, countedBytesMax = COUNTED_BYTES_MAX }: ReplicaStateOptions,
+  engine: KvEngine,
+): Promise<StateStore> {
+  const state = await StateStore.open({ ...store, engine });
+  if ((await engine.sizeBytes()) > countedBytesMax) return state;
   while (state.counter.isDue) await state.counter.readSlice();
   return state;
 }

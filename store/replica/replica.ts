@@ -71,6 +71,7 @@ export class Replica {
     const { state, mayServe } = await openReplicaState(options, opened);
     let wal: Wal | undefined;
     try {
+      options.onStartStep?.('reading the WAL');
       const first = await openFirstStart(options.disk, config);
       wal = await openLog(options, state, first);
       const agreedLogs = await first.onLogOpened(wal.identity.logId);
@@ -108,6 +109,7 @@ export class Replica {
       const shortage = new DiskShortage(options, wal);
       warnOfFirstFormat(options, state);
       const replica = new Replica(parts, options, { listener, mayServe, shortage });
+      options.onStartStep?.('applying the WAL');
       await replay();
       return replica;
     } catch (error) {

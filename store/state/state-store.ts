@@ -134,7 +134,7 @@ export class StateStore {
       position: () => this.#position,
       publish: (position) => (this.#position = position),
     });
-    this.counter = new KeyCounter(engine, this.#serial, sweeps, this.revision());
+    this.counter = new KeyCounter({ ...common, sweeps, revision: this.revision(), clock });
     this.ranges = new RangeReader(engine, this.#views, this.counter);
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);

@@ -104,6 +104,10 @@ export class OverlayEngine implements KvEngine {
     return this.base.flushBlocker;
   }
 
+  get isVerifying(): boolean | undefined {
+    return this.base.isVerifying;
+  }
+
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
     const moment = this.#momentOf(options);
     const change = findChange(moment, key);

@@ -1,12 +1,12 @@
 /** Goal: the jobs on one state, alone and together, under the real scheduler. */
 import t, { type Test } from 'tap';
-import { delay } from '../../../base/ports/clock';
+import { delay, type Clock } from '../../../base/ports/clock';
 import { nullLogger } from '../../../base/ports/logger';
 import { Simulator } from '../../../base/test-support/simulator';
 import type { CommandBody } from '../../command';
 import { storeError } from '../../errors';
 import type { StateStore } from '../../state';
-import { Bench, put, remove } from '../../state/test-support';
+import { at, Bench, put, remove } from '../../state/test-support';
 import { scrubJob } from './check-jobs';
 import { MaintenanceScheduler } from './scheduler';
 import { idleFlushJob, stateJobs } from './state-jobs';
@@ -174,4 +174,21 @@ t.test('an idle state is flushed if that saves work at the next start', async (t
   await write(1, MIB);
   await simulator.runFor(10_000);
   t.equal(onDamage.calls.length, 1, 'corruption is reported once');
+});
+
+t.test('a start counts its keys without pauses, in slices that end early if slow', async (t) => {
+  const { simulator, scheduler, bench, state } = await setUp(t);
+  await bench.apply(...Array.from({ length: 3_000 }, (_, i) => put(`k${i}`, '')));
+  let nowMs = 0;
+  const clock = { monotonicMs: () => (nowMs += 5), wallMs: () => 0 } as Clock;
+  state.current = (await Bench.open(bench.engine, { clock })).store;
+  const { counter } = state.current;
+  await counter.readSlice();
+  // The first keys in order are `k0`, `k1`, `k10` and so on.
+  const plan = counter.plan({ start: new Uint8Array(0), end: Buffer.from('k1054\0') }, at(0));
+  t.equal(plan.same[0]?.counted, 64);
+  scheduler.add(stateJobs(state));
+  await simulator.runFor(150);
+  t.equal(counter.total, 3_000);
+  t.notOk(counter.isWanted);
 });

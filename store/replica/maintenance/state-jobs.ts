@@ -30,7 +30,7 @@ export function stateJobs(state: ServedState, turn?: () => Promise<void> | undef
     },
     countIndex: {
       isDue: () => state.current.counter.isDue,
-      // Without pauses once a count has had to scan a missing block.
+      // Without pauses after a start, and once a count has had to scan a missing block.
       step: async ({ signal }) => {
         do await state.current.counter.readSlice();
         while (state.current.counter.isWanted && !signal.aborted);

@@ -41,7 +41,7 @@ export async function openReplicaState(
         ...(faults !== undefined && { faults }),
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
       },
-      uncountedBytesMax: config.uncountedBytesMax,
+      countedBytesMax: config.countedBytesMax,
       random: random.fork('snapshots'),
       onDamage: (error) => opened.parts?.jobs.damaged(error),
     });
@@ -57,6 +57,7 @@ export async function openReplicaState(
     if (hasFounders && state.current.applied().index === 0)
       await checkReplay(options, engine, hasFounders);
     if (isSuspect) {
+      options.onStartStep?.('checking all records');
       await state.current.checks.scrub(() => Promise.resolve());
       await forgetStarts(disk);
     }
@@ -64,6 +65,7 @@ export async function openReplicaState(
   } catch (error) {
     try {
       if (!isRebuildable(error, config)) throw error;
+      options.onStartStep?.('rebuilding the state');
       const { engine, log } = await rebuildState(options, error);
       await forgetStarts(disk);
       const state = await open(engine);

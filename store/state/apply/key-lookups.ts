@@ -62,7 +62,7 @@ export class KeyLookups {
 
   /** Whether to call {@link prefetch} before this entry is evaluated. */
   needsPrefetch({ index }: StateEntry): boolean {
-    return this.#coldness >= COLDNESS_MIN && index > this.#prefetchedIndex;
+    return this.#isCold && index > this.#prefetchedIndex;
   }
 
   /** Reads the keys of leading entries. */
@@ -83,13 +83,17 @@ export class KeyLookups {
   ): Promise<boolean> {
     let prefetched = 0;
     for (const [i, key] of keys.entries()) {
-      if (this.#coldness >= COLDNESS_MIN && i >= prefetched) {
+      if (this.#isCold && i >= prefetched) {
         prefetched = i + PREFETCHED_KEYS;
         await this.#prefetch(keys.slice(i, prefetched));
       }
       if (!take(this.read(key))) return false;
     }
     return true;
+  }
+
+  get #isCold(): boolean {
+    return this.#coldness >= COLDNESS_MIN || this.#engine.isVerifying === true;
   }
 
   /** A read that fails is left for the lookup to report. */

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
-import { RealDisk } from '../../../base/node';
+import { RealClock, RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { MemoryEngine, type EngineSet } from '../../engine';
@@ -38,8 +38,10 @@ const SNAPSHOT = 'a snapshot';
 const root = mkdtempSync(join(tmpdir(), 'keelson-flips-'));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));
 
-const enginesAt = (directory: string): EngineSet =>
-  new LevelEngineSet({ disk: new RealDisk(directory), root: directory });
+const enginesAt = (directory: string, options = {}): EngineSet =>
+  new LevelEngineSet({ disk: new RealDisk(directory), root: directory, ...options });
+/** Opens the state as a large one is opened (S72). */
+const UNVERIFIED = { clock: new RealClock(), verifiedFirstBytesMax: 0 };
 
 /** Every readable revision as text: key, value, revisions. */
 type Model = ReadonlyMap<number, ReadonlyMap<string, string>>;
@@ -137,17 +139,22 @@ async function readAll({ ranges, events }: StateStore, sound: Sound): Promise<vo
 }
 
 /** Opens and reads a state as its member would. */
-async function judge(open: () => Promise<StateStore>, sound: Sound): Promise<FlipResult> {
-  let store: StateStore;
+async function judge(
+  open: () => Promise<StateStore>,
+  sound: Sound,
+  mayFailReads = false,
+): Promise<FlipResult> {
+  let store: StateStore | undefined;
   try {
     store = await open();
+    if (store.applied().index < sound.durableIndex) return 'left to the log';
+    await readAll(store, sound);
+    return 'harmless';
   } catch (error) {
-    if (isStoreError(error) && error.code === 'STORE_CORRUPT') return 'refused';
+    const isDetected = isStoreError(error) && error.code === 'STORE_CORRUPT';
+    if (isDetected && (store === undefined || mayFailReads)) return 'refused';
     throw error;
   }
-  if (store.applied().index < sound.durableIndex) return 'left to the log';
-  await readAll(store, sound);
-  return 'harmless';
 }
 
 function flipBit(bytes: Uint8Array, random: SeededRandom): Uint8Array {
@@ -172,20 +179,22 @@ async function judgeSnapshot(sound: Sound, random: SeededRandom): Promise<FlipRe
 }
 
 /** Copies the intact engine set, replacing the contents of `file` with `bytes`. */
-function copyWith(file: string, bytes: Uint8Array): EngineSet {
+function copyWith(file: string, bytes: Uint8Array, options = {}): EngineSet {
   const directory = join(root, 'flipped');
   rmSync(directory, { recursive: true, force: true });
   cpSync(join(root, 'sound'), directory, { recursive: true });
   writeFileSync(join(directory, file), bytes);
-  return enginesAt(directory);
+  return enginesAt(directory, options);
 }
 
 async function judgeFile(sound: Sound, file: string, random: SeededRandom): Promise<FlipResult> {
-  const engines = copyWith(file, flipBit(readFileSync(join(root, 'sound', file)), random));
+  const flipped = flipBit(readFileSync(join(root, 'sound', file)), random);
+  const isUnverified = random.below(2) === 0;
+  const engines = copyWith(file, flipped, isUnverified ? UNVERIFIED : {});
   try {
     const open = async (): Promise<StateStore> =>
       StateStore.open({ engine: await engines.open(), clusterId: CLUSTER });
-    return await judge(open, sound);
+    return await judge(open, sound, isUnverified);
   } finally {
     await engines.close();
   }

@@ -3,7 +3,7 @@
  * history. Every event except a creation has its previous value, because versions superseded at or
  * above the compact revision are kept (S31).
  */
-import type { KvEngine } from '../../engine';
+import { allowsSync, type KvEngine } from '../../engine';
 import type { KeyValue, Revision, WatchEvent } from '../../kv';
 import {
   corrupt,
@@ -117,11 +117,11 @@ export class EventValues {
    */
   async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     const { snapshot } = this.#view;
-    const allowsSync = !snapshot.isIteratorBacked && snapshot.takesTurns !== true;
+    const isSync = allowsSync(this.#engine, snapshot) && snapshot.takesTurns !== true;
     const left = this.#left;
     const values: (Uint8Array | undefined)[] = [];
     for (const key of keys) {
-      if (left.lookups <= 0 || left.bytes <= 0 || !allowsSync) break;
+      if (left.lookups <= 0 || left.bytes <= 0 || !isSync) break;
       const value = this.#engine.getSync(key, { snapshot });
       values.push(value);
       left.lookups -= 1;

@@ -5,7 +5,7 @@
  * its last run. It ends early with any long run, and leaves the rest to lanes that run beside it.
  */
 import { compareBytes, equalBytes, keyAfter } from '../../../base/encoding/bytes';
-import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
+import { allowsSync, type EngineEntry, type EngineIterator, type KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
 import { corrupt, decodeHistory, historyKey, type HistoryRecord } from '../../mvcc';
 import { afterVersions, plansAfter, type LanePlan } from './lane-plans';
@@ -137,7 +137,7 @@ export class HistoryLane {
     const keys = await iterator.next(count).finally(() => iterator.close());
     const chunk: EngineEntry[] = [];
     for (const { key } of keys) {
-      if (tally.bytes >= TRIP.bytes || snapshot.isIteratorBacked) break;
+      if (tally.bytes >= TRIP.bytes || !allowsSync(engine, snapshot)) break;
       const value = engine.getSync(key, { snapshot });
       if (value === undefined) throw missingVersion(engine);
       chunk.push({ key, value });

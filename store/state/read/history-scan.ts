@@ -10,6 +10,7 @@
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import { compareBytes, keyAfter } from '../../../base/encoding/bytes';
+import { allowsSync } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
 import { historyBounds } from '../../mvcc';
@@ -112,8 +113,9 @@ export class HistoryScan {
   /** Only the first lane's versions can be taken, so the others wait once they hold much. */
   #dueLanes(): readonly HistoryLane[] {
     const held = this.#lanes.reduce((sum, { found }) => sum + tripsOf(found), 0);
-    // An iterator-backed snapshot serves one read at a time, so other lanes would delay the first.
-    const isAlone = held >= HELD_TRIPS || this.#read.view.snapshot.isIteratorBacked;
+    const { engine, view } = this.#read;
+    // The other lanes read their values on this thread.
+    const isAlone = held >= HELD_TRIPS || !allowsSync(engine, view.snapshot);
     const width = isAlone ? 1 : Math.min(this.#widthMax, this.#recordsMax);
     return this.#lanes.filter((lane) => !lane.isDone).slice(0, width);
   }

@@ -5,6 +5,7 @@
  */
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
+import type { Clock } from '../../../base/ports/clock';
 import { chunksOf, type KvEngine } from '../../engine';
 import { isInRange, subtractRanges } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
@@ -16,6 +17,7 @@ import {
   NAMESPACE,
   revisionBounds,
   type CountPlan,
+  type DueBlock,
   type KnownKeys,
   type StagedKey,
   type Sweep,
@@ -28,6 +30,8 @@ import type { ReadView } from './read-view';
 
 /** Keys of one slice: an apply may have to wait for about two milliseconds. */
 const SLICE_KEYS = 1024;
+/** Large values or unverified tables make a scan slow. It then ends after an earlier chunk. */
+const SLICE = { firstKeys: 64, growth: 3, ms: 4 } as const;
 /** What a count assumes for the keys that the index has not counted. */
 const EDGE_KEYS = 32;
 const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
@@ -40,16 +44,29 @@ export interface PastCountPlan {
   readonly changed: readonly (CountPlan & { readonly range: KeyRange })[];
 }
 
+/** The state whose keys are counted. */
+export interface KeyCounterOptions {
+  readonly engine: KvEngine;
+  /** The queue that serializes the state's applies. */
+  readonly serial: Serial;
+  readonly sweeps: () => SweepQueue;
+  readonly revision: Revision;
+  /** Without it, every slice has its full size. */
+  readonly clock: Pick<Clock, 'monotonicMs'> | undefined;
+}
+
 /** Counts the keys of one state. */
 export class KeyCounter {
   readonly #engine: KvEngine;
   readonly #serial: Serial;
   readonly #sweeps: () => SweepQueue;
   readonly #index: CountIndex;
+  readonly #clock: KeyCounterOptions['clock'];
+  #isBuilt = false;
 
-  /** `serial` is the queue that serializes the state's applies, and `revision` is the state's. */
-  constructor(engine: KvEngine, serial: Serial, sweeps: () => SweepQueue, revision: Revision) {
+  constructor({ engine, serial, sweeps, revision, clock }: KeyCounterOptions) {
     this.#index = new CountIndex(revision);
+    this.#clock = clock;
     this.#sweeps = sweeps;
     this.#engine = engine;
     this.#serial = serial;
@@ -60,9 +77,9 @@ export class KeyCounter {
     return this.#index.isDue;
   }
 
-  /** Whether a read had to scan a block that is still due. */
+  /** Whether the index is still being built, or a read had to scan a block that is still due. */
   get isWanted(): boolean {
-    return this.#index.isWanted;
+    return !this.#isBuilt || this.#index.isWanted;
   }
 
   /** How many blocks the index has. */
@@ -132,27 +149,34 @@ export class KeyCounter {
   readSlice(): Promise<void> {
     return this.#serial.run(async () => {
       const due = this.#index.next();
+      this.#isBuilt ||= due === undefined;
       if (due === undefined) return;
-      const { ids, isWhole } = await this.#firstKeys(due.range);
+      const { ids, isWhole } = await this.#firstKeys(due);
       const { count = ids.length } = due;
       if (count < ids.length || (isWhole && count !== ids.length)) {
         const found = `${String(ids.length)} keys, expected ${String(count)}`;
         throw corrupt(this.#engine.location, `the current column has ${found}`);
       }
       this.#index.learn(due, ids, isWhole);
+      this.#isBuilt ||= isWhole && this.total !== undefined;
     });
   }
 
-  async #firstKeys(
-    range: KeyRange,
-  ): Promise<{ readonly ids: readonly string[]; readonly isWhole: boolean }> {
+  async #firstKeys({
+    range,
+    count,
+  }: DueBlock): Promise<{ readonly ids: readonly string[]; readonly isWhole: boolean }> {
     const iterator = iterateCurrent(this.#engine, this.#sweeps(), range, { keysOnly: true });
     const ids: string[] = [];
+    const clock = count === undefined ? this.#clock : undefined;
+    const endMs = (clock?.monotonicMs() ?? Infinity) + SLICE.ms;
     try {
       while (ids.length < SLICE_KEYS) {
-        const chunk = await iterator.next(SLICE_KEYS - ids.length);
+        const wanted = clock ? Math.max(SLICE.firstKeys, SLICE.growth * ids.length) : SLICE_KEYS;
+        const chunk = await iterator.next(Math.min(wanted, SLICE_KEYS - ids.length));
         if (chunk.length === 0) return { ids, isWhole: true };
         for (const { key } of chunk) ids.push(bytesId(keyOfCurrent(key)));
+        if (ids.length >= SLICE.firstKeys && (clock?.monotonicMs() ?? 0) > endMs) break;
       }
       return { ids, isWhole: false };
     } finally {

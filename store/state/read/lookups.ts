@@ -1,6 +1,12 @@
 /** Reads recently written records whose keys are known, in chunks of bounded size (S9). */
 import { assert } from '../../../base/assert';
-import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
+import {
+  allowsSync,
+  type EngineEntry,
+  type EngineIterator,
+  type EngineSnapshot,
+  type KvEngine,
+} from '../../engine';
 import { corrupt, describeKey } from '../../mvcc';
 
 /** So many lookups take about a millisecond. */
@@ -29,7 +35,7 @@ export function iterateLookups<Item>(
       const entries = keys.map((key, at) => entryOf(key, values[at]));
       done += keys.length;
       // That gave the event loop a turn. Lookups on this thread can stop at an exact size.
-      for (let bytes = 0; done < end && bytes < CHUNK.bytes && !snapshot.isIteratorBacked;) {
+      for (let bytes = 0; done < end && bytes < CHUNK.bytes && allowsSync(engine, snapshot);) {
         const key = keyOf(items[done++] as Item);
         const entry = entryOf(key, engine.getSync(key, { snapshot }));
         entries.push(entry);

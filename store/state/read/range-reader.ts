@@ -3,7 +3,7 @@
  * concurrently with writes.
  */
 import { keyAfter } from '../../../base/encoding/bytes';
-import type { KvEngine } from '../../engine';
+import { allowsSync, type KvEngine } from '../../engine';
 import type {
   CountResult,
   GetResult,
@@ -71,9 +71,9 @@ export class RangeReader {
     try {
       check(revision, view);
       const sweeps = view.sweeps.asOf(revision);
-      const record = view.snapshot.isIteratorBacked
-        ? await fetchCurrent(this.#engine, sweeps, key, view.snapshot)
-        : readCurrent(this.#engine, sweeps, key, view.snapshot);
+      const record = allowsSync(this.#engine, view.snapshot)
+        ? readCurrent(this.#engine, sweeps, key, view.snapshot)
+        : await fetchCurrent(this.#engine, sweeps, key, view.snapshot);
       const current = record?.keyValue;
       const isLatest = revision === 0 || revision === view.revision;
       if (isLatest || (current !== undefined && current.modRevision <= revision)) {

@@ -54,8 +54,7 @@ export const SOLE_ADDRESS = 'localhost:0';
 const SOLE_CONFIG = {
   // On a full disk, the spare segment must free more than the floor of `level-headroom.ts`.
   smallWal: { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 },
-  // About 250,000 keys at most, which a first count scans well within its timeout.
-  uncountedBytesMax: 8 * 1024 * 1024,
+  countedBytesMax: 0,
 };
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */

@@ -1,0 +1,57 @@
+/** A member's ports for health and metrics. During a slow start they open before its replica. */
+import {
+  startHttpListener,
+  type ConnectionLimit,
+  type HttpListener,
+  type ServerTls,
+} from '../../base/node';
+import type { MemberNetwork } from './member-network';
+import type { replicaPages } from './replica-listener';
+import { startingPage } from './slow-start';
+
+type Pages = ReturnType<typeof replicaPages>;
+
+/** Where the pages are served. */
+export interface MetricsPortsOptions {
+  /** An address beside those of `ports`, without TLS. */
+  readonly plain: string | undefined;
+  readonly ports: MemberNetwork;
+  readonly connections: ConnectionLimit;
+}
+
+/** The listeners of one member. */
+export class MetricsPorts {
+  /** What the ports show. */
+  pages: Pages = (path, query) => Promise.resolve(startingPage(path, query));
+  readonly #options: MetricsPortsOptions;
+  readonly #listeners: HttpListener[] = [];
+  #listening: Promise<string | undefined> | undefined;
+
+  constructor(options: MetricsPortsOptions) {
+    this.#options = options;
+  }
+
+  /** Opens the ports, once. Resolves with the first address. */
+  listen(): Promise<string | undefined> {
+    return (this.#listening ??= this.#listen());
+  }
+
+  /** May be called twice. */
+  async close(): Promise<void> {
+    await Promise.allSettled([this.#listening]);
+    for (const listener of this.#listeners.splice(0)) await listener.close();
+  }
+
+  async #listen(): Promise<string | undefined> {
+    const { plain, ports, connections } = this.#options;
+    const pages: Pages = (path, query) => this.pages(path, query);
+    const start = async (address: string, tls?: ServerTls): Promise<HttpListener> => {
+      const listener = await startHttpListener(address, pages, tls, connections);
+      this.#listeners.push(listener);
+      return listener;
+    };
+    const own = plain === undefined ? undefined : await start(plain);
+    const [first] = (await ports.serveMetrics?.(start)) ?? [];
+    return own?.address ?? first;
+  }
+}
