@@ -89,6 +89,7 @@ export const MARK_NAMES = [
   'sync error ended the process',
   // raft/wal
   'last batch copied on open',
+  'lost end refused',
   'newest segment never counted',
   'rot in released segment dropped',
   'rot refused',

@@ -4,8 +4,58 @@ import { sim, test, type Mutant } from './mutant';
 const WAL = test('raft/wal/wal');
 const DAMAGE = test('raft/wal/damage');
 
+const SYNCED_END = test('raft/wal/synced-end');
+const LOST_END = test('store/replica/recovery/lost-end');
+
+/** Each is a name, a file of `raft/wal`, and a text with its replacement. */
+const SYNCED_END_BUGS = [
+  ['a start ignores it', 'recover', `unreached !== undefined && (`, `false && (`],
+  ['a torn tail overrides it', 'recover', ` || verdict.kind === 'torn'))`, `))`],
+  ['zeros override it', 'recover', `(verdict.kind === 'end' || `, `(`],
+  ['an empty log ignores it', 'recover', `if (ends[0] === undefined) return`, `return`],
+  ['healing ignores it', 'remains', ` && unreached === undefined;`, `;`],
+  ['a loss is understated', 'assess', `unreached.lastIndex > end.index`, `false`],
+  ['an inspection ignores it', 'inspect', `  damage ??= markUnreached(segments, ends);\n`, ``],
+  ['it outlives a repair', 'rewrite', `synced?.sequence ?? 0`, `0`],
+  ['another log counts', 'synced-end', `end.logId === last.logId && `, ``],
+  ['segments do not count', 'synced-end', `a.sequence - b.sequence || `, ``],
+  ['no checksum', 'synced-end', `!== view.getUint32(CRC_AT, true))`, `=== 0)`],
+  ['it names a new segment', 'log-writer', `: this.#syncedSequence,`, `: this.#sequence,`],
+  ['it names the next batch', 'log-writer', `batch: this.#batch, ..`, `batch: this.#batch + 1, ..`],
+  ['one slot', 'end-recorder', `(this.#count % SLOTS) * BLOCK_BYTES`, `0`],
+  ['no allocation', 'end-recorder', `isFirst ? SLOTS * BLOCK_BYTES : `, ``],
+  ['no sync', 'end-recorder', `    await this.#file.sync();\n`, ``],
+  ['no sync of its name', 'end-recorder', `if (isFirst) await`, `if (false) await`],
+  ['too late', 'end-recorder', `DELAY_MS = 50`, `DELAY_MS = 150`],
+  ['a close drops it', 'end-recorder', `    this.#enqueue();\n`, ``],
+  ['a full disk is fatal', 'end-recorder', `isNoSpace(error)`, `false`],
+  ['it outlasts a failed log', 'wal', `() => this.#recorder.stop()`, `() => undefined`],
+] as const;
+
 /** Mutants of the WAL's syncing and recovery. */
 export const LOG_MUTANTS: readonly Mutant[] = [
+  ...SYNCED_END_BUGS.map(([name, file, old, next]) => ({
+    name: `synced end: ${name}`,
+    rule: 'R70',
+    patches: [{ file: `raft/wal/${file}.ts`, old, new: next }],
+    killers: [SYNCED_END],
+  })),
+  ...Object.entries({ 'no voter records it': 'false', 'every voter records it': 'true' }).map(
+    ([name, next]) => ({
+      name: `synced end: ${name}`,
+      rule: 'S6',
+      patches: [
+        { file: 'store/replica/join-parts.ts', old: `state.current.syncEveryBatch`, new: next },
+      ],
+      killers: [LOST_END],
+    }),
+  ),
+  {
+    name: 'synced end: the second copy takes over 5 s',
+    rule: 'S6',
+    patches: [{ file: 'store/engine/overlay/overlay-engine.ts', old: `4_500`, new: `5_500` }],
+    killers: [LOST_END],
+  },
   {
     name: '17 no sync of the directory after a rename',
     rule: 'R62',

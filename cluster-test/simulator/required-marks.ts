@@ -29,6 +29,7 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'writes slowed for a member': NO_SUCH_LOAD,
   'retained log unreadable': 'rot rarely meets a read, except in the seeds `retained.N`',
   'suspect tail refused': NO_ROT,
+  'lost end refused': 'rot spares a sole voter; store/replica/recovery/lost-end.test.ts reaches it',
   'wrong cluster id refused': SAME_IDS,
   'late storage acknowledgement ignored': ONE_WRITE,
   'message of a nonmember dropped': TABLE_FIRST,

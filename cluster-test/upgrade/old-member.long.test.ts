@@ -2,6 +2,7 @@
  * Goal: the current client gets right results from a member that knows nothing of its new options.
  * Method: the `openStore` of each release that has one serves it from this process.
  */
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
@@ -68,4 +69,17 @@ t.test('a sole store of 0.6.0 grows', { skip: whyUnavailable('0.6.0') }, async (
   t.strictSame(await b.get('key'), before);
   t.equal(String((await c.get('key', { revision })).keyValue?.value), 'old');
   t.equal((await c.keepAliveLease(leaseId)).ttlSeconds, 9_000);
+});
+
+t.test('0.7.0 runs between two starts (R70)', { skip: whyUnavailable('0.7.0') }, async (t) => {
+  const load = createRequire(join(releaseFolder('0.7.0'), 'package.json'));
+  const released = load('keelson/store') as { openStore: typeof openStore };
+  const directory = t.testdir();
+  const opens = [openStore, released.openStore, openStore, released.openStore, openStore];
+  for (const [count, open] of opens.entries()) {
+    await using store = await open({ directory });
+    t.equal((await store.list({ prefix: 'key' })).keyValues.length, count);
+    t.equal(existsSync(join(directory, 'wal', 'synced-end')), count > 0);
+    await store.put(`key${count}`, 'value');
+  }
 });

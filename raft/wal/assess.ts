@@ -58,7 +58,7 @@ export function assessRemains(
   applied: SnapshotMeta,
   foreign: readonly Run[],
 ): Assessment {
-  const { runs, lostEnd } = remains;
+  const { runs, lostEnd, unreached } = remains;
   const last = runs.at(-1);
   const sizes = clusterSizes(runs, applied);
   const hasPeers = sizes.at(-1) !== 1;
@@ -80,7 +80,10 @@ export function assessRemains(
     run,
     isEndIntact,
     hasPeers,
-    end: { index: end.index, term: end.term },
+    end:
+      unreached !== undefined && unreached.lastIndex > end.index
+        ? { index: unreached.lastIndex as Index, term: unreached.lastTerm as Term }
+        : { index: end.index, term: end.term },
     isComplete: isEndIntact && isAtLeast(endOf(run), end),
   };
 }

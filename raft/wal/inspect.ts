@@ -2,6 +2,7 @@
  * Reports a log directory as it is: each segment with its batches, and the first damage. For
  * operators, and for a repair that accepts data loss. It changes nothing and tolerates damage.
  */
+import { assert } from '../../base/assert';
 import { viewOf } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';
 import type { HardState } from '../core';
@@ -19,6 +20,7 @@ import {
   type SegmentName,
 } from './segment';
 import { StableLog } from './stable-log';
+import { describeUnreached, findUnreached, readSyncedEnds, type SyncedEnd } from './synced-end';
 import { isError } from '../../base/is-error';
 
 /** The contents and condition of one segment file. */
@@ -59,6 +61,8 @@ export interface LogReport {
 
 /** Reads all of a log. Needs memory for one segment and the entries. */
 export async function inspectLog(disk: Disk, directory: string): Promise<LogReport> {
+  // First, or the file of a running member could be ahead of the segments that were read.
+  const ends = await readSyncedEnds(disk, directory);
   const files = await disk.list(directory);
   const names = segmentNames(files);
   const headers = new Map<string, SegmentHeader | undefined>();
@@ -79,8 +83,26 @@ export async function inspectLog(disk: Disk, directory: string): Promise<LogRepo
     damage ??= report.damage;
     if (report.header !== undefined) findHighest(bytes, report.header, highest);
   }
+  damage ??= markUnreached(segments, ends);
   const wasCut = files.includes(LOST_END);
   return { segments, damage, log, hardState: replay.hardState, wasCut, highest };
+}
+
+/** If the log lacks a synced batch, marks the last segment up to that batch as damaged (R70). */
+function markUnreached(
+  segments: SegmentReport[],
+  ends: readonly SyncedEnd[],
+): LogDamage | undefined {
+  const last = segments.findLast(({ batches }) => batches.length > 0) ?? segments[0];
+  const batch = last?.batches.at(-1)?.seal.batch ?? 0;
+  const unreached = last?.header && findUnreached(ends, { ...last.header, batch });
+  if (unreached === undefined) return undefined;
+  const at = segments.findLastIndex(({ header }) => (header?.sequence ?? 0) <= unreached.sequence);
+  const segment = segments[at];
+  assert(segment !== undefined, 'the last intact batch precedes one that is unreached');
+  const damage = { name: segment.name, at: segment.end, what: describeUnreached(unreached) };
+  segments[at] = { ...segment, isTorn: false, damage };
+  return damage;
 }
 
 async function readSegmentHeader(

@@ -14,6 +14,7 @@ import type { CountedSegment, RecoveredLog } from './recover';
 import type { Reserve } from './reserve';
 import { SEGMENT_HEADER_BYTES, type ScannedRecord, type SegmentHeader } from './segment';
 import type { SegmentFiles } from './segment-files';
+import type { SyncedEnd } from './synced-end';
 
 /** Identifies a log and its owner; sent to peers in the hello (N2). */
 export interface WalIdentity {
@@ -59,6 +60,8 @@ export class LogWriter {
   #sequence: number;
   #written: HardState;
   #end: LogEnd;
+  /** The segment of the last synced batch. A new one is active before it has a batch. */
+  #syncedSequence = 0;
 
   constructor(options: LogWriterOptions, found: RecoveredLog | undefined, hardState: HardState) {
     this.#options = options;
@@ -72,6 +75,12 @@ export class LogWriter {
   /** Where the log ends on disk. */
   get end(): LogEnd {
     return this.#end;
+  }
+
+  /** The last batch whose sync has returned. */
+  get synced(): SyncedEnd {
+    const { logId } = this.#options.identity;
+    return { logId, sequence: this.#syncedSequence, batch: this.#batch, ...this.#end };
   }
 
   /** The segment that is written to, if it holds a batch. */
@@ -174,6 +183,7 @@ export class LogWriter {
     await active.file.writeAndSync(this.#offset, bytes);
     if (faultPoint) await faultPoint('walAfterSync');
     this.#batch += 1;
+    this.#syncedSequence = this.#sequence;
     this.#offset += bytes.length;
     this.#chain = this.#buffer.chain;
     this.#written = hardState;

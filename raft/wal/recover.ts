@@ -13,7 +13,7 @@ import { isAtLeast } from '../core/position';
 import { raftError, type RaftError } from '../errors';
 import { REPLACE_MEMBER } from './remedy';
 import { positionOf, type LogEnd } from './batch';
-import { judgeTail } from './damage';
+import { judgeTail, type TailVerdict } from './damage';
 import { newerHardState } from './hard-state';
 import { LOST_END, readLostEnd, type LostEnd } from './lost-end';
 import { isZero, RECORD_TYPE, SECTOR_BYTES } from './record';
@@ -30,6 +30,7 @@ import {
 } from './segment';
 import { LARGE_NEW } from './segment-files';
 import { StableLog } from './stable-log';
+import { describeUnreached, findUnreached, readSyncedEnds } from './synced-end';
 
 /** The log's expected owner, and which entries the state machine makes unnecessary. */
 export interface RecoverOptions {
@@ -168,6 +169,7 @@ class Recovery {
 
   /** Finds the newest segment with a complete batch. Newer ones are leftovers. */
   async #findLast(): Promise<LoadedSegment | undefined> {
+    const ends = await readSyncedEnds(this.#options.disk, this.#options.directory);
     for (const { name, isCut } of [...this.#names].reverse()) {
       const bytes = await this.#read(name);
       const header = this.#header(name, bytes);
@@ -187,22 +189,31 @@ class Recovery {
         continue;
       }
       const scan = this.#scan(bytes, header, bytes.length);
-      await this.#judge(name, bytes, header, scan);
+      const verdict = judgeTail(bytes, header, scan);
+      const batch = header.firstBatch + scan.batches.length - 1;
+      const unreached = findUnreached(ends, { ...header, batch });
+      if (unreached !== undefined && (verdict.kind === 'end' || verdict.kind === 'torn')) {
+        mark('lost end refused');
+        throw this.#damaged(name, describeUnreached(unreached));
+      }
+      await this.#act(name, bytes, verdict, scan);
       if (scan.batches.length > 0)
         return { name, header, scan: this.#complete(bytes, header, scan) };
       mark('newest segment never counted');
       this.#leftovers.push(name);
     }
-    return undefined;
+    if (ends[0] === undefined) return undefined;
+    const { directory } = this.#options;
+    const message = `The WAL is corrupt in ${directory}: ${describeUnreached(ends[0])}. ${REMEDY}`;
+    throw raftError('RAFT_LOG_DAMAGED', message);
   }
 
-  async #judge(
+  async #act(
     name: string,
     bytes: Uint8Array,
-    header: SegmentHeader,
+    verdict: TailVerdict,
     scan: SegmentScan,
   ): Promise<void> {
-    const verdict = judgeTail(bytes, header, scan);
     switch (verdict.kind) {
       case 'end':
         break;

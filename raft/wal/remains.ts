@@ -5,7 +5,7 @@
 import { viewOf } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';
 import type { HardState, Index, Term } from '../core';
-import { isPositionMark } from './batch';
+import { isPositionMark, type LogEnd } from './batch';
 import { judgeTail } from './damage';
 import { newerHardState } from './hard-state';
 import { isZero, readHeader, RECORD_TYPE, SECTOR_BYTES } from './record';
@@ -21,6 +21,7 @@ import {
   type SegmentName,
 } from './segment';
 import { StableLog } from './stable-log';
+import { findUnreached, readSyncedEnds } from './synced-end';
 
 /** The readable part of a log. */
 export interface Remains {
@@ -32,6 +33,8 @@ export interface Remains {
   readonly hardState: HardState;
   /** Whether the last run ends where the log did, so that no later vote or entry can be hidden. */
   readonly isEndIntact: boolean;
+  /** Where `synced-end` says that the log ended, if that batch is unreadable (R70). */
+  readonly unreached?: LogEnd | undefined;
 }
 
 interface Piece {
@@ -49,6 +52,7 @@ export async function readRemains(disk: Disk, directory: string): Promise<Remain
   let isEndIntact = true;
   let newest: SegmentHeader | undefined;
   let next: SegmentHeader | undefined;
+  let sequence = 0;
   for (const name of names) {
     if (next !== undefined && name.sequence > next.previousSequence) continue;
     const bytes = (await disk.readFile(`${directory}/${name.name}`)) ?? new Uint8Array(0);
@@ -67,6 +71,7 @@ export async function readRemains(disk: Disk, directory: string): Promise<Remain
       if (isTorn) hardState = newerHardState(hardState, verdict.hardState);
       isEndIntact &&= (isTorn || verdict.kind === 'end') && isWhole(bytes, header, name);
       if (pieces.length === 0) continue;
+      sequence = header.sequence;
     }
     segments.unshift(pieces);
     next = header;
@@ -75,8 +80,10 @@ export async function readRemains(disk: Disk, directory: string): Promise<Remain
   const pieces = segments.flat();
   for (const { batch } of pieces) hardState = newerHardState(hardState, batch.seal.hardState);
   const { runs, isConsistent } = replayRuns(pieces);
-  isEndIntact &&= isConsistent && runs.length > 0;
-  return { header: newest, runs, hardState, isEndIntact };
+  const last = { logId: newest.logId, sequence, batch: pieces.at(-1)?.batch.seal.batch ?? 0 };
+  const unreached = findUnreached(await readSyncedEnds(disk, directory), last);
+  isEndIntact &&= isConsistent && runs.length > 0 && unreached === undefined;
+  return { header: newest, runs, hardState, isEndIntact, unreached };
 }
 
 function isWhole(bytes: Uint8Array, header: SegmentHeader, { isCut }: SegmentName): boolean {

@@ -11,6 +11,7 @@ import { BatchBuffer } from './record';
 import { endOf, type Run } from './runs';
 import { SEGMENT_HEADER_BYTES, segmentNames, type SegmentHeader } from './segment';
 import { SegmentFiles } from './segment-files';
+import { readSyncedEnds } from './synced-end';
 
 interface LogPlace {
   readonly disk: Disk;
@@ -64,14 +65,17 @@ export async function rewriteLog(
 ): Promise<void> {
   const { run, hardState } = log;
   const old = segmentNames(await disk.list(directory));
+  // `synced-end` may name a segment that is gone. A later one supersedes it (R70).
+  const [synced] = await readSyncedEnds(disk, directory);
+  const highest = Math.max(old.at(-1)?.sequence ?? 0, synced?.sequence ?? 0);
   const records = run.entries.map(entryRecord);
   const files = new SegmentFiles({ disk, directory, segmentBytes: 0 });
   const fields = {
     ...log.header,
     salt: random.below(2 ** 32),
     // Each segment with an unreadable header may have begun an incarnation.
-    incarnation: log.header.incarnation + (old.at(-1)?.sequence ?? 0) - log.header.sequence,
-    sequence: (old.at(-1)?.sequence ?? 0) + 1,
+    incarnation: log.header.incarnation + highest - log.header.sequence,
+    sequence: highest + 1,
     nextIndex: run.base + 1,
     previousSequence: 0,
     prevEnd: 0,

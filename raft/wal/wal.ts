@@ -21,6 +21,7 @@ import type { HardState, Index, RaftConfig, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
 import { batchBytes, entryRecord, recordsToCopy, snapshotRecord, type LogEnd } from './batch';
+import { EndRecorder } from './end-recorder';
 import { GroupCommit, hasData, type Batch, type Save } from './group-commit';
 import { coveringHardState, newerHardState } from './hard-state';
 import { LogWriter, type WalIdentity } from './log-writer';
@@ -117,6 +118,7 @@ export class Wal {
   readonly #reserve: Reserve;
   readonly #writer: LogWriter;
   readonly #commit: GroupCommit;
+  readonly #recorder: EndRecorder;
   /** Oldest first; the last one is active. */
   #segments: CountedSegment[];
   /** The latest hard state, synced or not. */
@@ -176,6 +178,9 @@ export class Wal {
       found,
       this.#hardState,
     );
+    const synced = () => this.#writer.synced;
+    this.#recorder = new EndRecorder({ disk, directory, clock, synced, onFailure: fail });
+    void whenFailed.then(() => this.#recorder.stop());
     this.log.setHardState(found?.hardState);
   }
 
@@ -251,6 +256,11 @@ export class Wal {
     this.#commit.save(save);
   }
 
+  /** @internal Within 100 ms, no damage to what is durable now passes for a torn write (R70). */
+  recordEndSoon(): void {
+    this.#recorder.request();
+  }
+
   /**
    * Writes the mark of a snapshot that the state machine has switched to, after all saves so far
    * (R43). The log then begins after it; later entries are kept if the log holds its last entry,
@@ -304,6 +314,7 @@ export class Wal {
     await this.#reserve.close();
     await this.#commit.idle();
     await this.#reserve.close();
+    await this.#recorder.close();
     await this.retained.close();
     await this.#writer.close();
   }

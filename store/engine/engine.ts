@@ -112,7 +112,7 @@ export interface KvEngine {
   /** Iterates over the state at the time of the call, or over the given snapshot. */
   iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator;
   batch(): EngineBatch;
-  /** Syncs the writes so far in the background, within 100 ms unless the disk stalls (S6). */
+  /** Syncs the writes so far in the background, within 5 s unless the disk stalls (S6). */
   syncSoon?(): void;
   snapshot(): EngineSnapshot;
   /**

@@ -228,6 +228,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       }),
     onChanges: (changes) => load.applied(changes),
     onApplied: () => {
+      // No peer can resend what a sole voter takes for a torn write (S6).
+      if (state.current.syncEveryBatch) wal.recordEndSoon();
       admission?.onApplied();
       spread.onApplied();
       memberPeers.update();

@@ -101,7 +101,7 @@ export class ReplicaState implements ServedState {
     entries: readonly StateEntry[],
     confState: Configuration,
   ): BatchResult | Promise<BatchResult> {
-    // Only a synced state reveals that a sole voter's last WAL batch is damaged, not torn (S6).
+    // A sole voter's state is the only second copy of its WAL (S6).
     this.#current.syncEveryBatch = isAlone(confState);
     const outcome = this.#current.apply(entries, confState);
     if (!(outcome instanceof Promise)) return outcome;

@@ -91,7 +91,9 @@ function cutUnderLoad(
     // Slow syncs widen the window in which a premature acknowledgement would be lost.
     const delayMs = trial.random.pick([0, SLOW_SYNC_MS]);
     for (const { disk } of victims) disk.control.trouble({ delayMs, isFailing: false });
-    arm(trial, victims, '*', 20);
+    const isSole = trial.subject.isStore && trial.machines.length * trial.membersPerMachine === 1;
+    if (isSole && trial.random.below(2) === 0) arm(trial, victims, 'write*/synced-end*', 3);
+    else arm(trial, victims, '*', 20);
     await cutAtTrap(trial, victims, phase);
     for (const { disk } of victims) disk.control.trouble({ delayMs: 0, isFailing: false });
   });

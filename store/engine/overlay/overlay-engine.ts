@@ -53,8 +53,8 @@ export const OVERLAY_LIMITS = {
   /** Each iterator scans the layers' keys, so they stay few. */
   layerKeys: 1024,
   delayMs: 100,
-  /** Leaves half of the 100 ms of S6 for the sync itself. */
-  syncDelayMs: 50,
+  /** Leaves a tenth of the 5 s of S6 for the sync itself, which costs a device about 20 KiB. */
+  syncDelayMs: 4_500,
   /** Deferred writes do no I/O, so a loop that awaits them would keep heartbeats waiting (R92). */
   writesPerYield: 4,
 } as const;

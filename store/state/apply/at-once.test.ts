@@ -33,16 +33,16 @@ t.test('a put is visible when the call returns, but not to a read that has begun
   );
 });
 
-t.test('S6 a sole voter syncs each put within 100 ms, and does not wait for that', async (t) => {
+t.test('S6 a sole voter syncs each put within 5 s, and does not wait for that', async (t) => {
   const clock = new ManualClock();
   const { base, apply } = await open({ syncEveryBatch: true, clock });
   for (let index = 1; index <= 29; index++) {
     t.notOk(apply(put('a', '1')) instanceof Promise);
-    clock.advance(10);
+    clock.advance(900);
     await new Promise(setImmediate);
   }
   const { store } = await Bench.open(base.crash(0));
-  t.equal(store.applied().index, 25, 'a sync starts 50 ms after the first put that it covers');
+  t.equal(store.applied().index, 25, 'a sync starts 4.5 s after the first put that it covers');
 });
 
 t.test('S6 a sole voter syncs a change of permissions before it responds', async (t) => {
