@@ -20,6 +20,7 @@ import { benchNodesFailover } from './nodes/failover';
 import { benchNodes, NODES_PARTS } from './nodes/nodes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
+import { benchQuiet } from './quiet/quiet';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 import { benchRetention, RETENTION_PARTS } from './updates/retention';
@@ -45,6 +46,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--puts N]
                                  [--beside BUILD]... [--node PATH]...
        npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
+       npm run bench -- quiet [--seconds N] [--beside BUILD]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
@@ -83,6 +85,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           etcdctl (from PATH); parts: ${Object.keys(CATCH_UP_PARTS).join(', ')}
   expiry  puts and renewals while leases of 1,000 scattered keys each fall due together,
           beside etcd (from PATH)
+  quiet   the bytes that reach the disk for five small updates a second: one member, three and
+          openStore, beside etcd (from PATH); needs Linux, and root for loop devices
   kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
           (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
   builds  keelson up beside other builds of it, driven by h2load (from PATH);
@@ -111,7 +115,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes,
-                0.4 for mixed); for catch-up, how long the outage lasts (default 60)
+                0.4 for mixed, 300 for quiet); for catch-up, how long the outage lasts (default 60)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)
   --interval N  seconds between a Node's renewals (default 10)
@@ -140,6 +144,7 @@ const BENCHMARKS = [
   'backup',
   'catch-up',
   'expiry',
+  'quiet',
   'kubernetes',
   'builds',
   'nodes',
@@ -172,6 +177,7 @@ const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
   mixed: '0.4',
   overload: '15',
   nodes: '20',
+  quiet: '300',
   'catch-up': '60',
 };
 const DEFAULT_GIB: Readonly<Record<string, string>> = { backup: '0.3', 'catch-up': '2' };
@@ -229,6 +235,7 @@ async function run(name: string, values: Values): Promise<number> {
   const seconds = number('seconds');
   const clusterRun = { seconds, members: number('members'), beside };
   if (name === 'backup') return benchBackup(Number(values.gib), runtimes, beside);
+  if (name === 'quiet') return benchQuiet(seconds, beside);
   if (name === 'library') return benchLibrary(number('rounds'), beside);
   if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);
   if (name === 'catch-up') {
