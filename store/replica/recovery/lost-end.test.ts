@@ -49,17 +49,20 @@ t.test('S6 a sole voter never starts without a write that is 100 ms old', async 
 });
 
 t.test('S6 after 5 s, the state of a sole voter covers a hole in its WAL', async (t) => {
-  const cluster = new SimReplicas('second copy', 1);
-  await cluster.startAll();
-  const member = await cluster.leader();
-  await put(cluster, member, 'old');
-  const { from, to } = lastSegment(member).lastWrite;
-  await cluster.simulator.runFor(5_000);
-  const revision = await put(cluster, member, 'new');
-  cluster.powerCut([member]);
-  lastSegment(member).damage(from, to - from, (bytes) => bytes.fill(0));
-  await cluster.start(member);
-  t.equal(member.replica!.kv.localRevision(), revision);
+  // A power cut keeps a random part of what the state has not synced.
+  for (let seed = 0; seed < 8; seed++) {
+    const cluster = new SimReplicas(`second copy ${seed}`, 1);
+    await cluster.startAll();
+    const member = await cluster.leader();
+    await put(cluster, member, 'old');
+    const { from, to } = lastSegment(member).lastWrite;
+    await cluster.simulator.runFor(5_000);
+    const revision = await put(cluster, member, 'new');
+    cluster.powerCut([member]);
+    lastSegment(member).damage(from, to - from, (bytes) => bytes.fill(0));
+    await cluster.start(member);
+    t.equal(member.replica!.kv.localRevision(), revision);
+  }
 });
 
 t.test('S6 one of three voters spares its disk the record', async (t) => {
