@@ -126,7 +126,7 @@ t.test('R70 a repair loses nothing that the state has', async (t) => {
   t.match(result, { lastIndex: 3, lostEntries: 0 });
 });
 
-t.test('R70 a log without segments is not created anew', async (t) => {
+t.test('R70 a log without segments is not created again', async (t) => {
   const { machine } = await recorded(1);
   remove(machine, (path) => path.endsWith('.wal'));
   t.match((await refusal(machine.open())).message, 'synced up to index 1');

@@ -20,7 +20,7 @@ export const SLOTS = 2;
 
 const CRC_AT = 40;
 
-/** A batch of a log. A rewritten log numbers its batches anew, but in a later segment. */
+/** A batch of a log. A rewritten log numbers its batches from 1, but in a later segment. */
 export interface BatchId {
   readonly logId: string;
   /** The sequence of its segment. */
