@@ -21,6 +21,8 @@ import { benchNodes, NODES_PARTS } from './nodes/nodes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
 import { benchQuiet } from './quiet/quiet';
+import { benchLarge } from './sizes/large';
+import { benchSizes, SIZES_PARTS } from './sizes/sizes';
 import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 import { benchRetention, RETENTION_PARTS } from './updates/retention';
@@ -45,6 +47,9 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- backup [--gib N] [--beside BUILD]... [--node PATH]...
        npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--puts N]
                                  [--beside BUILD]... [--node PATH]...
+       npm run bench -- sizes [--only PART,...] [--sizes SIZE,...] [--sides PATTERN] [--dir DIR]
+                              [--beside BUILD]... [--node PATH]...
+       npm run bench -- large [--gib N] [--puts N] [--dir DIR] [--node PATH]
        npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
        npm run bench -- quiet [--seconds N] [--beside BUILD]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
@@ -83,6 +88,10 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
           etcdutl restores if it is there
   catch-up  how soon one of three members serves again under steady updates, beside etcd and
           etcdctl (from PATH); parts: ${Object.keys(CATCH_UP_PARTS).join(', ')}
+  sizes   one member of each size, beside etcd (from PATH);
+          parts: ${Object.keys(SIZES_PARTS).join(', ')}
+  large   a full member grows to three, under updates, a kill, a replacement, a delete and a
+          compaction; it checks every key, and needs 3.5 times the data on disk
   expiry  puts and renewals while leases of 1,000 scattered keys each fall due together,
           beside etcd (from PATH)
   quiet   the bytes that reach the disk for five small updates a second: one member, three and
@@ -127,7 +136,11 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for updates, mixed, maintenance and expiry)
   --leases N    how many leases expire (default 80)
-  --gib N       the size of the large store's values (default 8, 2 for catch-up, 0.3 for backup)
+  --gib N       the size of the large store's values (default 8, 2 for catch-up, 0.3 for backup,
+                16 for large)
+  --sizes SIZE  GB of values, or keys for ten million small ones (default 0,0.2,2,8)
+  --sides PATTERN  only the sides whose name matches
+  --dir DIR     keep the filled stores there, and use those that it has
   --minutes N   how long it is overwritten (default 10)
   --puts N      how many keys are overwritten in a second (default 250; for catch-up,
                 half of keelson's best rate)`;
@@ -143,6 +156,8 @@ const BENCHMARKS = [
   'maintenance',
   'backup',
   'catch-up',
+  'sizes',
+  'large',
   'expiry',
   'quiet',
   'kubernetes',
@@ -180,7 +195,11 @@ const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
   quiet: '300',
   'catch-up': '60',
 };
-const DEFAULT_GIB: Readonly<Record<string, string>> = { backup: '0.3', 'catch-up': '2' };
+const DEFAULT_GIB: Readonly<Record<string, string>> = {
+  backup: '0.3',
+  'catch-up': '2',
+  large: '16',
+};
 
 const FLAGS = {
   json: { type: 'boolean', default: false },
@@ -193,6 +212,9 @@ const FLAGS = {
   rounds: { type: 'string', default: '5' },
   gib: { type: 'string' },
   members: { type: 'string' },
+  sizes: { type: 'string', default: '0,0.2,2,8' },
+  sides: { type: 'string', default: '' },
+  dir: { type: 'string' },
   minutes: { type: 'string', default: '10' },
   puts: { type: 'string' },
   nodes: { type: 'string', default: '5000' },
@@ -220,7 +242,7 @@ async function main(): Promise<number> {
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
   values.members ??= ['updates', 'mixed', 'maintenance', 'expiry'].includes(name) ? '1' : '3';
   values.gib ??= DEFAULT_GIB[name] ?? '8';
-  if (name === 'maintenance') values.puts ??= '250';
+  if (name === 'maintenance' || name === 'large') values.puts ??= '250';
   return hasValidNumbers(values) ? run(name, values) : 2;
 }
 
@@ -230,6 +252,7 @@ async function run(name: string, values: Values): Promise<number> {
   if (name === 'kind') return benchKind();
   const beside = findBuilds(values.beside ?? []);
   if (beside === undefined) return 2;
+  if (name === 'sizes' || name === 'large') return runBySize(name, values, beside, runtimes);
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
@@ -290,6 +313,20 @@ async function run(name: string, values: Values): Promise<number> {
     await benchInspection(seconds);
   }
   return 0;
+}
+
+async function runBySize(
+  name: 'sizes' | 'large',
+  { only, sizes, sides, dir: directory, gib, puts }: Values,
+  beside: ClusterRun['beside'],
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  if (name === 'large') {
+    return benchLarge({ gib: Number(gib), putsPerSecond: Number(puts), directory }, runtimes);
+  }
+  const parts = partsOf(SIZES_PARTS, only);
+  const options = { sizes: sizes.split(','), sides: RegExp(sides), directory, beside };
+  return parts === undefined ? 2 : benchSizes({ ...options, parts }, runtimes);
 }
 
 async function runBesideEtcd(

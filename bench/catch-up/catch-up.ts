@@ -2,18 +2,16 @@
  * `npm run bench -- catch-up`: how soon a member of `keelson etcd` and of etcd serves after it has
  * fallen behind. All sides get the same updates: half of the best rate of the first, keelson.
  */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { planEtcdCluster, startMember } from '../../cluster-test/launch/etcd-process';
-import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { EtcdClient } from '../clients/etcd-client';
 import type { Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
 import { fill, VALUE_BYTES } from '../maintenance/data';
 import { planMembers, type Member, type Subject } from './member';
 import { CATCH_UP_PARTS, READY_MS_MAX, type Cluster } from './scenarios';
+import { formatSeconds, printTable, subjectsBeside, type Figure } from './sides';
 import { Updates } from './updates';
 
 /** The size of a run. */
@@ -34,8 +32,6 @@ interface Run extends CatchUpOptions {
   putsPerSecond: number | undefined;
 }
 
-type Figure = readonly [title: string, value: string];
-
 const GIB = 2 ** 30;
 /** After each part, so that the writes which it delayed or failed count for it. */
 const SETTLE_MS = 8_000;
@@ -45,13 +41,8 @@ export async function benchCatchUp(
   options: CatchUpOptions,
   runtimes: readonly Runtime[],
 ): Promise<number> {
-  const version = etcdVersion('etcd');
-  if (version === undefined) {
-    console.error(
-      'This benchmark needs etcd and etcdctl on PATH (Debian: etcd-server, etcd-client)',
-    );
-    return 2;
-  }
+  const subjects = subjectsBeside(runtimes, options.beside);
+  if (subjects === undefined) return 2;
   const flags = [`--quota-backend-bytes=${Math.ceil(4 * Math.max(options.gib, 1)) * GIB}`];
   // Restoring one member's database is much cheaper than filling each cluster.
   const launch = { command: 'etcd', flags, isOnDisk: true };
@@ -63,7 +54,7 @@ export async function benchCatchUp(
     await source.process.kill('SIGTERM');
     console.log(`3 x ${options.gib} GiB in values of ${VALUE_BYTES} bytes`);
     const run = { ...options, keys, flags, backup: join(source.dataDir, 'member/snap/db') };
-    for (const subject of subjectsOf(version, runtimes, options.beside)) {
+    for (const subject of subjects) {
       console.log(subject.name);
       const column = new Map<string, string>();
       columns.set(subject.name, column);
@@ -78,26 +69,6 @@ export async function benchCatchUp(
   printMachine(runtimes);
   printTable(columns);
   return 0;
-}
-
-function subjectsOf(
-  etcd: string,
-  runtimes: readonly Runtime[],
-  beside: readonly Build[],
-): readonly Subject[] {
-  const keelson = (name: string, execPath: string, script: string): Subject => ({
-    name: `keelson${name}`,
-    server: [execPath, script, 'etcd'],
-    tool: [execPath, script],
-  });
-  // etcdctl has no `snapshot restore` from etcd 3.6 on.
-  const restorer = spawnSync('etcdutl', ['version']).status === 0 ? 'etcdutl' : 'etcdctl';
-  const first = runtimes[0]?.execPath ?? process.execPath;
-  return [
-    ...runtimes.map(({ version, execPath }) => keelson(`, Node.js ${version}`, execPath, KEELSON)),
-    ...beside.map(({ name, command }) => keelson(` ${name}`, first, command)),
-    { name: `etcd ${etcd}`, server: ['etcd'], tool: [restorer] },
-  ];
 }
 
 async function* measure(subject: Subject, run: Run): AsyncGenerator<Figure> {
@@ -150,20 +121,6 @@ async function* measureParts(
   }
 }
 
-function printTable(columns: ReadonlyMap<string, ReadonlyMap<string, string>>): void {
-  const printRow = (cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
-  const sides = [...columns.values()];
-  printRow(['', ...columns.keys()]);
-  console.log(`|${'---|'.repeat(columns.size + 1)}`);
-  for (const title of new Set(sides.flatMap((side) => [...side.keys()]))) {
-    printRow([title, ...sides.map((side) => side.get(title) ?? '')]);
-  }
-}
-
 function formatRate(putsPerSecond: number): string {
   return `${formatValue((putsPerSecond * VALUE_BYTES) / 1e6)} MB/s`;
-}
-
-function formatSeconds(ms: number): string {
-  return `${formatValue(ms / 1000)} s`;
 }

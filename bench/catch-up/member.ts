@@ -33,6 +33,7 @@ export class Member {
   readonly #url: string;
   readonly #workspace = new Workspace('catch-up');
   #program: Program | undefined;
+  #mayExit = false;
   #sampler: NodeJS.Timeout | undefined;
 
   constructor(subject: Subject, plan: EtcdMember) {
@@ -54,6 +55,7 @@ export class Member {
     args.push(...this.#identity(cluster), `--listen-peer-urls=${this.plan.peerUrl}`, ...flags);
     args.push(`--listen-client-urls=${this.#url}`, `--advertise-client-urls=${this.#url}`);
     const onExit = (log: string): void => {
+      if (this.#mayExit) return;
       throw new Error(`${this.plan.name} exited. Its log ends with:\n${log}`);
     };
     this.#program = this.#workspace.run(server, args, { onExit });
@@ -64,6 +66,12 @@ export class Member {
     const program = this.#program as Program;
     program.start();
     this.#sample(program);
+  }
+
+  /** A member that is removed ends by itself. */
+  expectExit(): void {
+    clearInterval(this.#sampler);
+    this.#mayExit = true;
   }
 
   async stop(signal: NodeJS.Signals): Promise<void> {
@@ -120,6 +128,7 @@ export class Member {
 }
 
 /** Three founders, and a fourth member that can replace one. None is started. */
-export async function planMembers(subject: Subject): Promise<readonly Member[]> {
-  return (await planEtcdCluster(4)).map((plan) => new Member(subject, plan));
+export async function planMembers(subject: Subject, firstName = 'm0'): Promise<readonly Member[]> {
+  const plans = await planEtcdCluster(4);
+  return plans.map((plan, at) => new Member(subject, at > 0 ? plan : { ...plan, name: firstName }));
 }

@@ -39,6 +39,14 @@ export class EtcdClient {
     );
   }
 
+  /** Any call with one response. */
+  async ask<Request extends object, Response extends object>(
+    method: Method<MethodKind, Request, Response>,
+    request: Given<Request>,
+  ): Promise<Response> {
+    return method.response.decode(await this.#call(method, request));
+  }
+
   async put(key: Uint8Array, value: Uint8Array): Promise<void> {
     await this.#call(KV.put, { key, value });
   }
@@ -105,7 +113,7 @@ export class EtcdClient {
 
   /** Receives a whole backup, and drops it. */
   async snapshot(): Promise<void> {
-    await this.#call(Maintenance.snapshot, {});
+    await this.#call(Maintenance.snapshot, {}, { dropsResponse: true });
   }
 
   async defragment(): Promise<void> {
@@ -173,6 +181,7 @@ export class EtcdClient {
   #call<T extends object>(
     method: Method<MethodKind, T, object>,
     message: Given<T>,
+    { dropsResponse = false } = {},
   ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const stream = this.#open(method.path);
@@ -181,7 +190,7 @@ export class EtcdClient {
       const look = (headers: IncomingHttpHeaders): void => {
         status = String(headers['grpc-status'] ?? status);
       };
-      stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+      stream.on('data', (chunk: Buffer) => dropsResponse || chunks.push(chunk));
       stream.on('response', look);
       stream.on('trailers', look);
       stream.on('error', reject);

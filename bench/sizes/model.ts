@@ -1,0 +1,86 @@
+/** The contents of a large store, which can be checked key by key. */
+import { createCipheriv } from 'node:crypto';
+import { inParallel } from '../../base/async/in-parallel';
+import { prefixRangeEnd } from '../../base/encoding/bytes';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
+import { KV } from '../../store/etcd/proto';
+import type { EtcdClient } from '../clients/etcd-client';
+import { groupKey } from '../harness/keys';
+import { runLoad } from '../harness/workload';
+import { VALUE_BYTES } from '../maintenance/data';
+
+const PAIRS_PER_TXN = 100;
+const PAGE_KEYS = 500;
+/** Far larger than a compressor's window, so that the values are incompressible. */
+const NOISE_BYTES = 32 * 1024 * 1024;
+const PREFIX = Buffer.from('/bench/large/');
+/** The range of all its keys. */
+export const ALL_KEYS = { key: PREFIX, rangeEnd: prefixRangeEnd(PREFIX) as Uint8Array } as const;
+
+let noise: Buffer | undefined;
+
+export function keyOf(number: number): Uint8Array {
+  return groupKey('large', number);
+}
+
+/** A key's value after so many updates. It begins with both numbers. */
+export function valueOf(number: number, updates: number): Buffer {
+  const zeros = Buffer.alloc(16);
+  noise ??= createCipheriv('aes-128-ctr', zeros, zeros).update(Buffer.alloc(NOISE_BYTES));
+  const hash = (Math.imul(number, 2_654_435_761) + Math.imul(updates, 40_503)) >>> 0;
+  const start = hash % (NOISE_BYTES - VALUE_BYTES);
+  const value = Buffer.from(noise.subarray(start, start + VALUE_BYTES));
+  value.writeUInt32BE(number, 0);
+  value.writeUInt32BE(updates, 4);
+  return value;
+}
+
+/** How many keys a store of this size has. */
+export function keysOf(bytes: number): number {
+  return Math.ceil(bytes / VALUE_BYTES / PAIRS_PER_TXN) * PAIRS_PER_TXN;
+}
+
+/** Writes the keys in order, unless an earlier run has. */
+export async function fill(client: EtcdClient, keys: number, isSmall = false): Promise<void> {
+  const last = await client.ask(KV.range, { key: keyOf(keys - 1) });
+  if (keys === 0 || last.kvs.length > 0) return;
+  const put = (txn: number): Promise<void> => {
+    const pairs = Array.from({ length: PAIRS_PER_TXN }, (_, i) => {
+      const number = txn * PAIRS_PER_TXN + i;
+      return [
+        keyOf(number),
+        isSmall ? Buffer.from(`value ${number}`) : valueOf(number, 0),
+      ] as const;
+    });
+    return waitFor('the store accepts a transaction', () => client.putAll(pairs));
+  };
+  await runLoad(put, { inFlight: 4, requests: keys / PAIRS_PER_TXN });
+}
+
+/** Throws unless one member has exactly the keys from `first` on, each with its `updates`. */
+export async function checkKeys(
+  client: EtcdClient,
+  first: number,
+  updates: Uint32Array,
+): Promise<void> {
+  const { count } = await client.ask(KV.range, { ...ALL_KEYS, countOnly: true });
+  if (count !== updates.length - first) throw new Error(`The member counts ${count} keys`);
+  const checkPage = async (page: number): Promise<void> => {
+    const from = first + page * PAGE_KEYS;
+    const to = Math.min(from + PAGE_KEYS, updates.length);
+    const range = { key: keyOf(from), rangeEnd: keyOf(to), serializable: true };
+    const { kvs } = await client.ask(KV.range, range);
+    for (let number = from; number < to; number++) {
+      const found = kvs[number - from];
+      const times = updates[number] as number;
+      const isRight =
+        found !== undefined &&
+        Buffer.compare(found.key, keyOf(number)) === 0 &&
+        valueOf(number, times).equals(found.value);
+      if (!isRight) throw new Error(`Key ${number} is wrong after ${times} updates`);
+    }
+  };
+  const pages = Math.ceil((updates.length - first) / PAGE_KEYS);
+  const pending = Array.from({ length: pages }, (_, page) => page);
+  await inParallel(pending, 2, checkPage);
+}

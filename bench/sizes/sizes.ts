@@ -1,0 +1,121 @@
+/**
+ * `npm run bench -- sizes`: the start, the backup and a new member of a store by its size, beside
+ * etcd. Filling takes most of the time, so `--dir` keeps the stores for later runs.
+ */
+import { join, resolve } from 'node:path';
+import { Workspace } from '../../cluster-test/launch/workspace';
+import { KV } from '../../store/etcd/proto';
+import { formatSeconds, printTable, subjectsBeside, type Figure } from '../catch-up/sides';
+import type { Member, Subject } from '../catch-up/member';
+import type { Build } from '../harness/builds';
+import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { GrowingCluster, STEP_MS_MAX } from './growing';
+import { ALL_KEYS, fill, keyOf, keysOf } from './model';
+
+const SMALL_KEYS = 10_000_000;
+const STARTS = 3;
+
+/** What is measured of each store. */
+export const SIZES_PARTS = { start, backup, member: newMember } as const;
+
+/** The stores of a run. */
+export interface SizesOptions {
+  readonly parts: readonly (keyof typeof SIZES_PARTS)[];
+  /** Each is a number of GB, or `keys` for ten million small ones. */
+  readonly sizes: readonly string[];
+  /** Matches the names of the sides. */
+  readonly sides: RegExp;
+  readonly directory: string | undefined;
+  readonly beside: readonly Build[];
+}
+
+/** Prints the figures as they come, and then a table. Returns the exit code. */
+export async function benchSizes(
+  options: SizesOptions,
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  const subjects = subjectsBeside(runtimes, options.beside);
+  if (subjects === undefined) return 2;
+  const invalid = options.sizes.find((size) => size !== 'keys' && !(Number(size) >= 0));
+  if (invalid !== undefined) {
+    console.error(`Invalid --sizes ${invalid}: a number of GB, or keys, is needed`);
+    return 2;
+  }
+  const columns = new Map<string, Map<string, string>>();
+  for (const size of options.sizes) {
+    for (const subject of subjects.filter(({ name }) => options.sides.test(name))) {
+      const column = columns.get(subject.name) ?? new Map<string, string>();
+      columns.set(subject.name, column);
+      for await (const [title, value] of measure(subject, size, options)) {
+        const row = `${size === 'keys' ? 'ten million keys' : `${size} GB`}: ${title}`;
+        console.log(`${subject.name}, ${row}: ${value}`);
+        column.set(row, value);
+      }
+    }
+  }
+  printMachine(runtimes);
+  printTable(columns);
+  return 0;
+}
+
+async function* measure(
+  subject: Subject,
+  size: string,
+  { parts, directory }: SizesOptions,
+): AsyncGenerator<Figure> {
+  const workspace = new Workspace('sizes');
+  const name = `${subject.name.replace(/, Node.*/, '').replaceAll(/[^\w.]+/g, '-')}-${size}`;
+  const cluster = await GrowingCluster.found(
+    subject,
+    join(resolve(directory ?? workspace.directory), name),
+  );
+  try {
+    const keys = size === 'keys' ? SMALL_KEYS : keysOf(Number(size) * 1e9);
+    await fill(cluster.first.client, keys, size === 'keys');
+    for (const part of parts) yield* SIZES_PARTS[part](cluster, keys);
+  } finally {
+    await cluster.close();
+    await workspace.close();
+  }
+}
+
+/** The median time from a kill's restart to a write and a read. Then that to the first count. */
+async function* start({ first }: GrowingCluster, keys: number): AsyncGenerator<Figure> {
+  const times: number[] = [];
+  const counts: number[] = [];
+  for (let round = 0; round < STARTS; round++) {
+    await first.stop('SIGKILL');
+    const startMs = performance.now();
+    first.restart();
+    await first.ready(STEP_MS_MAX);
+    await first.client.put(Buffer.from('/bench/started'), Buffer.from('1'));
+    await first.client.get(keyOf(keys >> 1));
+    times.push(performance.now() - startMs);
+    await expectCount(first, keys);
+    counts.push(performance.now() - startMs);
+  }
+  yield ['start after a kill', formatSeconds(median(times))];
+  yield ['until all keys are counted', formatSeconds(median(counts))];
+  yield ['peak anonymous memory', `${formatValue(first.peakAnonymousBytes / 1e6)} MB`];
+}
+
+async function* backup({ first }: GrowingCluster): AsyncGenerator<Figure> {
+  const startMs = performance.now();
+  await first.client.snapshot();
+  yield ['backup', formatSeconds(performance.now() - startMs)];
+}
+
+async function* newMember(cluster: GrowingCluster): AsyncGenerator<Figure> {
+  yield ['new member', formatSeconds(await cluster.add())];
+  const member = cluster.members[1] as Member;
+  await cluster.remove(member, await member.client.memberId());
+}
+
+async function expectCount({ client }: Member, keys: number): Promise<void> {
+  const { count } = await client.ask(KV.range, { ...ALL_KEYS, countOnly: true });
+  if (count !== keys) throw new Error(`The store counts ${count} keys instead of ${keys}`);
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1] as number;
+}
