@@ -31,14 +31,20 @@ export class MetricsPorts {
     this.#options = options;
   }
 
-  /** Opens the ports, once. Resolves with the first address. */
+  /** Opens the ports, unless they are open. Resolves with the first address. */
   listen(): Promise<string | undefined> {
-    return (this.#listening ??= this.#listen());
+    const listen = (): Promise<string | undefined> => this.#listen();
+    return (this.#listening =
+      this.#listening?.catch(() => this.#closeAll().then(listen)) ?? listen());
   }
 
   /** May be called twice. */
   async close(): Promise<void> {
     await Promise.allSettled([this.#listening]);
+    await this.#closeAll();
+  }
+
+  async #closeAll(): Promise<void> {
     for (const listener of this.#listeners.splice(0)) await listener.close();
   }
 

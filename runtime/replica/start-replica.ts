@@ -153,7 +153,7 @@ async function assemble(
   const known = new KnownPeers(directory, config.peers, logger);
   const metricsPorts = new MetricsPorts({ plain: options.metricsListen, ports, connections });
   defer(() => metricsPorts.close());
-  // The second call, below, reports a failure.
+  // After a failure, the call below tries again.
   const onSlow = (): void => void metricsPorts.listen().catch(() => undefined);
   // A start can wait long, for a rebuild or for disk space.
   const slow = new SlowStart({ network, address: config.address, clock, logger, onSlow });

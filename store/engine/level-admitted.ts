@@ -52,10 +52,9 @@ export function iterateAdmitted(
   return {
     next: async (count) => {
       if (!tables.isPending) return inner.next(count);
-      const position = isReverse ? last : first;
-      if (position !== undefined) {
-        await tables.admit([{ first: position, last: position, isReverse }]);
-      }
+      // `level-chunks.ts` also seeks to the far end.
+      const ends = last === undefined ? [first] : [first, last];
+      await tables.admit(ends.map((id) => ({ first: id, last: id, isReverse })));
       const entries = await inner.next(count);
       const span = spanOf(entries);
       await tables.admit([span]);

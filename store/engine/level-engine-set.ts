@@ -31,8 +31,11 @@ export const POINTER_FILE = 'CURRENT-STATE';
 const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
-/** Verifying this much takes about a tenth of a second. */
-const VERIFIED_FIRST_BYTES_MAX = 64 * 1024 * 1024;
+/**
+ * Verifying this much takes about half a second. Such a store also fits the table cache, and so
+ * needs no descriptor for a read once it serves.
+ */
+const VERIFIED_FIRST_BYTES_MAX = 400 * 1024 * 1024;
 
 /** The location of an engine set, and the options of its engines. */
 export interface LevelEngineSetOptions extends Omit<
@@ -160,8 +163,6 @@ export class LevelEngineSet implements EngineSet {
 
   /** Moves an engine to a new generation with the same files. A crash leaves either one, whole. */
   async #reopen(failed: OpenedLevel): Promise<OpenedLevel> {
-    // The new generation would lack the originals of the tables that were merged.
-    await failed.verified();
     const from = generationAt(failed);
     const to = this.#nextGeneration();
     const engine = this.#engines.get(from);
@@ -169,6 +170,8 @@ export class LevelEngineSet implements EngineSet {
     this.#origins.set(to, this.#originOf(from));
     const { loggedSequence } = failed;
     const opened = await linkLevelFiles(this.#options, this.#path(from), this.#path(to))
+      // The new generation lacks the originals of the tables that were merged.
+      .then(() => failed.verifyMerged())
       .then(() => this.#openLevel(to, { loggedSequence }))
       .catch(async (error: unknown) => {
         await this.#remove(to);

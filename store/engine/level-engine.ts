@@ -90,6 +90,8 @@ export interface OpenedLevel extends KvEngine {
   readonly loggedBytes: number;
   /** Resolves when the tables that it was opened with have all passed their check (S72). */
   verified(): Promise<void>;
+  /** Like `verified`, for only those that LevelDB has merged so far. */
+  verifyMerged(): Promise<void>;
 }
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
@@ -213,13 +215,18 @@ class LevelEngine implements OpenedLevel {
     await this.#unverified?.verified;
   }
 
+  async verifyMerged(): Promise<void> {
+    if (this.isVerifying) await this.#unverified?.admit([]);
+  }
+
   /** Fills the table cache, once the tables can be trusted. */
   async cacheTables(): Promise<void> {
     const { files, openFilesLimit } = this.#options;
     if (files === undefined || openFilesLimit === undefined) return;
     await this.verified();
     await cacheTables(this, files, openFilesLimit);
-    this.#coverage.isFilled = true;
+    // Beside requests, descriptors can run out, and LevelDB then skips a table without an error.
+    this.#coverage.isFilled = this.#unverified === undefined;
   }
 
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {

@@ -51,7 +51,8 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
     };
     const reclaim: KvEngine['reclaim'] = (range, options = {}) =>
       reclaimInPieces(level, range, options);
-    const opened = { loggedSequence: 0, loggedBytes: 0, verified: () => Promise.resolve() };
+    const verified = () => Promise.resolve();
+    const opened = { loggedSequence: 0, loggedBytes: 0, verified, verifyMerged: verified };
     return Object.assign(new MemoryEngine(), { flush, reclaim, ...opened });
   };
   const discard = t.captureFn(() => Promise.resolve());

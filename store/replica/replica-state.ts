@@ -214,8 +214,8 @@ export class ReplicaState implements ServedState {
   /** Flushes, and closes the engine set. */
   async close(): Promise<void> {
     await this.#receiving?.abort();
-    await this.#current.close();
-    await this.#options.engines.close();
+    // An engine has background work, which must end even if the flush fails.
+    await this.#current.close().finally(() => this.#options.engines.close());
   }
 
   #checkForward(next: StateStore): void {
@@ -245,7 +245,7 @@ async function openStore(
 ): Promise<StateStore> {
   const state = await StateStore.open({ ...store, engine });
   if ((await engine.sizeBytes()) > countedBytesMax) return state;
-  while (state.counter.isDue) await state.counter.readSlice();
+  while (state.counter.isDue) if (!(await state.counter.readSlice())) break;
   return state;
 }
 

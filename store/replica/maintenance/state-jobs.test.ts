@@ -187,8 +187,14 @@ t.test('a start counts its keys without pauses, in slices that end early if slow
   // The first keys in order are `k0`, `k1`, `k10` and so on.
   const plan = counter.plan({ start: new Uint8Array(0), end: Buffer.from('k1054\0') }, at(0));
   t.equal(plan.same[0]?.counted, 64);
+  const iterate = bench.engine.iterate.bind(bench.engine);
+  const next = () => Promise.reject(storeError('STORE_OVERLOADED', 'Too many open files'));
+  bench.engine.iterate = () => ({ next, close: () => Promise.resolve() });
   scheduler.add(stateJobs(state));
   await simulator.runFor(150);
+  t.equal(counter.total, undefined, 'a lack of descriptors only postpones it');
+  bench.engine.iterate = iterate;
+  await simulator.runFor(100);
   t.equal(counter.total, 3_000);
   t.notOk(counter.isWanted);
 });

@@ -32,8 +32,9 @@ export function stateJobs(state: ServedState, turn?: () => Promise<void> | undef
       isDue: () => state.current.counter.isDue,
       // Without pauses after a start, and once a count has had to scan a missing block.
       step: async ({ signal }) => {
-        do await state.current.counter.readSlice();
-        while (state.current.counter.isWanted && !signal.aborted);
+        while (await state.current.counter.readSlice()) {
+          if (!state.current.counter.isWanted || signal.aborted) return;
+        }
       },
     },
   };

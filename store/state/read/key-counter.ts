@@ -5,6 +5,7 @@
  */
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
+import { hasCode } from '../../../base/error';
 import type { Clock } from '../../../base/ports/clock';
 import { chunksOf, type KvEngine } from '../../engine';
 import { isInRange, subtractRanges } from '../../key-range';
@@ -145,13 +146,20 @@ export class KeyCounter {
     return count;
   }
 
-  /** Reads one due block into the index, between two applies so that it cannot change. */
-  readSlice(): Promise<void> {
+  /**
+   * Reads one due block into the index, between two applies so that it cannot change. Resolves with
+   * false if that has failed for lack of descriptors, which leaves the block due.
+   */
+  readSlice(): Promise<boolean> {
     return this.#serial.run(async () => {
       const due = this.#index.next();
       this.#isBuilt ||= due === undefined;
-      if (due === undefined) return;
-      const { ids, isWhole } = await this.#firstKeys(due);
+      if (due === undefined) return true;
+      const read = await this.#firstKeys(due).catch((error: unknown) => {
+        if (!hasCode(error, 'STORE_OVERLOADED')) throw error;
+      });
+      if (read === undefined) return false;
+      const { ids, isWhole } = read;
       const { count = ids.length } = due;
       if (count < ids.length || (isWhole && count !== ids.length)) {
         const found = `${String(ids.length)} keys, expected ${String(count)}`;
@@ -159,6 +167,7 @@ export class KeyCounter {
       }
       this.#index.learn(due, ids, isWhole);
       this.#isBuilt ||= isWhole && this.total !== undefined;
+      return true;
     });
   }
 
