@@ -1,8 +1,9 @@
 /**
- * Finds the newest backup in a directory that has the deleted keys. A newer one often has some keys
- * of the prefix too, and every older one has keys that were deleted on purpose. So each file counts
- * by the keys that it is the last to have, and these losses are judged as deletions are.
+ * Reads a directory of backups. A newer file often has some keys of the prefix too, and every older
+ * one has keys that were deleted on purpose. So each file counts by the keys that it is the last to
+ * have.
  */
+import { isUtf8 } from 'node:buffer';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { bytesId } from '../../base/encoding/bytes';
@@ -14,7 +15,6 @@ import type { BackupVersions } from '../admin/backup-versions';
 import { headOf, isGzip } from '../admin/gzipped-backup';
 import { readBackup } from '../cluster/backups/backup-files';
 import { BackupPast, spanOf } from './backup';
-import { ROUTINE_FACTOR } from './choice';
 import { weightOf, type Removal } from './deletions';
 import type { Scope } from './kubernetes';
 import type { LeaseObstacle } from './leases';
@@ -32,12 +32,11 @@ export interface Loss {
   readonly file: string;
   readonly madeMs: number;
   readonly deleted?: Span;
-  readonly keys: number;
+  readonly ids: readonly string[];
   /** Without the keys that go by themselves. */
   readonly weight: number;
-  /** Whether one of the keys that count for `weight` is not back. */
+  /** Whether one of the keys is not back. */
   readonly isMissing: boolean;
-  readonly sample: readonly string[];
   readonly hasNamespace: boolean;
 }
 
@@ -50,19 +49,22 @@ export interface DirectorySearch {
   readonly open: OpenBackup;
 }
 
-/** The losses are in order, the latest first. The choice is plain if there is no doubt. */
-export interface DirectoryChoice {
+/** A file, and the revisions that it has. */
+export interface BackupFile extends Span {
+  readonly path: string;
+}
+
+/** What was read of a directory. Files and losses are in order, the latest first. */
+export interface Directory {
+  readonly files: readonly BackupFile[];
   readonly losses: readonly Loss[];
-  readonly chosen: Loss | undefined;
-  /** The files that were read, the newest first. */
-  readonly files: readonly string[];
+  /** Why a file may be missing from that order, or misplaced in it. */
   readonly doubts: readonly string[];
 }
 
 type Key = Pick<Removal, 'id' | 'createRevision' | 'role'>;
 
 const BACKUP_NAME = /\.(snapshot|snap|db|gz)$/;
-const SAMPLE_KEYS = 3;
 
 /** Whether a path is a directory of backups. etcd's data directory is itself one backup. */
 export function isBackupDirectory(path: string): boolean {
@@ -70,52 +72,27 @@ export function isBackupDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true && !hasDatabase;
 }
 
-/** The newest backup that has these revisions, and the files that are newer, the newest first. */
-export async function backupWith(
-  directory: string,
-  span: Span,
-  search: DirectorySearch,
-): Promise<{ readonly file: string; readonly newer: readonly string[] }> {
-  const { files, doubts } = await listBackups(directory, search);
-  if (doubts.length > 0) throw new CommandError(`${doubts.join(' ')} Pass one file as --backup.`);
-  for (const [i, file] of files.entries()) {
-    const kept = await search.open(file, (backup) => Promise.resolve(spanOf(backup)));
-    if (kept.from <= span.from && span.to <= kept.to) return { file, newer: files.slice(0, i) };
-  }
-  throw new CommandError(`No backup in ${directory} has these revisions.`);
-}
-
-/** Reads the backups from the newest on. For a missing namespace, it stops at the first with it. */
-export async function searchDirectory(
+/** Reads the backups from the newest on, until the end or the one that `isLast` accepts. */
+export async function readDirectory(
   directory: string,
   search: DirectorySearch,
-): Promise<DirectoryChoice> {
+  isLast: (file: BackupFile, losses: readonly Loss[]) => boolean,
+): Promise<Directory> {
   const { files: listed, doubts } = await listBackups(directory, search);
   const seen = new Set<string>();
   const losses: Loss[] = [];
-  const files: string[] = [];
-  for (const file of listed) {
-    const read = (backup: BackupVersions) => lossesOf(file, backup, seen, search);
-    const found = await search.open(file, read).catch(noteIn(doubts));
-    if (found === undefined) continue;
-    files.push(file);
-    for (const loss of found) losses.push(loss);
-    const namespace = search.needsNamespace && losses.find((each) => each.hasNamespace);
-    if (namespace) return { losses, chosen: namespace, files, doubts };
+  const files: BackupFile[] = [];
+  for (const path of listed) {
+    const read = async (backup: BackupVersions): Promise<boolean> => {
+      const file = { ...spanOf(backup), path };
+      const found = await lossesOf(path, backup, seen, search);
+      files.push(file);
+      for (const loss of found) losses.push(loss);
+      return isLast(file, found);
+    };
+    if (await search.open(path, read).catch(noteIn(doubts))) break;
   }
-  const largest = losses.reduce((most, { weight }) => Math.max(most, weight), 0);
-  const isLarge = ({ weight }: Loss): boolean => weight * ROUTINE_FACTOR >= largest;
-  const at = losses.findIndex(isLarge);
-  const chosen = search.needsNamespace ? undefined : losses[at];
-  if (chosen === undefined) return { losses, chosen, files, doubts };
-  if (losses.slice(0, at).some(({ keys, isMissing }) => keys > 1 || isMissing)) {
-    doubts.push('Other keys were lost later.');
-  }
-  // A backup from during the accident splits it into two losses.
-  if (losses.slice(at + 1).some((each) => isLarge(each) || each.keys >= chosen.keys)) {
-    doubts.push('Too many keys to be routine were lost earlier.');
-  }
-  return { losses, chosen, files, doubts };
+  return { files, losses, doubts };
 }
 
 /** `seen` has the keys of later losses. A restored key stays a loss, so a repeat chooses alike. */
@@ -138,10 +115,9 @@ async function lossesOf(
       file,
       madeMs: backup.madeMs,
       ...(deleted && { deleted: { from: deleted.from, to: deleted.to } }),
-      keys: keys.length,
+      ids: keys.map(({ id }) => id),
       weight: weightOf(keys),
-      isMissing: keys.some(({ id, role }) => role === 'data' && !found.present.has(id)),
-      sample: keys.slice(0, SAMPLE_KEYS).map(({ id }) => id),
+      isMissing: keys.some(({ id }) => !found.present.has(id)),
       hasNamespace: keys.some(({ id }) => id === namespaceId),
     };
   };
@@ -157,7 +133,7 @@ async function lossesOf(
     });
   }
   const losses = [lossOf(last), ...deletions.toReversed().map((it) => lossOf(it.removals, it))];
-  return losses.filter(({ keys }) => keys > 0);
+  return losses.filter(({ ids }) => ids.length > 0);
 }
 
 /** The backups, newest first, and what speaks against trusting that order. */
@@ -167,14 +143,11 @@ async function listBackups(
 ): Promise<{ readonly files: readonly string[]; readonly doubts: string[] }> {
   const doubts: string[] = [];
   const found: { path: string; revision: number; clusterId: string; timeMs: number }[] = [];
-  for (const name of readdirSync(directory).sort()) {
-    const path = join(directory, name);
-    const stats = statSync(path, { throwIfNoEntry: false });
-    if (stats?.isFile() !== true || name.endsWith('.partial') || !(await mayBeBackup(path)))
-      continue;
+  for (const path of await candidatesIn(directory)) {
+    const mtimeMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
     const head = await headerOf(path, open).catch(noteIn(doubts));
     // A copy changes a file's time, so that counts only if the backup records none.
-    if (head !== undefined) found.push({ ...head, path, timeMs: head.madeMs || stats.mtimeMs });
+    if (head !== undefined) found.push({ ...head, path, timeMs: head.madeMs || mtimeMs });
   }
   if (found.length === 0) {
     throw new CommandError([`${directory} has no backup that can be read.`, ...doubts].join(' '));
@@ -201,11 +174,30 @@ async function headerOf(
   return { ...own, madeMs: (await openSnapshotFile(path)).madeMs };
 }
 
-async function mayBeBackup(path: string): Promise<boolean> {
-  if (BACKUP_NAME.test(path)) return true;
+/** The files that are backups, or may have been meant as one and are damaged. */
+async function candidatesIn(directory: string): Promise<string[]> {
+  const isFile = (name: string): boolean =>
+    statSync(join(directory, name), { throwIfNoEntry: false })?.isFile() === true;
+  const names = readdirSync(directory).filter((it) => !it.endsWith('.partial') && isFile(it));
+  const patternOf = (name: string): string => name.replace(/\d+/g, '0');
+  const patterns = new Set<string>();
+  for (const name of names) if (await mayBeBackup(directory, name)) patterns.add(patternOf(name));
+  // A failed job may have written its error message under the name of the next backup.
+  const inSeries = names.filter((name) => patterns.has(patternOf(name)));
+  return inSeries.sort().map((name) => join(directory, name));
+}
+
+/** Only text and hidden files are known to be something else. */
+async function mayBeBackup(directory: string, name: string): Promise<boolean> {
+  if (BACKUP_NAME.test(name)) return true;
+  const path = join(directory, name);
   const head = await headOf(path);
-  if (head.length === 0) return false;
-  return isGzip(head) || backupKindOf(head) !== 'other' || isEtcdSnapshot(path);
+  const isHidden = name.startsWith('.');
+  if (head.length === 0) return !isHidden;
+  if (isGzip(head) || backupKindOf(head) !== 'other' || (await isEtcdSnapshot(path))) return true;
+  // The head may end within a character.
+  const isText = !head.includes(0) && isUtf8(head.subarray(0, head.lastIndexOf('\n') + 1));
+  return !isHidden && !isText;
 }
 
 /** A backup that cannot be read may be the one with the last values. */

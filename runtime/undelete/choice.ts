@@ -9,7 +9,12 @@ import type { Span } from './past';
 export const ROUTINE_FACTOR = 10;
 /** A script's deletes are this close, however many revisions other clients write meanwhile. */
 const CLOSE_MS = 20_000;
-/** Sizes cannot tell an accident before a routine delete from a cleanup before an accident. */
+/** Twice the share of its age by which a revision's time can be late. */
+const TIME_ERROR = 1 / 30;
+/**
+ * Sizes cannot tell an accident before a routine delete from a cleanup before an accident. Nor does
+ * the history say whether a key expired or was deleted.
+ */
 const PASSED_OVER = 'A key of a later deletion is still missing';
 
 /** What is known besides the deletions. */
@@ -35,13 +40,42 @@ export interface Doubt {
   readonly rival?: Deletion;
 }
 
+/** Cuts each run where its deletes have paused for longer than a script's do. */
+export function splitAtPauses(
+  deletions: readonly Deletion[],
+  timeOf: Circumstances['timeOf'],
+  nowMs: number,
+): Deletion[] {
+  const isPause = (before: number, after: number): boolean => {
+    const startMs = timeOf(before);
+    const endMs = timeOf(after);
+    if (startMs === undefined || endMs === undefined) return false;
+    return endMs - startMs > Math.max(CLOSE_MS, (nowMs - startMs) * TIME_ERROR);
+  };
+  return deletions.flatMap((deletion) => {
+    if (deletion.kind !== 'run' || !isPause(deletion.from, deletion.to)) return deletion;
+    const runs: (Deletion & { to: number; removals: Removal[] })[] = [];
+    for (const removal of deletion.removals) {
+      const { revision } = removal;
+      const open = runs.at(-1);
+      if (open === undefined || isPause(open.to, revision)) {
+        runs.push({ kind: 'run', from: revision, to: revision, removals: [removal] });
+      } else {
+        open.removals.push(removal);
+        open.to = revision;
+      }
+    }
+    return runs;
+  });
+}
+
 /** Chooses a missing namespace's deletion, or else the latest that is not routine. */
 export function choose(deletions: readonly Deletion[], known: Circumstances): Choice | undefined {
   const missing = ({ removals }: Deletion): Removal[] => removals.filter(known.isMissing);
   const doubt = (rival: Deletion | undefined, text: string): Doubt[] =>
     rival === undefined ? [] : [{ rival, text: `${text} (${flagOf(rival)}).` }];
   const passedOver = (chosen: Deletion): Deletion | undefined =>
-    deletions.findLast((each) => each.to > chosen.to && weightOf(missing(each)) > 0);
+    deletions.findLast((each) => each.to > chosen.to && sizeOf(missing(each)) > 0);
   const namespaces = deletions.filter(({ kind }) => kind === 'namespace');
   const namespace = namespaces.at(-1);
   const isLast = (deletion: Deletion): boolean =>

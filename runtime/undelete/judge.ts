@@ -19,6 +19,7 @@ export type Skip =
   | 'held'
   | 'rewritten'
   | 'leaseGone'
+  | 'leaseNamed'
   | 'lock'
   | 'terminating'
   | 'inTerminating'
@@ -71,6 +72,7 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     const isOlder = now === undefined && (await hadLaterValue(old, options));
     if (isOlder && !options.allowsOlder) return lost('rewritten');
     if (await isNamespaceTerminating(namespaceKeyOf(scope, old))) return lost('inTerminating');
+    if (obstacle === 'leaseNamed') return lost(obstacle);
     if (obstacle && options.withoutLease !== true) return lost(obstacle);
     const modRevision = now?.modRevision ?? (0 as Revision);
     const leaseId = obstacle ? NO_ID : old.leaseId;
@@ -80,7 +82,8 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
 
 /** Whether another key has taken the place of the deleted one. An update is no such case. */
 function isReplacement(now: KeyValue, old: Version, { history }: JudgeOptions): boolean {
-  if (now.createRevision === old.createRevision) return false;
+  // In another cluster's backup, a revision can be the same by chance.
+  if (now.createRevision === old.createRevision && now.modRevision > old.modRevision) return false;
   const uid = metadataOf(history.scope, old)?.uid ?? '';
   return uid === '' || uid !== metadataOf(history.scope, now)?.uid;
 }

@@ -8,8 +8,8 @@ import type { KeyRange, Kv, KvWatch, Revision } from '../../store';
 
 /** The keys of a range that were deleted after a revision. */
 export class LaterDeletes {
-  /** A key's id has a character per byte. */
-  readonly ids = new Set<string>();
+  /** The revision of each key's last delete. A key's id has a character per byte. */
+  readonly ids = new Map<string, number>();
   readonly #watch: KvWatch;
   #seenRevision = 0;
   #hasEnded = false;
@@ -46,7 +46,9 @@ export class LaterDeletes {
     try {
       for await (const batch of this.#watch) {
         if (batch.kind === 'progress') this.#seenRevision = batch.revision;
-        else for (const { keyValue } of batch.events) this.ids.add(bytesId(keyValue.key));
+        for (const { keyValue } of batch.kind === 'events' ? batch.events : []) {
+          this.ids.set(bytesId(keyValue.key), keyValue.modRevision);
+        }
         this.#advanced.resolve();
         this.#advanced = deferred();
       }

@@ -4,18 +4,28 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyValue, TxnKv } from '../../store';
 import { leaseIdOf } from '../../store/lock';
 
-/** Why its lease keeps a key out. No client would release a restored lock or leadership. */
-export type LeaseObstacle = (pair: KeyValue) => Promise<'lock' | 'leaseGone' | undefined>;
+/**
+ * Why its lease keeps a key out. No client would release a restored `lock` or leadership. A
+ * `leaseNamed` key has a value and a live lease: it is an election's, or a service's registration.
+ */
+export type LeaseObstacle = (
+  pair: KeyValue,
+) => Promise<'lock' | 'leaseNamed' | 'leaseGone' | undefined>;
 
-/** Asks the store once for each lease. */
-export function leaseObstacles(kv: Pick<TxnKv, 'leaseTimeToLive'>): LeaseObstacle {
+/** Asks the store once for each lease. `allowsNamed`: the user says that there is no election. */
+export function leaseObstacles(
+  kv: Pick<TxnKv, 'leaseTimeToLive'>,
+  allowsNamed: boolean,
+): LeaseObstacle {
   const leases = new LRUCache<string, Promise<boolean>>({ max: 10_000 });
-  return async ({ key, leaseId }) => {
+  return async ({ key, value, leaseId }) => {
     if (leaseId === NO_ID) return undefined;
-    if (leaseIdOf(key) === leaseId) return 'lock';
+    const isNamed = leaseIdOf(key) === leaseId;
+    if (isNamed && value.length === 0) return 'lock';
     const isGone =
       leases.get(leaseId) ?? kv.leaseTimeToLive(leaseId).then(({ ttlSeconds }) => ttlSeconds === 0);
     leases.set(leaseId, isGone);
+    if (isNamed && !allowsNamed) return (await isGone) ? 'lock' : 'leaseNamed';
     return (await isGone) ? 'leaseGone' : undefined;
   };
 }

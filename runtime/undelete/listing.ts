@@ -1,5 +1,6 @@
 /** Describes the deletions to choose from, and those whose keys are still missing. */
 import { flagOf, weightOf, type Deletion, type Removal } from './deletions';
+import { isEvent } from './kubernetes';
 import { senderOf, type KnownDelete } from './large-deletes';
 import type { Span } from './past';
 import type { Selection, Source } from './selection';
@@ -20,6 +21,21 @@ export interface Origin {
   readonly source: Source;
   readonly flags: string;
   readonly known: readonly KnownDelete[];
+}
+
+/** Deleted keys that no survey has, and the flags that select them. */
+export interface Remedy extends Omit<Listed, 'keys' | 'sample'> {
+  readonly ids: readonly string[];
+}
+
+/** Where deleted keys are known from. A key counts under the first of these that has it. */
+export interface Records {
+  /** The revision of each key that was deleted while the command ran, and is absent. */
+  readonly meanwhile: Iterable<readonly [id: string, revision: number]>;
+  readonly origins: readonly Origin[];
+  readonly losses: readonly Remedy[];
+  /** Keys that no flags are known for. */
+  readonly unlisted: Iterable<string>;
 }
 
 /** The deleted keys that are not back. The rows may leave out the smallest deletions. */
@@ -49,41 +65,74 @@ export function listChoice(
     .map((each) => rowOf(origin, each, each.removals));
 }
 
-/**
- * Counts each key once, under the first origin that has its delete. `unlisted` has further ids,
- * which count unless they are back.
- */
+/** Counts each key that is not back once. Locks never return, so they do not count. */
 export function listMissing(
-  origins: readonly Origin[],
-  unlisted: Iterable<string>,
+  { meanwhile, origins, losses, unlisted }: Records,
   isBack: (id: string) => boolean,
   show: number,
 ): Missing {
   const ids = new Set<string>();
+  const isNew = (id: string): boolean => !isBack(id) && !ids.has(id);
   const rows: Listed[] = [];
+  const add = (remedy: Remedy): void => {
+    const missing = remedy.ids.filter(isNew);
+    for (const id of missing) ids.add(id);
+    if (missing.length > 0) rows.push(listedOf({ ...remedy, ids: missing }));
+  };
+  remediesOf(meanwhile).forEach(add);
   for (const origin of origins) {
-    for (const deletion of origin.source.found.deletions) {
+    const { found, past, isMissing } = origin.source;
+    const isLock = ({ id, role }: Removal): boolean =>
+      role === 'noise' && !isEvent(past.scope, Buffer.from(id, 'latin1'));
+    for (const deletion of found.deletions) {
       const missing = deletion.removals.filter(
-        (each) => origin.source.isMissing(each) && !isBack(each.id) && !ids.has(each.id),
+        (it) => isMissing(it) && isNew(it.id) && !isLock(it),
       );
       for (const { id } of missing) ids.add(id);
-      if (missing.length > 0) rows.push(rowOf(origin, deletion, missing));
+      if (missing.length === 0) continue;
+      const row = rowOf(origin, deletion, missing);
+      const isNamed = missing.some(({ role }) => role === 'leaseNamed');
+      rows.push(isNamed ? { ...row, flags: `${row.flags} --lease-named` } : row);
     }
   }
+  const exists = (id: string): boolean => origins.some(({ source }) => source.exists(id));
+  for (const loss of losses) add({ ...loss, ids: loss.ids.filter((id) => !exists(id)) });
   for (const id of unlisted) if (!isBack(id)) ids.add(id);
   rows.sort((a, b) => b.weight - a.weight || b.keys - a.keys || b.to - a.to);
   return { count: ids.size, deletions: rows.slice(0, Math.max(LISTED_MIN, show)) };
 }
 
-function rowOf(
-  { source, flags, known }: Origin,
-  deletion: Deletion,
-  removals: readonly Removal[],
-): Listed {
+export function listedOf({ ids, weight, ...row }: Remedy): Listed {
+  const keys = ids.length;
+  return { ...row, keys, weight: Math.min(weight, keys), sample: ids.slice(0, SAMPLE_KEYS) };
+}
+
+function remediesOf(deletes: Records['meanwhile']): Remedy[] {
+  const byRevision = new Map<number, string[]>();
+  for (const [id, revision] of deletes) {
+    const ids = byRevision.get(revision) ?? [];
+    ids.push(id);
+    byRevision.set(revision, ids);
+  }
+  return [...byRevision].map(([revision, ids]) => {
+    const span = { from: revision, to: revision };
+    return { ...span, flags: flagOf(span), ids, weight: ids.length };
+  });
+}
+
+/** A coarse time is late, so the exact time of a later delete can be closer. */
+function coarseTime({ source, known }: Origin, revision: number): string | undefined {
+  const timeMs = source.timeOf(revision);
+  if (timeMs === undefined) return undefined;
+  const later = known.filter((it) => it.revision >= revision).map(({ time }) => Date.parse(time));
+  return new Date(Math.min(timeMs, ...later)).toISOString();
+}
+
+function rowOf(origin: Origin, deletion: Deletion, removals: readonly Removal[]): Listed {
+  const { source, flags, known } = origin;
   const { from, to } = deletion;
   const sent = senderOf(known, source.past.scope, deletion);
-  const timeMs = source.timeOf(from);
-  const time = sent?.time ?? (timeMs === undefined ? undefined : new Date(timeMs).toISOString());
+  const time = sent?.time ?? coarseTime(origin, from);
   const data = removals.filter(({ role }) => role === 'data');
   // The flag applies to the whole deletion, so it would also replace a key that was created again.
   const overwrites =

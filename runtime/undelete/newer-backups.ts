@@ -2,10 +2,19 @@
 import { createHash } from 'node:crypto';
 import { bytesId } from '../../base/encoding/bytes';
 import { BackupPast, spanOf } from './backup';
-import type { DirectorySearch } from './backup-directory';
+import type { DirectorySearch, Loss } from './backup-directory';
 import { isTerminating } from './kubernetes';
 import { survey } from './survey';
 import { intactVersion, type Version } from './versions';
+
+/** Leaves out the keys of these losses. */
+export async function* without(
+  losses: readonly Loss[],
+  versions: AsyncIterable<Version>,
+): AsyncGenerator<Version> {
+  const ids = new Set(losses.flatMap((each) => each.ids));
+  for await (const version of versions) if (!ids.has(bytesId(version.key))) yield version;
+}
 
 /** Marks each version whose key has another last value in `newer`, which has the newest first. */
 export async function* checkedAgainst(

@@ -83,7 +83,7 @@ t.test('without a time, a compaction removes at once, and times are still known'
 });
 
 t.test('the member that reaches furthest is asked, and the next if it fails', async (t) => {
-  const { cluster, run, open, lose, valueBefore } = await setUp(t, 3);
+  const { cluster, clock, run, open, lose, valueBefore } = await setUp(t, 3);
   const [first, second, third] = cluster.members;
   const older = await lose('a');
   for (const member of [first, second]) await run(member!.replica!.kv.retained.erase());
@@ -93,7 +93,13 @@ t.test('the member that reaches furthest is asked, and the next if it fails', as
   cluster.kill(third!);
   t.equal(await valueBefore(retained, 'b', newer), 'value');
   t.equal(await valueBefore(retained, 'a', older), 'STORE_UNREACHABLE', 'not called compacted');
-  t.equal(await valueBefore(await open(), 'a', older), 'STORE_COMPACTED');
+  t.same(retained.absent, { names: [], mayReachFurther: false });
+  const rest = await open();
+  t.equal(await valueBefore(rest, 'a', older), 'STORE_COMPACTED');
+  t.match(rest.absent, { names: { length: 1, 0: third!.address }, mayReachFurther: true });
+  const wallMs = clock.wallMs() + 3_600_000;
+  t.capture(clock, 'wallMs', () => wallMs);
+  t.notOk((await open()).absent.mayReachFurther, 'the others reach back an hour');
 });
 
 t.test('an erasure removes the records, and then rewrites the files', async (t) => {

@@ -8,22 +8,35 @@ import type { EventPosition, Reach } from '../../store/retained';
 import { appliedBy } from '../../store/timeline';
 import { Questions, type KvClient } from '../../store/wire';
 import type { StoreAccess } from '../client/store-access';
+import { UNDELETE_KEPT_MS } from '../replica/history';
 import type { PastKv } from './history';
 
 /** A cluster's past. The caller closes it. */
 export interface Retained {
+  readonly clusterId: string;
   /** A `STORE_COMPACTED` error names the oldest retained revision as `compactRevision`. */
   readonly kv: PastKv;
   /** The oldest revision whose events can be read; undefined if only older releases responded. */
   readonly oldestRevision: number | undefined;
   /** The time by which a revision was written. It can be late by a sixtieth of its age, or 10 s. */
   readonly timeOf: (revision: number) => number | undefined;
+  /** The members that were not reached, or have no leader. */
+  readonly absent: Absent;
   readonly close: () => void;
+}
+
+/** Members that could not be asked for their history. */
+export interface Absent {
+  /** Each with its address. */
+  readonly names: readonly string[];
+  /** The others have less than a member keeps by default. */
+  readonly mayReachFurther: boolean;
 }
 
 type Access = Pick<StoreAccess, 'network' | 'endpoints'>;
 
 const REACH_TIMEOUT_MS = 5_000;
+const CLOCK_SKEW_MS = 60_000;
 /** A page may wait for the sweep of a large delete. */
 const PAGE_TIMEOUT_MS = 5 * 60_000;
 
@@ -34,20 +47,31 @@ export async function openRetained(
   clock: Clock,
 ): Promise<Retained> {
   const { clusterId } = await client.status();
+  const answered = new Set<string>();
   const ask = async (address: string): Promise<Source[]> => {
     const member = new Member({ network, clock, address, expectedClusterId: clusterId });
     const reach = await member.reach();
+    if (reach !== undefined || member.isOlderRelease) answered.add(member.memberId);
     return reach === undefined ? [] : [{ member, reach }];
   };
   const given = (await Promise.all(endpoints.map(ask))).flat();
-  const others = (await client.memberList()).members
+  const { members: listed } = await client.memberList();
+  const others = listed
     .filter(({ memberId }) => !given.some(({ member }) => member.memberId === memberId))
     .map(clientAddressOf)
     .filter((address) => address !== '' && !endpoints.includes(address));
   const sources = [...given, ...(await Promise.all(others.map(ask))).flat()];
   sources.sort((a, b) => a.reach.retainedRevision - b.reach.retainedRevision);
   const members = sources.map(({ member }) => member);
+  const names = listed
+    .filter((each) => !answered.has(each.memberId) && clientAddressOf(each) !== '')
+    .map((each) => `${each.name} at ${clientAddressOf(each)}`);
+  const best = sources[0]?.reach;
+  const oldestMs = (best && appliedBy(best.periods, best.retainedRevision)) ?? Infinity;
+  const isShort = clock.wallMs() - oldestMs < UNDELETE_KEPT_MS - CLOCK_SKEW_MS;
   return {
+    clusterId,
+    absent: { names, mayReachFurther: names.length > 0 && isShort },
     kv: members.length === 0 ? client : new RetainedKv(client, members),
     oldestRevision: sources[0]?.reach.eventsRevision,
     timeOf: (revision) => earliestTime(sources, revision),
@@ -76,6 +100,7 @@ type MemberOptions = Pick<
 /** One request at a time to one member, on a new connection after each failure. */
 class Member {
   memberId = '';
+  isOlderRelease = false;
   readonly #options: MemberOptions;
   #questions: Questions | undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -110,6 +135,7 @@ class Member {
       subject: 'Reading the history',
       objection: ({ memberId, hasRetained }) => {
         this.memberId = memberId;
+        this.isOlderRelease = !hasRetained;
         return hasRetained ? undefined : 'it runs keelson 0.7.0 or older';
       },
     });

@@ -1,7 +1,7 @@
 /** Turns the flags into the versions to put back, and says what is uncertain about them. */
 import { CommandError } from '../../base/failure';
 import { choose, closeBy, mayBeCutOff, unfinishedAt, type Circumstances } from './choice';
-import { flagOf, sizeOf, weightOf, type Deletion } from './deletions';
+import { flagOf, sizeOf, weightOf, type Deletion, type Removal } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, type KnownDelete } from './large-deletes';
 import type { Past, Span } from './past';
@@ -14,6 +14,8 @@ export interface Source extends Circumstances {
   readonly found: Survey;
   /** The members' large deletes beyond this history, largest first. Undefined if none responded. */
   readonly compacted: readonly KnownDelete[] | undefined;
+  /** Whether a member that could not be asked is likely to have more of this history. */
+  readonly mayReachFurther: boolean;
 }
 
 /** What the user has named. With neither, the command chooses. */
@@ -21,9 +23,11 @@ export interface Wish {
   readonly deleted?: Span | undefined;
   readonly revision?: number | undefined;
   readonly overwrite?: boolean | undefined;
+  /** The user means a backup's last keys, wherever the accident began. */
+  readonly isLastKeys?: boolean;
 }
 
-export interface Selection extends Omit<Wish, 'overwrite'> {
+export interface Selection extends Pick<Wish, 'deleted' | 'revision'> {
   readonly versions: AsyncIterable<Version>;
   /** Set if the command chose, with the deletions that speak against its choice. */
   readonly choice?: { readonly chosen: Deletion; readonly rivals: readonly Deletion[] };
@@ -39,6 +43,8 @@ const BEGAN_EARLIER =
   'The namespace began to terminate earlier, so this plan may lack objects or hold late ' +
   'versions. Try an earlier --revision, or a --backup.';
 const ENDED_LATER = 'The namespace went on to terminate after these revisions.';
+const DURING = 'This backup may be from during the deletion.';
+const AFTER = 'More keys were deleted before this backup was taken than since.';
 const CUT_OFF = 'This deletion may have begun in compacted history. Check a --backup.';
 
 /** Selects from the running store's history. */
@@ -48,7 +54,7 @@ export function selectFromHistory(source: Source, { deleted, revision }: Wish): 
 }
 
 /** Selects a backup's last keys. If it has none of the scope, it was taken after the deletion. */
-export function selectFromBackup(source: Source, wish: Wish, store: Survey): Selection {
+export function selectFromBackup(source: Source, wish: Wish, store: Source): Selection {
   const { found } = source;
   if ((wish.deleted ?? wish.revision) !== undefined) return selectFromHistory(source, wish);
   const termination = found.terminations.at(-1);
@@ -59,36 +65,58 @@ export function selectFromBackup(source: Source, wish: Wish, store: Survey): Sel
   }
   const hasDeletes = found.deletions.some(({ removals }) => removals.some((it) => !it.isHeld));
   if (found.present.size === 0 && hasDeletes) return likeliest(source);
-  return lastKeys(source, wish, store);
+  return wish.isLastKeys === true ? atRevision(source, found.to) : lastKeys(source, wish, store);
 }
 
 /** A backup's last keys, with the signs that it was taken during or after the accident. */
-function lastKeys(source: Source, { overwrite }: Wish, store: Survey): Selection {
-  const { found, isMissing } = source;
+function lastKeys(source: Source, { overwrite }: Wish, store: Source): Selection {
+  const { found } = source;
+  const live = store.found;
   const last = atRevision(source, found.to);
   const withGap = (text: string): Selection => ({
     ...last,
     gaps: [...last.gaps, `${text} For only its last keys, add --revision ${found.to}.`],
   });
   // A restored key has a new `createRevision`, so a repeat judges alike.
-  const lost = [...found.present].filter(([id, created]) => store.present.get(id) !== created);
+  const lost = [...found.present].filter(([id, created]) => live.present.get(id) !== created);
   const bornAt = lost.reduce((least, [, created]) => Math.min(least, created), Infinity);
-  // The store's own history would show a batch as a deletion apart from the later ones.
-  const candidates = found.deletions.filter(({ kind }) => kind === 'run' || store.from > found.to);
-  const begun = unfinishedAt(found.to, candidates, bornAt, source);
-  if (begun !== undefined) {
-    return withGap(`This backup may be from during the deletion. Also restore ${flagOf(begun)}.`);
-  }
-  const larger = found.deletions.findLast(
-    ({ removals }) => weightOf(removals.filter((it) => !it.isHeld && isMissing(it))) > lost.length,
+  const isUnsaved = (it: Removal): boolean =>
+    it.revision <= found.to && it.role === 'data' && store.isMissing(it);
+  const split = live.deletions.find(
+    ({ to, removals }) => to > found.to && removals.some(isUnsaved),
   );
-  if (larger === undefined) return last;
-  const text =
-    'More keys were deleted before this backup was taken than since. For those, add ' +
-    `${flagOf(larger)}.`;
-  const leftNoKey = [...found.present.values()].every((created) => created > larger.to);
+  if (split !== undefined) return withGap(`${DURING} Also restore ${inStore(split)}.`);
+  // The store's own history would show a batch as a deletion apart from the later ones.
+  const candidates = found.deletions.filter(({ kind }) => kind === 'run' || live.from > found.to);
+  const begun = unfinishedAt(found.to, candidates, bornAt, source);
+  if (begun !== undefined) return withGap(`${DURING} Also restore ${flagOf(begun)}.`);
+
   const bringsNothing = lost.length === 0 && overwrite !== true;
-  return leftNoKey || bringsNothing ? withGap(text) : { ...last, warnings: [text] };
+  const largerIn = (of: Source, until: number): Deletion | undefined =>
+    of.found.deletions.findLast(
+      ({ to, removals }) =>
+        to <= until &&
+        weightOf(removals.filter((it) => !it.isHeld && of.isMissing(it))) > lost.length,
+    );
+  const own = largerIn(source, found.to);
+  if (own !== undefined) {
+    const text = `${AFTER} For those, add ${flagOf(own)}.`;
+    const leftNoKey = [...found.present.values()].every((created) => created > own.to);
+    return leftNoKey || bringsNothing ? withGap(text) : { ...last, warnings: [text] };
+  }
+  const until = bringsNothing ? Infinity : found.to;
+  const kept = largerIn(store, until);
+  const known = store.compacted?.find((it) => it.revision <= until && it.keys > lost.length);
+  const advice = kept
+    ? `For the missing keys, pass ${inStore(kept)}.`
+    : known && `Another backup may have the ${describeDelete(known)}.`;
+  if (advice === undefined) return last;
+  if (bringsNothing) return withGap(`This backup has no key that was deleted since. ${advice}`);
+  return { ...last, warnings: [`${AFTER} ${advice}`] };
+}
+
+function inStore(deletion: Deletion): string {
+  return `${flagOf(deletion)} without --backup`;
 }
 
 function atRevision({ past, found }: Source, revision: number): Selection {
@@ -158,13 +186,15 @@ function isRunCutOff({ scope }: Past, found: Survey, deletion: Deletion): boolea
 }
 
 /** After a compaction, a prefix that is in use still has deletes: the routine ones. */
-function compactedDoubts({ past, found, compacted }: Source, chosen: Deletion): string[] {
+function compactedDoubts(source: Source, chosen: Deletion): string[] {
+  const { past, found, compacted } = source;
   if (found.from <= 1 || chosen.kind === 'namespace' || isSingleKey(past.scope)) return [];
   const [largest] = compacted ?? [];
   const size = sizeOf(chosen.removals);
   if (largest !== undefined && largest.keys > size) {
     return [`A larger deletion is compacted, and needs a --backup: ${describeDelete(largest)}.`];
   }
+  if (source.mayReachFurther) return ['The accident may be in the history of an absent member.'];
   // A member's list is for root only, and does not outlast a restart.
   const isShortLived = chosen.removals.every((each) => each.createRevision >= found.from);
   if (size > 1 || (compacted !== undefined && !isShortLived)) return [];

@@ -1,54 +1,20 @@
 /** `keelson undelete --backup`: a backup's history, and the search of a directory. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t, { type Test } from 'tap';
-import { compareBytes } from '../../../base/encoding/bytes';
-import { CommandError } from '../../../base/failure';
+import t from 'tap';
 import type { BackupVersions } from '../../../runtime/admin/backup-versions';
 import { BackupPast, spanOf } from '../../../runtime/undelete/backup';
 import type { Revision } from '../../../store';
-import { isInRange } from '../../../store/key-range';
-import type { StoredVersion } from '../../../store/version-size';
-import { APP, known, NAMESPACE, object, open, rangeOf, SHOP, terminating } from './test-support';
-
-/** A store whose backups are kept in memory, each behind an empty file. */
-async function openWithBackups(t: Test) {
-  const s = await open(t);
-  const directory = t.testdir({ 'notes.txt': 'text', 'a.snapshot.partial': '' });
-  const backups = new Map<string, BackupVersions>();
-  let compactRevision = 1 as Revision;
-  s.parts.openBackup = async (path, use) => {
-    const backup = backups.get(path);
-    if (backup === undefined) throw new CommandError(`${path} is corrupt.`);
-    return use(backup);
-  };
-  const save = async (name: string, clusterId = '1') => {
-    const revision = await s.kv.currentRevision();
-    const parts: Record<string, StoredVersion[]> = { history: [] };
-    parts['current'] = (await s.kv.list(rangeOf('/'))).keyValues.map((keyValue) => ({ keyValue }));
-    const watch = s.kv.watch(rangeOf('/'), { startRevision: compactRevision });
-    void watch.requestProgress();
-    for await (const batch of watch) {
-      if (batch.kind === 'progress') break;
-      for (const { keyValue, previous } of batch.events) {
-        if (previous)
-          parts['history']!.unshift({ keyValue: previous, supersededMain: keyValue.modRevision });
-      }
-    }
-    const versions: BackupVersions['versions'] = async function* (part, range) {
-      const found = parts[part]!.filter(({ keyValue }) => isInRange(keyValue.key, range));
-      yield await Promise.resolve(
-        found.sort((a, b) => compareBytes(a.keyValue.key, b.keyValue.key)),
-      );
-    };
-    const path = join(directory, `${name}.snapshot`);
-    writeFileSync(path, '');
-    backups.set(path, { revision, compactRevision, clusterId, madeMs: 1, warnings: [], versions });
-    return path;
-  };
-  const compact = async () => s.kv.compact((compactRevision = await s.put('/other')));
-  return { ...s, directory, backups, save, compact };
-}
+import {
+  APP,
+  known,
+  NAMESPACE,
+  object,
+  openWithBackups,
+  rangeOf,
+  SHOP,
+  terminating,
+} from './test-support';
 
 t.test('a backup from after the delete has the last values in its history', async (t) => {
   const s = await openWithBackups(t);
@@ -135,15 +101,19 @@ t.test('a directory gives no value that a newer backup contradicts', async (t) =
   await s.remove('/app/x').then(s.compact);
   const flags = { ...APP, backup: s.directory };
   const stale = { plan: { rewritten: { keys: ['/app/x'] } }, failure: /1 key did not return/ };
-  t.match(await s.run(flags), stale);
-  t.notMatch(s.lines.join('\n'), /repeat the command with/, 'the file alone would give v1');
+  const later = { count: 1, deletions: [{ flags: /--file 2.snapshot$/ }] };
+  t.match(await s.run(flags), { warnings: [/lost later/], missing: later });
+  t.equal(await s.read('/app/x'), '-');
 
   await s.put('/app/x', 'v3');
   const at = await s.remove('/app/');
   await s.save('3').then(s.compact);
   await s.put('/app/x', 'v4').then(() => s.save('4'));
   await s.remove('/app/x').then(s.compact);
-  t.match(await s.run({ ...flags, deleted: { from: at, to: at } }), stale);
+  t.match(await s.run({ ...flags, deleted: { from: at, to: at } }), {
+    ...stale,
+    missing: { count: 1, deletions: [{ flags: /--file 4.snapshot$/ }] },
+  });
   t.same([await s.count(), await s.read('/app/x')], [13, '-']);
 });
 
@@ -173,25 +143,27 @@ t.test('a directory gives the newest backup that has the keys, also on a repeat'
     .remove('/app/retired')
     .then(() => s.fill(20, 'last'))
     .then(s.compact);
+  for (let i = 0; i < 101; i++) await s.put('/other');
   const right = await s.save('m');
   await s
     .remove('/app/')
     .then(() => s.put('/app/job'))
     .then(s.compact);
   await s.save('a');
-  await s.remove('/app/job').then(s.compact);
+  await s.kv.compact(await s.remove('/app/job'));
   const flags = { ...APP, backup: s.directory, yes: true };
-  t.match(await s.run(flags), { warnings: [/lost later/], failure: /Several/ });
+  t.match(await s.run(flags), { warnings: [/in the store/, /lost later/], failure: /Several/ });
   await s.put('/app/job');
   for (const run of ['first', 'repeat']) {
     const report = await s.run(flags);
     t.same([report['backup'], report.failure], [right, undefined], run);
     t.same([await s.count(), await s.read('/app/7')], [22, 'last']);
+    t.match(report.missing, { count: 1, deletions: [{ flags: /--file z.snapshot$/ }] });
   }
   t.match(await s.run({ ...flags, revision: 5, yes: false }, null), { backup: /z.snapshot/ });
   await t.rejects(s.run({ ...flags, revision: 999 }), { message: /has these revisions/ });
   await t.rejects(s.run({ ...flags, prefix: '/none/' }), { message: /has such a deleted key/ });
-  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 25, 45)]);
+  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 25, 147)]);
   t.match((await s.run(flags)).failure, 'lacks some of the 25 keys');
 });
 

@@ -29,9 +29,11 @@ export function registerUndelete(program: Command): void {
       '--backup <path>',
       'restore from this backup of keelson or etcd, or search this directory',
     )
+    .option('--file <name>', 'with a directory as --backup: the keys that this file has last')
     .option('--skip-hash-check', "with --backup: accept etcd's database without a checksum")
     .option('--overwrite', 'also replace existing keys, unless they change after the plan')
     .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
+    .option('--lease-named', "restore keys named after their lease, if they are not an election's")
     .option('-y, --yes', 'apply the plan without asking, unless several deletions could be meant')
     .option('--show <n>', 'keys to list in each group', wholeNumber(0, 10_000_000), 10)
     .option('--timeout <time>', 'wait for a full or unavailable store (default: 10m)', intervalMs)

@@ -1,7 +1,9 @@
 /** When `keelson undelete` refuses to choose, and when it says that a restore is incomplete. */
 import t from 'tap';
+import { RealClock } from '../../../base/node';
 import { storeError, type KvWatch } from '../../../store';
 import { authRefused } from '../../../store/auth';
+import type { Row } from './report';
 import { APP, known, NAMESPACE, object, open, SHOP, terminating } from './test-support';
 
 const YES = { ...APP, yes: true };
@@ -25,16 +27,94 @@ t.test('--yes does not skip a later deletion of several keys, and lists both', a
 t.test('--yes passes over no later delete whose key is missing', async (t) => {
   const s = await open(t);
   await s.fill(30).then(() => s.remove('/app/'));
-  const { leaseId } = await s.kv.grantLease(3600);
   await s.put('/app/job');
   const last = await s.remove('/app/job');
-  await s.put('/app/session', 'v', leaseId).then(() => s.kv.revokeLease(leaseId));
   t.match(await s.run(YES), { warnings: [`missing (--deleted ${last})`], failure: /Several/ });
   t.equal(await s.count(), 0);
+  const { leaseId } = await s.kv.grantLease(3600);
   await s.put('/app/job');
+  await s.put(`/app/lock/${leaseId}`, '', leaseId).then(() => s.remove('/app/lock/'));
   const report = await s.run(YES);
-  t.same([report.failure, await s.count()], [undefined, 31], 'an expired key goes by itself');
+  t.same([report.failure, await s.count(), report.missing.count], [undefined, 31, 0]);
   t.match(report['warnings'], [/exists again/]);
+});
+
+t.test('nor one of a key that may have gone by itself', async (t) => {
+  const s = await open(t);
+  const { leaseId } = await s.kv.grantLease(3600);
+  await s.fill(30).then(() => s.remove('/app/'));
+  await s.put('/app/session', 'v', leaseId).then(() => s.remove('/app/session'));
+  await s.kv.revokeLease(leaseId);
+  t.match(await s.run(YES), { warnings: [/still missing/], failure: /Several/ });
+  await s.put(NAMESPACE, object('n'));
+  for (const key of ['/registry/configmaps/shop/c', '/registry/pods/shop/p']) {
+    await s.put(key, object(key)).then(() => s.remove(key));
+  }
+  t.match(await s.run({ ...SHOP, yes: true }), { warnings: [/still missing/], failure: /Several/ });
+  t.equal(await s.count(), 1);
+});
+
+t.test('a pause ends a run of deletes, unless the times are too coarse', async (t) => {
+  const s = await open(t);
+  await s.fill(5);
+  for (let i = 0; i < 5; i++) await s.remove(`/app/${i}`);
+  const rowsAt = async (ageMs: number, pauseMs: number) => {
+    const startMs = new RealClock().wallMs() - ageMs;
+    s.parts.timeOf = (revision) => startMs + (revision > 8 ? pauseMs : 0);
+    return ((await s.run(APP, null))['deletions'] as Row[]).map(({ flags }) => flags);
+  };
+  t.same(await rowsAt(30_000, 15_000), ['--deleted 7-11']);
+  t.same(await rowsAt(3_600_000, 60_000), ['--deleted 7-11']);
+  t.same(await rowsAt(30_000, 25_000), ['--deleted 7-8', '--deleted 9-11']);
+  t.match((await s.run(YES)).failure, 'Several');
+});
+
+t.test('a member that could not be asked is named, and may have the accident', async (t) => {
+  const s = await open(t);
+  await s.fill(2);
+  s.parts.absent = { names: ['m2 at host:2'], mayReachFurther: true };
+  const revision = await s.put('/other');
+  await s.put('/other').then(() => s.remove('/app/'));
+  t.notOk((await s.run(APP, null))['warnings'], 'the history is whole');
+  await s.kv.compact(revision);
+  await t.rejects(s.run({ ...APP, revision: 2 }), { message: /compacted/ });
+  t.match(s.lines.join('\n'), /Member m2 at host:2 .* reconnect/);
+  t.match(await s.run(YES), { warnings: [/Member m2/, /absent member/], failure: /Several/ });
+  s.parts.absent = { ...s.parts.absent, mayReachFurther: false };
+  t.same([(await s.run(YES)).failure, await s.count()], [undefined, 3]);
+});
+
+t.test('a key that may be an election or a registration returns only on request', async (t) => {
+  const s = await open(t);
+  const { leaseId } = await s.kv.grantLease(3600);
+  await s.put('/app/a').then(() => s.put(`/app/lock/${leaseId}`, '', leaseId));
+  await s.put(`/app/service/${leaseId}`, 'address', leaseId);
+  const at = await s.remove('/app/');
+  t.match(await s.run({ ...YES, withoutLease: true }), {
+    plan: { leaseNamed: { count: 1 }, lock: { count: 1 } },
+    missing: { count: 1, deletions: [{ flags: `--deleted ${at}` }] },
+    failure: /1 key did not return/,
+  });
+  t.same([(await s.run({ ...YES, leaseNamed: true })).failure, await s.count()], [undefined, 2]);
+  await s.kv.revokeLease(leaseId);
+  t.notOk((await s.run({ ...YES, deleted: { from: at, to: at } })).failure, 'it has expired');
+});
+
+t.test('a revision of which no key returns is a failure', async (t) => {
+  const s = await open(t);
+  const revision = await s.put('/app/a', 'good');
+  await s.put('/app/a', 'bad');
+  t.match((await s.run({ ...YES, revision })).failure, 'Every selected key has another value');
+});
+
+t.test('a coarse time is not after the exact time of a later delete', async (t) => {
+  const s = await open(t);
+  await s.fill(2).then(() => s.remove('/app/0'));
+  await s.put('/app/0');
+  const later = known('/app/*', 2, await s.remove('/app/'));
+  s.parts.largeDeletes = () => Promise.resolve([later]);
+  s.parts.timeOf = () => Date.parse(later.time) + 5000;
+  t.match((await s.run(APP, null))['deletions'], [{ time: later.time }, { time: later.time }]);
 });
 
 t.test('--yes does not undo a cleanup in place of many scattered deletes', async (t) => {
@@ -83,7 +163,7 @@ t.test('--yes does not take a routine delete for a compacted accident', async (t
   t.same([await withList('/app/*', 2), await withList('/app/*', 9, 6)], ['undefined', 'undefined']);
   await withList('/app/*');
   t.match(await s.run(YES), { failure: /Several/, compactedDeletes: [{ keys: 100 }] });
-  t.match(s.lines.join('\n'), /since revision 6\n.*Only a --backup.*\n +100 keys of \/app/);
+  t.match(s.lines.join('\n'), /as far as is known.*\n.*before revision 6.*\n +100 keys of \/app/);
 
   s.parts.largeDeletes = () => Promise.resolve([]);
   await s.kv.compact(await s.put('/other'));
@@ -160,7 +240,10 @@ t.test('deletes while the command runs are noticed', async (t) => {
   });
   t.match(report, {
     result: { changed: { keys: ['/app/0'] }, deletedAgain: { keys: ['/app/2'] } },
-    missing: { count: 3 },
+    missing: {
+      count: 3,
+      deletions: [{ flags: '--deleted 14' }, { keys: 1 }, { flags: '--deleted 11' }],
+    },
     failure: /2 keys did not return.*still deleting/,
   });
   t.equal(await s.read('/app/0'), '-');

@@ -35,8 +35,6 @@ class World {
   readonly deletes: Delete[] = [];
   oldest = 1;
   #values = 0;
-  /** The keys that have had a lease, and so may have gone by themselves. */
-  readonly #leased = new Set<string>();
 
   constructor(s: Store, random: SeededRandom) {
     this.s = s;
@@ -79,7 +77,6 @@ class World {
   }
 
   put(key = this.pick(KEYS), leaseId?: string): Promise<number> {
-    if (leaseId !== undefined) this.#leased.add(key);
     return this.s.put(key, `v${this.#values++}`, leaseId);
   }
 
@@ -192,7 +189,7 @@ class World {
       ({ revision }) => span.from <= revision && revision <= span.to,
     ).length;
     for (const { revision, key } of deletes) {
-      const isPassedOver = revision > span.to && !before.has(key) && !this.#leased.has(key);
+      const isPassedOver = revision > span.to && !before.has(key);
       assert.ok(!isPassedOver, `${key} was deleted later, and is missing`);
     }
     for (const [revision, keys] of this.sizes()) {

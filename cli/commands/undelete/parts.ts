@@ -5,6 +5,7 @@ import type { OpenBackup } from '../../../runtime/undelete/backup-directory';
 import type { PastKv } from '../../../runtime/undelete/history';
 import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
 import type { Span } from '../../../runtime/undelete/past';
+import type { Absent } from '../../../runtime/undelete/retained';
 import type { TxnKv } from '../../../store';
 
 export interface UndeleteFlags extends StoreOptions {
@@ -14,9 +15,11 @@ export interface UndeleteFlags extends StoreOptions {
   readonly deleted?: Span;
   readonly revision?: number;
   readonly backup?: string;
+  readonly file?: string;
   readonly skipHashCheck?: boolean;
   readonly overwrite?: boolean;
   readonly withoutLease?: boolean;
+  readonly leaseNamed?: boolean;
   readonly yes?: boolean;
   readonly show: number;
   readonly timeout?: number;
@@ -26,7 +29,9 @@ export interface UndeleteFlags extends StoreOptions {
 export interface Parts {
   /** Reads the present, and writes. */
   readonly kv: TxnKv;
+  readonly clusterId: string;
   readonly pastKv: PastKv;
+  readonly absent: Absent;
   /** A revision's coarse time, in milliseconds since 1970. */
   readonly timeOf: (revision: number) => number | undefined;
   /** Resolves with undefined if no member gives its list. */

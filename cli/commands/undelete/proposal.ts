@@ -1,21 +1,24 @@
 /** Opens the source that the flags name, and proposes what to restore from it. */
+import { basename } from 'node:path';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
 import type { BackupVersions } from '../../../runtime/admin/backup-versions';
 import { BackupPast, spanOf } from '../../../runtime/undelete/backup';
+import { chooseLoss, doubtsOfLoss, gapsOfLoss } from '../../../runtime/undelete/backup-choice';
 import {
-  backupWith,
   isBackupDirectory,
-  searchDirectory,
+  readDirectory,
+  type BackupFile,
+  type Directory,
+  type DirectorySearch,
   type Loss,
 } from '../../../runtime/undelete/backup-directory';
-import { flagOf, weightOf, type Removal } from '../../../runtime/undelete/deletions';
-import { describeDelete, isWithin } from '../../../runtime/undelete/large-deletes';
+import { flagOf, type Removal } from '../../../runtime/undelete/deletions';
 import type { LeaseObstacle } from '../../../runtime/undelete/leases';
-import { listChoice, type Origin } from '../../../runtime/undelete/listing';
-import { checkedAgainst } from '../../../runtime/undelete/newer-backups';
+import { listChoice, listedOf, type Origin, type Remedy } from '../../../runtime/undelete/listing';
+import { checkedAgainst, without } from '../../../runtime/undelete/newer-backups';
 import {
-  gapsOfGuess,
   selectFromBackup,
   selectFromHistory,
   type Selection,
@@ -30,7 +33,9 @@ export interface Proposal extends Selection {
   /** The running store first. */
   readonly origins: readonly Origin[];
   /** The file that the versions come from. */
-  readonly backup?: { readonly file: string; readonly madeMs: number };
+  readonly backup?: { readonly file: string; readonly madeMs: number; readonly isForeign: boolean };
+  /** For a directory, what each of its files is the last to have. */
+  readonly losses?: readonly Remedy[];
   /** What the command chose from. */
   readonly menu?: {
     readonly title: string;
@@ -50,6 +55,15 @@ export interface Setting {
   readonly flags: UndeleteFlags;
   readonly openBackup: Parts['openBackup'];
   readonly obstacleOf: LeaseObstacle;
+  readonly clusterId: string;
+}
+
+/** A directory that has been read. */
+interface Searched extends Directory {
+  readonly path: string;
+  readonly search: DirectorySearch;
+  /** The user has named a point in time. */
+  readonly isAtRevision: boolean;
 }
 
 /** A backup stays open until `use` has settled. */
@@ -58,87 +72,108 @@ export async function withProposal<T>(
   use: (proposal: Proposal) => Promise<T>,
 ): Promise<T> {
   const { store, flags, openBackup } = setting;
-  const { backup: path, revision, deleted } = flags;
+  const { backup: path } = flags;
+  const isDirectory = path !== undefined && isBackupDirectory(path);
+  if (flags.file !== undefined && !isDirectory) {
+    throw new CommandError('--file needs a directory as --backup.');
+  }
   if (path === undefined) {
     return use(proposalOf([store], selectFromHistory(store.source, flags), flags));
   }
   const fromFile = (file: string, wish: Wish, adjust = (it: Proposal) => it): Promise<T> =>
     openBackup(file, async (backup) => use(adjust(await ofBackup(file, backup, wish, setting))));
-  if (!isBackupDirectory(path)) return fromFile(path, flags);
+  if (!isDirectory) return fromFile(path, flags);
+
   const { past, found, needsNamespace } = store.source;
   const search = { ...setting, scope: past.scope, found, needsNamespace, open: openBackup };
-  const checked = (proposal: Proposal, newer: readonly string[]): Proposal => ({
-    ...proposal,
-    versions: checkedAgainst(newer, proposal.versions, search),
-  });
-  const span = revision === undefined ? deleted : { from: revision, to: revision };
-  if (span !== undefined) {
-    const { file, newer } = await backupWith(path, span, search);
-    return fromFile(file, flags, (proposal) => checked(proposal, newer));
+  const isNamed = namedBy(flags);
+  const isLast = (file: BackupFile, losses: readonly Loss[]): boolean =>
+    needsNamespace && (isNamed?.(file) ?? losses.some((each) => each.hasNamespace));
+  const isAtRevision = flags.revision !== undefined;
+  const directory = { ...(await readDirectory(path, search, isLast)), path, search, isAtRevision };
+  const { files, losses, doubts } = directory;
+  const lacks = (what: string): CommandError =>
+    new CommandError([`No backup in ${path} has ${what}.`, ...doubts].join(' '));
+  if (isNamed === undefined) {
+    const chosen = chooseLoss(losses, needsNamespace);
+    if (chosen === undefined) throw lacks('such a deleted key');
+    return fromFile(chosen.file, { deleted: chosen.deleted }, (proposal) =>
+      guessed(within(directory, chosen.file, proposal), directory, chosen, setting),
+    );
   }
-
-  const { losses, chosen, files, doubts } = await searchDirectory(path, search);
-  if (chosen === undefined) {
-    throw new CommandError([`No backup in ${path} has such a deleted key.`, ...doubts].join(' '));
+  if (flags.file === undefined && doubts.length > 0) {
+    throw new CommandError(`${doubts.join(' ')} Name a backup with --file.`);
   }
-  const pin = flagsOf(chosen);
-  const shown = losses.filter((each, i) => i < Math.max(4, flags.show) || each === chosen);
-  const rows = shown.toReversed().map((each) => ({
-    flags: flagsOf(each),
-    keys: each.keys,
-    sample: each.sample,
-    ...(each.madeMs > 0 && { time: new Date(each.madeMs).toISOString() }),
+  const file = files.find(isNamed)?.path;
+  if (file === undefined) throw lacks(flags.file === undefined ? 'these revisions' : 'that name');
+  return fromFile(file, { ...flags, isLastKeys: true }, (proposal) => ({
+    ...within(directory, file, proposal),
+    warnings: [...doubts, ...proposal.warnings],
   }));
-  return fromFile(chosen.file, chosen, (proposal) => ({
-    ...checked(proposal, files.slice(0, files.indexOf(chosen.file))),
+}
+
+/** Tells the files of a directory that the flags accept. Undefined if the command is to choose. */
+function namedBy(flags: UndeleteFlags): ((file: BackupFile) => boolean) | undefined {
+  const { file, revision, deleted } = flags;
+  if (file !== undefined) return ({ path }) => basename(path) === basename(file);
+  const span = revision === undefined ? deleted : { from: revision, to: revision };
+  return span && (({ from, to }) => from <= span.from && span.to <= to);
+}
+
+/** Lets a file's proposal give way to the newer files of its directory. */
+function within(directory: Searched, file: string, proposal: Proposal): Proposal {
+  const { files, losses, search } = directory;
+  const paths = files.map(({ path }) => path);
+  const newer = paths.slice(0, paths.indexOf(file));
+  const allowsOlder = directory.isAtRevision;
+  // A namespace returns whole, whatever a newer file has of it.
+  const isRow = !allowsOlder && proposal.deleted === undefined && !search.needsNamespace;
+  const later = isRow ? losses.filter((each) => newer.includes(each.file)) : [];
+  return {
+    ...proposal,
+    versions: checkedAgainst(newer, without(later, proposal.versions), search),
+    losses: losses.map((each) => remedyOf(directory, each)),
+    allowsOlder,
+  };
+}
+
+/** Adds what the command chose from, and what speaks against its choice. */
+function guessed(proposal: Proposal, directory: Searched, chosen: Loss, from: Setting): Proposal {
+  const store = from.store.source;
+  const guess = { directory, chosen, store, backup: proposal.origins.at(-1)?.source ?? store };
+  const flagsOf = (loss: Loss): string => remedyOf(directory, loss).flags;
+  const rows = directory.losses
+    .filter((each, i) => i < Math.max(4, from.flags.show) || each === chosen)
+    .map((each) => listedOf(remedyOf(directory, each)))
+    .reverse();
+  const pin = flagsOf(chosen);
+  const foreign = proposal.backup?.isForeign ? ['To use it anyway, name it with --file.'] : [];
+  return {
+    ...proposal,
     menu: { title: 'The backups, with the keys that no newer one has', rows, chosen: pin },
     pin,
-    doubts: [...doubts, ...proposal.doubts, ...passedOverBy(proposal, store)],
-    gaps: [...new Set([...proposal.gaps, ...lackedBy(proposal, chosen, store)])],
-    allowsOlder: false,
-  }));
+    doubts: [...foreign, ...directory.doubts, ...proposal.doubts, ...doubtsOfLoss(guess)],
+    gaps: [...new Set([...proposal.gaps, ...gapsOfLoss(guess, flagsOf)])],
+  };
 }
 
-function flagsOf({ file, deleted }: Loss): string {
-  return `--backup ${quoteForShell(file)}${deleted ? ` ${flagOf(deleted)}` : ''}`;
-}
-
-/** The accident may be a later deletion, of keys that are younger than the backup. */
-function passedOverBy({ origins }: Proposal, { source }: Origin): string[] {
-  const saved = (origins.at(-1)?.source ?? source).found;
-  const later = source.found.deletions.findLast(
-    ({ to, removals }) =>
-      to > saved.to &&
-      weightOf(removals.filter(source.isMissing)) > 0 &&
-      !removals.some(({ id }) => saved.present.has(id)),
-  );
-  return later ? [`A key of a later deletion in the store is missing (${flagOf(later)}).`] : [];
-}
-
-/** Why a loss may be only a part of the accident, such as keys that are younger than its backup. */
-function lackedBy({ origins }: Proposal, chosen: Loss, { source }: Origin): string[] {
-  const backup = origins.at(-1)?.source ?? source;
-  const saved = backup.found;
-  const own = saved.deletions.find(({ to }) => to === chosen.deleted?.to);
-  if (own !== undefined) return gapsOfGuess(backup, own);
-  const isSaved = ({ id }: Removal): boolean => saved.present.has(id);
-  const deletion = source.found.deletions.findLast(({ removals }) => {
-    const missing = removals.filter(source.isMissing);
-    return weightOf(missing.filter((each) => !isSaved(each))) > (missing.some(isSaved) ? 0 : 1);
-  });
-  if (deletion) return [`The store's history has keys that the backup lacks: ${flagOf(deletion)}.`];
-  const larger = source.compacted?.find(
-    (each) =>
-      each.revision > saved.to && each.keys > chosen.keys && isWithin(each, source.past.scope),
-  );
-  return larger ? [`The backup lacks some of the ${describeDelete(larger)}.`] : [];
+function remedyOf({ path, files }: Searched, { file, deleted, madeMs, ids, weight }: Loss): Remedy {
+  const to = files.find((each) => each.path === file)?.to ?? 0;
+  const flags = `--backup ${quoteForShell(path)} --file ${quoteForShell(basename(file))}`;
+  return {
+    ...(deleted ?? { from: to, to }),
+    flags: deleted ? `${flags} ${flagOf(deleted)}` : flags,
+    ids,
+    weight,
+    ...(madeMs > 0 && { time: new Date(madeMs).toISOString() }),
+  };
 }
 
 async function ofBackup(
   file: string,
   backup: BackupVersions,
   wish: Wish,
-  { store, flags, obstacleOf }: Setting,
+  { store, flags, obstacleOf, clusterId }: Setting,
 ): Promise<Proposal> {
   const live = store.source.found;
   const past = new BackupPast(backup, store.source.past.scope);
@@ -149,13 +184,19 @@ async function ofBackup(
     !live.present.has(removal.id);
   const compacted = store.source.compacted?.filter(({ revision }) => revision < found.from);
   // The backup may be another cluster's, whose revisions have other times.
-  const source = { ...store.source, past, found, isMissing, compacted, timeOf: () => undefined };
+  const timeOf = (): undefined => undefined;
+  const own = { past, found, isMissing, compacted, timeOf, mayReachFurther: false };
+  const source = { ...store.source, ...own };
   const origin = { source, flags: `--backup ${quoteForShell(file)} `, known: [] };
-  const proposal = proposalOf([store, origin], selectFromBackup(source, wish, live), flags);
+  const proposal = proposalOf([store, origin], selectFromBackup(source, wish, store.source), flags);
+  const isForeign = backup.clusterId !== NO_ID && backup.clusterId !== clusterId;
+  const foreign =
+    `${file} is of cluster ${backup.clusterId}, and the store of ${clusterId}. It is another ` +
+    "cluster's backup, or from before a restore.";
   return {
     ...proposal,
-    backup: { file, madeMs: backup.madeMs },
-    warnings: [...backup.warnings, ...proposal.warnings],
+    backup: { file, madeMs: backup.madeMs, isForeign },
+    warnings: [...backup.warnings, ...proposal.warnings, ...(isForeign ? [foreign] : [])],
   };
 }
 

@@ -14,7 +14,7 @@ export type Groups = Partial<Record<Group, { count: number; readonly keys: strin
 /** A row to choose from: a deletion, or a backup's last keys. */
 export type Row = Pick<Listed, 'flags' | 'keys' | 'time' | 'sender' | 'sample'>;
 
-/** What is not counted as missing, because it happened before the oldest revision. */
+/** What may not be counted as missing, because it happened before the store's oldest revision. */
 export interface Beyond {
   readonly oldestRevision: number;
   readonly compacted: readonly KnownDelete[];
@@ -29,6 +29,8 @@ const TITLES: Readonly<Record<Group, string>> = {
   held: 'Skipped, is being deleted, and a finalizer holds it (see --overwrite)',
   rewritten: 'Skipped, had a later value when it was last deleted (--revision gives older values)',
   leaseGone: 'Skipped, lease is gone (see --without-lease)',
+  leaseNamed:
+    'Skipped, named after its lease, as in an election (if it is none, see --lease-named)',
   lock: 'Skipped, part of a lock or an election',
   terminating: 'Skipped, has a deletionTimestamp (try an earlier --revision or --backup)',
   inTerminating: 'Skipped, its namespace is terminating (wait, and then use --namespace)',
@@ -79,14 +81,15 @@ export function rowLines(rows: readonly Row[], chosen?: string): string[] {
 export function missingLines(title: string, missing: Missing, beyond: Beyond): string[] {
   const { count, deletions } = missing;
   const rest = count - deletions.reduce((sum, { keys }) => sum + keys, 0);
-  const since = beyond.oldestRevision > 1 ? ` since revision ${beyond.oldestRevision}` : '';
+  const known = beyond.oldestRevision > 1 ? ', as far as is known' : '';
   const how = deletions.length > 0 ? ', which these flags select:' : '';
-  const lines = [`${title}: ${keyCount(count)}${since}${how}`, ...rowLines(deletions)];
+  const lines = [`${title}${known}: ${keyCount(count)}${how}`, ...rowLines(deletions)];
   if (rest > 0 && deletions.length > 0) lines.push(`  and ${rest} more (see --show)`);
   if (beyond.oldestRevision <= 1) return lines;
   return [
     ...lines,
-    'Keys that were deleted earlier may be missing too. Only a --backup has them.',
+    `Other keys may have been deleted before revision ${beyond.oldestRevision}, where the ` +
+      "store's history starts.",
     ...beyond.compacted.map((each) => `  ${describeDelete(each)}`),
   ];
 }

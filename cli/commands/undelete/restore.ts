@@ -9,6 +9,7 @@ import { CommandError, describeFailure } from '../../../base/failure';
 import { RealDisk } from '../../../base/node';
 import { EntrySorter, NoScratchSpace } from '../../../runtime/etcd/snapshot/entry-sorter';
 import { applyPlan } from '../../../runtime/undelete/apply';
+import { splitAtPauses } from '../../../runtime/undelete/choice';
 import type { Removal } from '../../../runtime/undelete/deletions';
 import { History } from '../../../runtime/undelete/history';
 import { judgeWith } from '../../../runtime/undelete/judge';
@@ -17,6 +18,7 @@ import { compactedDeletes } from '../../../runtime/undelete/large-deletes';
 import { LaterDeletes } from '../../../runtime/undelete/later-deletes';
 import { leaseObstacles } from '../../../runtime/undelete/leases';
 import { listMissing, type Missing } from '../../../runtime/undelete/listing';
+import type { Span } from '../../../runtime/undelete/past';
 import { isNamespaceAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
 import type { Source } from '../../../runtime/undelete/selection';
 import { survey } from '../../../runtime/undelete/survey';
@@ -71,18 +73,24 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
   const sorter = new EntrySorter(new RealDisk(tmpdir()));
   try {
     const history = new History(parts.pastKv, scope);
-    const obstacleOf = leaseObstacles(kv);
-    const [found, known] = await Promise.all([
+    const obstacleOf = leaseObstacles(kv, flags.leaseNamed === true);
+    const [surveyed, known] = await Promise.all([
       survey(history, { from: 1, to }, obstacleOf),
       parts.largeDeletes(),
     ]);
+    const deletions = splitAtPauses(surveyed.deletions, timeOf, parts.clock.wallMs());
+    const found = { ...surveyed, deletions };
+    // The search may end with an error that the history is compacted, so this comes first.
+    for (const text of absentWarnings(found, parts)) parts.warn(`Warning: ${escapeControls(text)}`);
     const isMissing = (removal: Removal): boolean =>
       found.last.get(removal.id) === removal && !found.present.has(removal.id);
     const compacted = known && compactedDeletes(known, scope, found.from);
     const exists = (id: string): boolean => found.present.has(id);
-    const store = { past: history, found, compacted, isMissing, exists, timeOf, needsNamespace };
+    const { mayReachFurther } = parts.absent;
+    const circumstances = { isMissing, exists, timeOf, needsNamespace };
+    const store = { ...circumstances, past: history, found, compacted, mayReachFurther };
     const origin = { source: store, flags: '', known: known ?? [] };
-    const setting = { store: origin, flags, openBackup: parts.openBackup, obstacleOf };
+    const setting = { ...parts, store: origin, flags, obstacleOf };
     const outcome = new Outcome(scope, flags.show, exists);
     const planned = await withProposal(setting, async (proposal) => {
       showSource(proposal, parts);
@@ -90,9 +98,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
       const judge = judgeWith({ ...flags, kv, history, found, obstacleOf, allowsOlder });
       const report = outcome.planned.bind(outcome);
       const plan = await makePlan(versions, sorter, { kv, scope, needsNamespace, judge, report });
-      // A file that is named gives its older values, so its flags would not repeat this plan.
-      const isPinned = outcome.plan.rewritten === undefined || proposal.revision === undefined;
-      return { proposal: isPinned ? proposal : { ...proposal, pin: '' }, plan };
+      return { proposal, plan };
     });
     return await decide({ ...planned, flags, parts, store, outcome, deletes });
   } catch (error) {
@@ -105,6 +111,15 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
     deletes.close();
     await sorter.close();
   }
+}
+
+function absentWarnings({ from }: Span, { absent: { names } }: Parts): string[] {
+  if (from <= 1) return [];
+  return names.map(
+    (name) =>
+      `Member ${name} did not respond or has no leader, and may have history before revision ` +
+      `${from}. Start or reconnect it, and repeat the command.`,
+  );
 }
 
 function showSource({ menu, backup, revision }: Proposal, { say }: Parts): void {
@@ -134,6 +149,7 @@ async function decide(run: Run): Promise<Report> {
   const warnings = [...proposal.warnings, ...doubts, ...gaps];
   if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
   for (const text of warnings) parts.warn(`Warning: ${escapeControls(text)}`);
+  warnings.unshift(...absentWarnings(run.store.found, parts));
   const report = {
     ...sourceFields(run),
     ...(warnings.length > 0 && { warnings }),
@@ -189,7 +205,7 @@ async function apply({
       report: (result, key) => outcome.applied(result, key),
     });
     if (!isWatched) late.add(UNWATCHED);
-    for (const id of [...deletes.ids]) {
+    for (const id of [...deletes.ids.keys()]) {
       const key = Buffer.from(id, 'latin1');
       if (!outcome.back.has(id) && !isInScope(scope, { key, value: Buffer.of() })) continue;
       const isOlder = (store.found.present.get(id) ?? Infinity) < (choice?.chosen.from ?? 0);
@@ -204,11 +220,19 @@ async function apply({
   return [...late];
 }
 
-function sayMissing(title: string, { flags, parts, store, proposal, outcome }: Run): Missing {
-  const isBack = (id: string): boolean => outcome.back.has(id);
-  const missing = listMissing(proposal.origins, outcome.absent, isBack, flags.show);
-  const { found, compacted = [] } = proposal.origins.at(-1)?.source ?? store;
-  missingLines(title, missing, { oldestRevision: found.from, compacted }).forEach(parts.say);
+function sayMissing(title: string, run: Run): Missing {
+  const { flags, parts, store, proposal, outcome, deletes } = run;
+  const { origins, losses } = proposal;
+  const records = {
+    meanwhile: [...deletes.ids].filter(([id]) => outcome.absent.has(id)),
+    // A directory's losses cover the history of the chosen file, and know the newer files.
+    origins: losses === undefined ? origins : origins.slice(0, 1),
+    losses: losses ?? [],
+    unlisted: outcome.absent,
+  };
+  const missing = listMissing(records, (id) => outcome.back.has(id), flags.show);
+  const { compacted = [] } = origins.at(-1)?.source ?? store;
+  missingLines(title, missing, { oldestRevision: store.found.from, compacted }).forEach(parts.say);
   return { count: missing.count, deletions: plainRows(missing.deletions) };
 }
 
@@ -230,6 +254,13 @@ function failureOf({ proposal, outcome }: Run, late: readonly string[]): { failu
   const denied = outcome.result.forbidden ? ' (permission denied)' : '';
   const reasons = [...proposal.gaps, ...late];
   if (Object.keys(outcome.plan).join() === 'lock') reasons.push('Locks never return.');
+  if (
+    size === 0 &&
+    proposal.revision !== undefined &&
+    Object.keys(outcome.plan).join() === 'exists'
+  ) {
+    reasons.push('Every selected key has another value.');
+  }
   if (size > 0) reasons.unshift(`${keyCount(size)} did not return as asked${denied}.`);
   return reasons.length > 0 ? { failure: `The restore is incomplete. ${reasons.join(' ')}` } : {};
 }

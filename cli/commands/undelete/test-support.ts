@@ -1,14 +1,19 @@
 /** Runs `keelson undelete` on a store in this process. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Test } from 'tap';
-import { utf8 } from '../../../base/encoding/bytes';
+import { compareBytes, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
-import { withBackupVersions } from '../../../runtime/admin/backup-versions';
+import { withBackupVersions, type BackupVersions } from '../../../runtime/admin/backup-versions';
 import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
-import type { KeyRange, Operation, Txn, TxnKv } from '../../../store';
+import type { KeyRange, Operation, Revision, Txn, TxnKv } from '../../../store';
 import { MemoryEngine } from '../../../store/engine';
+import { isInRange } from '../../../store/key-range';
 import { openLocalStore } from '../../../store/replica';
+import type { StoredVersion } from '../../../store/version-size';
 import { textOf } from '../kv/kv-list';
 import type { Parts, UndeleteFlags } from './parts';
 import { undelete } from './restore';
@@ -54,9 +59,10 @@ export async function open(t: Pick<Test, 'teardown'>) {
   const lines: string[] = [];
   const say = (line: string): number => lines.push(line);
   const replaceable: {
-    -readonly [Name in 'pastKv' | 'timeOf' | 'largeDeletes' | 'openBackup']: Parts[Name];
+    -readonly [Name in 'pastKv' | 'absent' | 'timeOf' | 'largeDeletes' | 'openBackup']: Parts[Name];
   } = {
     pastKv: kv,
+    absent: { names: [], mayReachFurther: false },
     timeOf: () => undefined,
     largeDeletes: () => Promise.resolve([]),
     openBackup: (path, use) => withBackupVersions(path, {}, use),
@@ -83,7 +89,15 @@ export async function open(t: Pick<Test, 'teardown'>) {
     run(given: Partial<UndeleteFlags>, answer: (() => unknown) | null = () => true, key?: string) {
       const flags = { ...DEFAULTS, ...given };
       const confirm = answer === null ? undefined : async () => (await answer()) !== false;
-      const parts = { ...replaceable, kv, clock: new HastyClock(), say, warn: say, confirm };
+      const parts = {
+        ...replaceable,
+        kv,
+        clusterId: '1',
+        clock: new HastyClock(),
+        say,
+        warn: say,
+        confirm,
+      };
       return undelete(scopeOf(key, flags), flags, parts);
     },
   };
@@ -93,4 +107,43 @@ export async function open(t: Pick<Test, 'teardown'>) {
 export function known(range: string, keys: number, revision: number): KnownDelete {
   const time = '2027-01-02T05:11:54.000Z';
   return { range, keys, revision, time, member: 'm', client: 'host:1', user: 'ann', method: 'txn' };
+}
+
+/** A store whose backups are kept in memory, each behind an empty file. */
+export async function openWithBackups(t: Test) {
+  const s = await open(t);
+  const directory = t.testdir({ 'notes.txt': 'text', 'a.snapshot.partial': '' });
+  const backups = new Map<string, BackupVersions>();
+  let compactRevision = 1 as Revision;
+  s.parts.openBackup = async (path, use) => {
+    const backup = backups.get(path);
+    if (backup === undefined) throw new CommandError(`${path} is corrupt.`);
+    return use(backup);
+  };
+  const save = async (name: string, clusterId = '1') => {
+    const revision = await s.kv.currentRevision();
+    const current = (await s.kv.list(rangeOf('/'))).keyValues.map((keyValue) => ({ keyValue }));
+    const parts = { current, history: [] as StoredVersion[] };
+    const watch = s.kv.watch(rangeOf('/'), { startRevision: compactRevision });
+    void watch.requestProgress();
+    for await (const batch of watch) {
+      if (batch.kind === 'progress') break;
+      for (const { keyValue, previous } of batch.events) {
+        if (previous)
+          parts.history.unshift({ keyValue: previous, supersededMain: keyValue.modRevision });
+      }
+    }
+    const versions: BackupVersions['versions'] = async function* (part, range) {
+      const found = parts[part].filter(({ keyValue }) => isInRange(keyValue.key, range));
+      yield await Promise.resolve(
+        found.sort((a, b) => compareBytes(a.keyValue.key, b.keyValue.key)),
+      );
+    };
+    const path = join(directory, `${name}.snapshot`);
+    writeFileSync(path, '');
+    backups.set(path, { revision, compactRevision, clusterId, madeMs: 1, warnings: [], versions });
+    return path;
+  };
+  const compact = async () => s.kv.compact((compactRevision = await s.put('/other')));
+  return { ...s, directory, backups, save, compact };
 }

@@ -26,7 +26,9 @@ export async function runUndelete(key: string | undefined, flags: UndeleteFlags)
     const retained = await openRetained(access, kv, clock);
     const report = await undelete(scope, flags, {
       kv,
+      clusterId: retained.clusterId,
       pastKv: readingBoth(kv, retained.kv),
+      absent: retained.absent,
       timeOf: retained.timeOf,
       largeDeletes: () => largeDeletes(access),
       openBackup: (path, use) => withBackupVersions(path, flags, use),
