@@ -77,9 +77,9 @@ t.test('0.7.0 runs between two starts (R70)', { skip: whyUnavailable('0.7.0') },
   const directory = t.testdir();
   const opens = [openStore, released.openStore, openStore, released.openStore, openStore];
   for (const [count, open] of opens.entries()) {
+    t.equal(existsSync(join(directory, 'wal', 'synced-end')), count > 0);
     await using store = await open({ directory });
     t.equal((await store.list({ prefix: 'key' })).keyValues.length, count);
-    t.equal(existsSync(join(directory, 'wal', 'synced-end')), count > 0);
     await store.put(`key${count}`, 'value');
   }
 });
