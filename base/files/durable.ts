@@ -110,6 +110,11 @@ export async function linkAll(from: string, to: string, names: readonly string[]
   await syncDirectory(to);
 }
 
+/** Gives a file a second name without any sync, for work that starts over after a crash. */
+export function linkToScratch(from: string, to: string): Promise<void> {
+  return link(from, to);
+}
+
 /**
  * Copies a file or directory without any sync, for work that starts over after a crash. A file
  * whose path matches `linked` gets a symbolic link instead.

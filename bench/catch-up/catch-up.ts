@@ -106,13 +106,17 @@ async function* measureParts(
   parts: CatchUpOptions['parts'],
 ): AsyncGenerator<Figure> {
   const installed = (): number => all.reduce((sum, each) => sum + each.snapshotsInstalled(), 0);
+  const cpuSeconds = (): number => all.reduce((sum, each) => sum + each.cpuSeconds, 0);
   for (const part of new Set(parts)) {
     const before = installed();
+    const cpuBefore = cpuSeconds();
     const ms = await CATCH_UP_PARTS[part](cluster);
+    const cpuMs = 1000 * (cpuSeconds() - cpuBefore);
     await sleep(SETTLE_MS);
     const { putsPerSecond, failures, gapMs } = cluster.updates.take();
     const time = ms === Infinity ? `over ${formatSeconds(READY_MS_MAX)}` : formatSeconds(ms);
     yield [`${part}: time to serve`, time];
+    yield [`${part}: CPU time of all members`, formatSeconds(cpuMs)];
     yield [`${part}: snapshots installed`, String(installed() - before)];
     yield [`${part}: write rate`, formatRate(putsPerSecond)];
     yield [`${part}: failed writes`, String(failures)];

@@ -29,6 +29,8 @@ export class Member {
   readonly plan: EtcdMember;
   readonly client: EtcdClient;
   peakAnonymousBytes = 0;
+  /** The CPU time of all its processes, as of the last sample. */
+  cpuSeconds = 0;
   readonly #subject: Subject;
   readonly #url: string;
   readonly #workspace = new Workspace('catch-up');
@@ -120,8 +122,10 @@ export class Member {
   }
 
   #sample({ pid }: Program): void {
+    const earlierSeconds = this.cpuSeconds;
     this.#sampler = setInterval(() => {
-      const { anonymousBytes } = processUsage(pid);
+      const { anonymousBytes, cpuSeconds } = processUsage(pid);
+      this.cpuSeconds = earlierSeconds + cpuSeconds;
       this.peakAnonymousBytes = Math.max(this.peakAnonymousBytes, anonymousBytes);
     }, SAMPLE_MS);
   }

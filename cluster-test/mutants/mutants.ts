@@ -5,6 +5,7 @@ import { BACKUP_MUTANTS } from './backup-mutants';
 import { HOT_RANGE_MUTANTS, OVERLAY_MUTANTS } from './cache-mutants';
 import { CATCH_UP_MUTANTS } from './catch-up-mutants';
 import { CLIENT_MUTANTS } from './client-mutants';
+import { FILE_MUTANTS } from './file-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
 import { HEAL_MUTANTS } from './heal-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...UNVERIFIED_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...SNAPSHOT_MUTANTS,
+  ...FILE_MUTANTS,
   ...BACKUP_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PROGRESS_MUTANTS,

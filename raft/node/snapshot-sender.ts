@@ -4,6 +4,7 @@
  *
  *   Ready.snapshotsDue -> queue -> stateMachine.snapshot() -> Transport.sendSnapshot
  *        -> delivered: the member's response reaches the core as a message
+ *        -> a snapshot that has a fallback is to blame: at once again, with the fallback
  *        -> failed: after a pause, core.reportSnapshot, which probes the member again (R45)
  */
 import { isAborted } from '../../base/async/is-aborted';
@@ -36,6 +37,8 @@ export class SnapshotSender {
   readonly #active = new Map<MemberId, AbortController>();
   /** The index of the latest snapshot for each member. */
   readonly #indexes = new Map<MemberId, Index>();
+  /** The members that get fallbacks until one is delivered. */
+  readonly #fallbacks = new Set<MemberId>();
   readonly #runs = new Set<Promise<void>>();
   #term = 0 as Term;
   #isStopped = false;
@@ -68,6 +71,7 @@ export class SnapshotSender {
   /** Cancels the transfers to all other members, as after a removal or a loss of leadership. */
   keepOnly(isWanted: (id: MemberId) => boolean): void {
     this.#line = this.#line.filter(isWanted);
+    for (const id of this.#fallbacks) if (!isWanted(id)) this.#fallbacks.delete(id);
     for (const [id, controller] of this.#active) if (!isWanted(id)) controller.abort();
   }
 
@@ -96,7 +100,10 @@ export class SnapshotSender {
   async #send(id: MemberId, term: Term, signal: AbortSignal): Promise<void> {
     const { clock, logger, retryMs, onFailed } = this.#options;
     const result = await this.#attempt(id, term, signal);
-    if (result.kind === 'delivered') this.onDelivered(id, this.indexFor(id));
+    if (result.kind === 'delivered') {
+      this.#fallbacks.delete(id);
+      this.onDelivered(id, this.indexFor(id));
+    }
     if (result.kind === 'delivered' || isAborted(signal)) return;
     mark('snapshot not delivered');
     logger.warn('failed to send a snapshot', { peer: id, cause: result.reason });
@@ -107,10 +114,11 @@ export class SnapshotSender {
   async #attempt(id: MemberId, term: Term, signal: AbortSignal): Promise<SnapshotSendResult> {
     const { stateMachine, transport, logger } = this.#options;
     let snapshot: StateSnapshot;
+    let result: SnapshotSendResult;
     // Taking it can last, and the entries after it must not be released meanwhile.
     this.#indexes.set(id, stateMachine.durableAppliedIndex());
     try {
-      snapshot = await stateMachine.snapshot(id);
+      snapshot = await stateMachine.snapshot(id, this.#fallbacks.has(id));
     } catch (error) {
       this.#indexes.delete(id);
       return { kind: 'failed', reason: `failed to create a snapshot: ${String(error)}` };
@@ -120,9 +128,15 @@ export class SnapshotSender {
       this.#indexes.set(id, index);
       logger.info('sending a snapshot', { peer: id, index });
       if (snapshot.meta.confState.votersOutgoing.length > 0) mark('snapshot during joint');
-      return await transport.sendSnapshot(id, term, snapshot, signal);
+      result = await transport.sendSnapshot(id, term, snapshot, signal);
     } finally {
       snapshot.close();
     }
+    if (result.kind === 'delivered' || result.blamesSnapshot !== true) return result;
+    if (snapshot.hasFallback !== true || isAborted(signal)) return result;
+    mark('snapshot fell back');
+    logger.info('sending the snapshot in its slower form', { peer: id, cause: result.reason });
+    this.#fallbacks.add(id);
+    return this.#attempt(id, term, signal);
   }
 }

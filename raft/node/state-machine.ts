@@ -26,9 +26,9 @@ export interface StateMachine {
   stateSizeOnDisk?(): number | Promise<number>;
   /**
    * A view of the state for the member `to`, as of the durable applied index or later. Applies
-   * continue meanwhile; a rejection is not fatal.
+   * continue meanwhile; a rejection is not fatal. `isFallback`: see `StateSnapshot.hasFallback`.
    */
-  snapshot(to?: MemberId): Promise<StateSnapshot>;
+  snapshot(to?: MemberId, isFallback?: boolean): Promise<StateSnapshot>;
   /**
    * Prepares to receive a snapshot beside the current state, deleting any partial one first (R46).
    * `header` comes from the sender's {@link StateSnapshot}. A rejection fails only this transfer.

@@ -84,8 +84,8 @@ export class SnapshotSource {
   }
 
   /** Ends the stream as failed. */
-  abort(reason: string): void {
-    this.#end({ kind: 'failed', reason });
+  abort(reason: string, blamesSnapshot = this.#isReadToEnd): void {
+    this.#end({ kind: 'failed', reason, ...(blamesSnapshot && { blamesSnapshot }) });
   }
 
   get #read(): number {
@@ -197,7 +197,7 @@ export class SnapshotSource {
   }
 
   #onEnd({ result, reason }: SnapshotEnd): void {
-    if (result === 'refused') this.abort(`rejected by the receiver: ${reason}`);
+    if (result === 'refused') this.abort(`rejected by the receiver: ${reason}`, true);
     else this.#end({ kind: 'delivered' });
   }
 
@@ -254,7 +254,7 @@ export class SnapshotSource {
       this.#isReading = false;
       this.#pump();
     } catch (error) {
-      this.abort(`failed to read the snapshot: ${String(error)}`);
+      this.abort(`failed to read the snapshot: ${String(error)}`, true);
     }
   }
 

@@ -12,6 +12,8 @@ export interface StateSnapshot {
   readonly meta: SnapshotMeta;
   /** What the receiving state machine must know before the first piece; its own format. */
   readonly header: Uint8Array;
+  /** The state machine has a slower form of it, for a member to which this one cannot be sent. */
+  readonly hasFallback?: boolean;
   /** About how long all pieces are together, for the receiver's log; 0 while that is unknown. */
   estimateBytes?(): number;
   /**
@@ -67,7 +69,13 @@ export const DEFAULT_SNAPSHOT_STREAM: SnapshotStreamSettings = {
 /** How a snapshot transfer ended. Returned rather than thrown, since failure is expected. */
 export type SnapshotSendResult =
   /** The member has it or does not need it. Its Raft response arrives as a separate message. */
-  { readonly kind: 'delivered' } | { readonly kind: 'failed'; readonly reason: string };
+  | { readonly kind: 'delivered' }
+  | {
+      readonly kind: 'failed';
+      readonly reason: string;
+      /** The snapshot was rejected or unreadable, or the receiver was lost after its last piece. */
+      readonly blamesSnapshot?: true;
+    };
 
 /** A snapshot that a member would like to send to this one. */
 export interface SnapshotOffer {

@@ -8,6 +8,10 @@
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { KvEngine } from './engine';
+import type { IncomingFiles, PinnedFiles } from './engine-files';
+
+/** Runs `capture` once, while the owner of an engine applies nothing. */
+export type BetweenApplies = (capture: () => Promise<void>) => Promise<void>;
 
 /** How far the active engine is trusted. */
 export interface OpenOptions {
@@ -40,6 +44,17 @@ export interface EngineSet {
   replaceDamaged(): Promise<KvEngine>;
   /** Creates an empty engine beside the active one. A restart discards it. */
   create(): Promise<KvEngine>;
+  /**
+   * Pins the files that hold an engine's writes up to the capture. A restart releases them. It
+   * first waits for the checks that a start has left, unless `signal` aborts.
+   */
+  pinFiles(
+    engine: KvEngine,
+    betweenApplies: BetweenApplies,
+    signal?: AbortSignal,
+  ): Promise<PinnedFiles>;
+  /** Like {@link create}, for another engine's files. Fails if `bytes` of them would not fit. */
+  receiveFiles(bytes: number): Promise<IncomingFiles>;
   /** Closes and removes an engine that was created and is not in use. */
   discard(engine: KvEngine): Promise<void>;
   /**

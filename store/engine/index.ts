@@ -18,6 +18,12 @@ export {
   type Flush,
   type KvEngine,
 } from './engine';
+export {
+  FileStreamParser,
+  FileStreamReader,
+  type IncomingFiles,
+  type PinnedFiles,
+} from './engine-files';
 export type { EngineSet } from './engine-set';
 export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memory-engine';
 export { MemoryEngineSet } from './memory-engine-set';

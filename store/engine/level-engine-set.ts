@@ -2,7 +2,7 @@
  * A set of LevelDB directories (R43, R46), one for each generation of the state:
  *
  *   state/CURRENT-STATE    "<generation> <crc32, 8 hex digits>\n": which directory is in use
- *   state/<generation>/    LevelDB
+ *   state/<generation>/    LevelDB, or links to the files that another member is being sent
  *   state/damaged/         the last one that was found damaged and replaced; nothing reads it
  *
  * The pointer is replaced by a rename of a synced file and a sync of the directory; before that,
@@ -12,18 +12,22 @@
 import { basename, join } from 'node:path';
 import { assert } from '../../base/assert';
 import { Serial } from '../../base/async/serial';
+import { abortable } from '../../base/async/abortable';
 import { bytesId, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import type { KvEngine } from './engine';
-import type { EngineSet, OpenOptions, ShortageHandler } from './engine-set';
+import type { IncomingFiles, PinnedFiles } from './engine-files';
+import type { BetweenApplies, EngineSet, OpenOptions, ShortageHandler } from './engine-set';
 import { openLevelEngine, type LevelEngineOptions, type OpenedLevel } from './level-engine';
 import { isShortage } from './level-errors';
 import { LevelFiles } from './level-files';
 import { linkLevelFiles } from './level-link';
 import { PatientEngine } from './level-patient';
+import { PinnedLevelFiles } from './level-pin';
+import { IncomingLevelFiles } from './level-receive';
 
 /** The name of the pointer file. */
 export const POINTER_FILE = 'CURRENT-STATE';
@@ -36,6 +40,8 @@ const POINTER_RETRY_MS = 250;
  * needs no descriptor for a read once it serves.
  */
 const VERIFIED_FIRST_BYTES_MAX = 400 * 1024 * 1024;
+/** Beside received files, for their logs' tables, a first merge and the WAL. */
+const SPARE_BYTES = 128 * 1024 * 1024;
 
 /** The location of an engine set, and the options of its engines. */
 export interface LevelEngineSetOptions extends Omit<
@@ -50,7 +56,10 @@ export interface LevelEngineSetOptions extends Omit<
   readonly directory?: string;
 }
 
-type OpenChecks = Pick<LevelEngineOptions, 'probe' | 'loggedSequence' | 'verifiedFirstBytesMax'>;
+type OpenChecks = Pick<
+  LevelEngineOptions,
+  'probe' | 'loggedSequence' | 'verifiedFirstBytesMax' | 'isVerified'
+>;
 
 /** Directories of LevelDB, and a pointer file. */
 export class LevelEngineSet implements EngineSet {
@@ -62,6 +71,8 @@ export class LevelEngineSet implements EngineSet {
   /** For a generation that an engine has moved to (S66), the one in which it was opened. */
   readonly #origins = new Map<number, number>();
   readonly #pointerChanges = new Serial();
+  /** The removals of links that are running. */
+  readonly #unpinning = new Set<Promise<void>>();
   #handler: ShortageHandler | undefined;
   #pointer = 0;
   /** The newest generation that this process created. */
@@ -107,6 +118,60 @@ export class LevelEngineSet implements EngineSet {
     return this.#open(this.#nextGeneration());
   }
 
+  async pinFiles(
+    engine: KvEngine,
+    betweenApplies: BetweenApplies,
+    signal?: AbortSignal,
+  ): Promise<PinnedFiles> {
+    // Until then, a table may come from the merge of a damaged one (S72).
+    const opened = this.#engines.get(this.#generationOf(engine)) as PatientEngine;
+    await abortable(opened.verified(), signal);
+    const from = this.#generationOf(engine);
+    const to = this.#nextGeneration();
+    const pinned = new PinnedLevelFiles({
+      ...this.#options,
+      source: this.#filesOf(from),
+      from: this.#path(from),
+      to: this.#path(to),
+      onClosed: () => {
+        // If it fails, the next start removes the directory.
+        const forget = (): void => void this.#unpinning.delete(removal);
+        const removal = this.#remove(to).then(forget, forget);
+        this.#unpinning.add(removal);
+      },
+    });
+    try {
+      await pinned.pin(betweenApplies);
+      if (this.#engines.get(from) === engine) return pinned;
+      throw storeError('STORE_STOPPED', 'Snapshot export aborted: the state has moved');
+    } catch (error) {
+      pinned.close();
+      throw error;
+    }
+  }
+
+  async receiveFiles(bytes: number): Promise<IncomingFiles> {
+    assert(this.#pointer > 0, 'an engine set is open before something is created in it');
+    const freeBytes = await this.#disk.freeBytes(this.#directory);
+    if (freeBytes < bytes + SPARE_BYTES) {
+      throw storeError(
+        'STORE_NO_SPACE',
+        `The snapshot's files need ${bytes + SPARE_BYTES} bytes in ${this.location}, and ` +
+          `${freeBytes} are free`,
+      );
+    }
+    const generation = this.#nextGeneration();
+    const files = this.#filesOf(generation);
+    await files.makeDirectory();
+    return new IncomingLevelFiles({
+      disk: this.#disk,
+      directory: this.#path(generation),
+      files,
+      open: () => this.#open(generation, { isVerified: true }),
+      remove: () => this.#remove(generation),
+    });
+  }
+
   async discard(engine: KvEngine): Promise<void> {
     const generation = this.#generationOf(engine);
     assert(generation !== this.#pointer, 'the engine in use is not discarded');
@@ -146,6 +211,7 @@ export class LevelEngineSet implements EngineSet {
 
   async close(): Promise<void> {
     for (const engine of this.#engines.values()) await engine.close();
+    await Promise.all(this.#unpinning);
   }
 
   async #open(generation: number, checks: OpenChecks = {}): Promise<KvEngine> {
@@ -220,7 +286,7 @@ export class LevelEngineSet implements EngineSet {
   async #openLevel(generation: number, checks: OpenChecks): Promise<OpenedLevel> {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
-    const files = new LevelFiles({ disk: this.#disk, directory, location });
+    const files = this.#filesOf(generation);
     const pinned = this.#disk.pin?.(directory);
     const { probe, verifiedFirstBytesMax } = checks;
     const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, pinned, files };
@@ -284,6 +350,11 @@ export class LevelEngineSet implements EngineSet {
     const found = [...this.#engines].find(([, each]) => each === engine);
     assert(found !== undefined, 'an engine belongs to the set it came from');
     return found[0];
+  }
+
+  #filesOf(generation: number): LevelFiles {
+    const location = join(this.location, String(generation));
+    return new LevelFiles({ disk: this.#disk, directory: this.#path(generation), location });
   }
 
   #path(generation: number): string {

@@ -1,6 +1,6 @@
 /** Gives a failed database's files a second directory, where LevelDB can open them again (S66). */
 import { join } from 'node:path';
-import { linkOrCopy } from '../../base/files/durable';
+import { linkOrCopy, linkToScratch } from '../../base/files/durable';
 import type { Disk } from '../../base/ports/disk';
 import { codeOf } from './level-files';
 
@@ -8,12 +8,15 @@ import { codeOf } from './level-files';
 const LINKED = /^\d+\.(ldb|log)$/;
 const COPIED = /^(CURRENT|MANIFEST-\d+)$/;
 
-/** `from` and `to` are directories on `disk`, whose real path is `root`. */
-export async function linkLevelFiles(
-  { disk, root }: { readonly disk: Disk; readonly root: string },
-  from: string,
-  to: string,
-): Promise<void> {
+/** A disk and its real path. */
+interface Place {
+  readonly disk: Disk;
+  readonly root: string;
+}
+
+/** `from` and `to` are directories on the disk. */
+export async function linkLevelFiles(place: Place, from: string, to: string): Promise<void> {
+  const { disk } = place;
   const read = async (name: string): Promise<Uint8Array> =>
     (await disk.readFile(`${from}/${name}`)) ?? new Uint8Array(0);
   // A merge may still be running. It deletes files only after it has changed the manifest.
@@ -24,7 +27,7 @@ export async function linkLevelFiles(
     for (const name of await disk.list(from))
       if (COPIED.test(name)) copies.set(name, await read(name));
     for (const name of (await disk.list(from)).filter((each) => LINKED.test(each))) {
-      await link(disk, root, `${from}/${name}`, `${to}/${name}`).catch((error: unknown) => {
+      await link(place, `${from}/${name}`, `${to}/${name}`, linkOrCopy).catch((error: unknown) => {
         if (codeOf(error) !== 'ENOENT') throw error;
       });
     }
@@ -36,11 +39,21 @@ export async function linkLevelFiles(
   }
 }
 
-async function link(disk: Disk, root: string, from: string, to: string): Promise<void> {
+/** Links one file into a directory that the next start removes. */
+export function linkUnsynced(place: Place, from: string, to: string): Promise<void> {
+  return link(place, from, to, linkToScratch);
+}
+
+async function link(
+  { disk, root }: Place,
+  from: string,
+  to: string,
+  makeLink: typeof linkOrCopy,
+): Promise<void> {
   const source = disk.pin?.(from);
   const target = disk.pin?.(to);
   try {
-    await linkOrCopy(source?.path ?? join(root, from), target?.path ?? join(root, to));
+    await makeLink(source?.path ?? join(root, from), target?.path ?? join(root, to));
   } catch (error) {
     throw source?.explain(error) ?? error;
   } finally {

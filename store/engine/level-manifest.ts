@@ -3,10 +3,10 @@
  * that set. Other tables are leftovers of a crash, and may be torn.
  * Each record (`level-records.ts`) is one change: fields, each after its tag.
  */
-import { bytesId } from '../../base/encoding/bytes';
+import { bytesId, copyBytes } from '../../base/encoding/bytes';
 import { VarintReader } from '../../base/encoding/varint';
 import type { EngineRange } from './engine';
-import { LevelRecordReader } from './level-records';
+import { fileOfRecord, LevelRecordReader } from './level-records';
 
 const TAG = {
   comparator: 1,
@@ -18,6 +18,8 @@ const TAG = {
 } as const;
 /** LevelDB appends a sequence number and a type to each key. */
 const KEY_SUFFIX_BYTES = 8;
+
+type OnField = (tag: number, field: Uint8Array, number: number) => void;
 
 /** A table file. Its first and last key are {@link bytesId} strings. */
 export interface LevelTable {
@@ -61,8 +63,8 @@ export class LevelManifest {
   /** LevelDB numbers each put and delete. This is the last at the time of the last change. */
   lastSequence = 0;
 
-  /** Applies the next change. */
-  apply(record: Uint8Array): void {
+  /** Applies the next change. `onField` gets each field as it is encoded, and its file's number. */
+  apply(record: Uint8Array, onField?: OnField): void {
     const change = new VarintReader(record);
     const skipBytes = (): void => {
       const length = change.next();
@@ -75,27 +77,44 @@ export class LevelManifest {
       return bytesId(change.bytes.subarray(start, change.offset - KEY_SUFFIX_BYTES));
     };
     while (change.offset < change.bytes.length) {
+      const start = change.offset;
       const tag = change.next();
-      if (tag === TAG.comparator) {
-        skipBytes();
-        continue;
-      }
-      // The level, for a file or a compact pointer; the value, for any other tag.
-      const value = change.next();
+      // The level, for a file or a compact pointer; the value, for any other tag with a number.
+      const value = tag === TAG.comparator ? 0 : change.next();
+      const number = tag === TAG.deletedFile || tag === TAG.newFile ? change.next() : 0;
       if (tag === TAG.logNumber) this.logNumber = value;
       if (tag === TAG.lastSequence) this.lastSequence = value;
-      if (tag === TAG.compactPointer) skipBytes();
-      if (tag === TAG.deletedFile) this.tables.delete(change.next());
-      if (tag !== TAG.newFile) continue;
-      const number = change.next();
-      const size = change.next();
-      this.tables.set(number, {
-        number,
-        level: value,
-        size,
-        smallest: readKey(),
-        largest: readKey(),
-      });
+      if (tag === TAG.comparator || tag === TAG.compactPointer) skipBytes();
+      if (tag === TAG.deletedFile) this.tables.delete(number);
+      if (tag === TAG.newFile) {
+        const size = change.next();
+        const table = { number, level: value, size, smallest: readKey(), largest: readKey() };
+        this.tables.set(number, table);
+      }
+      onField?.(tag, record.subarray(start, change.offset), number);
     }
+  }
+}
+
+/**
+ * A manifest that can be written again as one change. The original grows until LevelDB is closed,
+ * and names the first and last keys of tables that are long gone.
+ */
+export class RestatedManifest extends LevelManifest {
+  /** The last field of each other tag. */
+  readonly #settings = new Map<number, Uint8Array>();
+  readonly #newFiles = new Map<number, Uint8Array>();
+
+  override apply(record: Uint8Array): void {
+    super.apply(record, (tag, field, number) => {
+      if (tag === TAG.newFile) this.#newFiles.set(number, copyBytes(field));
+      else if (tag === TAG.deletedFile) this.#newFiles.delete(number);
+      else if (tag !== TAG.compactPointer) this.#settings.set(tag, copyBytes(field));
+    });
+  }
+
+  /** The content of the file. */
+  restate(): Uint8Array {
+    return fileOfRecord(Buffer.concat([...this.#settings.values(), ...this.#newFiles.values()]));
   }
 }

@@ -114,6 +114,10 @@ export class PatientEngine implements KvEngine {
     return this.#current.engine.isVerifying;
   }
 
+  verified(): Promise<void> {
+    return this.#current.engine.verified();
+  }
+
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
     const held = heldOf(options);
     if (held === undefined) return this.#current.engine.getSync(key);

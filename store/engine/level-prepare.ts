@@ -35,6 +35,8 @@ export interface PrepareOptions {
   readonly clock?: Clock;
   /** With more than this and a `clock`, tables are verified after the open (S72). */
   readonly verifiedFirstBytesMax?: number | undefined;
+  /** This process has just verified every table, as it received them (S74). */
+  readonly isVerified?: boolean;
 }
 
 /** What is left to do once LevelDB is open. */
@@ -60,7 +62,9 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
           'applies them again from the WAL',
       );
     }
-    const unverified = await verifyTables(options, files, new OriginalTables(files, path), tables);
+    const unverified = options.isVerified
+      ? undefined
+      : await verifyTables(options, files, new OriginalTables(files, path), tables);
     prepared = { split: splitKeys(tables.values()), unverified };
   }
   const signal = await options.probe?.(path);

@@ -14,7 +14,7 @@ const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 const LENGTH_AT = 4;
 const KIND_AT = 6;
-const KIND = { whole: 1, first: 2, last: 4 } as const;
+const KIND = { whole: 1, first: 2, middle: 3, last: 4 } as const;
 
 /** How much of a file to read at a time. It always holds a whole fragment. */
 export const RECORDS_READ_BYTES = 2 * BLOCK_BYTES;
@@ -67,4 +67,22 @@ export class LevelRecordReader {
       records.push({ bytes: record, end: this.#offset });
     }
   }
+}
+
+/** A whole file that holds one record. */
+export function fileOfRecord(record: Uint8Array): Uint8Array {
+  const partBytes = BLOCK_BYTES - HEADER_BYTES;
+  const count = Math.max(1, Math.ceil(record.length / partBytes));
+  const file = new Uint8Array(record.length + count * HEADER_BYTES);
+  for (let index = 0; index < count; index++) {
+    const fragment = file.subarray(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES);
+    const part = record.subarray(index * partBytes, (index + 1) * partBytes);
+    const isLast = index === count - 1;
+    if (index === 0) fragment[KIND_AT] = isLast ? KIND.whole : KIND.first;
+    else fragment[KIND_AT] = isLast ? KIND.last : KIND.middle;
+    fragment.set(part, HEADER_BYTES);
+    viewOf(fragment).setUint16(LENGTH_AT, part.length, true);
+    viewOf(fragment).setUint32(0, levelChecksum(fragment.subarray(KIND_AT)), true);
+  }
+  return file;
 }

@@ -6,9 +6,11 @@
  */
 import { assert } from '../../base/assert';
 import type { Random } from '../../base/ports/random';
-import type { KvEngine } from './engine';
-import type { EngineSet, OpenOptions } from './engine-set';
+import { readAll, type EngineEntry, type KvEngine } from './engine';
+import type { IncomingFiles, PinnedFiles } from './engine-files';
+import type { BetweenApplies, EngineSet, OpenOptions } from './engine-set';
 import { MemoryEngine, type MemoryEngineOptions } from './memory-engine';
+import { pinMemoryFiles, receiveMemoryFiles } from './memory-files';
 
 /** What outlives a process. */
 interface Remains {
@@ -25,6 +27,7 @@ export class MemoryEngineSet implements EngineSet {
   beforeChange: (operation: string, location: string) => void = () => undefined;
   readonly #options: MemoryEngineOptions;
   readonly #engines: Map<number, MemoryEngine>;
+  readonly #pins = new Set<PinnedFiles>();
   #pointer: number;
   /** What a power cut may go back to, while the switch is not synced. */
   #durablePointer: number;
@@ -44,9 +47,9 @@ export class MemoryEngineSet implements EngineSet {
     return this.#engines.get(this.#pointer) as MemoryEngine;
   }
 
-  /** How many engines take up space. */
+  /** How many engines and sets of pinned files take up space. */
   get count(): number {
-    return this.#engines.size;
+    return this.#engines.size + this.#pins.size;
   }
 
   /** Whether `engine` is one of its own. */
@@ -92,6 +95,23 @@ export class MemoryEngineSet implements EngineSet {
     const engine = new MemoryEngine({ ...this.#options, location: this.#name(generation) });
     this.#engines.set(generation, engine);
     return engine;
+  }
+
+  async pinFiles(engine: KvEngine, betweenApplies: BetweenApplies): Promise<PinnedFiles> {
+    const source = this.#engines.get(this.#generationOf(engine)) as MemoryEngine;
+    let pairs: readonly EngineEntry[] = [];
+    await this.#step('pin');
+    await betweenApplies(async () => {
+      pairs = await readAll(source, { start: new Uint8Array(0) });
+    });
+    const pinned = pinMemoryFiles(pairs, source.hasBadBlock, () => this.#pins.delete(pinned));
+    this.#pins.add(pinned);
+    return pinned;
+  }
+
+  async receiveFiles(): Promise<IncomingFiles> {
+    const engine = await this.create();
+    return receiveMemoryFiles(engine, () => this.discard(engine));
   }
 
   async discard(engine: KvEngine): Promise<void> {

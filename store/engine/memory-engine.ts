@@ -77,6 +77,8 @@ class MemorySnapshot implements EngineSnapshot {
 /** A sorted map with batches, snapshots and crashes. */
 export class MemoryEngine implements KvEngine {
   readonly location: string;
+  /** Set by `flip`. `corrupt` is like damage to which a merge has given valid checksums. */
+  hasBadBlock = false;
   readonly #onWrite: WriteObserver | undefined;
   readonly #gate: EngineGate | undefined;
   readonly #turn: MemoryEngineOptions['turn'];
@@ -119,12 +121,12 @@ export class MemoryEngine implements KvEngine {
     const pairs = this.#durable.fork();
     for (const changes of this.#unsynced.slice(0, keptBatches)) applyChanges(pairs, changes);
     this.#isClosed = true;
-    return new MemoryEngine({ location: this.location, ...options }, pairs);
+    return this.#copy(options, pairs);
   }
 
   /** Returns an independent copy of the current contents. */
   fork(options: MemoryEngineOptions = {}): MemoryEngine {
-    return new MemoryEngine({ location: this.location, ...options }, this.#pairs.fork());
+    return this.#copy(options, this.#pairs.fork());
   }
 
   /** Corrupts a stored value in place, for integrity tests. */
@@ -151,6 +153,7 @@ export class MemoryEngine implements KvEngine {
     const damaged = copyBytes(value);
     damaged[at] = (damaged[at] as number) ^ (1 << (bit & 7));
     this.corrupt(key, damaged);
+    this.hasBadBlock = true;
     return true;
   }
 
@@ -272,6 +275,12 @@ export class MemoryEngine implements KvEngine {
   close(): Promise<void> {
     this.#isClosed = true;
     return Promise.resolve();
+  }
+
+  #copy(options: MemoryEngineOptions, pairs: Pairs): MemoryEngine {
+    const copy = new MemoryEngine({ location: this.location, ...options }, pairs);
+    copy.hasBadBlock = this.hasBadBlock;
+    return copy;
   }
 
   #wait(operation: 'write' | 'flush'): Promise<void> {

@@ -70,6 +70,7 @@ export const SNAPSHOT_META = {
   damaged: false,
   sweeping: false,
   retention: false,
+  unchecked: false,
 } as const satisfies Record<keyof typeof META_KEYS, boolean>;
 
 /** A part of the engine whose records all go into a snapshot. */

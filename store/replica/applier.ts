@@ -8,6 +8,7 @@ import type {
   ConfState,
   Entry,
   Index,
+  MemberId,
   SnapshotMeta,
   SnapshotSink,
   AnyStateMachine,
@@ -112,8 +113,8 @@ export class Applier implements AnyStateMachine {
   }
 
   /** Fails after a stop, so that reading a large delete does not delay the shutdown. */
-  snapshot(): Promise<StateSnapshot> {
-    return this.#source().snapshot(this.#stop.signal);
+  snapshot(_to?: MemberId, isFallback?: boolean): Promise<StateSnapshot> {
+    return this.#source().snapshot(this.#stop.signal, isFallback);
   }
 
   receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {

@@ -179,6 +179,10 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const readings = new SnapshotReadings({
     clock,
     exportState: (content) => state.current.export(content),
+    pendingCheck: (signal) => {
+      const { received } = state.current.checks;
+      return received.isUnchecked ? received.finish(signal) : undefined;
+    },
     holdLog: () => options.holdLog?.(state.current.applied().index),
     onDamage: (error) => options.onDamage?.(error),
   });

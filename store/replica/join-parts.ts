@@ -268,8 +268,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onWhole: () => forgetStarts(options.disk),
     // Clients move on to another member, if there is one.
     onDamage: (error) => {
-      if (config.peers.length > 1 || state.current.applied().confState.voters.length > 1)
-        fail(error);
+      const { voters, learners } = state.current.applied().confState;
+      if (config.peers.length > 1 || voters.length > 1 || learners.includes(memberId)) fail(error);
     },
     fail,
   });

@@ -97,6 +97,8 @@ export interface ReplicaConfig {
   readonly retention?: LogRetention;
   /** Settings for snapshot transfers; default of `raft/transport`. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
+  /** A state of at least this size is sent to a member as files (S74). Default 16 MiB. */
+  readonly filesBytesMin?: number;
   /** The number of entries between flushes of the state; default of `store/state`. */
   readonly flushEntries?: number;
   /** What is applied in one batch, and not in slices; default of `store/state`. */

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../base/assert';
 import { noFaults } from '../../base/ports/fault-point';
-import { randomHexId } from '../../base/encoding/hex-id';
+import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import type { SnapshotMeta, SnapshotSink, StateSnapshot } from '../../raft';
 import type { EngineSet, KvEngine } from '../engine';
@@ -22,6 +22,7 @@ import {
   type StateStoreOptions,
 } from '../state';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
+import { takeSnapshot } from './snapshots/take-snapshot';
 
 /** About 30,000 keys at most. */
 const COUNTED_BYTES_MAX = 1024 * 1024;
@@ -57,7 +58,12 @@ export interface ReplicaStateOptions {
   readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
   /** A larger state builds its count index in the background. */
   readonly countedBytesMax?: number | undefined;
+  /** Without it, a state with one voter counts as that voter's. */
+  readonly memberId?: string;
+  /** See `ReplicaConfig`. */
+  readonly filesBytesMin?: number | undefined;
   readonly random: Random;
+  readonly logger?: Logger;
   /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
@@ -118,7 +124,9 @@ export class ReplicaState implements ServedState {
    */
   async markIfCorrupt(error: unknown): Promise<void> {
     const isDamage = isStoreError(error) && error.code === 'STORE_CORRUPT';
-    if (!isDamage || isAlone(this.#current.applied().confState)) return;
+    const { confState } = this.#current.applied();
+    const { memberId = '' } = this.#options;
+    if (!isDamage || (isAlone(confState) && !confState.learners.includes(memberId))) return;
     await this.#current.checks.markCorrupt(error).catch(() => undefined);
   }
 
@@ -128,24 +136,11 @@ export class ReplicaState implements ServedState {
     return this.#current.installedSnapshot() as SnapshotMeta | undefined;
   }
 
-  async snapshot(signal?: AbortSignal): Promise<StateSnapshot> {
-    signal?.throwIfAborted();
-    const source = this.#current.export();
-    const close = (): void => source.close();
-    signal?.addEventListener('abort', close);
-    const { applied, header } = await source
-      .meta()
-      .catch((error: unknown) => this.#rethrow(error))
-      .finally(() => signal?.removeEventListener('abort', close));
-    const { index, term, configuration } = applied;
-    return {
-      id: randomHexId(this.#options.random),
-      meta: { index, term, confState: configuration } as unknown as SnapshotMeta,
-      header,
-      estimateBytes: () => source.estimatedBytes,
-      next: (bytesMax) => source.next(bytesMax).catch((error: unknown) => this.#rethrow(error)),
-      close,
-    };
+  /** With `isFallback`, it consists of records whatever the state's size. */
+  async snapshot(signal?: AbortSignal, isFallback = false): Promise<StateSnapshot> {
+    const onError = (error: unknown): never => this.#rethrow(error);
+    const options = { ...this.#options, signal, isFallback, onError };
+    return takeSnapshot(this.#current, options).catch(onError);
   }
 
   async receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
@@ -179,10 +174,9 @@ export class ReplicaState implements ServedState {
     assert(receiver !== undefined, 'a snapshot is received before it is installed (R43)', {
       index: meta.index,
     });
-    receiver.take();
+    const engine = receiver.take();
     this.#received = this.#received.filter((each) => each !== receiver);
     const { engines, store } = this.#options;
-    const { engine } = receiver;
     const next = await openStore(this.#options, engine);
     this.#checkForward(next);
     next.syncEveryBatch = isAlone(next.applied().confState);

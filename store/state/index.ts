@@ -4,10 +4,16 @@ export type { AppliedPosition, BatchResult, BatchLimits, StateEntry } from './ap
 export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
 export { TurnBudget } from './read/turn-budget';
 export { RangeReader } from './read/range-reader';
+export { FileExport } from './snapshot/file-export';
+export { FileImport } from './snapshot/file-import';
 export type { ForeignChange } from './snapshot/foreign-replay';
 export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';
 export { SnapshotCheck } from './snapshot/snapshot-check';
-export { SnapshotStreamParser } from './snapshot/snapshot-format';
+export {
+  decodeFilesHeader,
+  SnapshotStreamParser,
+  type SnapshotHeader,
+} from './snapshot/snapshot-format';
 export { StateExport } from './snapshot/state-export';
 export type { HashPoint, StateHashes } from './integrity/state-hashes';
 export type { ReclaimMode } from './reclaimer';

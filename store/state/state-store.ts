@@ -40,6 +40,7 @@ import { Removal } from './removal';
 import { openRetention } from './retention/open-retention';
 import { RetainedReader } from './retention/retained-reader';
 import { Retention } from './retention/retention';
+import type { FileSource } from './snapshot/file-export';
 import { StateExport, type ExportContent } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { readTxn } from './read/read-txn';
@@ -84,6 +85,7 @@ export class StateStore {
   readonly removal: Removal;
   readonly reclaimer: Reclaimer;
   readonly checks: StateChecks;
+  readonly fileSource: FileSource;
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
   /** Whether each batch is synced: in the background, if the engine can do that (S6). */
@@ -141,6 +143,7 @@ export class StateStore {
     const { counter, sweeper } = this;
     this.retained = new RetainedReader({ ...common, counter, sweeper, limits: batchLimits });
     this.removal = new Removal({ ...common, flusher, compactor, sweeper, retention });
+    this.fileSource = { ...common, retention };
     this.checks = new StateChecks({
       ...common,
       retainedRevision: () => retention.retainedRevision,

@@ -26,6 +26,11 @@ const MEMBERS = ['0000000000000001', '0000000000000002', '0000000000000003'] as 
 /** The configuration of the three test members. */
 export const CONF = simpleConfState(MEMBERS);
 
+/** A member sends records, unless `filesBytesMin` says otherwise. */
+export type MemberOptions = Partial<ReplicaStateOptions['store']> & {
+  readonly filesBytesMin?: number;
+};
+
 /** A member as a test drives it. */
 export class SnapshotMember<Engines extends EngineSet = EngineSet> {
   readonly engines: Engines;
@@ -39,7 +44,7 @@ export class SnapshotMember<Engines extends EngineSet = EngineSet> {
 
   static async open<Engines extends EngineSet>(
     engines: Engines,
-    options: Partial<ReplicaStateOptions['store']> = {},
+    { filesBytesMin = Infinity, ...options }: MemberOptions = {},
   ): Promise<SnapshotMember<Engines>> {
     const opened: { member?: SnapshotMember<Engines> } = {};
     const failures: unknown[] = [];
@@ -51,6 +56,7 @@ export class SnapshotMember<Engines extends EngineSet = EngineSet> {
         onApplied: (outcome) => opened.member?.applier.visible(outcome),
         ...options,
       },
+      filesBytesMin,
       random: new SeededRandom(engines.location),
       onDamage: (error) => failures.push(error),
     });
@@ -156,11 +162,18 @@ export async function applyAll(member: SnapshotMember, all: readonly CommandBody
 export async function snapshotWorld(
   name: string,
   count = 600,
+  options: MemberOptions = {},
 ): Promise<{ source: SnapshotMember<MemoryEngineSet>; away: SnapshotMember<MemoryEngineSet> }> {
   const random = new SeededRandom(name);
   const all = commands(random, count);
-  const source = await SnapshotMember.open(new MemoryEngineSet({ location: `${name} source` }));
-  const away = await SnapshotMember.open(new MemoryEngineSet({ location: `${name} away` }));
+  const source = await SnapshotMember.open(
+    new MemoryEngineSet({ location: `${name} source` }),
+    options,
+  );
+  const away = await SnapshotMember.open(
+    new MemoryEngineSet({ location: `${name} away` }),
+    options,
+  );
   await applyAll(source, all);
   await applyAll(away, all.slice(0, 100));
   return { source, away };

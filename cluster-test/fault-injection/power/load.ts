@@ -1,4 +1,5 @@
 /** The writes of a power-cut trial. */
+import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../base/ports/random';
 import type { Requests } from './connections';
@@ -11,6 +12,7 @@ export type Write = (requests: Requests, id: number) => Promise<unknown>;
 const WRITERS = 4;
 const RETRY_MS = 20;
 const BALLAST = 'b'.repeat(512 * 1024);
+const DENSE_BALLAST = randomBytes(384 * 1024).toString('base64');
 
 /** Concurrent writers, which enter what they do in the trial's ledger. */
 export class Load {
@@ -43,6 +45,12 @@ export class Load {
   /** Also adds half a MiB to the log and the history, which reads skip. */
   readonly heavy: Write = async (requests, id) => {
     await requests.put({ prefix: '/ballast/', count: 1, value: BALLAST });
+    await this.mixed(requests, id);
+  };
+
+  /** Like `heavy`, but the tables grow as much, since the value does not compress. */
+  readonly dense: Write = async (requests, id) => {
+    await requests.put({ prefix: '/ballast/', count: 1, value: DENSE_BALLAST });
     await this.mixed(requests, id);
   };
 

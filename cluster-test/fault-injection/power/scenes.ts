@@ -190,6 +190,23 @@ async function install(trial: Trial, load: Load): Promise<void> {
   }
 }
 
+/** The state is large enough to be sent as files (S74). Cuts their sender, then the receiver. */
+async function files(trial: Trial, load: Load): Promise<void> {
+  const { machines, random } = trial;
+  const lagging = random.pick(machines);
+  await cutUnderLoad(trial, load, [lagging], 'load');
+  await load.run(load.dense, OUTRUN_STEPS);
+  const others = machines.filter((each) => each !== lagging);
+  arm(trial, others, 'link*/state/*', 12);
+  trial.start();
+  await cutAtTrap(trial, machines, 'files', SLOW_TRAP_MS);
+  const traps = { 'mkdir*/state/*': 120, 'create*/CURRENT-STATE*': 20 };
+  for (const [from, span] of Object.entries(traps)) {
+    await startIntoTrap(trial, [lagging], from, span);
+    await cutAtTrap(trial, random.pick([[lagging], machines]), 'install', SLOW_TRAP_MS);
+  }
+}
+
 /** Cuts after a backup, during its restore and after that. The cluster then runs on the result. */
 async function restore(trial: Trial, load: Load): Promise<void> {
   const { machines, random, subject } = trial;
@@ -233,5 +250,10 @@ export const SCENES: readonly Scene[] = [
     name: 'install',
     suits: ({ isSupervisor }, members) => members > 1 && isSupervisor !== true,
     play: install,
+  },
+  {
+    name: 'files',
+    suits: ({ isStore, isSupervisor }, members) => isStore && members > 1 && isSupervisor !== true,
+    play: files,
   },
 ];

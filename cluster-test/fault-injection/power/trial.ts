@@ -22,6 +22,7 @@ export const PHASES = [
   'flush',
   'sweep',
   'install',
+  'files',
   'backup',
   'restore',
   'restored',

@@ -112,6 +112,8 @@ export interface Swarm {
   readonly retention: LogRetention;
   /** Absent in older schedules. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
+  /** Whether snapshots are sent as files (S74). Absent in older schedules. */
+  readonly sendsFiles?: boolean;
   readonly historyKeptMs: number;
   readonly undeleteKeptMs: number;
   /** Intervals of lease checkpoints and watch progress notifications. Absent in older schedules. */
@@ -188,6 +190,7 @@ function drawEverything(random: Random, wanted: Swarm['pace'] | undefined): Swar
     walBatchEntriesMax: draw.pick([1, 3, 512, 512]),
     retention: drawRetention(random.fork('retention')),
     snapshotStream: drawSnapshotStream(random.fork('snapshot stream')),
+    sendsFiles: random.fork('files').below(2) === 0,
     historyKeptMs: draw.pick([0, 1_000, 5_000, 300_000]),
     undeleteKeptMs: random.fork('undelete').pick([0, 3_000, 3_600_000]),
     periods: drawPeriods(random.fork('periods')),

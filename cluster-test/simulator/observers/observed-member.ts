@@ -159,6 +159,7 @@ export function limitsOf(swarm: Swarm): Partial<ReplicaConfig> {
     walBatchEntriesMax: swarm.walBatchEntriesMax,
     retention: swarm.retention,
     ...(swarm.snapshotStream !== undefined && { snapshotStream: swarm.snapshotStream }),
+    ...(swarm.sendsFiles === true && { filesBytesMin: 0 }),
     historyKeptMs: swarm.historyKeptMs,
     undeleteKeptMs: swarm.undeleteKeptMs,
     sessionsMax: swarm.sessionsMax,

@@ -1,7 +1,8 @@
 /** Gives each engine of a set an overlay, and drains it before the set closes the engine. */
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../engine';
-import type { EngineSet, OpenOptions } from '../engine-set';
+import type { IncomingFiles, PinnedFiles } from '../engine-files';
+import type { BetweenApplies, EngineSet, OpenOptions } from '../engine-set';
 import { OverlayEngine, type OverlayOptions } from './overlay-engine';
 
 /** An engine set whose engines are {@link OverlayEngine}s. */
@@ -33,6 +34,26 @@ export class OverlayEngineSet implements EngineSet {
 
   async create(): Promise<KvEngine> {
     return this.#add(await this.#base.create());
+  }
+
+  pinFiles(
+    engine: KvEngine,
+    betweenApplies: BetweenApplies,
+    signal?: AbortSignal,
+  ): Promise<PinnedFiles> {
+    const overlay = asOverlay(engine);
+    const drained: BetweenApplies = (capture) =>
+      betweenApplies(() => overlay.settle().then(capture));
+    return this.#base.pinFiles(overlay.base, drained, signal);
+  }
+
+  async receiveFiles(bytes: number): Promise<IncomingFiles> {
+    const incoming = await this.#base.receiveFiles(bytes);
+    return {
+      write: (...part) => incoming.write(...part),
+      open: async () => this.#add(await incoming.open()),
+      discard: () => incoming.discard(),
+    };
   }
 
   async discard(engine: KvEngine): Promise<void> {

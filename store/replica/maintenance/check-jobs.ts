@@ -26,6 +26,8 @@ const SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const SCRUB_BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
 /** The ratio of pause to work, which bounds CPU use where small records are expensive. */
 const PAUSES_PER_WORK = 24;
+/** Received files are served unchecked meanwhile, so their check is faster: 2 GiB in a minute. */
+const RECEIVED_BYTES_PER_SECOND = 64 * 1024 * 1024;
 
 /** Verifies the files in use, which bounds how long a corrupt table can affect responses. */
 export function tableCheckJob(options: CheckOptions): Job {
@@ -71,15 +73,42 @@ export function scrubJob(options: CheckOptions): Job {
         const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
         logger.debug('state integrity check passed', { bytes, seconds });
       } catch (error) {
-        if (isShortage(error, 'descriptors')) {
-          logger.warn('postponed the state integrity check', { cause: describeWithCauses(error) });
-          // The scheduler repeats a step that ends so.
-          throw storeError('STORE_STOPPED', 'Scrub aborted', { cause: error });
-        }
-        reportCorruption(error, options);
+        endScrub(error, options);
       }
     },
   };
+}
+
+/** Verifies the records of a state that came as files (S75). */
+export function receivedCheckJob(options: CheckOptions): Job {
+  const { state, clock, logger } = options;
+  return {
+    isDue: () => state.current.checks.received.isDue,
+    pinsRemoved: () => state.current.checks.pinsRemoved,
+    step: async ({ pause }) => {
+      const { received } = state.current.checks;
+      // A request for the state may have finished the check.
+      if (!received.isDue) return;
+      const startMs = clock.monotonicMs();
+      try {
+        await received.run((bytes) => pause((1_000 * bytes) / RECEIVED_BYTES_PER_SECOND));
+        const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
+        logger.info('verified the received snapshot', { seconds });
+      } catch (error) {
+        endScrub(error, options);
+      }
+    },
+  };
+}
+
+function endScrub(error: unknown, options: CheckOptions): void {
+  if (isShortage(error, 'descriptors')) {
+    const cause = describeWithCauses(error);
+    options.logger.warn('postponed the state integrity check', { cause });
+    // The scheduler repeats a step that ends so.
+    throw storeError('STORE_STOPPED', 'Scrub aborted', { cause: error });
+  }
+  reportCorruption(error, options);
 }
 
 /** Leaves any other error to the scheduler. */

@@ -10,7 +10,7 @@ import { corrupt } from '../../mvcc';
 import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
-import { scrubJob, tableCheckJob, type CheckOptions } from './check-jobs';
+import { receivedCheckJob, scrubJob, tableCheckJob, type CheckOptions } from './check-jobs';
 import { RetentionKeeper } from './retention-keeper';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
@@ -79,6 +79,7 @@ export function addMemberJobs(
     retention: new RetentionKeeper(options),
     idleFlush: idleFlushJob(state, damaged),
     tableCheck: tableCheckJob({ ...options, onCorruption }),
+    receivedCheck: receivedCheckJob({ ...options, onCorruption }),
     scrub: scrubJob({ ...options, onCorruption }),
   });
   return { comparison, damaged };

@@ -14,6 +14,7 @@ export type JobName =
   | 'countIndex'
   | 'idleFlush'
   | 'tableCheck'
+  | 'receivedCheck'
   | 'scrub';
 
 /** When a job's step may start, and what it does to the steps of others. */
@@ -28,14 +29,15 @@ export interface JobRule {
   readonly jitter?: number;
   /** The job does not start while one of these jobs is in a step. */
   readonly waitsFor?: readonly JobName[];
-  /** A job whose step is aborted when this one starts, if that step pins removed records. */
-  readonly aborts?: JobName;
-  /** Lets a retry of the `aborts` job finish without pauses instead, or it might never finish. */
+  /** The jobs whose step is aborted when this one starts, if that step pins removed records. */
+  readonly aborts?: readonly JobName[];
+  /** Lets a retry of an `aborts` job finish without pauses instead, or it might never finish. */
   readonly hurriesRetry?: true;
 }
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
+const SCRUBS = ['receivedCheck', 'scrub'] as const;
 
 /** Highest priority first: jobs that are ready together start in this order. */
 export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
@@ -44,8 +46,8 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   alarmCompaction: { delayMs: SECOND_MS },
   comparison: { delayMs: SECOND_MS },
   retention: { delayMs: SECOND_MS },
-  quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: 'scrub' },
-  sweepReclaim: { delayMs: 0, aborts: 'scrub', hurriesRetry: true },
+  quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: SCRUBS },
+  sweepReclaim: { delayMs: 0, aborts: SCRUBS, hurriesRetry: true },
   // Lists have to skip the records that a sweep has passed until those are reclaimed.
   sweep: { delayMs: 0, waitsFor: ['sweepReclaim'] },
   // A step of `sweep` also does a slice of compaction. This job does not wait for `sweepReclaim`,
@@ -57,6 +59,7 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   idleFlush: { delayMs: SECOND_MS },
   // The checks wait for nothing either: their periods bound how long corruption is served (S7).
   tableCheck: { delayMs: 5 * SECOND_MS, retryMs: 5 * SECOND_MS },
+  receivedCheck: { delayMs: SECOND_MS, retryMs: 10 * SECOND_MS },
   // The first comes soon, since the check at open skips flushed data.
   scrub: { delayMs: 60 * MINUTE_MS, firstMs: 10 * SECOND_MS, retryMs: 5 * MINUTE_MS, jitter: 0.25 },
 };

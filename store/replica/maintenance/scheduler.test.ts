@@ -22,6 +22,7 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     countIndex: { ms: 100 },
     idleFlush: { ms: 1_000 },
     tableCheck: { ms: 5_000, retryMs: 5_000 },
+    receivedCheck: { ms: 1_000, retryMs: 10_000 },
     // With half of the jitter.
     scrub: { ms: 11_250, nextMs: 4_050_000, retryMs: 337_500 },
   };
@@ -105,7 +106,9 @@ for (const name of NAMES) {
       const running = start(other);
       const job = start(name);
       t.equal(job.steps, other === waitsFor ? 0 : 1, `beside ${other}`);
-      const aborts = other === 'scrub' && (name === 'quotaReclaim' || name === 'sweepReclaim');
+      const aborts =
+        (other === 'scrub' || other === 'receivedCheck') &&
+        (name === 'quotaReclaim' || name === 'sweepReclaim');
       t.equal(running.control.signal.aborted, aborts);
       running.isWanted = false;
       await running.end();

@@ -102,11 +102,13 @@ export class MaintenanceScheduler {
     slot.phase = ms > 0 ? { kind: 'delayed', cancel: clock.after(ms, onTimer) } : { kind: 'ready' };
   }
 
-  #makeWay({ aborts, hurriesRetry }: JobRule): void {
-    const other = aborts && this.#slots.get(aborts);
-    if (other?.phase.kind !== 'running' || other.job?.pinsRemoved?.() !== true) return;
-    if (hurriesRetry && other.next === 'retryMs') other.phase.isHurried = true;
-    else other.phase.abort.abort();
+  #makeWay({ aborts = [], hurriesRetry }: JobRule): void {
+    for (const name of aborts) {
+      const other = this.#slots.get(name);
+      if (other?.phase.kind !== 'running' || other.job?.pinsRemoved?.() !== true) continue;
+      if (hurriesRetry && other.next === 'retryMs') other.phase.isHurried = true;
+      else other.phase.abort.abort();
+    }
   }
 
   async #run(slot: Slot, job: Job): Promise<void> {

@@ -42,7 +42,10 @@ export async function openReplicaState(
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
       },
       countedBytesMax: config.countedBytesMax,
+      memberId: config.memberId,
+      filesBytesMin: config.filesBytesMin,
       random: random.fork('snapshots'),
+      logger,
       onDamage: (error) => opened.parts?.jobs.damaged(error),
     });
   // A single member has no peer to rebuild from, so crashes are not counted.

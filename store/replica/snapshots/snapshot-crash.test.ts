@@ -1,5 +1,5 @@
 /** A crash at any step of receiving and installing a snapshot (R43, R44, R46). */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngineSet } from '../../engine';
 import { hashOf, put, SnapshotMember, snapshotWorld } from '../../test-support/snapshot-member';
@@ -52,8 +52,14 @@ async function endAt(
   return { engines: next.engines, isSwitched };
 }
 
-t.test('a crash at each step leaves the old state or the new one, whole (R43, R46)', async (t) => {
-  const { source } = await snapshotWorld('steps', 300);
+t.test('a crash at each step leaves the old state or the new one, whole (R43, R46)', (t) =>
+  crashAtEachStep(t, Infinity),
+);
+
+t.test('so does a crash at each step of receiving files (S74, S75)', (t) => crashAtEachStep(t, 0));
+
+async function crashAtEachStep(t: Test, filesBytesMin: number): Promise<void> {
+  const { source } = await snapshotWorld('steps', 300, { filesBytesMin });
   const found = new Map<string, number>();
   const random = new SeededRandom('steps');
   const ways = [
@@ -76,6 +82,7 @@ t.test('a crash at each step leaves the old state or the new one, whole (R43, R4
       if (!isNew) t.ok(after.state.current.applied().index <= 1, 'what was not synced may be gone');
       const named = after.state.installedSnapshot() !== undefined;
       if (named) t.ok(isNew, 'only the new one names its snapshot (R44)');
+      t.equal(after.state.current.checks.received.isUnchecked, isNew && filesBytesMin === 0);
       const what = `${isNew ? 'new' : 'old'}${named ? ', named' : ''}`;
       found.set(what, (found.get(what) ?? 0) + 1);
       // It is never stuck: the next snapshot goes in, or the next entries do.
@@ -86,4 +93,4 @@ t.test('a crash at each step leaves the old state or the new one, whole (R43, R4
   }
   t.ok(steps > 10, 'there are many steps', { steps });
   t.same([...found.keys()].sort(), ['new', 'new, named', 'old'], 'all of them were seen');
-});
+}

@@ -36,6 +36,8 @@ export interface SnapshotReadingsOptions {
   readonly clock: Clock;
   /** Exports the current state. */
   readonly exportState: (content: ExportContent) => StateSource;
+  /** Set while the current state must not be sent, and resolves after its check (S75). */
+  readonly pendingCheck?: (signal: AbortSignal) => Promise<void> | undefined;
   /** Keeps the log for a member that rebuilds its state (R113). */
   readonly holdLog?: () => Cancel | undefined;
   /** Called when a download finds corruption (S7). */
@@ -54,7 +56,16 @@ export class SnapshotReadings {
 
   /** Begins to read the present state. */
   async open(content: ExportContent = 'backup'): Promise<SnapshotReading> {
-    if (this.#stopping.signal.aborted) {
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      const check = this.#options.pendingCheck?.(signal);
+      if (check === undefined) break;
+      await check.catch((error: unknown) => {
+        this.#tell(error);
+        if (!signal.aborted) throw error;
+      });
+    }
+    if (signal.aborted) {
       throw storeError('STORE_STOPPED', 'Snapshot download failed: the member is shutting down');
     }
     const { readingsMax } = READING_LIMITS;

@@ -7,7 +7,7 @@ import type { SnapshotSink } from '../../../raft';
 import { Serial } from '../../../base/async/serial';
 import type { EngineSet, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
-import { StateImport } from '../../state';
+import { decodeFilesHeader, FileImport, StateImport, type SnapshotHeader } from '../../state';
 
 /** The engine set to receive into, and the snapshot's header. */
 export interface SnapshotReceiverOptions {
@@ -18,39 +18,40 @@ export interface SnapshotReceiverOptions {
   readonly onFinished: (receiver: SnapshotReceiver) => void;
 }
 
+/** A state that arrives as records or as files. One call at a time. */
+interface Import {
+  readonly header: SnapshotHeader;
+  write(piece: Uint8Array): Promise<void>;
+  /** Resolves with the engine, which is complete and durable. */
+  finish(): Promise<KvEngine>;
+  discard(): Promise<void>;
+}
+
 /** Receives one snapshot. */
 export class SnapshotReceiver implements SnapshotSink {
-  /** The engine being filled. */
-  readonly engine: KvEngine;
-  readonly #engines: EngineSet;
-  readonly #import: StateImport;
+  readonly #import: Import;
   readonly #onFinished: (receiver: SnapshotReceiver) => void;
   readonly #serial = new Serial();
+  #engine: KvEngine | undefined;
   /** Set once: its engine is in use, or gone. */
   #ended: 'taken' | 'discarded' | undefined;
   #discarding: Promise<void> | undefined;
 
-  /** Creates the engine and checks the header. On failure it removes the engine again. */
+  /** Checks the header, and makes room for the state. */
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
-    const engine = await options.engines.create();
-    try {
-      return new SnapshotReceiver(options, engine);
-    } catch (error) {
-      await options.engines.discard(engine);
-      throw error;
-    }
+    const { engines, clusterId, header, onFinished } = options;
+    const files = decodeFilesHeader('a snapshot', header);
+    const begun = files ? FileImport.begin(engines, clusterId, files) : importRecords(options);
+    return new SnapshotReceiver(await begun, onFinished);
   }
 
-  private constructor(options: SnapshotReceiverOptions, engine: KvEngine) {
-    const { engines, clusterId, header, onFinished } = options;
-    this.engine = engine;
-    this.#engines = engines;
+  private constructor(begun: Import, onFinished: SnapshotReceiverOptions['onFinished']) {
+    this.#import = begun;
     this.#onFinished = onFinished;
-    this.#import = new StateImport({ engine, clusterId, header });
   }
 
   /** What the header says. */
-  get applied(): StateImport['header']['applied'] {
+  get applied(): SnapshotHeader['applied'] {
     return this.#import.header.applied;
   }
 
@@ -70,7 +71,7 @@ export class SnapshotReceiver implements SnapshotSink {
     try {
       await this.#serial.run(async () => {
         this.#checkGoingOn();
-        await this.#import.finish();
+        this.#engine = await this.#import.finish();
       });
     } catch (error) {
       await this.abort();
@@ -88,20 +89,38 @@ export class SnapshotReceiver implements SnapshotSink {
   }
 
   /** The engine belongs to the caller from now on. */
-  take(): void {
+  take(): KvEngine {
     assert(this.#ended === undefined, 'a received state is taken once');
+    assert(this.#engine !== undefined, 'a received state is complete when it is taken');
     this.#ended = 'taken';
+    return this.#engine;
   }
 
   async #discard(): Promise<void> {
     // Wait for the write in flight. Its outcome no longer matters.
     await this.#serial.idle().catch(() => undefined);
-    await this.#import.idle();
-    await this.#engines.discard(this.engine);
+    await this.#import.discard();
   }
 
   #checkGoingOn(): void {
     if (this.#ended === undefined) return;
     throw storeError('STORE_STOPPED', 'Snapshot transfer aborted: no longer needed');
+  }
+}
+
+async function importRecords(options: SnapshotReceiverOptions): Promise<Import> {
+  const { engines } = options;
+  const engine = await engines.create();
+  try {
+    const records = new StateImport({ ...options, engine });
+    return {
+      header: records.header,
+      write: (piece) => records.write(piece),
+      finish: () => records.finish().then(() => engine),
+      discard: () => records.idle().then(() => engines.discard(engine)),
+    };
+  } catch (error) {
+    await engines.discard(engine);
+    throw error;
   }
 }

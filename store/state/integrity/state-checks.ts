@@ -4,6 +4,7 @@ import type { KvEngine } from '../../engine';
 import { storeError, type StoreError } from '../../errors';
 import { putDamaged, RecordWriter, type AppliedRecord } from '../../mvcc';
 import type { StateExport } from '../snapshot/state-export';
+import { ReceivedCheck } from './received-check';
 import { scrubState } from './scrub';
 
 type Pause = (bytes: number) => Promise<void>;
@@ -22,34 +23,36 @@ export interface StateChecksOptions {
 
 /** Each check calls `pause` after each piece, and fails with `STORE_CORRUPT` on a mismatch. */
 export class StateChecks {
+  /** For a state that came as files, whose blocks were verified as they arrived. */
+  readonly received: ReceivedCheck;
   readonly #options: StateChecksOptions;
-  #scrubbed: StateExport | undefined;
+  readonly #scrubbed = new Set<StateExport>();
 
   constructor(options: StateChecksOptions) {
     this.#options = options;
+    const check = async (pause: Pause): Promise<number> =>
+      this.#checkRecords(pause, await options.engine.sizeBytes());
+    this.received = new ReceivedCheck({
+      ...options,
+      check: (pause) => check(pause).finally(() => this.#throwIfReplaced()),
+    });
   }
 
   /** Whether a scrub is reading an earlier state. */
   get pinsRemoved(): boolean {
-    if (this.#scrubbed === undefined) return false;
-    const seen = this.#scrubbed.view;
-    const now = this.#options.applied();
-    if (seen.retainedRevision !== this.#options.retainedRevision()) return true;
-    return seen.revision !== now.revision || seen.compactRevision !== now.compactRevision;
+    const { revision, compactRevision } = this.#options.applied();
+    return [...this.#scrubbed].some(
+      ({ view }) =>
+        view.retainedRevision !== this.#options.retainedRevision() ||
+        view.revision !== revision ||
+        view.compactRevision !== compactRevision,
+    );
   }
 
   /** Verifies the files and all records, and gives the bytes read. An abort is `STORE_STOPPED`. */
   async scrub(pause: Pause, signal?: AbortSignal): Promise<number> {
-    const { engine, onExcess } = this.#options;
     const fileBytes = await this.#checkFiles(pause, 'all');
-    this.#throwIfReplaced();
-    const source = (this.#scrubbed = this.#options.export());
-    signal?.addEventListener('abort', () => source.close());
-    const stateBytes = await scrubState(source, engine.location, pause).finally(
-      () => (this.#scrubbed = undefined),
-    );
-    onExcess(fileBytes - stateBytes);
-    return fileBytes + stateBytes;
+    return fileBytes + (await this.#checkRecords(pause, fileBytes, signal));
   }
 
   /** Verifies the files that were used since the last call. */
@@ -67,6 +70,19 @@ export class StateChecks {
     };
     // After a failed apply the queue runs nothing more, so write directly.
     await serial.run(write).catch(write);
+  }
+
+  async #checkRecords(pause: Pause, fileBytes: number, signal?: AbortSignal): Promise<number> {
+    const { engine, onExcess } = this.#options;
+    this.#throwIfReplaced();
+    const source = this.#options.export();
+    this.#scrubbed.add(source);
+    signal?.addEventListener('abort', () => source.close());
+    const stateBytes = await scrubState(source, engine.location, pause).finally(() =>
+      this.#scrubbed.delete(source),
+    );
+    onExcess(fileBytes - stateBytes);
+    return stateBytes;
   }
 
   /** The files of a replaced state are being deleted, which is not corruption. */

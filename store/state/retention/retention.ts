@@ -50,6 +50,7 @@ export class Retention {
   /** The member's `SpaceKeeper` runs this pass, and clears the field. */
   wantedPass: WantedPass | undefined;
   readonly #options: RetentionOptions;
+  #erasing = new AbortController();
   #releasedRevision: number;
   #timeline: Timeline;
   /** What the revisions after the last period have added. */
@@ -152,6 +153,12 @@ export class Retention {
     const { compactRevision: revision } = this.#options.applied();
     if (this.#options.isOn) await this.#saveInTurn(revision, { sync: true });
     this.wantedPass = { mode: 'rewrite', revision };
+    this.#erasing.abort();
+  }
+
+  /** Aborts at the next {@link erase}. It is replaced when the files have been rewritten. */
+  get erasing(): AbortSignal {
+    return this.#erasing.signal;
   }
 
   /** Stores the newest times before a stop. The caller holds the state's queue. */
@@ -163,6 +170,8 @@ export class Retention {
 
   /** Called when a pass has dropped from the files what was removed. */
   reclaimed(): void {
+    const isErased = this.erasing.aborted && this.wantedPass?.mode !== 'rewrite';
+    if (isErased) this.#erasing = new AbortController();
     this.#peakBytes = this.bytes;
     this.#deletedBytes = 0;
   }

@@ -5,10 +5,10 @@
 import { bytesId, equalBytes } from '../../../base/encoding/bytes';
 import { hash128ToHex } from '../../../base/encoding/hash128';
 import type { EngineEntry } from '../../engine';
-import { isStoreError } from '../../errors';
 import { META_KEYS, NAMESPACE } from '../../mvcc';
 import { ReceivedRecords } from './received-records';
 import {
+  asSnapshotDamage,
   decodeSnapshotHeader,
   snapshotDamage,
   SnapshotStreamParser,
@@ -53,7 +53,7 @@ export class SnapshotCheck {
         }
       }
     } catch (error) {
-      throw refusal(error);
+      throw asSnapshotDamage(error);
     }
   }
 
@@ -77,10 +77,4 @@ export class SnapshotCheck {
     if (bytesId(key) !== APPLIED) return;
     this.#isPositionRight = equalBytes(value, this.header.appliedValue);
   }
-}
-
-/** Reports an unparsable stream as a corrupt snapshot. */
-function refusal(error: unknown): unknown {
-  if (isStoreError(error) || !(error instanceof RangeError)) return error;
-  return snapshotDamage(error.message, error);
 }

@@ -9,16 +9,23 @@
  *   varint 0 · varint parts · ( u8 namespace · varint count )*
  *
  * The end marker has the record count of each namespace, so that a missing record is detected.
+ *
+ * A state that is sent as files (`engine/engine-files.ts`) has the header
+ *
+ *   varint 2 · varint schema · id clusterId · varint length of the stream · `meta.applied`
+ *
+ * which releases up to 0.7.0 reject. Their sender then falls back on the records.
  */
 import { copyBytes } from '../../../base/encoding/bytes';
 import { varintLength, VarintReader, writeVarint } from '../../../base/encoding/varint';
 import type { EngineEntry } from '../../engine';
-import { storeError, type StoreError } from '../../errors';
+import { isStoreError, storeError, type StoreError } from '../../errors';
 import { HIGHEST_LIMITS } from '../../limits';
 import { decodeApplied, decodeBody, NAMESPACE, RecordWriter, type AppliedRecord } from '../../mvcc';
 
-/** The only version of the format so far. */
+/** The only version of the stream of records so far. */
 const FORMAT_VERSION = 1;
+const FILES_FORMAT_VERSION = 2;
 /** The key that the header's checksum covers. It is never stored in an engine. */
 const HEADER_KEY = Uint8Array.of(NAMESPACE.meta, 0x68);
 
@@ -46,6 +53,12 @@ export interface SnapshotHeader {
   readonly appliedValue: Uint8Array;
 }
 
+/** The header of a state that is sent as files. */
+export interface FilesHeader extends SnapshotHeader {
+  /** The length of the stream. */
+  readonly bytes: number;
+}
+
 /** How many records of each namespace a stream has. */
 export type RecordCounts = ReadonlyMap<number, number>;
 
@@ -71,6 +84,23 @@ export function decodeSnapshotHeader(location: string, bytes: Uint8Array): Snaps
     const clusterId = body.id();
     const appliedValue = body.rest();
     return { schema, clusterId, applied: decodeApplied(location, appliedValue), appliedValue };
+  });
+}
+
+export function encodeFilesHeader(header: Omit<FilesHeader, 'applied'>): Uint8Array {
+  const writer = new RecordWriter();
+  writer.key(NAMESPACE.meta).raw(HEADER_KEY.subarray(1)).body();
+  writer.varint(FILES_FORMAT_VERSION).varint(header.schema).id(header.clusterId);
+  return copyBytes(writer.varint(header.bytes).raw(header.appliedValue).finish().value);
+}
+
+/** Undefined for a header of another format. Throws `STORE_CORRUPT` if it is corrupt. */
+export function decodeFilesHeader(location: string, header: Uint8Array): FilesHeader | undefined {
+  return decodeBody(location, HEADER_KEY, header, (body) => {
+    if (body.next() !== FILES_FORMAT_VERSION) return undefined;
+    const fields = { schema: body.next(), clusterId: body.id(), bytes: body.next() };
+    const appliedValue = body.rest();
+    return { ...fields, applied: decodeApplied(location, appliedValue), appliedValue };
   });
 }
 
@@ -209,6 +239,12 @@ export function snapshotDamage(what: string, cause?: unknown): StoreError {
     message,
     cause === undefined ? { details } : { details, cause },
   );
+}
+
+/** Reports an unparsable stream as a corrupt snapshot. Any other error stays as it is. */
+export function asSnapshotDamage(error: unknown): unknown {
+  if (isStoreError(error) || !(error instanceof RangeError)) return error;
+  return snapshotDamage(error.message, error);
 }
 
 function otherFormat(format: number): StoreError {

@@ -13,6 +13,8 @@ import {
   putInstalled,
   RecordWriter,
   isKnownSchema,
+  type AppliedRecord,
+  type RecordSink,
 } from '../../mvcc';
 import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
@@ -37,14 +39,7 @@ export class StateImport {
   /** Throws `STORE_INVALID` for another cluster or layout, `STORE_CORRUPT` for a bad header. */
   constructor({ engine, clusterId, header }: StateImportOptions) {
     this.#check = new SnapshotCheck(header);
-    const found = this.#check.header;
-    if (found.clusterId !== clusterId || !isKnownSchema(found.schema)) {
-      throw storeError(
-        'STORE_INVALID',
-        `Snapshot mismatch: expected cluster ${clusterId} with layout 1 to 3, got ` +
-          `cluster ${found.clusterId} with layout ${found.schema}`,
-      );
-    }
+    checkOrigin(this.#check.header, clusterId);
     this.#writer = new BulkWriter(engine);
   }
 
@@ -73,13 +68,28 @@ export class StateImport {
     this.#check.finish();
     const { applied } = this.header;
     await this.#writer.finish((batch) => {
-      const writer = new RecordWriter();
       for (const { key, value } of this.#meta.values()) batch.put(key, value);
-      // The journal is specific to each engine, so its link differs from the source's.
-      const own = { ...applied, link: beginJournal(writer, batch, applied) };
-      putApplied(writer, batch, own);
-      putFlushed(writer, batch, own);
-      putInstalled(writer, batch, own);
+      putOwnRecords(batch, applied);
     });
   }
+}
+
+/** Throws `STORE_INVALID` for a snapshot of another cluster, or in an unknown layout. */
+export function checkOrigin(found: SnapshotHeader, clusterId: string): void {
+  if (found.clusterId === clusterId && isKnownSchema(found.schema)) return;
+  throw storeError(
+    'STORE_INVALID',
+    `Snapshot mismatch: expected cluster ${clusterId} with layout 1 to 3, got ` +
+      `cluster ${found.clusterId} with layout ${found.schema}`,
+  );
+}
+
+/** Writes the records that describe the engine of a received state. */
+export function putOwnRecords(batch: RecordSink, applied: AppliedRecord): void {
+  const writer = new RecordWriter();
+  // The journal is specific to each engine, so its link differs from the source's.
+  const own = { ...applied, link: beginJournal(writer, batch, applied) };
+  putApplied(writer, batch, own);
+  putFlushed(writer, batch, own);
+  putInstalled(writer, batch, own);
 }
