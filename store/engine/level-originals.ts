@@ -7,10 +7,10 @@
  * A merge gives corrupt data valid checksums and deletes its inputs. Their links survive that, and
  * a crash too. LevelDB and earlier releases ignore the folder.
  */
-import { closeSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { bytesId, utf8 } from '../../base/encoding/bytes';
 import { linkAll } from '../../base/files/durable';
+import { SyncReader } from '../../base/files/sync-reader';
 import { codeOf, fileName, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { RECORDS_READ_BYTES } from './level-records';
@@ -30,7 +30,7 @@ export class OriginalTables {
   readonly #path: string;
   readonly #manifest = new LevelManifest();
   readonly #buffer = new Uint8Array(PIECE_BYTES);
-  #manifestFd: number | undefined;
+  #manifestFile: SyncReader | undefined;
   #starts = 0;
 
   constructor(files: LevelFiles, path: string) {
@@ -72,15 +72,15 @@ export class OriginalTables {
 
   /** Call it once LevelDB is open, and so has begun a manifest. */
   async followManifest(): Promise<void> {
-    this.#manifestFd = openSync(join(this.#path, String(await this.#files.current())), 'r');
+    this.#manifestFile = new SyncReader(join(this.#path, String(await this.#files.current())));
   }
 
   /** The live tables, if they have changed. LevelDB records a change before a read can see it. */
   changedTables(): ReadonlyMap<number, LevelTable> | undefined {
     const { reader } = this.#manifest;
     let hasChanged = false;
-    while (this.#manifestFd !== undefined) {
-      const bytes = this.#readSync(this.#manifestFd, reader.offset, RECORDS_READ_BYTES);
+    while (this.#manifestFile !== undefined) {
+      const bytes = this.#manifestFile.readAt(reader.offset, RECORDS_READ_BYTES, this.#buffer);
       // The reader keeps the parts of an incomplete record.
       for (const record of reader.read(bytes.slice())) {
         this.#manifest.apply(record.bytes);
@@ -101,15 +101,15 @@ export class OriginalTables {
   /** Like {@link check}, on this thread. */
   checkSync({ number, size }: LevelTable): void {
     const name = fileName(number, 'ldb');
-    let fd: number | undefined;
+    let file: SyncReader | undefined;
     try {
-      const opened = (fd = openSync(join(this.#path, FOLDER, name), 'r'));
-      checkTableSync((offset, length) => this.#readSync(opened, offset, length), size);
+      const opened = (file = new SyncReader(join(this.#path, FOLDER, name)));
+      checkTableSync((offset, length) => opened.readAt(offset, length, this.#buffer), size);
     } catch (error) {
       if (codeOf(error) === 'ENOENT') throw this.#links.damaged(`file ${name} is missing`);
       throw this.#links.readFailure(name, error);
     } finally {
-      if (fd !== undefined) closeSync(fd);
+      file?.close();
     }
   }
 
@@ -129,20 +129,11 @@ export class OriginalTables {
   }
 
   close(): void {
-    if (this.#manifestFd !== undefined) closeSync(this.#manifestFd);
-    this.#manifestFd = undefined;
+    this.#manifestFile?.close();
+    this.#manifestFile = undefined;
   }
 
   #writeStarts(starts: number): Promise<void> {
     return this.#links.replaceFile(STARTS_FILE, utf8(`${starts}\n`));
-  }
-
-  #readSync(fd: number, offset: number, length: number): Uint8Array {
-    const buffer = length <= this.#buffer.length ? this.#buffer : new Uint8Array(length);
-    let filled = 0;
-    for (let read = -1; read !== 0 && filled < length; filled += read) {
-      read = readSync(fd, buffer, filled, length - filled, offset + filled);
-    }
-    return buffer.subarray(0, filled);
   }
 }

@@ -1,5 +1,4 @@
 /** The reads of a LevelDB engine, which keep track of the tables that they use. */
-import type { Level } from 'level';
 import { assert } from '../../base/assert';
 import type {
   EngineEntry,
@@ -16,7 +15,7 @@ import type { NativeGarbage } from './native-garbage';
 
 /** The parts of the engine that reads use. */
 export interface ReadParts {
-  readonly database: Level<Uint8Array, Uint8Array>;
+  readonly database: { getSync(key: Uint8Array): Uint8Array | undefined };
   readonly snapshots: LevelSnapshots;
   readonly guard: LevelGuard | undefined;
   readonly unverified: UnverifiedTables | undefined;

@@ -39,8 +39,8 @@ export interface Recovered {
 }
 
 /**
- * Recovers a directory that no process has open. Throws `STORE_CORRUPT`. It verifies only the tables
- * that decide which version is kept.
+ * Recovers a directory that no process has open. Throws `STORE_CORRUPT`. It verifies only the
+ * tables that decide which version is kept.
  */
 export async function recoverLevelFiles(files: LevelFiles, logger: Logger): Promise<Recovered> {
   const current = await files.current();

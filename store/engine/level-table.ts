@@ -41,7 +41,7 @@ export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
 interface Read {
   readonly offset: number;
   readonly length: number;
-  /** It has data blocks, as opposed to the footer or the indexes. */
+  /** Set for data blocks, as opposed to the footer or the indexes. */
   readonly isPiece?: boolean;
 }
 
