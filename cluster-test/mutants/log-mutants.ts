@@ -45,7 +45,11 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       name: `synced end: ${name}`,
       rule: 'S6',
       patches: [
-        { file: 'store/replica/join-parts.ts', old: `state.current.syncEveryBatch`, new: next },
+        {
+          file: 'store/replica/join-parts.ts',
+          old: `isSoleVoter(state.current, config.memberId)`,
+          new: next,
+        },
       ],
       killers: [LOST_END],
     }),

@@ -3,6 +3,7 @@
  * block, which costs the device 4 KiB and no commit of the file system's journal. It does not use
  * `writeAndSync`, so that no batch of the log queues behind it.
  */
+import { isOutOfDescriptors } from '../../base/descriptor-shares';
 import { isNoSpace } from '../../base/no-space';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Disk, DiskFile } from '../../base/ports/disk';
@@ -20,7 +21,7 @@ export interface EndRecorderOptions {
   readonly clock: Clock;
   /** The last batch whose sync has returned. */
   readonly synced: () => SyncedEnd;
-  /** Called for any error other than a full disk: the process must end (R61). */
+  /** Called for any error other than a shortage: the process must end (R61). */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -44,6 +45,7 @@ export class EndRecorder {
   request(delayMs = DELAY_MS): void {
     if (this.#isDue || this.#isStopped) return;
     this.#isDue = true;
+    this.#cancelTimer?.();
     this.#cancelTimer = this.#options.clock.after(delayMs, () => this.#enqueue());
   }
 
@@ -73,7 +75,7 @@ export class EndRecorder {
       await this.#write();
     } catch (error) {
       // A full disk must not stop a member (R67). The next attempt writes the whole slot again.
-      if (isNoSpace(error)) {
+      if (isNoSpace(error) || isOutOfDescriptors(error)) {
         this.request(NO_SPACE_RETRY_MS);
         return;
       }

@@ -250,3 +250,10 @@ t.test('R61 a failed sync of either file stops the records', async (t) => {
     t.strictSame(changes, [], failing);
   }
 });
+
+t.test('a file that the disk cannot read proves nothing (R70)', async (t) => {
+  const failing = (code: string) =>
+    ({ readFile: () => Promise.reject(Object.assign(new Error(code), { code })) }) as never;
+  t.strictSame(await readSyncedEnds(failing('EIO'), 'wal'), []);
+  await t.rejects(readSyncedEnds(failing('EACCES'), 'wal'), { code: 'EACCES' });
+});

@@ -44,7 +44,11 @@ export function encodeSlot(bytes: Uint8Array, end: SyncedEnd): void {
 
 /** The intact slots, newest first. A damaged one proves nothing, and is no damage to the log. */
 export async function readSyncedEnds(disk: Disk, directory: string): Promise<SyncedEnd[]> {
-  const bytes = (await disk.readFile(`${directory}/${SYNCED_END}`)) ?? new Uint8Array(0);
+  const read = await disk.readFile(`${directory}/${SYNCED_END}`).catch((error: unknown) => {
+    // A bad sector, or a block that fails the file system's checksum.
+    if (!(error instanceof Error && 'code' in error && error.code === 'EIO')) throw error;
+  });
+  const bytes = read ?? new Uint8Array(0);
   return Array.from({ length: SLOTS }, (_, slot) => bytes.subarray(slot * BLOCK_BYTES))
     .flatMap((slot) => decodeSlot(slot) ?? [])
     .sort((a, b) => compare(b, a));

@@ -26,7 +26,7 @@ import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaOptions } from './replica-options';
-import type { ReplicaState } from './replica-state';
+import { isSoleVoter, type ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
@@ -229,7 +229,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onChanges: (changes) => load.applied(changes),
     onApplied: () => {
       // No peer can resend what a sole voter takes for a torn write (S6).
-      if (state.current.syncEveryBatch) wal.recordEndSoon();
+      if (isSoleVoter(state.current, config.memberId)) wal.recordEndSoon();
       admission?.onApplied();
       spread.onApplied();
       memberPeers.update();
