@@ -13,11 +13,8 @@ export interface Removal {
   /** The revisions of the deleted version. */
   readonly createRevision: number;
   readonly modRevision: number;
-  /**
-   * Pods, owned objects and keys of a lost lease are `routine`, and so is a `leaseNamed` key, which
-   * may be an election's. Locks and Events are `noise`.
-   */
-  readonly role: 'data' | 'routine' | 'leaseNamed' | 'noise';
+  /** Pods, owned objects and keys of a lost lease are `routine`. Locks and Events are `noise`. */
+  readonly role: 'data' | 'routine' | 'noise';
   /** A finalizer still holds the object, which got its `deletionTimestamp` at `revision`. */
   readonly isHeld: boolean;
   /** When the key went, if `revision` is that of its earlier `deletionTimestamp`. */

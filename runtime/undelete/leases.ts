@@ -1,5 +1,6 @@
 /** Tells whether a key's lease lets it return. */
 import { LRUCache } from '../../base/bundled/lru-cache';
+import { bytesId } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyValue, TxnKv } from '../../store';
 import { leaseIdOf } from '../../store/lock';
@@ -27,5 +28,15 @@ export function leaseObstacles(
     leases.set(leaseId, isGone);
     if (isNamed && !allowsNamed) return (await isGone) ? 'lock' : 'leaseNamed';
     return (await isGone) ? 'leaseGone' : undefined;
+  };
+}
+
+/** For surveys. A `leaseNamed` key weighs as little as an expired one, and `ids` gets its id. */
+export function notingNamed(obstacleOf: LeaseObstacle, ids: Set<string>): LeaseObstacle {
+  return async (pair) => {
+    const obstacle = await obstacleOf(pair);
+    if (obstacle !== 'leaseNamed') return obstacle;
+    ids.add(bytesId(pair.key));
+    return 'leaseGone';
   };
 }

@@ -36,6 +36,8 @@ export interface Records {
   readonly losses: readonly Remedy[];
   /** Keys that no flags are known for. */
   readonly unlisted: Iterable<string>;
+  /** The keys that return only with `--lease-named`. */
+  readonly leaseNamed: ReadonlySet<string>;
 }
 
 /** The deleted keys that are not back. The rows may leave out the smallest deletions. */
@@ -67,17 +69,21 @@ export function listChoice(
 
 /** Counts each key that is not back once. Locks never return, so they do not count. */
 export function listMissing(
-  { meanwhile, origins, losses, unlisted }: Records,
+  { meanwhile, origins, losses, unlisted, leaseNamed }: Records,
   isBack: (id: string) => boolean,
   show: number,
 ): Missing {
   const ids = new Set<string>();
   const isNew = (id: string): boolean => !isBack(id) && !ids.has(id);
   const rows: Listed[] = [];
+  const push = (row: Listed, missing: readonly string[]): void => {
+    for (const id of missing) ids.add(id);
+    const isNamed = missing.some((id) => leaseNamed.has(id));
+    rows.push(isNamed ? { ...row, flags: `${row.flags} --lease-named` } : row);
+  };
   const add = (remedy: Remedy): void => {
     const missing = remedy.ids.filter(isNew);
-    for (const id of missing) ids.add(id);
-    if (missing.length > 0) rows.push(listedOf({ ...remedy, ids: missing }));
+    if (missing.length > 0) push(listedOf({ ...remedy, ids: missing }), missing);
   };
   remediesOf(meanwhile).forEach(add);
   for (const origin of origins) {
@@ -88,11 +94,8 @@ export function listMissing(
       const missing = deletion.removals.filter(
         (it) => isMissing(it) && isNew(it.id) && !isLock(it),
       );
-      for (const { id } of missing) ids.add(id);
-      if (missing.length === 0) continue;
-      const row = rowOf(origin, deletion, missing);
-      const isNamed = missing.some(({ role }) => role === 'leaseNamed');
-      rows.push(isNamed ? { ...row, flags: `${row.flags} --lease-named` } : row);
+      const missingIds = missing.map(({ id }) => id);
+      if (missing.length > 0) push(rowOf(origin, deletion, missing), missingIds);
     }
   }
   const exists = (id: string): boolean => origins.some(({ source }) => source.exists(id));

@@ -92,12 +92,20 @@ t.test('a key that may be an election or a registration returns only on request'
   const at = await s.remove('/app/');
   t.match(await s.run({ ...YES, withoutLease: true }), {
     plan: { leaseNamed: { count: 1 }, lock: { count: 1 } },
-    missing: { count: 1, deletions: [{ flags: `--deleted ${at}` }] },
+    missing: { count: 1, deletions: [{ flags: `--deleted ${at} --lease-named` }] },
     failure: /1 key did not return/,
   });
   t.same([(await s.run({ ...YES, leaseNamed: true })).failure, await s.count()], [undefined, 2]);
   await s.kv.revokeLease(leaseId);
   t.notOk((await s.run({ ...YES, deleted: { from: at, to: at } })).failure, 'it has expired');
+});
+
+t.test("an election's earlier resignation is no rival of the accident", async (t) => {
+  const s = await open(t);
+  const { leaseId } = await s.kv.grantLease(3600);
+  await s.put(`/app/leader/${leaseId}`, 'ann', leaseId).then(() => s.remove('/app/leader/'));
+  await s.fill(2).then(() => s.remove('/app/'));
+  t.same([(await s.run(YES)).failure, await s.count()], [undefined, 2]);
 });
 
 t.test('a revision of which no key returns is a failure', async (t) => {

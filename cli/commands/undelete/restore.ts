@@ -16,7 +16,7 @@ import { judgeWith } from '../../../runtime/undelete/judge';
 import { isInScope, type Scope } from '../../../runtime/undelete/kubernetes';
 import { compactedDeletes } from '../../../runtime/undelete/large-deletes';
 import { LaterDeletes } from '../../../runtime/undelete/later-deletes';
-import { leaseObstacles } from '../../../runtime/undelete/leases';
+import { leaseObstacles, notingNamed } from '../../../runtime/undelete/leases';
 import { listMissing, type Missing } from '../../../runtime/undelete/listing';
 import type { Span } from '../../../runtime/undelete/past';
 import { isNamespaceAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
@@ -53,6 +53,7 @@ interface Run {
   readonly plan: Plan;
   readonly outcome: Outcome;
   readonly deletes: LaterDeletes;
+  readonly leaseNamed: ReadonlySet<string>;
 }
 
 const COLLECTOR_ADVICE =
@@ -74,8 +75,10 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
   try {
     const history = new History(parts.pastKv, scope);
     const obstacleOf = leaseObstacles(kv, flags.leaseNamed === true);
+    const leaseNamed = new Set<string>();
+    const noting = notingNamed(obstacleOf, leaseNamed);
     const [surveyed, known] = await Promise.all([
-      survey(history, { from: 1, to }, obstacleOf),
+      survey(history, { from: 1, to }, noting),
       parts.largeDeletes(),
     ]);
     const deletions = splitAtPauses(surveyed.deletions, timeOf, parts.clock.wallMs());
@@ -90,7 +93,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
     const circumstances = { isMissing, exists, timeOf, needsNamespace };
     const store = { ...circumstances, past: history, found, compacted, mayReachFurther };
     const origin = { source: store, flags: '', known: known ?? [] };
-    const setting = { ...parts, store: origin, flags, obstacleOf };
+    const setting = { ...parts, store: origin, flags, obstacleOf: noting };
     const outcome = new Outcome(scope, flags.show, exists);
     const planned = await withProposal(setting, async (proposal) => {
       showSource(proposal, parts);
@@ -100,7 +103,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
       const plan = await makePlan(versions, sorter, { kv, scope, needsNamespace, judge, report });
       return { proposal, plan };
     });
-    return await decide({ ...planned, flags, parts, store, outcome, deletes });
+    return await decide({ ...planned, flags, parts, store, outcome, deletes, leaseNamed });
   } catch (error) {
     if (error instanceof NoScratchSpace) {
       throw new CommandError(`Cannot keep the plan in ${tmpdir()}. Free space, or set TMPDIR.`);
@@ -229,6 +232,7 @@ function sayMissing(title: string, run: Run): Missing {
     origins: losses === undefined ? origins : origins.slice(0, 1),
     losses: losses ?? [],
     unlisted: outcome.absent,
+    leaseNamed: run.leaseNamed,
   };
   const missing = listMissing(records, (id) => outcome.back.has(id), flags.show);
   const { compacted = [] } = origins.at(-1)?.source ?? store;
