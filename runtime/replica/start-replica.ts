@@ -14,6 +14,7 @@ import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
+import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { redirectsOf, rejectCopy } from '../data-dir/copies';
 import {
@@ -170,6 +171,7 @@ async function assemble(
       ...sizes,
       ...tuning,
       rememberedPeers: known.remembered,
+      votesOnceCaughtUp: !isEtcdMember || isMeantToVote(config.memberId),
     },
     clock,
     random,

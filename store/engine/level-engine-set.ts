@@ -199,8 +199,14 @@ export class LevelEngineSet implements EngineSet {
   }
 
   async putAside(): Promise<void> {
-    for (const generation of await this.#generations()) {
-      if (generation >= this.#pointer) continue;
+    const older = (await this.#generations()).filter((each) => each < this.#pointer);
+    const isDatabase = new Set<number>();
+    for (const each of older) {
+      if ((await this.#disk.list(this.#path(each))).includes('CURRENT')) isDatabase.add(each);
+    }
+    // The last one stays. That must not be a directory of pinned files.
+    older.sort((a, b) => Number(isDatabase.has(a)) - Number(isDatabase.has(b)));
+    for (const generation of older) {
       const aside = `${this.#directory}/${DAMAGED}`;
       await this.#disk.remove(aside);
       await this.#disk.rename(this.#path(generation), aside);

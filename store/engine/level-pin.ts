@@ -6,6 +6,7 @@
  * manifest, and the logs as far as they reach while no batch is applied.
  */
 import type { Disk } from '../../base/ports/disk';
+import { storeError } from '../errors';
 import type { EngineFile, PinnedFiles } from './engine-files';
 import type { BetweenApplies } from './engine-set';
 import { codeOf, fileName, type LevelFiles } from './level-files';
@@ -77,6 +78,10 @@ export class PinnedLevelFiles implements PinnedFiles {
     const { disk, source, to } = this.#options;
     const opened = await disk.open(`${to}/${nameOfFile(file)}`, { create: false });
     const bytes = await opened.readAt(offset, target.length, target).finally(() => opened.close());
+    // The recovery after a full disk cuts a torn write off a log.
+    if (bytes.length < target.length && file.kind === 'log') {
+      throw storeError('STORE_STOPPED', 'Read aborted: the state was reopened');
+    }
     if (bytes.length < target.length) throw source.damaged(`file ${nameOfFile(file)} is too short`);
     if (bytes !== target) target.set(bytes);
   }

@@ -89,6 +89,8 @@ export interface ReplicaConfig {
   readonly walSegmentBytes?: number;
   /** A smaller size for a new log's segments, and for the applied log that a start reads. */
   readonly smallWal?: { readonly firstSegmentBytes: number; readonly catchUpBytes: number };
+  /** As a learner, it is promoted without an operator. It then takes no files of a sole voter. */
+  readonly votesOnceCaughtUp?: boolean;
   /** A larger state serves before its keys are counted. Default 1 MiB. */
   readonly countedBytesMax?: number;
   /** How many entries the log writes at once; default of `raft/limits`. */

@@ -62,6 +62,10 @@ export interface ReplicaStateOptions {
   readonly memberId?: string;
   /** See `ReplicaConfig`. */
   readonly filesBytesMin?: number | undefined;
+  /** See `ReplicaConfig`. */
+  readonly votesOnceCaughtUp?: boolean | undefined;
+  /** The state has just replaced a corrupt one. */
+  readonly isRebuilt?: boolean;
   readonly random: Random;
   readonly logger?: Logger;
   /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
@@ -78,6 +82,8 @@ export class ReplicaState implements ServedState {
   /** Completely received, and not installed yet. */
   #received: SnapshotReceiver[] = [];
   #wasOfferedSnapshot = false;
+  /** A sole voter goes on after it has found corruption. */
+  #hasFoundDamage = false;
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
@@ -126,6 +132,7 @@ export class ReplicaState implements ServedState {
     const isDamage = isStoreError(error) && error.code === 'STORE_CORRUPT';
     const { confState } = this.#current.applied();
     const { memberId = '' } = this.#options;
+    this.#hasFoundDamage ||= isDamage;
     if (!isDamage || (isAlone(confState) && !confState.learners.includes(memberId))) return;
     await this.#current.checks.markCorrupt(error).catch(() => undefined);
   }
@@ -139,7 +146,8 @@ export class ReplicaState implements ServedState {
   /** With `isFallback`, it consists of records whatever the state's size. */
   async snapshot(signal?: AbortSignal, isFallback = false): Promise<StateSnapshot> {
     const onError = (error: unknown): never => this.#rethrow(error);
-    const options = { ...this.#options, signal, isFallback, onError };
+    const sendsRecords = isFallback || this.#hasFoundDamage;
+    const options = { ...this.#options, signal, isFallback: sendsRecords, onError };
     return takeSnapshot(this.#current, options).catch(onError);
   }
 
@@ -151,6 +159,7 @@ export class ReplicaState implements ServedState {
       engines,
       clusterId: store.clusterId,
       header,
+      filesRefusal: this.#filesRefusal(meta),
       onFinished: (each) => {
         this.#receiving = undefined;
         this.#received = [...this.#received.filter(({ isDiscarded }) => !isDiscarded), each];
@@ -210,6 +219,15 @@ export class ReplicaState implements ServedState {
     await this.#receiving?.abort();
     // An engine has background work, which must end even if the flush fails.
     await this.#current.close().finally(() => this.#options.engines.close());
+  }
+
+  /** Files are served before their records are checked, which these two cases cannot risk (S75). */
+  #filesRefusal({ confState }: SnapshotMeta): string | undefined {
+    const { isRebuilt = false, votesOnceCaughtUp = false } = this.#options;
+    // The leader's files may be what has failed the check.
+    if (isRebuilt) return 'its last state was corrupt';
+    // If a second voter stopped, there would be no quorum, and no healthy state to rebuild from.
+    return votesOnceCaughtUp && isAlone(confState) ? 'it becomes the second voter' : undefined;
   }
 
   #checkForward(next: StateStore): void {

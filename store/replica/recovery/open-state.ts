@@ -26,7 +26,7 @@ export async function openReplicaState(
 ): Promise<OpenedReplicaState> {
   const options = { ...given, engines: withOverlay(given, (error) => opened.parts?.fail(error)) };
   const { config, engines, random, faults, disk, logger = nullLogger } = options;
-  const open = (engine: KvEngine): Promise<ReplicaState> =>
+  const open = (engine: KvEngine, isRebuilt = false): Promise<ReplicaState> =>
     ReplicaState.open({
       engines,
       engine,
@@ -44,6 +44,8 @@ export async function openReplicaState(
       countedBytesMax: config.countedBytesMax,
       memberId: config.memberId,
       filesBytesMin: config.filesBytesMin,
+      votesOnceCaughtUp: config.votesOnceCaughtUp,
+      isRebuilt,
       random: random.fork('snapshots'),
       logger,
       onDamage: (error) => opened.parts?.jobs.damaged(error),
@@ -71,7 +73,7 @@ export async function openReplicaState(
       options.onStartStep?.('rebuilding the state');
       const { engine, log } = await rebuildState(options, error);
       await forgetStarts(disk);
-      const state = await open(engine);
+      const state = await open(engine, true);
       const mayServe = (): boolean => {
         const { index, term } = state.current.applied();
         // Once a later term is applied, the log's missing entries were never committed or seen.

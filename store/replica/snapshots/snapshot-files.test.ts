@@ -18,6 +18,7 @@ import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import {
   ALL,
   applyAll,
+  CLUSTER,
   commands,
   CONF,
   hashOf,
@@ -25,6 +26,7 @@ import {
   SnapshotMember,
   snapshotWorld,
 } from '../../test-support/snapshot-member';
+import { ReplicaState } from '../replica-state';
 
 const FILES = { filesBytesMin: 0 };
 const DELETE_ALL: CommandBody = { kind: 'deleteRange', range: ALL, withPrevious: false };
@@ -224,10 +226,10 @@ t.test('a stop ends the wait for the check', async (t) => {
 });
 
 /** A sole voter whose log is gone, and a learner that is added but not started. */
-async function growing(t: Test) {
+async function growing(t: Test, more = {}) {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
   const snapshotStream = { chunkBytesMax: 500, chunksInFlight: 1, resumeMs: 2_000 };
-  const config = { ...FILES, retention, snapshotStream, flushEntries: 1 };
+  const config = { ...FILES, retention, snapshotStream, flushEntries: 1, ...more };
   const cluster = new SimReplicas(t.name, 2, config, { initial: 1 });
   const [founder, member] = cluster.members as [SimMember, SimMember];
   const { simulator } = cluster;
@@ -272,6 +274,32 @@ t.test('after a bad block, the next try sends the records (S74)', async (t) => {
   const fallback = 'sending the snapshot in its slower form';
   t.same(lines, [...attempt, fallback, ...attempt, 'installed a snapshot']);
   t.notOk(member.engines.current.getSync(META_KEYS.unchecked));
+});
+
+t.test('a learner that becomes the second voter takes no files (S75)', async (t) => {
+  const { cluster, member, lines, until } = await growing(t, { votesOnceCaughtUp: true });
+  await cluster.start(member);
+  await until('installed a snapshot');
+  t.ok(lines.includes('sending the snapshot in its slower form'));
+  t.notOk(member.engines.current.getSync(META_KEYS.unchecked));
+});
+
+t.test('a rebuilt member takes no files, and a damaged sole voter sends none (S75)', async (t) => {
+  const { source } = await snapshotWorld('after damage', 110, FILES);
+  const engines = new MemoryEngineSet();
+  const rebuilt = await ReplicaState.open({
+    engines,
+    engine: await engines.open(),
+    store: { clusterId: CLUSTER },
+    random: new SeededRandom('rebuilt'),
+    isRebuilt: true,
+    onDamage: t.error.bind(t),
+  });
+  const files = await source.applier.snapshot();
+  await t.rejects(rebuilt.receive(files.id, files.meta, files.header), /last state was corrupt/);
+  files.close();
+  await source.state.markIfCorrupt(storeError('STORE_CORRUPT', 'found by a read'));
+  t.notOk(await sendsFiles(source));
 });
 
 t.test('a lost receiver pins no files, and then gets them again (S74)', async (t) => {

@@ -14,6 +14,8 @@ export interface SnapshotReceiverOptions {
   readonly engines: EngineSet;
   readonly clusterId: string;
   readonly header: Uint8Array;
+  /** Why files are rejected, which makes the leader send records. */
+  readonly filesRefusal?: string | undefined;
   /** Called once the state is complete and durable. */
   readonly onFinished: (receiver: SnapshotReceiver) => void;
 }
@@ -41,6 +43,9 @@ export class SnapshotReceiver implements SnapshotSink {
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
     const { engines, clusterId, header, onFinished } = options;
     const files = decodeFilesHeader('a snapshot', header);
+    if (files && options.filesRefusal !== undefined) {
+      throw storeError('STORE_INVALID', `This member needs the records: ${options.filesRefusal}`);
+    }
     const begun = files ? FileImport.begin(engines, clusterId, files) : importRecords(options);
     return new SnapshotReceiver(await begun, onFinished);
   }

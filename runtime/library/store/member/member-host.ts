@@ -131,7 +131,7 @@ export class MemberHost {
     const { random } = systemRandom();
     const { random: logRandom } = systemRandom();
     const replica = await openOnFullDisk({
-      config,
+      config: { ...config, votesOnceCaughtUp: true },
       clock,
       random,
       logRandom,
