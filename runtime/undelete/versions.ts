@@ -31,24 +31,9 @@ export async function* versionsDeletedIn(
   found: Survey,
   span: Span,
 ): AsyncGenerator<Version> {
-  const wanted = new Map<string, Removal>();
-  const newer = new Map<string, 'reaction' | 'data'>();
-  for (const deletion of found.deletions) {
-    const isNamespace = deletion.kind === 'namespace';
-    for (const removal of deletion.removals) {
-      const { id, revision, createRevision, role } = removal;
-      if (revision < span.from || revision > span.to) continue;
-      const isReaction = isNamespace && createRevision >= deletion.from;
-      if (isReaction && wanted.has(id)) continue;
-      if (!wanted.has(id) && (isReaction || createRevision >= span.from)) {
-        newer.set(id, isReaction || role === 'noise' ? 'reaction' : 'data');
-      }
-      wanted.set(id, removal);
-    }
-  }
+  const { wantedOf, newer, goneCount, hasHeld, lastRevision } = wantedIn(found, span);
   async function take(stored: Stored, removedAt: number): Promise<Version> {
     const id = bytesId(stored.keyValue.key);
-    wanted.delete(id);
     const kind = newer.get(id);
     if (kind !== undefined) return { ...stored.keyValue, newer: kind };
     const version = await intactVersion(past.scope, found, stored, removedAt);
@@ -56,20 +41,64 @@ export async function* versionsDeletedIn(
     const wasRewritten = later !== undefined && !equalBytes(later.value, version.value);
     return { ...version, removedAt, wasRewritten };
   }
-  const removalOf = ({ keyValue }: Stored) => wanted.get(bytesId(keyValue.key));
-  const gone = [...wanted.values()].filter(({ isHeld }) => !isHeld);
-  const to = gone.reduce((last, { releasedAt = 0 }) => Math.max(last, releasedAt), span.to);
-  let left = gone.length;
-  for await (const change of left > 0 ? past.changes({ from: span.from, to }, 'deletes') : []) {
+  const removalOf = ({ keyValue }: Stored) => wantedOf(bytesId(keyValue.key));
+  let left = goneCount;
+  const deletes = left > 0 ? past.changes({ from: span.from, to: lastRevision }, 'deletes') : [];
+  for await (const change of deletes) {
     const removal = removalOf(change);
     if (!removal || (removal.releasedAt ?? removal.revision) !== change.revision) continue;
     yield await take(change, removal.revision);
     if (--left === 0) break;
   }
-  for await (const stored of wanted.size > 0 ? past.keysAt(found.to, 'objects') : []) {
+  for await (const stored of hasHeld ? past.keysAt(found.to, 'objects') : []) {
     const removal = removalOf(stored);
     if (removal?.isHeld === true) yield await take(stored, removal.revision);
   }
+}
+
+/** The one removal of each key that some revisions deleted. */
+interface Wanted {
+  readonly wantedOf: (id: string) => Removal | undefined;
+  readonly newer: ReadonlyMap<string, 'reaction' | 'data'>;
+  /** The keys that no finalizer holds any more. They are all gone by `lastRevision`. */
+  readonly goneCount: number;
+  readonly lastRevision: number;
+  readonly hasHeld: boolean;
+}
+
+/** Nearly every wanted removal is its key's last, which the survey has, so only others are kept. */
+function wantedIn({ deletions, last }: Survey, span: Span): Wanted {
+  const isWithin = ({ revision }: Removal): boolean => span.from <= revision && revision <= span.to;
+  const earlier = new Map<string, Removal>();
+  const newer = new Map<string, 'reaction' | 'data'>();
+  for (const { kind, from, removals } of deletions) {
+    for (const removal of removals) {
+      if (!isWithin(removal)) continue;
+      const { id, createRevision, role } = removal;
+      const isReaction = kind === 'namespace' && createRevision >= from;
+      if (isReaction && earlier.has(id)) continue;
+      if (!earlier.has(id) && (isReaction || createRevision >= span.from)) {
+        newer.set(id, isReaction || role === 'noise' ? 'reaction' : 'data');
+      }
+      if (last.get(id) === removal) earlier.delete(id);
+      else earlier.set(id, removal);
+    }
+  }
+  const wantedOf = (id: string): Removal | undefined => {
+    const removal = earlier.get(id) ?? last.get(id);
+    return removal && isWithin(removal) ? removal : undefined;
+  };
+  let goneCount = 0;
+  let lastRevision = span.to;
+  let hasHeld = false;
+  for (const id of last.keys()) {
+    const removal = wantedOf(id);
+    hasHeld ||= removal?.isHeld === true;
+    if (removal === undefined || removal.isHeld) continue;
+    goneCount++;
+    lastRevision = Math.max(lastRevision, removal.releasedAt ?? 0);
+  }
+  return { wantedOf, newer, goneCount, lastRevision, hasHeld };
 }
 
 /** A key's last version, if it was created again after a delete. */

@@ -3,6 +3,7 @@ import { bytesId } from '../../../base/encoding/bytes';
 import type { Result } from '../../../runtime/undelete/apply';
 import { isEvent, isReplaceable, type Scope } from '../../../runtime/undelete/kubernetes';
 import type { Verdict } from '../../../runtime/undelete/plan';
+import type { Survey } from '../../../runtime/undelete/survey';
 import type { Group, Groups } from './report';
 
 /** A key's id has a character per byte. */
@@ -17,11 +18,11 @@ export class Outcome {
   readonly lost = new Set<string>();
   readonly #scope: Scope;
   readonly #keysMax: number;
-  readonly #existed: (id: string) => boolean;
+  readonly #found: Survey;
 
-  /** `existed` tells whether a key was there when the command began. */
-  constructor(scope: Scope, keysMax: number, existed: (id: string) => boolean) {
-    this.#existed = existed;
+  /** `found` is the running store as the command began. */
+  constructor(scope: Scope, keysMax: number, found: Survey) {
+    this.#found = found;
     this.#scope = scope;
     this.#keysMax = keysMax;
   }
@@ -46,13 +47,23 @@ export class Outcome {
     if (!existsAgain) this.#markAbsent(id);
   }
 
+  #existed(id: string): boolean {
+    return this.#found.present.has(id);
+  }
+
+  /** The survey's own string where it has one, so that the sets hold no second copy of each key. */
+  #idOf(key: Uint8Array): string {
+    const id = bytesId(key);
+    return this.#found.last.get(id)?.id ?? id;
+  }
+
   #markAbsent(id: string): void {
     this.back.delete(id);
     this.absent.add(id);
   }
 
   #add(groups: Groups, name: Group, key: Uint8Array, isLoss: boolean): string {
-    const id = bytesId(key);
+    const id = this.#idOf(key);
     const group = (groups[name] ??= { count: 0, keys: [] });
     if (group.count++ < this.#keysMax) group.keys.push(id);
     // An Event that has expired meanwhile would be gone without the accident too.

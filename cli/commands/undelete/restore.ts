@@ -94,7 +94,7 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
     const store = { ...circumstances, past: history, found, compacted, mayReachFurther };
     const origin = { source: store, flags: '', known: known ?? [] };
     const setting = { ...parts, store: origin, flags, obstacleOf: noting };
-    const outcome = new Outcome(scope, flags.show, exists);
+    const outcome = new Outcome(scope, flags.show, found);
     const planned = await withProposal(setting, async (proposal) => {
       showSource(proposal, parts);
       const { allowsOlder, versions } = proposal;
