@@ -39,6 +39,13 @@ t.test('the young generation of a process stops growing, unless a flag sizes it'
   t.ok((await largestSemiSpace(['-e', limited], flag)) > 24, 'NODE_OPTIONS wins');
 });
 
+t.test('the young generation stays small in a small heap', async (t) => {
+  const program = `${MODULE}.fitYoungToHeap(); ${LOAD}`;
+  const sizeIn = (mib: number) => largestSemiSpace([`--max-old-space-size=${mib}`, '-e', program]);
+  t.ok((await sizeIn(160)) < 8);
+  t.ok((await sizeIn(1024)) >= 12);
+});
+
 t.test('the young generation of a thread stops at the same size', async (t) => {
   const options = `{ eval: true, resourceLimits: ${MODULE}.replicaThreadLimits() }`;
   const size = await largestSemiSpace([

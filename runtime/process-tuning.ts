@@ -23,6 +23,8 @@ const EARLY_SCAVENGES = '--scavenger-max-new-space-capacity-mb=4';
 const BUFFERS_COUNT_AS_HEAP = '--external-memory-accounted-in-global-limit';
 /** V8 caps that growth by the heap's maximum, so a smaller heap would collect as often or more. */
 const BUFFERS_HEAP_BYTES_MIN = 512 * MIB;
+/** Both generations together. Node.js 24 counts 192 MiB for the young one. */
+const SMALL_HEAP_BYTES = 384 * MIB;
 /** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
 const SEMI_SPACE_BYTES = 12 * MIB;
 /** For a replica. Half of this would save another 10 MiB, for 4 % more CPU under puts. */
@@ -124,6 +126,16 @@ export function collectBuffersYoung(): void {
     setFlagsFromString(EARLY_SCAVENGES);
   });
   observer.observe({ type: 'gc' });
+}
+
+/**
+ * Stops the young generation's growth if the heap is small, in a process that is not a user's
+ * program. Once the old generation has less room than two semi-spaces, V8 starts a full collection
+ * as soon as the last has ended. With `--max-old-space-size=64` that began at 32 MiB of objects.
+ */
+export function fitYoungToHeap(): void {
+  const isSmall = getHeapStatistics().heap_size_limit < SMALL_HEAP_BYTES;
+  if (IS_NODE && isSmall && mayLimitYoung()) setFlagsFromString('--semi-space-growth-factor=1');
 }
 
 function isForBuffers(collection: object): boolean {

@@ -7,7 +7,7 @@ import { RealClock } from '../../../base/node';
 import { withBackupVersions } from '../../../runtime/admin/backup-versions';
 import { clusterLoad } from '../../../runtime/admin/top';
 import type { StoreAccess } from '../../../runtime/client/store-access';
-import { collectBuffersYoung } from '../../../runtime/process-tuning';
+import { collectBuffersYoung, fitYoungToHeap } from '../../../runtime/process-tuning';
 import type { Scope } from '../../../runtime/undelete/kubernetes';
 import { readingBoth } from '../../../runtime/undelete/past-kv';
 import { openRetained } from '../../../runtime/undelete/retained';
@@ -20,6 +20,7 @@ import { undelete } from './restore';
 export async function runUndelete(key: string | undefined, flags: UndeleteFlags): Promise<void> {
   const scope = scopeOf(key, flags);
   collectBuffersYoung();
+  fitYoungToHeap();
   exitOnSignal();
   await withStoreClient(flags, 'live', async (kv, access) => {
     const clock = new RealClock();
