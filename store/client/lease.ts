@@ -115,6 +115,21 @@ export class Leases {
   }
 
   /**
+   * Sends a revocation. Its result cannot show whether a held lock's key was still there, so that
+   * is read first.
+   */
+  async revoking<R>(leaseId: string, revoke: () => Promise<R>, signal?: AbortSignal): Promise<R> {
+    const section = this.#running.get(leaseId);
+    if (section === undefined || section.lease.kept.aborted) return revoke();
+    let wasHeld = false;
+    const revoked = abortable(section.readBeforeRevoke(), signal).then((loss) => {
+      wasHeld = loss === undefined && !isGone(section.lease.kept.reason);
+      return revoke();
+    });
+    return this.ending(revoked, [leaseId], () => wasHeld);
+  }
+
+  /**
    * The last step of a close. Nothing else runs between its two callbacks, so a lock's callback
    * that returns between them has awaited the close.
    */

@@ -53,17 +53,70 @@ t.test('a call rejects if its lock was deleted or revoked just before it returne
   await t.rejects(run(failing), /its own/);
 });
 
+t.test("the holder's own revocation does not hide an earlier loss", async (t) => {
+  const { store, other, run, connect } = await start('revoked late');
+  for (const holder of [store, connect().store]) {
+    for (const [way, hold] of Object.entries(WAYS)) {
+      for (const isAwaited of [true, false]) {
+        const holding = hold(holder, async (lock) => {
+          await other.delete(keyOf(lock));
+          const revoked = holder.revokeLease(leaseIdOf(keyOf(lock))).catch(() => undefined);
+          if (isAwaited) await revoked;
+        });
+        await t.rejects(run(holding), LOST, way);
+      }
+    }
+  }
+  t.strictSame((await run(other.leaseList())).leaseIds, []);
+});
+
+t.test('a Web Lock is lost if its own client deletes its key', async (t) => {
+  const { store, run } = await start('own key');
+  await t.rejects(run(WAYS['exclusive']!(store, (lock) => store.delete(keyOf(lock)))), LOST);
+});
+
 t.test('a holder that ends its own lock has not lost it, even without awaiting that', async (t) => {
   const { store, holder, run } = await start('own act');
   const revoke = holder.kv.revokeLease.bind(holder.kv);
   holder.kv.revokeLease = (id) => revoke(id).finally(() => delay(holder.process.clock, 500));
   const works: ((lock: Lock) => unknown)[] = [
     (lock) => store.delete(lock.key),
+    (lock) => store.revokeLease(lock.leaseId),
+    (lock) => store.delete(lock.key).then(() => store.revokeLease(lock.leaseId)),
     (lock) => lock.release(),
     (lock) => void lock.release(),
     (lock) => (void store.revokeLease(lock.leaseId), delay(holder.process.clock, 200)),
   ];
   for (const work of works) await t.resolves(run(store.withLock('job', work)));
+});
+
+t.test("the release waits for the holder's revocation, whose read may be slow", async (t) => {
+  const { store, holder, run } = await start('slow revocation');
+  const { kv, process } = holder;
+  const get = kv.get.bind(kv);
+  let revoked: Promise<unknown> | undefined;
+  const holding = store.withLock('job', (lock) => {
+    kv.get = (...given) => ((kv.get = get), delay(process.clock, 500).then(() => get(...given)));
+    revoked = store.revokeLease(lock.leaseId);
+  });
+  await t.resolves(run(holding));
+  await t.resolves(run(revoked!));
+});
+
+t.test('a loss that the watch reports counts, although the read fails', async (t) => {
+  const { other, connect, run } = await start('failed read');
+  const { store, kv, process } = connect();
+  const get = kv.get.bind(kv);
+  const holding = store.withLock('job', async (lock) => {
+    kv.get = async () => {
+      kv.get = get;
+      await other.delete(lock.key);
+      await delay(process.clock, 500);
+      throw storeError('STORE_TIMEOUT', 'No response');
+    };
+    await store.revokeLease(lock.leaseId);
+  });
+  await t.rejects(run(holding), LOST);
 });
 
 t.test('trouble during the release is no loss', async (t) => {

@@ -38,6 +38,7 @@ export class Section {
   readonly #clock: Clock;
   readonly #ownWrites = new Set<Promise<unknown>>();
   #inspecting: Promise<void> | undefined;
+  #beforeRevoke: Promise<unknown> | undefined;
   #loss: StoreError | undefined;
 
   constructor(lease: SectionLease, lock: HeldLock, clock: Clock) {
@@ -59,6 +60,11 @@ export class Section {
     return (this.#inspecting ??= this.#inspect());
   }
 
+  /** Reads the key before the callback revokes the lease by its id. */
+  readBeforeRevoke(): Promise<StoreError | undefined> {
+    return (this.#beforeRevoke = this.#findLoss());
+  }
+
   /** For when the callback has returned. */
   async throwIfDeleted(): Promise<void> {
     await (this.lease.kept.aborted ? this.#inspecting : this.inspect());
@@ -69,19 +75,26 @@ export class Section {
     throw this.#loss;
   }
 
-  async #inspect(): Promise<void> {
+  /** Resolves with the error to report if the key was deleted. */
+  async #findLoss(): Promise<StoreError | undefined> {
     try {
-      const loss = await this.#findLoss();
+      const loss = await this.#read();
       // A later response may show an expiry after the callback was done with the lock.
-      if (this.#clock.monotonicMs() < this.lease.lastsUntilMs) this.#loss = loss;
+      return this.#clock.monotonicMs() < this.lease.lastsUntilMs ? loss : undefined;
     } catch (error) {
       // Nothing shows a loss, and a rejection would hide the callback's result.
       if (!isStoreError(error)) throw error;
+      return undefined;
     }
   }
 
+  async #inspect(): Promise<void> {
+    // The release must not overtake the callback's revocation, which would then reject.
+    [this.#loss] = await Promise.all([this.#findLoss(), this.#beforeRevoke]);
+  }
+
   /** The client itself repeats a read through failovers, but not after an overload. */
-  async #findLoss(): Promise<StoreError | undefined> {
+  async #read(): Promise<StoreError | undefined> {
     const untilMs = this.#clock.monotonicMs() + OVERLOAD_MS;
     for (;;) {
       try {

@@ -298,8 +298,8 @@ export class StoreClient extends MemberCalls implements KvClient {
     options?: RequestOptions,
   ): Promise<{ readonly revision: Revision }> {
     checkArgument('revokeLease', 'leaseId', leaseId, ID);
-    const revoked = this.#only('revokeLease', options).revokeLease(leaseId);
-    return this.#host.leases.ending(revoked, [leaseId], () => true);
+    const kv = this.#only('revokeLease', options);
+    return this.#host.leases.revoking(leaseId, () => kv.revokeLease(leaseId), options?.signal);
   }
 
   /** The time that a lease has left, and optionally its keys. */
