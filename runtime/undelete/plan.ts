@@ -85,9 +85,11 @@ export async function makePlan(
     );
   }
   async function* writes(stage?: number): AsyncGenerator<Write> {
-    for await (const { value } of sorter.entries('write')) {
-      const write = decode(Buffer.from(value));
-      if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
+    for await (const batch of sorter.batches('write')) {
+      for (const { value } of batch) {
+        const write = decode(Buffer.from(value));
+        if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
+      }
     }
   }
   if (owners.size > 0) await placeOwners(writes, owners, options);

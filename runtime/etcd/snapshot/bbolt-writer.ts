@@ -8,8 +8,10 @@ import { IS_BUCKET, LEAF, MAGIC, META, VERSION, type BboltEntry } from './bbolt-
 /** Why entries are read. To `measure`, a value may be any bytes of the right length. */
 export type Purpose = 'measure' | 'write';
 
-/** Gives a bucket's entries in key order, the same at each call. */
-export type BucketSource = (purpose: Purpose) => AsyncIterable<BboltEntry> | Iterable<BboltEntry>;
+/** Gives a bucket's entries in key order and in batches, the same entries at each call. */
+export type BucketSource = (
+  purpose: Purpose,
+) => AsyncIterable<readonly BboltEntry[]> | Iterable<readonly BboltEntry[]>;
 
 /** The content of a file whose size is known in advance. */
 export interface SizedStream {
@@ -45,7 +47,7 @@ type Buckets = Readonly<Record<string, BucketSource>>;
 /** Encodes top-level buckets, with `note` at {@link NOTE_OFFSET}. */
 export async function encodeBbolt(buckets: Buckets, note: Uint8Array): Promise<SizedStream> {
   let root = { id: 0, pages: 0 };
-  for await (const node of layOut(buckets, 'measure')) root = node;
+  for await (const nodes of layOut(buckets, 'measure')) root = nodes.at(-1) ?? root;
   const pages = root.id + root.pages;
   async function* pieces(): AsyncGenerator<Uint8Array> {
     const first = encodeMeta(0, root.id, pages);
@@ -53,18 +55,20 @@ export async function encodeBbolt(buckets: Buckets, note: Uint8Array): Promise<S
     yield first;
     yield encodeMeta(1, root.id, pages);
     const nodes: TreeNode[] = [{ id: FREELIST_PAGE, pages: 1, type: FREELIST, elements: [] }];
-    for await (const node of layOut(buckets, 'write')) {
-      const pendingBytes = (node.id - (nodes[0] as TreeNode).id) * PAGE_BYTES;
-      if (pendingBytes >= PIECE_BYTES) yield encodeNodes(nodes.splice(0));
-      nodes.push(node);
+    for await (const batch of layOut(buckets, 'write')) {
+      for (const node of batch) {
+        const pendingBytes = (node.id - (nodes[0] as TreeNode).id) * PAGE_BYTES;
+        if (pendingBytes >= PIECE_BYTES) yield encodeNodes(nodes.splice(0));
+        nodes.push(node);
+      }
     }
     yield encodeNodes(nodes);
   }
   return { bytes: pages * PAGE_BYTES, pieces: pieces() };
 }
 
-/** All nodes in the order of their pages. The last one lists the buckets. */
-async function* layOut(buckets: Buckets, purpose: Purpose): AsyncGenerator<TreeNode> {
+/** All nodes in the order of their pages, in batches. The last one lists the buckets. */
+async function* layOut(buckets: Buckets, purpose: Purpose): AsyncGenerator<readonly TreeNode[]> {
   let nextId = FREELIST_PAGE + 1;
   const place: Place = (type, elements) => {
     const pages = pagesFor(elements.reduce((sum, each) => sum + sizeOf(each), HEADER_BYTES));
@@ -78,7 +82,7 @@ async function* layOut(buckets: Buckets, purpose: Purpose): AsyncGenerator<TreeN
     value.writeBigUInt64LE(BigInt(yield* layOutTree(entries, place)));
     headers.push({ key: Buffer.from(name), value, flags: IS_BUCKET });
   }
-  yield place(LEAF, headers);
+  yield [place(LEAF, headers)];
 }
 
 /** Gives a node the next free pages. */
@@ -86,35 +90,42 @@ type Place = (type: number, elements: TreeNode['elements']) => TreeNode;
 
 /** Yields the nodes of one bucket, and returns its root page. */
 async function* layOutTree(
-  entries: ReturnType<BucketSource>,
+  batches: ReturnType<BucketSource>,
   place: Place,
-): AsyncGenerator<TreeNode, number> {
+): AsyncGenerator<readonly TreeNode[], number> {
   /** The nodes that have no parent yet, by height. */
   const levels: Child[][] = [];
-  function* add(height: number, elements: TreeNode['elements']): Generator<TreeNode> {
+  const placed: TreeNode[] = [];
+  function add(height: number, elements: TreeNode['elements']): void {
     const node = place(height === 0 ? LEAF : BRANCH, elements);
-    yield node;
+    placed.push(node);
     const level = (levels[height] ??= []);
     level.push({ key: Buffer.from(elements[0]?.key ?? []), id: node.id });
     // Two stay for the last branch: bbolt panics when it deletes below one with a single child.
-    if (level.length === CHILDREN + 2) yield* add(height + 1, level.splice(0, CHILDREN));
+    if (level.length === CHILDREN + 2) add(height + 1, level.splice(0, CHILDREN));
   }
   const leaf: BboltEntry[] = [];
   let bytes = HEADER_BYTES;
-  for await (const entry of entries) {
-    const room = pagesFor(bytes) * PAGE_BYTES;
-    if (bytes + sizeOf(entry) > room && bytes >= FILL_MIN * room) {
-      yield* add(0, leaf.splice(0));
-      bytes = HEADER_BYTES;
+  for await (const batch of batches) {
+    for (const entry of batch) {
+      const room = pagesFor(bytes) * PAGE_BYTES;
+      if (bytes + sizeOf(entry) > room && bytes >= FILL_MIN * room) {
+        add(0, leaf.splice(0));
+        bytes = HEADER_BYTES;
+      }
+      leaf.push(entry);
+      bytes += sizeOf(entry);
     }
-    leaf.push(entry);
-    bytes += sizeOf(entry);
+    yield placed.splice(0);
   }
-  yield* add(0, leaf);
+  add(0, leaf);
   for (let height = 0; ; height++) {
     const level = levels[height] as Child[];
-    if (level.length === 1 && height === levels.length - 1) return (level[0] as Child).id;
-    yield* add(height + 1, level);
+    if (level.length === 1 && height === levels.length - 1) {
+      yield placed;
+      return (level[0] as Child).id;
+    }
+    add(height + 1, level);
   }
 }
 

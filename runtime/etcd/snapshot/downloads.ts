@@ -7,8 +7,9 @@ import { GrpcError } from '../../../store/etcd/grpc';
 import type { SnapshotDownload, SnapshotPiece } from '../../../store/etcd/served-member';
 import { READING_LIMITS } from '../../../store/replica/snapshots/snapshot-readings';
 import type { SnapshotReading } from '../../../store/wire';
-import { EntrySorter, NoScratchSpace, type ScratchDisk } from './entry-sorter';
+import { EntrySorter } from './entry-sorter';
 import { encodeEtcdFile } from './etcd-file';
+import { NoScratchSpace, type ScratchDisk } from './scratch-file';
 
 const NO_SPACE_REMEDY =
   "Free space on the member's disk, or use keelson snapshot save, which needs none there.";
@@ -84,15 +85,20 @@ export class Downloads {
   }
 }
 
+/** The engine's threads read the next piece while the caller works on this one. */
 async function* piecesOf(
   reading: SnapshotReading,
   signal: AbortSignal,
   onProgress: OnProgress,
 ): AsyncGenerator<Uint8Array> {
   let bytes = 0;
-  for (let piece = await reading.next(); piece !== undefined; piece = await reading.next()) {
+  for (let piece = await reading.next(); piece !== undefined;) {
     signal.throwIfAborted();
     onProgress('reading a snapshot', (bytes += piece.length));
+    const next = reading.next();
+    // A caller that fails on this piece never asks for the next.
+    next.catch(() => undefined);
     yield piece;
+    piece = await next;
   }
 }

@@ -76,7 +76,7 @@ export class EtcdBuckets {
     if (this.#lastMain < compacted) await this.#addChange(compacted, 0, 't', EMPTY_BYTES);
     const compactions = compacted > 0 ? ['scheduledCompactRev', 'finishedCompactRev'] : [];
     return {
-      key: (purpose) => this.#sorter.entries(purpose),
+      key: (purpose) => this.#sorter.batches(purpose),
       meta: bucketOf(compactions.map((name) => [name, revisionKey(compacted, 0, '')])),
       lease: bucketOf(this.#leases),
       alarm: bucketOf(shownAlarms(this.#alarms, this.#members).map(alarmPair)),
@@ -134,7 +134,7 @@ function bucketOf(pairs: readonly Pair[]): BucketSource {
   const entries = pairs
     .map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }))
     .sort((a, b) => a.key.compare(b.key));
-  return () => entries;
+  return () => [entries];
 }
 
 function revisionKey(main: number, sub: number, mark: '' | 't'): Buffer {

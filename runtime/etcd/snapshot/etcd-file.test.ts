@@ -34,8 +34,8 @@ import { BRANCH } from './bbolt-format';
 import { encodeBbolt } from './bbolt-writer';
 import { withKeelsonSnapshot } from './convert';
 import { Downloads } from './downloads';
-import type { ScratchDisk } from './entry-sorter';
 import { readEtcdState } from './etcd-state';
+import type { ScratchDisk } from './scratch-file';
 
 t.setTimeout(280_000);
 
@@ -197,7 +197,7 @@ t.test('trees of any height have their entries, and no branch with one child', a
   const value = Buffer.alloc(4000);
   for (const length of [0, 1, 2, 118, 119, 120, 121, 237, 238, 118 * 119 + 2]) {
     const keys = Array.from({ length }, (_, i) => String(100_000 + i));
-    const bucket = () => keys.map((key) => ({ key: Buffer.from(key), value }));
+    const bucket = () => [keys.map((key) => ({ key: Buffer.from(key), value }))];
     const file = await encodeBbolt({ bucket }, new Uint8Array(0));
     const bytes = await buffer(file.pieces);
     const found = [...databaseOf(bytes).entries('bucket')].map(({ key }) => key.toString());
