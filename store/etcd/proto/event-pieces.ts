@@ -32,7 +32,8 @@ function field(
   return [concatBytes(fieldHead(number, length), ...copied), ...shared];
 }
 
-function fieldHead(number: number, length: number): Uint8Array {
+/** The tag and the length of a field of bytes. */
+export function fieldHead(number: number, length: number): Uint8Array {
   assert(number < 16, 'the tag of a field has one byte');
   const head = new Uint8Array(1 + varintLength(length));
   head[0] = (number << 3) | LENGTH_DELIMITED;

@@ -5,11 +5,14 @@
 import { derivedOnce } from '../../../base/collections/derived';
 import type { Given, MessageType } from '../../../base/protobuf';
 import type { EncodedPairs } from './encoded-pairs';
-import { eventPieces } from './event-pieces';
-import { RangeResponse, WatchResponse, type Event, type KeyValue } from './generated/etcd';
+import { eventPieces, fieldHead } from './event-pieces';
+import { RangeResponse, SnapshotResponse, WatchResponse } from './generated/etcd';
+import type { Event, KeyValue } from './generated/etcd';
 import { inParts } from './parts';
 
 const PIECE_BYTES = 64 * 1024;
+/** The number of a `SnapshotResponse`'s field `blob`. */
+const BLOB_FIELD = 3;
 
 /** All watches of a range get the same list of events, and share one copy of its bytes. */
 const encodedEvents = derivedOnce((events: readonly Given<Event>[]) =>
@@ -50,7 +53,17 @@ export function encodePieces(
 ): readonly Uint8Array[] {
   if (type === WatchResponse) return watchPieces(message, headroom);
   if (type === RangeResponse) return rangePieces(message, headroom);
+  if (type === SnapshotResponse) return snapshotPieces(message, headroom);
   return [type.encodePooled(message, headroom)];
+}
+
+/** The last piece is the blob itself, which encoding would copy twice. */
+function snapshotPieces(
+  { blob, ...others }: Given<SnapshotResponse>,
+  headroom: number,
+): readonly Uint8Array[] {
+  const first = SnapshotResponse.encodePooled(others, headroom);
+  return blob === undefined ? [first] : [first, fieldHead(BLOB_FIELD, blob.length), blob];
 }
 
 function watchPieces(response: Given<WatchResponse>, headroom: number): readonly Uint8Array[] {

@@ -239,3 +239,15 @@ t.test('a watch response shares its large values, and decodes as if it were in o
   t.equal(api.encodePieces(response, { events }, 0).at(-1), pieces.at(-1), 'it is encoded once');
   t.end();
 });
+
+t.test("a snapshot's blob is sent without a copy", (t) => {
+  const { response } = api.Maintenance.snapshot;
+  const blob = new Uint8Array(70_000).fill(7);
+  const whole = { remainingBytes: 5, blob, version: '3.5.0' };
+  for (const message of [whole, { remainingBytes: 5 }]) {
+    const bytes = Buffer.concat(api.encodePieces(response, message, 5)).subarray(5);
+    deepStrictEqual(response.decode(bytes), response.decode(Buffer.from(response.encode(message))));
+  }
+  t.equal(api.encodePieces(response, whole, 0).at(-1), blob);
+  t.end();
+});
