@@ -50,23 +50,27 @@ t.test('a part gives its bytes in any lengths, reads each once, and one block ah
   const bytes = Buffer.from(Array.from({ length: 5_000 }, () => random.below(256)));
   for (const readBytes of [1, 7, 64, 9_000]) {
     let requested = 10;
-    const read = (start: number, length: number) => {
+    let newBlocks = 0;
+    const read = (start: number, length: number, spare?: Buffer) => {
       if (start !== requested) t.fail(`a read at ${start} instead of ${requested}`);
-      requested += length;
-      return Promise.resolve(bytes.subarray(start, requested));
+      if (spare === undefined && length === readBytes) newBlocks++;
+      const block = spare ?? Buffer.alloc(length);
+      bytes.copy(block, 0, start, (requested += length));
+      return Promise.resolve(block);
     };
-    const reader = new PartReader({ file: { read }, start: 10, end: 4_990, readBytes });
+    const reader = new PartReader({ file: { read }, start: 10, end: 4_990, readBytes, spares: [] });
     const taken: Buffer[] = [];
     for (let end = 10; end < 4_990;) {
-      const length = random.below(3) === 0 ? random.below(200) : random.below(8);
+      const length = Math.min(random.below(random.below(3) === 0 ? 200 : 8), 4_990 - end);
       const isFilled = reader.lacks(length);
       if (isFilled) await reader.fill(length);
-      taken.push(reader.take(length));
+      taken.push(reader.take(Buffer.alloc(length)));
       end += length;
       const aheadMin = isFilled ? Math.min(end + readBytes, 4_990) : 0;
       if (requested < aheadMin || requested > end + 2 * readBytes) t.fail(`${requested} at ${end}`);
     }
     t.ok(Buffer.concat(taken).equals(bytes.subarray(10, 4_990)), `blocks of ${readBytes}`);
+    t.ok(newBlocks <= 4, 'blocks are used again');
   }
 });
 

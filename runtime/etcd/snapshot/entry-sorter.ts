@@ -83,13 +83,16 @@ export class EntrySorter {
     // A turn completes one read, so larger batches would catch up with the reads ahead.
     const batchBytes = isRead ? Math.min(BATCH.bytes, readBytes) : Infinity;
     const heap = await this.#openRuns(readBytes);
+    const allocate = slabsOf(BATCH.bytes);
     const batch: BboltEntry[] = [];
     let bytes = 0;
     for (let reader = heap.peek(); reader !== undefined; reader = heap.peek()) {
       const { heads, values, key, valueBytes } = reader;
       // Not earlier, or the merge could hold a large value of every run.
       if (isRead && values.lacks(valueBytes)) await values.fill(valueBytes);
-      const value = isRead ? values.take(valueBytes) : this.#unsorted.subarray(0, valueBytes);
+      const value = isRead
+        ? values.take(allocate(valueBytes))
+        : this.#unsorted.subarray(0, valueBytes);
       batch.push({ key, value });
       if (heads.lacks(HEAD_BYTES_MAX)) await heads.fill(HEAD_BYTES_MAX);
       if (reader.advance()) heap.replace(reader);
@@ -112,11 +115,12 @@ export class EntrySorter {
   async #openRuns(readBytes: number): Promise<Heap<RunReader>> {
     await this.#writing;
     const heap = new Heap<RunReader>(byOrder);
-    const file = this.#file;
+    const ofHeads = { file: this.#file, readBytes: READ_BYTES.heads, spares: [] };
+    const ofValues = { file: this.#file, readBytes, spares: [] };
     for (const { start, middle, end } of this.#runs) {
-      const heads = new PartReader({ file, start, end: middle, readBytes: READ_BYTES.heads });
+      const heads = new PartReader({ ...ofHeads, start, end: middle });
       await heads.fill(HEAD_BYTES_MAX);
-      heap.push(new RunReader(heads, new PartReader({ file, start: middle, end, readBytes })));
+      heap.push(new RunReader(heads, new PartReader({ ...ofValues, start: middle, end })));
     }
     const { bytes: last, middle } = (this.#lastRun ??= this.#sortPending());
     if (last.length > 0) {
@@ -148,6 +152,19 @@ export class EntrySorter {
   }
 }
 
+/** Allocates uninitialized buffers, many from one block of memory. */
+function slabsOf(slabBytes: number): (length: number) => Buffer {
+  let slab = EMPTY;
+  let used = 0;
+  return (length) => {
+    if (used + length > slab.length) {
+      slab = Buffer.allocUnsafeSlow(Math.max(length, slabBytes));
+      used = 0;
+    }
+    return slab.subarray(used, (used += length));
+  };
+}
+
 /** A position in a run: the key and the value's length of its next entry. */
 class RunReader implements Ordered {
   readonly heads: PartReader;
@@ -155,6 +172,7 @@ class RunReader implements Ordered {
   order = '';
   key: Buffer = EMPTY;
   valueBytes = 0;
+  readonly #lengths = Buffer.alloc(HEAD_BYTES);
 
   /** The first head must be in memory. */
   constructor(heads: PartReader, values: PartReader) {
@@ -165,9 +183,9 @@ class RunReader implements Ordered {
 
   /** Takes the next head, which must be in memory. False at the end. */
   advance(): boolean {
-    const lengths = this.heads.take(HEAD_BYTES);
-    if (lengths.length === 0) return false;
-    this.key = this.heads.take(lengths.readUInt8());
+    if (this.heads.loadedBytes === 0) return false;
+    const lengths = this.heads.take(this.#lengths);
+    this.key = this.heads.take(Buffer.allocUnsafe(lengths.readUInt8()));
     this.order = this.key.toString('latin1');
     this.valueBytes = lengths.readUInt32LE(1);
     return true;

@@ -1,7 +1,6 @@
 /** Reads a range of a sort's temporary file in order, one block ahead. */
+import { assert } from '../../../base/assert';
 import type { ScratchFile } from './scratch-file';
-
-const EMPTY = Buffer.alloc(0);
 
 /** A range of a file, and the size of a read. */
 export interface FilePart {
@@ -9,9 +8,14 @@ export interface FilePart {
   readonly start: number;
   readonly end: number;
   readonly readBytes: number;
+  /**
+   * Used blocks of that size, which several readers may share. A block lives long enough to reach
+   * V8's old generation, so new ones would cause full collections.
+   */
+  readonly spares: Buffer[];
 }
 
-/** It reads nothing before its first `fill`. */
+/** A reader of a file reads nothing before its first `fill`. */
 export class PartReader {
   readonly #part: FilePart | undefined;
   /** What is loaded, of which `#taken` bytes of the first block are used up. */
@@ -31,6 +35,11 @@ export class PartReader {
     }
   }
 
+  /** The bytes that `take` can give. */
+  get loadedBytes(): number {
+    return this.#loadedBytes;
+  }
+
   /** Whether some of the next `length` bytes are still in the file. */
   lacks(length: number): boolean {
     return length > this.#loadedBytes && this.#position < (this.#part?.end ?? 0);
@@ -45,29 +54,21 @@ export class PartReader {
     if (this.lacks(Infinity)) this.#ahead ??= this.#read(0);
   }
 
-  /** The next `length` bytes, or all that are loaded. They stay valid. */
-  take(length: number): Buffer {
-    const first = this.#takeOfBlock(length);
-    if (first.length === length) return first;
-    const parts = [first];
-    for (let left = length - first.length; left > 0 && this.#loadedBytes > 0;) {
-      const part = this.#takeOfBlock(left);
-      parts.push(part);
-      left -= part.length;
-    }
-    return Buffer.concat(parts);
-  }
-
-  #takeOfBlock(lengthMax: number): Buffer {
-    const block = this.#blocks[0] ?? EMPTY;
-    const bytes = block.subarray(this.#taken, this.#taken + lengthMax);
-    this.#taken += bytes.length;
-    this.#loadedBytes -= bytes.length;
-    if (this.#taken === block.length) {
+  /** Copies the next bytes to `target`, and returns it. They must be loaded. */
+  take(target: Buffer): Buffer {
+    assert(target.length <= this.#loadedBytes, 'only loaded bytes are taken');
+    this.#loadedBytes -= target.length;
+    for (let at = 0; at < target.length;) {
+      const block = this.#blocks[0] as Buffer;
+      const copied = block.copy(target, at, this.#taken);
+      at += copied;
+      this.#taken += copied;
+      if (this.#taken < block.length) break;
       this.#blocks.shift();
       this.#taken = 0;
+      if (block.length === this.#part?.readBytes) this.#part.spares.push(block);
     }
-    return bytes;
+    return target;
   }
 
   #load(block: Buffer): void {
@@ -77,8 +78,8 @@ export class PartReader {
   }
 
   #read(lengthMin: number): Promise<Buffer> {
-    const { file, end, readBytes } = this.#part as FilePart;
+    const { file, end, readBytes, spares } = this.#part as FilePart;
     const length = Math.min(Math.max(lengthMin, readBytes), end - this.#position);
-    return file.read(this.#position, length);
+    return file.read(this.#position, length, length === readBytes ? spares.pop() : undefined);
   }
 }

@@ -38,10 +38,10 @@ export class ScratchFile {
     );
   }
 
-  /** Reads bytes that an earlier call has written. */
-  read(start: number, length: number): Promise<Buffer> {
+  /** Reads bytes that an earlier call has written, into `spare` if that is given. */
+  read(start: number, length: number, spare?: Buffer): Promise<Buffer> {
     return this.#serial.run(async () => {
-      const bytes = await this.#opened().readAt(start, length);
+      const bytes = await this.#opened().readAt(start, length, spare);
       assert(bytes.length === length, 'a temporary file has what was written', { start, length });
       return Buffer.from(bytes.buffer, bytes.byteOffset, length);
     });
