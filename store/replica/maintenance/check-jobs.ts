@@ -26,7 +26,7 @@ const SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const SCRUB_BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
 /** The ratio of pause to work, which bounds CPU use where small records are expensive. */
 const PAUSES_PER_WORK = 24;
-/** Received files are served unchecked meanwhile, so their check is faster: 2 GiB in a minute. */
+/** Received files are served unchecked meanwhile, so their check is faster than a scrub. */
 const RECEIVED_BYTES_PER_SECOND = 64 * 1024 * 1024;
 
 /** Verifies the files in use, which bounds how long a corrupt table can affect responses. */
