@@ -27,7 +27,7 @@ export class GuardedUpdates {
   #period: UpdatePeriod = { count: 0, failures: 0, gapMs: 0 };
   #lastMs = performance.now();
 
-  /** It updates the keys from `first` on. */
+  /** The keys before `first` are left alone. */
   constructor(client: EtcdClient, first: number, keys: number) {
     this.counts = new Uint32Array(keys);
     this.#client = client;
