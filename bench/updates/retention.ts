@@ -7,7 +7,6 @@
  */
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { KV } from '../../store/etcd/proto';
-import type { Revision } from '../../store/kv';
 import { MethodClient } from '../etcd/method-client';
 import { formatRatio, formatValue, printMachine, type Runtime } from '../harness/comparison';
 import { startEtcdMembers } from '../harness/etcd-cluster';
@@ -92,7 +91,7 @@ async function startSide(execPath: string, time: string, valueBytes: number): Pr
       const { operations = 0 } = await runLoad(load.request, limits);
       await load.verify?.();
       // As kube-apiserver does, it compacts at the revision of one interval ago.
-      await compactions.call({ revision: header?.revision as Revision });
+      await compactions.call({ revision: header?.revision });
       process.kill(pid, 'SIGSTOP');
       return operations;
     },
