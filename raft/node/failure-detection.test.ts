@@ -82,7 +82,7 @@ t.test('detection times of the profile `up` (R14, R15)', async (t) => {
     { size: 3, idleMs: 0, fault: 'pause', least: 150, most: 450 },
   ] as const;
   for (const { size, idleMs, fault, least, most } of cases) {
-    const cluster = await start('detection', size);
+    const cluster = await start('detection times', size);
     const old = await cluster.untilLeader();
     await cluster.simulator.runFor(1_000);
     await cluster.put(old, 'ends the quiet period');
