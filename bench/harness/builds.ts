@@ -14,7 +14,7 @@ export interface Build {
 }
 
 /** The build that runs the benchmark. */
-export const THIS_BUILD: Build = { name: 'this build', command: KEELSON };
+export const THIS_BUILD: Build = { name: 'keelson', command: KEELSON };
 
 /** The size of a comparison with etcd, and the other builds in it. */
 export interface ClusterRun {
@@ -34,7 +34,7 @@ export function sidesOf(
     [...beside, THIS_BUILD].map(({ name, command }) => ({
       ...runtime,
       command,
-      name: nameOn(runtime, name),
+      name: nameOn(runtime, runtimes, name),
     })),
   );
 }

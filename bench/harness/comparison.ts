@@ -67,27 +67,45 @@ export function compareRates(title: string, samples: readonly Sample[]): Compari
   return { title, unit: '/s', better: 'higher', results };
 }
 
+/** The number and the model of the processors. */
+export function describeProcessors(): string {
+  return `${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}`;
+}
+
 /** Prints the processors and the versions of Node.js. */
 export function printMachine(runtimes: readonly Runtime[]): void {
   const versions = runtimes.map(({ version }) => version).join(' and ');
-  console.log(`${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}, Node.js ${versions}\n`);
+  console.log(`${describeProcessors()}, Node.js ${versions}\n`);
 }
 
-/** Names a build on a Node.js. */
-export function nameOn({ version }: Runtime, build = 'keelson'): string {
-  return `${build}, Node.js ${version.replace(/\..*/, '')}`;
+/** Names a build, with its Node.js if the run has several. */
+export function nameOn(
+  { version }: Runtime,
+  runtimes: readonly Runtime[],
+  build = 'keelson',
+): string {
+  return runtimes.length > 1 ? `${build}, Node.js ${version.replace(/\..*/, '')}` : build;
 }
 
 /** Prints the machine, and the head of a table with these names for keelson's sides. */
 export function printHead(
   peer: string,
   runtimes: readonly Runtime[],
-  names: readonly string[] = runtimes.map((runtime) => nameOn(runtime)),
+  names: readonly string[] = runtimes.map((runtime) => nameOn(runtime, runtimes)),
 ): void {
   printMachine(runtimes);
-  const ours = names.flatMap((name) => [name, 'ratio', 'CPU ratio']);
-  const head = ['workload', peer, ...ours];
-  console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
+  printColumns(['workload', peer, ...names.flatMap((name) => [name, 'ratio', 'CPU ratio'])]);
+}
+
+/** Prints the head of any table. */
+export function printColumns(titles: readonly string[]): void {
+  printCells(titles);
+  console.log(`|${'---|'.repeat(titles.length)}`);
+}
+
+/** Prints a row of any table. */
+export function printCells(cells: readonly (string | number | undefined)[]): void {
+  console.log(`| ${cells.join(' | ')} |`);
 }
 
 /** Prints a row of a table. */

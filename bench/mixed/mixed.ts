@@ -8,7 +8,14 @@ import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { startApiCluster } from '../harness/api-cluster';
 import { sidesOf, type Build, type ClusterRun } from '../harness/builds';
-import { formatRatio, formatValue, printMachine, type Runtime } from '../harness/comparison';
+import {
+  formatRatio,
+  formatValue,
+  printCells,
+  printColumns,
+  printMachine,
+  type Runtime,
+} from '../harness/comparison';
 import { writeDuring } from '../harness/steady-load';
 import { runLoad } from '../harness/workload';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
@@ -70,7 +77,7 @@ export async function benchMixed(
     const known = Object.keys([...subjects.values()].at(-1)?.reads ?? {});
     const tables = Object.entries(LOOPS_PER_CORE).map(([cores, loops]) => {
       const titles = known.filter((title) => rows.test(`${cores}: ${title}`));
-      return { title: `${key}, ${cores} cores`, loops, titles };
+      return { title: `${cores} cores`, loops, titles };
     });
     for (const { write, reads } of subjects.values()) {
       await runLoad(write, part.burst);
@@ -102,9 +109,9 @@ async function printTable(
     rate = (1_000 * burst.requests) / (performance.now() - startMs) / 2;
   }
   const names = [...subjects.keys()];
-  const head = ['read', ...names, ...['idle', ...names.slice(0, -1)].map((name) => `to ${name}`)];
-  console.log(`\n${title}, ${formatValue(rate)} writes a second\n`);
-  console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
+  const ratios = ['idle', ...names.slice(0, -1)].map((name) => `to ${name}`);
+  console.log();
+  printColumns([`${title}, ${formatValue(rate)} writes/s`, ...names, ...ratios]);
   for (const read of titles) {
     const row: (Times | undefined)[] = [];
     for (const [name, subject] of subjects) {
@@ -142,7 +149,7 @@ function printRow(title: string, row: readonly (Times | undefined)[]): void {
   const { idle = NaN, besideWrites = NaN } = row.at(-1) ?? {};
   const divisors = [idle, ...row.slice(0, -1).map((times) => times?.besideWrites ?? NaN)];
   const ratios = divisors.map((divisor) => formatRatio(besideWrites / divisor));
-  console.log(`| ${[title, ...cells, ...ratios].join(' | ')} |`);
+  printCells([title, ...cells, ...ratios]);
 }
 
 async function besideLoops(loopsPerCore: number, work: () => Promise<void>): Promise<void> {

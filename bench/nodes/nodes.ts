@@ -4,7 +4,7 @@
  */
 import { startApiCluster, type ApiCluster } from '../harness/api-cluster';
 import type { Build } from '../harness/builds';
-import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { formatValue, nameOn, printMachine, type Runtime } from '../harness/comparison';
 import { printControlPlaneVersions } from '../harness/control-plane';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import { LOAD_USERS } from './kubelet-load';
@@ -21,9 +21,9 @@ export const NODES_PARTS = {
     { name: 'kube-apiserver', start: () => startKubeApiserver(LOAD_USERS) },
   ],
   keelson: (runtimes: readonly Runtime[]): readonly Side[] =>
-    runtimes.map(({ execPath, version }) => ({
-      name: `keelson, Node.js ${version.replace(/\..*/, '')}`,
-      start: () => startApiCluster(LOAD_USERS, { node: [execPath] }),
+    runtimes.map((runtime) => ({
+      name: nameOn(runtime, runtimes),
+      start: () => startApiCluster(LOAD_USERS, { node: [runtime.execPath] }),
     })),
 } as const;
 
@@ -35,7 +35,7 @@ const ROWS: readonly (readonly [string, string, (result: NodesResult) => number]
   ['renewal, with metadata lists: p99', ' ms', ({ withLists }) => withLists.p99Ms],
   ['cores, steady', '', ({ steady }) => steady.cores],
   ['cores, with metadata lists', '', ({ withLists }) => withLists.cores],
-  ['memory of all processes', ' MB', ({ memoryBytes }) => memoryBytes / 2 ** 20],
+  ['memory of all processes', ' MiB', ({ memoryBytes }) => memoryBytes / 2 ** 20],
   ['failed renewals', '', (r) => r.steady.failedRenewals + r.withLists.failedRenewals],
   ['failed status changes and lists', '', (r) => r.steady.failedOthers + r.withLists.failedOthers],
   ['closed watches', '', ({ watches }) => watches.closed],

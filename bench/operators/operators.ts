@@ -42,7 +42,7 @@ export async function benchOperators(
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-  printHead('real', [runtimeOf(process.execPath)]);
+  printHead('kube-apiserver', [runtimeOf(process.execPath)]);
   for (const result of results) printComparison(comparisonOf(result));
   return 0;
 }

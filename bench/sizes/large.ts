@@ -8,7 +8,13 @@ import { Workspace } from '../../cluster-test/launch/workspace';
 import { KV } from '../../store/etcd/proto';
 import { formatSeconds, subjectsBeside } from '../catch-up/sides';
 import type { Member } from '../catch-up/member';
-import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import {
+  formatValue,
+  printCells,
+  printColumns,
+  printMachine,
+  type Runtime,
+} from '../harness/comparison';
 import { GrowingCluster, STEP_MS_MAX } from './growing';
 import { GuardedUpdates } from './guarded-updates';
 import { checkKeys, fill, keyOf, keysOf } from './model';
@@ -54,11 +60,10 @@ async function run(cluster: GrowingCluster, keys: number, putsPerSecond: number)
     const startMs = performance.now();
     await work();
     const { count, failures, gapMs } = updates.take();
-    console.log(
-      `${title}: ${formatSeconds(performance.now() - startMs)}, ${count} updates, ` +
-        `${failures} failed tries, longest gap ${formatSeconds(gapMs)}`,
-    );
+    const time = formatSeconds(performance.now() - startMs);
+    printCells([title, time, formatValue(count), failures, formatSeconds(gapMs)]);
   };
+  printColumns(['step', 'time', 'updates', 'failed tries', 'longest gap']);
   updates.start(putsPerSecond);
   await step('a second member', () => cluster.add());
   await step('a third member', () => cluster.add());
@@ -83,7 +88,9 @@ async function run(cluster: GrowingCluster, keys: number, putsPerSecond: number)
     });
   }
   const peaks = cluster.all.map(({ peakAnonymousBytes: bytes }) => formatValue(bytes / 2 ** 20));
-  console.log(`peak anonymous memory of each member: ${peaks.join(' / ')} MiB`);
+  console.log();
+  printColumns(['peak anonymous memory of each member']);
+  printCells([`${peaks.join(' / ')} MiB`]);
 }
 
 async function restartLeader({ members }: GrowingCluster): Promise<void> {

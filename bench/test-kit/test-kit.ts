@@ -49,7 +49,7 @@ export async function benchTestKit(runtimes: readonly Runtime[]): Promise<number
     for (const { execPath, samples } of kits) samples.push(await measureKit(execPath));
     realSamples.push(await measureControlPlane());
   }
-  printHead('real', runtimes);
+  printHead('kube-apiserver', runtimes);
   for (const { title, unit, value, real, cpu, isUncached = false } of ROWS) {
     const ours = kits.map((kit) => resultOf(isUncached ? kit.uncached : kit.samples, value, cpu));
     const results = [resultOf(realSamples, real, cpu), ...ours];

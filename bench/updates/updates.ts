@@ -3,7 +3,14 @@ import { spawnSync } from 'node:child_process';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
 import { sidesOf, type ClusterRun } from '../harness/builds';
-import { formatRatio, formatValue, printMachine, type Runtime } from '../harness/comparison';
+import {
+  formatRatio,
+  formatValue,
+  printCells,
+  printColumns,
+  printMachine,
+  type Runtime,
+} from '../harness/comparison';
 import { LARGE_QUOTA, startEtcdMembers } from '../harness/etcd-cluster';
 import { measureStoreLoad, type Cost } from './measure';
 import { podStatuses } from './pod-statuses';
@@ -48,11 +55,9 @@ export const UPDATES_PARTS = {
   },
 } as const;
 
-const HEAD =
-  '| workload | store | rate | ratio | CPU of a member | CPU ratio | bytes written per byte | ' +
-  `client's CPU |\n|${'---|'.repeat(8)}`;
+const BYTES = 'bytes per byte';
 
-/** Prints a table, and returns the exit code. */
+/** Prints the CPU times as they come and then a table, and returns the exit code. */
 export async function benchUpdates(
   parts: readonly (keyof typeof UPDATES_PARTS)[],
   run: ClusterRun,
@@ -64,7 +69,10 @@ export async function benchUpdates(
     return 2;
   }
   printMachine(runtimes);
-  console.log(`Members: ${run.members}. Other programs' disk writes count too.\n\n${HEAD}`);
+  console.log(`Members: ${run.members}. Other programs' disk writes count too.\n`);
+  const sides = sidesOf(run.beside, runtimes);
+  const ours = sides.flatMap(({ name }) => [name, BYTES, 'ratio', 'CPU ratio']);
+  const rows: string[][] = [];
   for (const key of parts) {
     if (key === 'pods' && spawnSync('kube-apiserver', ['--version']).status !== 0) {
       console.error('Skipped the part pods, which needs kube-apiserver on PATH.');
@@ -74,12 +82,24 @@ export async function benchUpdates(
     const peer = await runPart(part, { command: 'etcd' }, run);
     const size =
       peer.valueBytes && ` of ${formatValue(peer.valueBytes)} B, ${part.inFlight} in flight`;
-    printRow(`${part.title}${size ?? ''}`, `etcd ${version}`, peer, peer);
-    for (const { name, execPath, command } of sidesOf(run.beside, runtimes)) {
-      const launch = { command: execPath, leadingArgs: [command, 'etcd'] };
-      printRow('', name, await runPart(part, launch, run), peer);
+    const title = `${part.title}${size ?? ''}`;
+    console.error(title);
+    printCpu('etcd', peer);
+    const cells = [title, ...cellsOf(peer)];
+    for (const { name, execPath, command } of sides) {
+      const result = await runPart(
+        part,
+        { command: execPath, leadingArgs: [command, 'etcd'] },
+        run,
+      );
+      printCpu(name, result);
+      const ratios = [result.rate / peer.rate, peer.cpuMicros / result.cpuMicros];
+      cells.push(...cellsOf(result), ...ratios.map(formatRatio));
     }
+    rows.push(cells);
   }
+  printColumns(['workload', `etcd ${version}`, BYTES, ...ours]);
+  for (const cells of rows) printCells(cells);
   return 0;
 }
 
@@ -101,15 +121,11 @@ async function runPart(
   }
 }
 
-function printRow(title: string, store: string, result: Result, peer: Result): void {
-  const { rate, cpuMicros, deviceBytes, clientShare, valueBytes = NaN } = result;
-  const cells = [
-    `${formatValue(rate)}/s`,
-    formatRatio(rate / peer.rate),
-    `${formatValue(cpuMicros)} µs`,
-    formatRatio(peer.cpuMicros / cpuMicros),
-    formatRatio(deviceBytes / valueBytes),
-    `${Math.round(clientShare * 100)} %`,
-  ];
-  console.log(`| ${[title, store, ...cells].join(' | ')} |`);
+function cellsOf({ rate, deviceBytes, valueBytes = NaN }: Result): readonly string[] {
+  return [`${formatValue(rate)}/s`, formatRatio(deviceBytes / valueBytes)];
+}
+
+function printCpu(name: string, { cpuMicros, clientShare }: Result): void {
+  const client = `${Math.round(clientShare * 100)} % of a CPU in the client`;
+  console.error(`  ${name}: ${formatValue(cpuMicros)} µs a request in each member, ${client}`);
 }
