@@ -20,6 +20,7 @@ import { benchNodesFailover } from './nodes/failover';
 import { benchNodes, NODES_PARTS } from './nodes/nodes';
 import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
+import { benchPage } from './page/page';
 import { benchQuiet } from './quiet/quiet';
 import { benchLarge } from './sizes/large';
 import { benchSizes, SIZES_PARTS } from './sizes/sizes';
@@ -64,6 +65,7 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
        npm run bench -- kind
        npm run bench -- workloads [--only PART,...]
        npm run bench -- inspection [--seconds N]
+       npm run bench -- page [--only NAME,...] [--skip NAME,...] [--dir DIR]
 
   store   puts on three replicas during a compaction, next to three etcd members where etcd
           is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
@@ -113,6 +115,8 @@ const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versi
   workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
           (both from PATH); parts: ${Object.keys(WORKLOAD_PARTS).join(', ')}
   inspection  what an open inspection page costs a large, busy cluster
+  page    runs the commands of docs/performance.md, or those that begin with a NAME, and writes
+          their tables into it; delete an output in .cache/performance/ to measure it again
 
   --only PART   these parts (default: all)
   --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages"
@@ -170,6 +174,7 @@ const BENCHMARKS = [
   'kind',
   'workloads',
   'inspection',
+  'page',
 ];
 const NUMBERS = [
   'seconds',
@@ -204,6 +209,7 @@ const DEFAULT_GIB: Readonly<Record<string, string>> = {
 const FLAGS = {
   json: { type: 'boolean', default: false },
   only: { type: 'string' },
+  skip: { type: 'string' },
   rows: { type: 'string', default: '' },
   node: { type: 'string', multiple: true },
   seconds: { type: 'string' },
@@ -239,6 +245,7 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
+  if (name === 'page') return benchPage(values);
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
   values.members ??= ['updates', 'mixed', 'maintenance', 'expiry'].includes(name) ? '1' : '3';
   values.gib ??= DEFAULT_GIB[name] ?? '8';
