@@ -1,7 +1,9 @@
 /** The way to the store for the commands that also take the directory of one member. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { dataPaths, holdsOneMember } from '../data-dir/data-directory';
+import { CommandError } from '../../base/failure';
+import { dataPaths, holdsOneMember, type DataPaths } from '../data-dir/data-directory';
+import { storesInFolderHint } from '../data-dir/stores-in-folder';
 import type { StoreOptions } from '../options';
 import type * as Library from './library-access';
 import type * as Member from './member-access';
@@ -20,10 +22,19 @@ export async function withStoreAccess<T>(
     const { openMemberAccess } = require('./member-access') as typeof Member;
     return use(await openMemberAccess(member.root, options));
   }
+  if (!isCluster && !holdsOneMember(paths)) rejectIfStoreIsNearby(paths);
   if (isCluster || !holdsOneMember(paths)) return use(openStoreAccess(options));
   const { withLibraryStore } = require('./library-access') as typeof Library;
   const { root } = paths;
   return withLibraryStore(root, need, (network, isCopy = false) =>
     use({ network, endpoints: [root], members: [], isCopy }),
   );
+}
+
+/** For a directory without a store. The command never picks another one by itself. */
+function rejectIfStoreIsNearby(paths: DataPaths): void {
+  // The directory of `keelson up --memory` has an error of its own.
+  const hint = existsSync(paths.up) ? undefined : storesInFolderHint('.');
+  if (hint === undefined) return;
+  throw new CommandError(`No cluster found in ${paths.root} (no cluster.json). ${hint}`);
 }
