@@ -1,13 +1,15 @@
 /**
- * The samples of store-client.md and values.md, also those of each release, compile against the
- * built declarations. `upgrade/samples-programs.long.test.ts` runs them.
+ * The TypeScript samples of store-client.md and values.md, also those of each release, compile
+ * against the built declarations. `upgrade/samples-programs.long.test.ts` runs all samples, each in
+ * one process. The recipe for three processes runs here.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
 import { npm } from '../../launch/fixtures/cache';
-import { readPages } from '../../upgrade/samples/pages';
+import { hasWholePrograms, readPages } from '../../upgrade/samples/pages';
+import { createProject, runIn } from '../../upgrade/samples/sample-project';
 import { run } from '../../launch/kubectl';
 
 /** Programs against the types of earlier releases, and mistakes that must not compile. */
@@ -41,16 +43,29 @@ const TYPE_CHECKS = `
     return found;
   }`;
 
+t.test('the job of the first recipe runs once among three processes', async (t) => {
+  const { programs, transcripts } = readPages().findLast(({ path }) =>
+    path.endsWith('store/recipes.md'),
+  )!;
+  const [command = '', ...shown] = transcripts[0]!.split('\n');
+  const project = createProject(t, { 'job.mjs': programs[0]! });
+  const stdout = await runIn(t, project, 'bash', '-c', command.replace('$ ', ''));
+  t.strictSame(stdout.split('\n'), shown);
+});
+
 t.test('the samples compile', async (t) => {
   const project = t.testdir({ 'package.json': '{}', 'types.mts': TYPE_CHECKS });
   const pages = readPages().filter(({ path }) =>
     ['store-client.md', 'values.md'].includes(basename(path)),
   );
   t.ok(pages.length > 0);
-  for (const { version, path, programs } of pages) {
-    const [first = '', ...others] = programs;
-    const program = first + others.map((sample) => `{\n${sample}}\n`).join('');
-    writeFileSync(join(project, `${version}-${basename(path, '.md')}.mts`), program);
+  for (const page of pages) {
+    const [first = '', ...others] = page.programs;
+    const joined = first + others.map((sample) => `{\n${sample}}\n`).join('');
+    const name = `${page.version}-${basename(page.path, '.md')}`;
+    for (const [i, program] of (hasWholePrograms(page) ? page.typeScript : [joined]).entries()) {
+      writeFileSync(join(project, `${name}-${i}.mts`), program);
+    }
   }
   mkdirSync(join(project, 'node_modules'));
   symlinkSync(packageRoot(), join(project, 'node_modules', 'keelson'));

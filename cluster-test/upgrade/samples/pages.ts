@@ -11,6 +11,8 @@ export interface Page {
   readonly path: string;
   /** The JavaScript and TypeScript blocks. */
   readonly programs: readonly string[];
+  /** The TypeScript blocks among `programs`. */
+  readonly typeScript: readonly string[];
   /** The blocks that may hold shell commands. */
   readonly transcripts: readonly string[];
 }
@@ -27,6 +29,11 @@ export function readPages(): readonly Page[] {
 /** All pages but the tutorials, which `tutorials.long.test.ts` follows from block to block. */
 export function readSamplePages(): readonly Page[] {
   return readPages().filter(({ path }) => !path.endsWith('/tutorial.md'));
+}
+
+/** Whether each sample is a whole program. Up to 0.7.0, the store's guides had fragments too. */
+export function hasWholePrograms({ version, path }: Page): boolean {
+  return path.startsWith('docs/store/') && !/^0\.[1-7]\./.test(version);
 }
 
 /** Leaves out each sample whose steps are the first steps of another. Of equals the first stays. */
@@ -70,6 +77,6 @@ function pagesOf(version: string, root: string): Page[] {
         .filter(([, language = '']) => languages.includes(language))
         .map(([, , code = '']) => code);
     const transcripts = written('', 'sh', 'bash', 'console');
-    return { version, path, programs: written('js', 'ts'), transcripts };
+    return { version, path, programs: written('js', 'ts'), typeScript: written('ts'), transcripts };
   });
 }
