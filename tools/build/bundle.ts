@@ -82,7 +82,10 @@ function bundle(entryPoints: Readonly<Record<string, string>>): readonly string[
   for (const output of Object.keys(metafile.outputs).filter((path) => path.endsWith('.js'))) {
     writeFileSync(output, toAscii(readFileSync(output, 'utf8')));
   }
-  return Object.keys(metafile.inputs);
+  // `metafile.inputs` also has the files that were dropped as unused.
+  return Object.values(metafile.outputs).flatMap(({ inputs }) =>
+    Object.entries(inputs).flatMap(([path, { bytesInOutput }]) => (bytesInOutput > 0 ? path : [])),
+  );
 }
 
 /**

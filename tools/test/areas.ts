@@ -104,6 +104,7 @@ export const ROWS: readonly Row[] = [
   ['cluster-test/upgrade/samples', 'docs'],
   ['cluster-test/end-to-end/package/', 'docs'],
   ['tools/generate-reference/', 'docs'],
+  ['tools/sbom/', 'docs'],
 
   ['bin/', 'commands'],
   ['cli/commands/ui/', 'commands', 'testing', 'docs'],

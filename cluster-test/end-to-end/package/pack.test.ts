@@ -1,5 +1,5 @@
 /** What `npm pack` puts into the package: all that the product loads, and no tests or tools. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { join, relative } from 'node:path';
 import t from 'tap';
@@ -14,7 +14,26 @@ const NOT_SHIPPED = new RegExp(
 /** `ws` works without these. */
 const OPTIONAL_PACKAGES = ['bufferutil', 'utf-8-validate'];
 
+/** The inspection page has no source map that would name its packages. */
+const PAGE_PACKAGES = ['diff', 'js-yaml', 'preact', 'uplot'];
+const DESCRIPTIONS_PACKAGE = '@kubernetes/client-node';
+
+interface Manifest {
+  name: string;
+  version: string;
+  dependencies?: object;
+  optionalDependencies?: object;
+}
+
+interface Sbom {
+  bomFormat: string;
+  metadata: { component: Manifest };
+  components: (Manifest & { 'bom-ref': string; scope: string; properties: { name: string }[] })[];
+  dependencies: { ref: string; dependsOn: string[] }[];
+}
+
 const root = packageRoot();
+npm(root, 'run', 'prepack');
 const listing = npm(root, 'pack', '--dry-run', '--json', '--ignore-scripts');
 const [{ files }] = JSON.parse(listing) as [{ files: { path: string }[] }];
 const paths = files.map(({ path }) => path);
@@ -38,6 +57,7 @@ t.test('the package has the command, the API tables and the licence, and no test
     'dist/testing/worker/entry.js',
     'dist/ui/index.html',
     'LICENSE',
+    'sbom.cdx.json',
   ]) {
     t.ok(paths.includes(path), path);
   }
@@ -100,5 +120,68 @@ t.test('each package in base/bundled has its licence notice', (t) => {
     bundled.filter((name) => !notices.includes(`-\n${name} `)),
     [],
   );
+  t.end();
+});
+
+const sbom = JSON.parse(read('sbom.cdx.json')) as Sbom;
+const idOf = ({ name, version }: Manifest) => `${name}@${version}`;
+const manifestIn = (folder: string) => JSON.parse(read(join(folder, 'package.json'))) as Manifest;
+const isBundled = ({ properties }: Sbom['components'][number]) =>
+  properties.some(({ name }) => name === 'cdx:npm:package:bundled');
+
+/** The folders of the packages whose code is in the packed files, according to the source maps. */
+function bundledFolders(): string[] {
+  const maps = paths.map((path) => `${path}.map`).filter((path) => existsSync(join(root, path)));
+  const sources = maps.flatMap((path) => (JSON.parse(read(path)) as { sources: string[] }).sources);
+  return sources.flatMap((path) => /(node_modules\/(@[^/]+\/)?[^/]+\/)+/.exec(path)?.[0] ?? []);
+}
+
+/** The packages that `dependencies` leads to, with the optional ones of every platform. */
+function installedPackages(): string[] {
+  const lock = JSON.parse(read('package-lock.json')) as { packages: Record<string, Manifest> };
+  const found = new Map([['', manifestIn('.')]]);
+  // The loop also visits what it adds.
+  for (const [folder, { dependencies, optionalDependencies }] of found) {
+    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+      const path = createRequire(join(root, folder, 'package.json'))
+        .resolve.paths(`${name}/`)!
+        .map((place) => relative(root, join(place, name)))
+        .find((each) => each in lock.packages)!;
+      found.set(path, { ...lock.packages[path]!, name });
+    }
+  }
+  return [...found.values()].slice(1).map(idOf);
+}
+
+t.test('the SBOM marks as bundled exactly the packages that are in the packed files', (t) => {
+  const others = [...PAGE_PACKAGES, DESCRIPTIONS_PACKAGE].map((name) => `node_modules/${name}`);
+  const expected = [...new Set([...bundledFolders(), ...others])].map(manifestIn).map(idOf);
+  const bundled = sbom.components.filter(isBundled);
+  t.strictSame(bundled.map(idOf).sort(), [...new Set(expected)].sort());
+  t.strictSame([...new Set(bundled.map(({ scope }) => scope))], ['required']);
+  t.end();
+});
+
+t.test('the SBOM has the installed packages, and none that only development needs', (t) => {
+  const bundled = sbom.components.filter(isBundled).map(idOf);
+  const expected = new Set([...installedPackages(), ...bundled]);
+  t.strictSame(sbom.components.map(idOf).sort(), [...expected].sort());
+  t.notMatch(read('sbom.cdx.json'), 'cdx:npm:package:development');
+  t.end();
+});
+
+t.test('the SBOM describes this package, and names no folder or registry', (t) => {
+  t.equal(sbom.bomFormat, 'CycloneDX');
+  t.equal(idOf(sbom.metadata.component), idOf(manifestIn('.')));
+  const reached = new Set([idOf(sbom.metadata.component)]);
+  for (const ref of reached) {
+    for (const next of sbom.dependencies.find((each) => each.ref === ref)!.dependsOn) {
+      reached.add(next);
+    }
+  }
+  t.strictSame([...reached].slice(1).sort(), sbom.components.map((each) => each['bom-ref']).sort());
+  const text = read('sbom.cdx.json');
+  t.strictSame(text.match(/\w+:\/\/[^/"]*/g), ['http://cyclonedx.org']);
+  t.notMatch(text, /"\/|node_modules|file:/);
   t.end();
 });
