@@ -68,24 +68,26 @@ function sectionsOf(
     if (declaration === undefined) throw new Error(`${outline.entry} does not export ${name}.`);
     return declaration;
   });
-  const roots = outline.isPartial === true ? first : own;
-  const depths = new Map(roots.map((each) => [each, 0]));
+  const roots = outline.lowLevel === undefined ? own : first;
+  const isShown = (each: DeclarationReflection): boolean =>
+    isExported(each) ? own.includes(each) : (outline.innerTypes?.includes(each.name) ?? true);
+  const shown = new Set(roots);
   // The loop also visits what it adds.
-  for (const [declaration, depth] of depths) {
+  for (const declaration of shown) {
     for (const next of namedBy(declaration, isExported)) {
-      if (depths.has(next) || placed.has(next)) continue;
-      if (own.includes(next)) depths.set(next, 0);
-      else if (!isExported(next) && depth < outline.depthMax) depths.set(next, depth + 1);
+      if (!placed.has(next) && isShown(next)) shown.add(next);
     }
   }
-  for (const declaration of depths.keys()) placed.add(declaration);
+  for (const declaration of shown) placed.add(declaration);
+  const unused = outline.innerTypes?.find((name) => ![...shown].some((each) => each.name === name));
+  if (unused !== undefined) throw new Error(`Nothing in ${outline.name}.md names ${unused}.`);
   // An alias of options means little without its parts.
   const partsOf = (each: DeclarationReflection): DeclarationReflection[] =>
     each.kindOf(ReflectionKind.TypeAlias)
-      ? namedBy(each, isExported).filter((part) => depths.has(part))
+      ? namedBy(each, isExported).filter((part) => shown.has(part))
       : [];
   const main = new Set(first.flatMap((each) => [each, ...partsOf(each)]));
-  const others = [...depths.keys()].filter((each) => !main.has(each)).sort(byName);
+  const others = [...shown].filter((each) => !main.has(each)).sort(byName);
   return {
     'Start here': [...main],
     'Other exports': others.filter(isExported),

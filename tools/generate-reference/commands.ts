@@ -3,7 +3,7 @@ import type { Command, Option } from 'commander';
 import { ETCD_HELP } from '../../cli/commands/etcd/etcd';
 import { USAGE as KIND_HELP } from '../../cli/commands/kind/command-line';
 import { controlOptions } from '../../cli/flags/control-flags';
-import { storeOptions, storeUserOptions } from '../../cli/flags/flags';
+import { outputOption, storeOptions, storeUserOptions } from '../../cli/flags/flags';
 import { code, fromHelp, page, preformatted, table } from './markdown';
 
 /** Flags that many commands take, and that the page lists once. */
@@ -12,6 +12,7 @@ function sharedFlags(): Readonly<Record<string, readonly Option[]>> {
     'Flags that select a store': storeOptions(),
     'Flags that log in to a store': storeUserOptions().slice(storeOptions().length),
     'Flags that select an API server': controlOptions(),
+    'Flag for JSON output': [outputOption()],
   };
 }
 
@@ -21,7 +22,9 @@ const FOREIGN: Readonly<Record<string, { readonly help: string; readonly guide: 
   kind: { help: KIND_HELP, guide: '../kubernetes/kind.md#options' },
 };
 
-/** Where each group of flags first appeared, by its table. */
+const LIST = new Intl.ListFormat('en-GB');
+
+/** The command whose section has a flag or a whole group of flags, by their table. */
 type Listed = Map<string, string>;
 
 /** Every visible command, with its arguments and flags. */
@@ -29,7 +32,7 @@ export function commandsPage(program: Command): string {
   const commands = subcommandsOf(program);
   const listed: Listed = new Map();
   return page('Commands', [
-    '`keelson COMMAND --help` prints the same text as this page, and `keelson --version` prints ' +
+    '`keelson COMMAND --help` prints all flags of one command, and `keelson --version` prints ' +
       'the version. [The index](../reference.md#commands) names the guide for each command.',
     ...[...groupBy(commands, (each) => each.helpGroup())].flatMap(([heading, group]) => [
       `**${heading}**`,
@@ -75,18 +78,32 @@ function flagBlocks(command: Command, listed: Listed): string[] {
   const elsewhere = shared.flatMap(([, set]) => set.map(textOf));
   const own = options.filter((option) => !elsewhere.includes(textOf(option)));
   const groups = groupBy(own, ({ helpGroupHeading = 'Options:' }) => helpGroupHeading);
-  const links = shared.map(([heading]) => linkTo(heading, heading.replace('Flags', 'flags')));
+  const links = shared.map(([heading]) => `the ${linkTo(heading, heading.replace('F', 'f'))}`);
   return [
-    ...[...groups].flatMap(([heading, group]) => {
-      const flags = flagTable(command, group);
-      if (groups.size === 1) return [flags];
-      const first = group.length > 2 ? listed.get(flags) : undefined;
-      if (first === undefined) listed.set(flags, titleOf(command));
-      const label = `**${fromHelp(heading)}**`;
-      return first === undefined ? [label, flags] : [`${label} as for ${linkTo(first)}.`];
-    }),
-    links.length === 0 ? '' : `It takes the ${links.join(' and the ')}.`,
+    ...[...groups].flatMap(([heading, group]) =>
+      groupBlocks(command, groups.size === 1 ? '' : `**${fromHelp(heading)}**`, group, listed),
+    ),
+    links.length === 0 ? '' : `It takes ${LIST.format(links)}.`,
   ];
+}
+
+/** Flags that an earlier command has listed become a link. A single one is quicker to read here. */
+function groupBlocks(command: Command, label: string, group: Option[], listed: Listed): string[] {
+  const textOf = (option: Option): string => flagTable(command, [option]);
+  const whole = label !== '' && group.length > 1 && listed.get(flagTable(command, group));
+  if (typeof whole === 'string') return [`${label} as for ${linkTo(whole)}.`];
+  const repeated = [...groupBy(group, (option) => listed.get(textOf(option)) ?? '')].filter(
+    ([title, options]) => title !== '' && options.length > 1,
+  );
+  const own = group.filter((option) => !repeated.some(([, options]) => options.includes(option)));
+  for (const text of [flagTable(command, own), ...own.map(textOf)]) {
+    if (!listed.has(text)) listed.set(text, titleOf(command));
+  }
+  const sentences = repeated.map(([title, options]) => {
+    const names = options.map(({ long, flags }) => code(long ?? flags));
+    return `${LIST.format(names)} are as for ${linkTo(title)}.`;
+  });
+  return [label, flagTable(command, own), sentences.join(' ')];
 }
 
 function flagTable(command: Command, options: readonly Option[]): string {

@@ -38,8 +38,18 @@ export class PageLayout {
         declarations.map(link).join(', '),
         ...declarations.flatMap((each) => [`### ${each.name}`, ...this.#blocksOf(each)]),
       ]),
+      ...this.#lowLevelBlocks(),
     ]);
     return text.replaceAll(`](${outline.name}.md#`, '](#');
+  }
+
+  /** Names the functions, classes and constants that have no section. */
+  #lowLevelBlocks(): string[] {
+    const { outline, sections, values } = this.#page;
+    if (outline.lowLevel === undefined) return [];
+    const shown = Object.values(sections).flatMap((each) => each.map(({ name }) => name));
+    const others = Object.keys(values).filter((name) => !shown.includes(name));
+    return ['## Low-level exports', outline.lowLevel, others.sort().map(code).join(', ')];
   }
 
   #blocksOf(declaration: DeclarationReflection): string[] {

@@ -10,10 +10,10 @@ export interface Outline {
   readonly introduction: string;
   /** The declarations that most readers need, in the order in which they need them. */
   readonly first: readonly string[];
-  /** Leaves the exports that `first` does not lead to for a later page about the same entry. */
-  readonly isPartial?: boolean;
-  /** How many links away from an export a type that is not exported still gets a section. */
-  readonly depthMax: number;
+  /** If set, the exports that `first` does not lead to get no section. This text introduces them. */
+  readonly lowLevel?: string;
+  /** If set, only these of the types that are not exported get a section. */
+  readonly innerTypes?: readonly string[];
 }
 
 /** A type that is not exported goes to the first page that needs it. */
@@ -35,7 +35,6 @@ export const OUTLINES: readonly Outline[] = [
       'StoreClient',
       'Values',
     ],
-    depthMax: Infinity,
   },
   {
     name: 'raft',
@@ -43,8 +42,7 @@ export const OUTLINES: readonly Outline[] = [
     entry: 'keelson/raft',
     introduction:
       '`startRaftNode` replicates a state machine of your own. ' +
-      '[The Raft library](../store/raft.md) has examples. The parts that it is built from are ' +
-      'on [a separate page](raft-low-level.md). An id such as R30 names one of the ' +
+      '[The Raft library](../store/raft.md) has examples. An id such as R30 names one of the ' +
       '[Raft rules](../internals/raft-rules.md).',
     first: [
       'startRaftNode',
@@ -54,20 +52,11 @@ export const OUTLINES: readonly Outline[] = [
       'RAFT_ERRORS',
       'RAFT_LIMITS',
     ],
-    isPartial: true,
-    depthMax: Infinity,
-  },
-  {
-    name: 'raft-low-level',
-    title: '`keelson/raft`: low-level exports',
-    entry: 'keelson/raft',
-    introduction:
-      'Most programs need only [`startRaftNode`](raft.md). These are the parts that it is built ' +
-      'from: the pure core (`RawNode`), the log (`openWal`), the transport (`PeerTransport`) and ' +
-      'the driver that joins them (`RaftNode`). An id such as R30 names one of the ' +
-      '[Raft rules](../internals/raft-rules.md).',
-    first: ['RaftNode', 'RawNode', 'openWal', 'PeerTransport', 'createNetwork'],
-    depthMax: 1,
+    lowLevel:
+      '`startRaftNode` is built from these parts, which most programs do not need. ' +
+      '[Lower layers](../store/raft.md#lower-layers) says what the main ones do. Their type ' +
+      'declarations describe every option and method: your editor shows them, and they start ' +
+      'at `dist/runtime/raft-entry.d.ts` in the package.',
   },
   {
     name: 'testing',
@@ -89,7 +78,6 @@ export const OUTLINES: readonly Outline[] = [
       'explore',
       'ExploreOptions',
     ],
-    depthMax: Infinity,
   },
   {
     name: 'api-server',
@@ -107,6 +95,26 @@ export const OUTLINES: readonly Outline[] = [
       'ListeningApiServer',
       'openMemoryStore',
     ],
-    depthMax: 1,
+    // What a program passes as an option, or handles in an authenticator, authorizer or plugin.
+    innerTypes: [
+      'AuditLog',
+      'AuthenticationResult',
+      'AuthorizationAttributes',
+      'AuthorizationDecision',
+      'CacherLimits',
+      'CONTROLLERS',
+      'ControlOptions',
+      'Encryption',
+      'FrontProxy',
+      'GroupVersionKind',
+      'GroupVersionResource',
+      'KeyTexts',
+      'ServerAddress',
+      'ServiceAccountAuthenticatorOptions',
+      'ServiceAccountTokensOptions',
+      'ServiceResolver',
+      'StaticToken',
+      'WorkloadOptions',
+    ],
   },
 ];

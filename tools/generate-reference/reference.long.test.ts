@@ -54,15 +54,17 @@ t.test('no page has a path of this machine', (t) => {
   t.end();
 });
 
-t.test('each export has a section, and startRaftNode comes first', (t) => {
+t.test('each export has a section or is named as low-level, and startRaftNode comes first', (t) => {
   const load = createRequire(join(packageRoot(), 'package.json'));
-  for (const entry of new Set(OUTLINES.map((outline) => outline.entry))) {
-    const files = OUTLINES.filter((each) => each.entry === entry).map(({ name }) => `${name}.md`);
-    const isMissing = (name: string) => files.every((file) => section(file, name) === '');
+  for (const { entry, name: page } of OUTLINES) {
+    const lowLevel = section(`${page}.md`, 'Low-level exports');
+    const isMissing = (name: string) =>
+      section(`${page}.md`, name) === '' && !lowLevel.includes(`\`${name}\``);
     t.strictSame(Object.keys(load(entry) as object).filter(isMissing), [], entry);
   }
   t.equal(/^### (.*)/m.exec(pages.get('raft.md')!)?.[1], 'startRaftNode');
-  t.equal(section('raft.md', 'RawNode'), '', 'the core is on the other page');
+  t.equal(section('raft.md', 'RawNode'), '', 'the core is left to its declarations');
+  t.equal(section('api-server.md', 'Scheduler'), '', 'so is an inner part of the server');
   t.end();
 });
 
@@ -87,7 +89,7 @@ t.test('each flag is in the section of its command, or in one that it links to',
     const help = command.createHelp();
     const own = section('commands.md', title);
     const linked = [...own.matchAll(/(?:as for|the) \[`?([^`\]]+)`?\]\(#/g)].map(([, name = '']) =>
-      section('commands.md', name.replace(/^flags/, 'Flags')),
+      section('commands.md', name.replace(/^flag/, 'Flag')),
     );
     const text = [own, ...linked].join('');
     const flags = help.visibleOptions(command).map((option) => option.flags.replaceAll('|', '\\|'));
@@ -99,6 +101,9 @@ t.test('each flag is in the section of its command, or in one that it links to',
     ];
   };
   t.strictSame(missingOf(buildProgram(), 'keelson'), []);
+  for (const flag of ['--image-level <level>', '--node-cpu <quantity>', '--oidc-client-id <id>']) {
+    t.equal(pages.get('commands.md')!.split(`| \`${flag}\` |`).length, 2, `one row of ${flag}`);
+  }
   t.match(section('commands.md', 'keelson etcd'), /^ {2}--initial-cluster string$/m);
   t.end();
 });
