@@ -10,7 +10,7 @@ export interface Outline {
   readonly introduction: string;
   /** The declarations that most readers need, in the order in which they need them. */
   readonly first: readonly string[];
-  /** If set, the exports that `first` does not lead to get no section. This text introduces them. */
+  /** If set, exports that `first` does not lead to get no section. This text introduces them. */
   readonly lowLevel?: string;
   /** If set, only these of the types that are not exported get a section. */
   readonly innerTypes?: readonly string[];
