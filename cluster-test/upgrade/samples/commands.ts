@@ -48,7 +48,8 @@ export function commandsOf(block: string): string[] {
 
 /** The arguments of each call of `keelson` in a command. */
 export function keelsonArguments(command: string): string[][] {
-  const calls = command.replace(PLACEHOLDER, ' a:1').matchAll(/(?<=^|\$\(|&& )keelson ([^()&|]*)/g);
+  const filledIn = command.replace(PLACEHOLDER, ' a:1').replace(/(?<=--revision )\$\w+/, '1');
+  const calls = filledIn.matchAll(/(?<=^|\$\(|&& )keelson ([^()&|]*)/g);
   return [...calls].map(([, line = '']) =>
     (line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []).map((word) => word.replace(/['"]/g, '')),
   );
