@@ -14,6 +14,12 @@ const OF_STATE: readonly Row[] = [
     `previous }, applied.compactRevision);`,
   ],
   [
+    'a delete that an older release has swept in part is offered',
+    'store/state/retention/open-retention.ts',
+    `!equalBytes(sweepMarkOf(queue), sweepMark)`,
+    `equalBytes(EMPTY_BYTES, sweepMark)`,
+  ],
+  [
     'history that an older release has removed in part is offered',
     'store/state/retention/open-retention.ts',
     `isWhole ? 0 : compactRevision`,

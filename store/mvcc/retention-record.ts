@@ -3,7 +3,8 @@
  * releases up to 0.7.0 ignore it.
  *
  *   key    00 retention
- *   body   varint revision · varint periods · each: varint revision · varint time · varint bytes
+ *   body   varint revision · varint periods · each: varint revision · varint time · varint bytes ·
+ *          sweep mark
  *
  * A period's revision and time are the differences to those of the previous one.
  */
@@ -17,6 +18,8 @@ export interface RetentionRecord {
   /** The changes up to this revision may be removed once they are compacted. */
   readonly releasedRevision: number;
   readonly timeline: Timeline;
+  /** Where the last slice of a member that retains has left the sweeps. Empty before the first. */
+  readonly sweepMark: Uint8Array;
 }
 
 const ZERO: Period = { revision: 0, timeMs: 0, bytes: 0 };
@@ -25,7 +28,7 @@ const ZERO: Period = { revision: 0, timeMs: 0, bytes: 0 };
 export function putRetention(
   writer: RecordWriter,
   sink: RecordSink,
-  { releasedRevision, timeline }: RetentionRecord,
+  { releasedRevision, timeline, sweepMark }: RetentionRecord,
 ): void {
   writer.key(NAMESPACE.meta).raw(META_KEYS.retention.subarray(1)).body();
   writer.varint(releasedRevision).varint(timeline.length);
@@ -35,7 +38,7 @@ export function putRetention(
     writer.varint(period.bytes);
     previous = period;
   }
-  writer.putInto(sink);
+  writer.raw(sweepMark).putInto(sink);
 }
 
 /** Checks and reads `retention`. */
@@ -49,6 +52,6 @@ export function decodeRetention(location: string, value: Uint8Array): RetentionR
       return (previous = { revision, timeMs, bytes: body.next() });
     });
     if (first === undefined) throw corrupt(location, 'meta record "retention" has no period');
-    return { releasedRevision, timeline: [first, ...rest] };
+    return { releasedRevision, timeline: [first, ...rest], sweepMark: body.rest() };
   });
 }

@@ -1,4 +1,5 @@
 /** Reads at a start what a member has retained, and trusts no more of it than is still there. */
+import { EMPTY_BYTES, equalBytes, utf8 } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
 import type { KvEngine } from '../../engine';
 import {
@@ -10,6 +11,7 @@ import {
   revisionLogKey,
   type Bounds,
   type RetentionRecord,
+  type SweepQueue,
 } from '../../mvcc';
 import { notAfter, withPeriod, type Period } from '../../timeline';
 import type { SweepPosition } from '../sweep/sweep-slice';
@@ -25,6 +27,21 @@ export function wholeMs(clock: Clock | undefined): number {
   return Math.max(0, Math.floor(clock?.wallMs() ?? 0));
 }
 
+/** Names the position of the sweeps. Every slice changes it, and no apply does. */
+export function sweepMarkOf({ sweeps, cursor, staleCrcs }: SweepQueue): Uint8Array {
+  const stage = sweeps[0]?.main === staleCrcs?.main ? 'keys' : 'log';
+  return staleCrcs === undefined
+    ? EMPTY_BYTES
+    : Buffer.concat([utf8(`${staleCrcs.main} ${staleCrcs.sub} ${stage} `), cursor.key]);
+}
+
+/** Whether a process that does not retain may have run the last slice of the sweeps. */
+function isSweptByOther(queue: SweepQueue, { sweepMark }: RetentionRecord): boolean {
+  const { sweeps, cursor, staleCrcs } = queue;
+  const hasBegun = sweeps[0]?.main !== staleCrcs?.main || cursor.key.length > 0;
+  return hasBegun && !equalBytes(sweepMarkOf(queue), sweepMark);
+}
+
 /**
  * A state without the record was written by an older release, or received as a snapshot. Below its
  * compact revision, records may be missing and deleted values may have been dropped.
@@ -37,22 +54,25 @@ export async function openRetention(
   const nowMs = wholeMs(clock);
   const value = engine.getSync(META_KEYS.retention);
   if (value === undefined) {
-    return { releasedRevision: revision, timeline: [{ revision, timeMs: nowMs, bytes: 0 }] };
+    const timeline = [{ revision, timeMs: nowMs, bytes: 0 }] as const;
+    return { releasedRevision: revision, timeline, sweepMark: EMPTY_BYTES };
   }
   const stored = decodeRetention(engine.location, value);
   // An older release may have run since. It removes in order, so this record would be gone.
   const oldest = revisionLogKey(Math.max(stored.releasedRevision, FIRST_REVISION) + 1, 0);
   // Its removal waits only for a sweep, which drops the values of a delete that is compacted.
   const isSweeping = (sweeps.staleCrcs?.main ?? Infinity) < compactRevision;
-  const isWhole = !isSweeping && engine.getSync(oldest) !== undefined;
+  const lacksValues = isSweeping && isSweptByOther(sweeps, stored);
+  const isWhole = !lacksValues && engine.getSync(oldest) !== undefined;
   const releasedRevision = Math.max(stored.releasedRevision, isWhole ? 0 : compactRevision);
   const unnoted = revision - (stored.timeline.at(-1) as Period).revision;
-  if (unnoted <= 0) return { releasedRevision, timeline: notAfter(stored.timeline, nowMs) };
+  if (unnoted <= 0)
+    return { ...stored, releasedRevision, timeline: notAfter(stored.timeline, nowMs) };
   // The bytes of the last revisions were not stored, so they get their share of the files.
   const held = revision - Math.min(releasedRevision, compactRevision);
   const bytes = Math.ceil(
     (await engine.sizeBytes(PAST_BOUNDS)) * Math.min(1, unnoted / (held + 1)),
   );
   const timeline = withPeriod(stored.timeline, { revision, timeMs: nowMs, bytes });
-  return { releasedRevision, timeline };
+  return { ...stored, releasedRevision, timeline };
 }

@@ -81,8 +81,7 @@ async function runSeed(seed: number): Promise<number> {
       await retention.release(0);
       const before = retention.retainedRevision;
       own = await Bench.open(own.engine.fork(), RETAINS);
-      const isSwept = own.store.sweeper.nextRevision >= own.store.compactRevision();
-      if (isSwept) expectSame('the reach', own.store.retention.retainedRevision, before);
+      expectSame('the reach', own.store.retention.retainedRevision, before);
     }
     if (random.below(4) > 0) continue;
     const { store } = own;
@@ -162,6 +161,33 @@ t.test('history that a process without retention has touched is not offered', as
   await older.store.sweeper.finish();
   await older.store.removal.historySlice(1);
   t.equal(await reach(older.engine), 9, 'it has begun to remove');
+});
+
+t.test('a kill after any slice of a sweep loses nothing that is retained', async (t) => {
+  const first = await deleted();
+  await first.store.retention.saveLast();
+  const reopen = ({ engine }: Bench) => Bench.open(engine.fork(), RETAINS);
+  let bench = await reopen(first);
+  for (; bench.store.sweeper.isDue; bench = await reopen(bench)) {
+    t.equal(bench.store.retention.retainedRevision, 1);
+    const { sweeper } = bench.store;
+    await (sweeper.count > 0 ? sweeper.step() : sweeper.finish());
+  }
+  const events = await eventsOf(bench.store, ALL, 8);
+  t.same(
+    events.slice(0, 6).map(({ previous }) => fromUtf8(previous!.value)),
+    Array(6).fill('value'),
+  );
+});
+
+t.test('a slice after one of an older release does not vouch for it', async (t) => {
+  let bench = await deleted();
+  await bench.store.sweeper.step();
+  for (const options of [{ batchLimits: RETAINS.batchLimits }, RETAINS, RETAINS]) {
+    bench = await Bench.open(bench.engine.fork(), options);
+    t.equal(bench.store.retention.retainedRevision, 9);
+    await bench.store.sweeper.step();
+  }
 });
 
 t.test('events of a future revision are rejected', async (t) => {

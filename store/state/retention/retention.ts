@@ -10,13 +10,14 @@ import type { Clock } from '../../../base/ports/clock';
 import type { EngineWriteOptions, KvEngine } from '../../engine';
 import type { Revision, WatchEvent } from '../../kv';
 import { putRetention, RecordWriter, type AppliedRecord, type RetentionRecord } from '../../mvcc';
+import type { RecordSink, SweepQueue } from '../../mvcc';
 import type { Reach } from '../../retained';
 import { appliedBy, bytesBetween, notAfter, shifted, startingAfter, thinned } from '../../timeline';
 import { withBytes, withPeriod, type Period, type Timeline } from '../../timeline';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
 import type { ReclaimMode } from '../reclaimer';
-import { PAST_BOUNDS, wholeMs } from './open-retention';
+import { PAST_BOUNDS, sweepMarkOf, wholeMs } from './open-retention';
 
 /** The parts of a state that it works on. */
 export interface RetentionOptions {
@@ -53,6 +54,7 @@ export class Retention {
   #erasing = new AbortController();
   #releasedRevision: number;
   #timeline: Timeline;
+  #sweepMark: Uint8Array;
   /** What the revisions after the last period have added. */
   #newBytes = 0;
   /** The most that was retained since the last pass, and so may still be in the files. */
@@ -63,10 +65,11 @@ export class Retention {
   #savedRevision: number;
   #savedMs = -Infinity;
 
-  constructor(options: RetentionOptions, { releasedRevision, timeline }: RetentionRecord) {
+  constructor(options: RetentionOptions, stored: RetentionRecord) {
     this.#options = options;
-    this.#releasedRevision = releasedRevision;
-    this.#timeline = timeline;
+    this.#releasedRevision = stored.releasedRevision;
+    this.#timeline = stored.timeline;
+    this.#sweepMark = stored.sweepMark;
     this.#savedRevision = this.#last.revision;
     this.#clockOffsetMs = this.#offsetMs;
   }
@@ -112,6 +115,13 @@ export class Retention {
     this.#deletedBytes += recordBytes;
     if (revision > this.#last.revision) this.#newBytes += bytes;
     else this.#timeline = withBytes(this.#timeline, revision, bytes);
+  }
+
+  /** Adds to a slice of the sweeps the proof that it has kept what is not released. */
+  putSweepMark(writer: RecordWriter, sink: RecordSink, sweeps: SweepQueue): void {
+    if (!this.#options.isOn) return;
+    this.#sweepMark = sweepMarkOf(sweeps);
+    putRetention(writer, sink, this.#recordOf(this.#releasedRevision));
   }
 
   /** The timeline, after ending its last period at the current revision. */
@@ -226,11 +236,15 @@ export class Retention {
     const { engine } = this.#options;
     const releasedRevision = Math.max(revision, this.#releasedRevision, this.retainedRevision);
     const batch = engine.batch();
-    putRetention(new RecordWriter(), batch, { releasedRevision, timeline: this.#timeline });
+    putRetention(new RecordWriter(), batch, this.#recordOf(releasedRevision));
     this.#savedRevision = this.#last.revision;
     this.#savedMs = this.#nowMs;
     await batch.write(options);
     this.#releasedRevision = releasedRevision;
+  }
+
+  #recordOf(releasedRevision: number): RetentionRecord {
+    return { releasedRevision, timeline: this.#timeline, sweepMark: this.#sweepMark };
   }
 
   get #nowMs(): number {
