@@ -1,11 +1,11 @@
 /** Picks the loss in a directory that is likely the accident, and says why it might not be. */
 import type { Directory, Loss } from './backup-directory';
 import { ROUTINE_FACTOR } from './choice';
-import { flagOf, GAP_MAX, weightOf, type Removal } from './deletions';
+import { flagOf, GAP_MAX, isNoise, weightOf, type Removal } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, isWithin } from './large-deletes';
 import type { Span } from './past';
-import { gapsOfGuess, type Source } from './selection';
+import { gapsOfGuess, unseenDoubt, type Source } from './selection';
 
 /** A chosen loss, the backup that has it, and the running store. */
 export interface Guess {
@@ -32,21 +32,14 @@ export function doubtsOfLoss(guess: Guess): string[] {
   const doubts = [...passedOver(guess), ...mixedDeletions(guess)];
   if (store.needsNamespace) return doubts;
   const at = losses.indexOf(chosen);
-  if (losses.slice(0, at).some(({ ids, isMissing }) => ids.length > 1 || isMissing)) {
-    doubts.push('Other keys were lost later.');
-  }
+  if (at > 0) doubts.push('Other keys were lost later.');
   const isAsLarge = ({ ids }: Loss): boolean => ids.length >= chosen.ids.length;
   // A backup from during the accident splits it into two losses.
   if (largeOf(losses).length > 1 || losses.slice(at + 1).some(isAsLarge)) {
     doubts.push('Too many keys to be routine were lost earlier.');
   }
   const unseen = isSingleKey(store.past.scope) ? undefined : unseenAfter(guess);
-  if (unseen === undefined) return doubts;
-  return [
-    ...doubts,
-    `These keys were gone by revision ${unseen.from - 1}. A later deletion, of keys that no ` +
-      `backup has, cannot be ruled out: no history has the revisions ${unseen.from}-${unseen.to}.`,
-  ];
+  return unseen === undefined ? doubts : [...doubts, unseenDoubt(unseen)];
 }
 
 /** The accident may be a later deletion, of keys that are younger than the backup. */
@@ -54,10 +47,10 @@ function passedOver({ backup: { found: saved }, store }: Guess): string[] {
   const later = store.found.deletions.findLast(
     ({ to, removals }) =>
       to > saved.to &&
-      removals.some((each) => each.role !== 'noise' && store.isMissing(each)) &&
+      removals.some((each) => !isNoise(each)) &&
       !removals.some(({ id }) => saved.present.has(id)),
   );
-  return later ? [`A key of a later deletion in the store is missing (${flagOf(later)}).`] : [];
+  return later ? [`A later deletion in the store exists (${flagOf(later)}).`] : [];
 }
 
 /** A loss has all that went between two backups, which may be a cleanup and an accident. */

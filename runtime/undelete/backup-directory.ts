@@ -15,7 +15,7 @@ import type { BackupVersions } from '../admin/backup-versions';
 import { headOf, isGzip } from '../admin/gzipped-backup';
 import { readBackup } from '../cluster/backups/backup-files';
 import { BackupPast, spanOf } from './backup';
-import { weightOf, type Removal } from './deletions';
+import { isNoise, weightOf, type Removal } from './deletions';
 import type { Scope } from './kubernetes';
 import type { LeaseObstacle } from './leases';
 import type { Span } from './past';
@@ -108,7 +108,7 @@ async function lossesOf(
   const lossOf = (all: readonly Key[], deleted?: Span): Loss => {
     const keys = all.filter(
       ({ id, createRevision, role }) =>
-        role !== 'noise' && !seen.has(id) && found.present.get(id) !== createRevision,
+        !isNoise({ role }) && !seen.has(id) && found.present.get(id) !== createRevision,
     );
     for (const { id } of keys) seen.add(id);
     return {

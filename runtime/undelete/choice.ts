@@ -15,7 +15,7 @@ const TIME_ERROR = 1 / 30;
  * Sizes cannot tell an accident before a routine delete from a cleanup before an accident. Nor does
  * the history say whether a key expired or was deleted.
  */
-const PASSED_OVER = 'A key of a later deletion is still missing';
+const PASSED_OVER = 'A later deletion exists';
 
 /** What is known besides the deletions. */
 export interface Circumstances {
@@ -74,16 +74,15 @@ export function choose(deletions: readonly Deletion[], known: Circumstances): Ch
   const missing = ({ removals }: Deletion): Removal[] => removals.filter(known.isMissing);
   const doubt = (rival: Deletion | undefined, text: string): Doubt[] =>
     rival === undefined ? [] : [{ rival, text: `${text} (${flagOf(rival)}).` }];
-  const passedOver = (chosen: Deletion): Deletion | undefined =>
-    deletions.findLast((each) => each.to > chosen.to && sizeOf(missing(each)) > 0);
   const namespaces = deletions.filter(({ kind }) => kind === 'namespace');
   const namespace = namespaces.at(-1);
   const isLast = (deletion: Deletion): boolean =>
     !deletions.some((each) => each.to > deletion.to && sizeOf(each.removals) > 0);
   if (namespace !== undefined && (known.needsNamespace || isLast(namespace))) {
     const rival = namespaces.findLast((each) => each !== namespace && weightOf(missing(each)) > 0);
+    const later = deletions.findLast((it) => it.to > namespace.to && sizeOf(missing(it)) > 0);
     const doubts = [
-      ...doubt(passedOver(namespace), PASSED_OVER),
+      ...doubt(later, PASSED_OVER),
       ...doubt(rival, 'The namespace was also deleted earlier'),
     ];
     return { chosen: namespace, doubts };
@@ -93,18 +92,36 @@ export function choose(deletions: readonly Deletion[], known: Circumstances): Ch
   const chosen = large.at(-1);
   if (chosen === undefined) return undefined;
   const size = sizeOf(chosen.removals);
-  const later = deletions.findLast((each) => each.to > chosen.to && sizeOf(each.removals) > 1);
+  const later = laterThan(chosen.to, deletions);
   const earlier =
     large.at(-2) ?? deletions.findLast((each) => each !== chosen && sizeOf(missing(each)) > size);
   const doubts = [
-    ...doubt(later === undefined ? passedOver(chosen) : undefined, PASSED_OVER),
-    ...doubt(later, 'A later deletion of several keys exists'),
+    ...doubt(later, PASSED_OVER),
     ...doubt(
       earlier === later ? undefined : earlier,
       'Another deletion is too large to be routine',
     ),
   ];
   return { chosen, doubts };
+}
+
+/**
+ * The largest deletion after a revision that may be an accident, even if its keys exist again: a
+ * program may have written its defaults. Locks are released one at a time.
+ */
+export function laterThan(revision: number, deletions: readonly Deletion[]): Deletion | undefined {
+  const isSuspect = ({ kind, removals }: Deletion): boolean =>
+    sizeOf(removals) > 0 ||
+    (kind === 'batch' && removals.filter(({ role }) => role === 'lock').length > 1);
+  return deletions
+    .filter((each) => each.to > revision && isSuspect(each))
+    .sort((a, b) => a.removals.length - b.removals.length)
+    .at(-1);
+}
+
+/** Whether one script may have written both the revision `end` and the later `start`. */
+export function isClose(end: number, start: number, timeOf: Circumstances['timeOf']): boolean {
+  return start - end <= GAP_MAX || (timeOf(start) ?? Infinity) - (timeOf(end) ?? 0) <= CLOSE_MS;
 }
 
 /**
@@ -116,14 +133,14 @@ export function closeBy(
   chosen: Deletion,
   { isMissing, timeOf }: Circumstances,
 ): (Span & { readonly keys: number }) | undefined {
-  const isClose = (end: number, start: number): boolean =>
-    start - end <= GAP_MAX || (timeOf(start) ?? Infinity) - (timeOf(end) ?? 0) <= CLOSE_MS;
   const at = deletions.indexOf(chosen);
   let { from, to } = chosen;
   let keys = 0;
   for (const each of [...deletions.slice(0, at).reverse(), ...deletions.slice(at + 1)]) {
-    if (chosen.kind !== 'namespace' && each.kind !== chosen.kind) continue;
-    if (!(each.to < from ? isClose(each.to, from) : isClose(to, each.from))) continue;
+    const isAlike = chosen.kind === 'namespace' || each.kind === chosen.kind;
+    if (!isAlike && each.removals.length === 1) continue;
+    if (!(each.to < from ? isClose(each.to, from, timeOf) : isClose(to, each.from, timeOf)))
+      continue;
     // A key that was created meanwhile was not on the script's list.
     const count = weightOf(each.removals.filter((it) => isMissing(it) && it.createRevision < from));
     if (count === 0) continue;

@@ -13,8 +13,8 @@ export interface Removal {
   /** The revisions of the deleted version. */
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Pods, owned objects and keys of a lost lease are `routine`. Locks and Events are `noise`. */
-  readonly role: 'data' | 'routine' | 'noise';
+  /** Pods, owned objects and keys of a lost lease are `routine`. */
+  readonly role: 'data' | 'routine' | 'lock' | 'event';
   /** A finalizer still holds the object, which got its `deletionTimestamp` at `revision`. */
   readonly isHeld: boolean;
   /** When the key went, if `revision` is that of its earlier `deletionTimestamp`. */
@@ -74,7 +74,12 @@ export function weightOf(removals: readonly Pick<Removal, 'role'>[]): number {
 
 /** A deletion's size without locks and Events. */
 export function sizeOf(removals: readonly Removal[]): number {
-  return removals.reduce((sum, { role }) => sum + Number(role !== 'noise'), 0);
+  return removals.reduce((sum, each) => sum + Number(!isNoise(each)), 0);
+}
+
+/** Whether the key is a lock or an Event, which come and go all the time. */
+export function isNoise({ role }: Pick<Removal, 'role'>): boolean {
+  return role === 'lock' || role === 'event';
 }
 
 /** The flag that selects these revisions. */

@@ -16,6 +16,7 @@ export type Write = Pick<KeyValue, 'key' | 'value' | 'leaseId' | 'modRevision'>;
 export type Skip =
   | 'same'
   | 'exists'
+  | 'updated'
   | 'held'
   | 'rewritten'
   | 'leaseGone'
@@ -65,6 +66,8 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     const obstacle = await obstacleOf(old);
     // No flag brings a lock back, and its holder would have released it anyway.
     if (obstacle === 'lock') return { skip: 'lock', isLoss: false };
+    const isKept = now !== undefined && isUpdate(now, old) && !isTerminating(scope, now);
+    if (isKept && !options.allowsOlder) return { skip: 'updated', isLoss: false };
     if (now !== undefined && options.overwrite !== true) {
       if (isTerminating(scope, now)) return lost('held');
       return { skip: 'exists', isLoss: isReplacement(now, old, options) };
@@ -80,10 +83,14 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
   };
 }
 
+/** Whether the key was never deleted. In another cluster, a revision can be the same by chance. */
+function isUpdate(now: KeyValue, old: Version): boolean {
+  return now.createRevision === old.createRevision && now.modRevision > old.modRevision;
+}
+
 /** Whether another key has taken the place of the deleted one. An update is no such case. */
 function isReplacement(now: KeyValue, old: Version, { history }: JudgeOptions): boolean {
-  // In another cluster's backup, a revision can be the same by chance.
-  if (now.createRevision === old.createRevision && now.modRevision > old.modRevision) return false;
+  if (isUpdate(now, old)) return false;
   const uid = metadataOf(history.scope, old)?.uid ?? '';
   return uid === '' || uid !== metadataOf(history.scope, now)?.uid;
 }

@@ -1,6 +1,5 @@
 /** Describes the deletions to choose from, and those whose keys are still missing. */
 import { flagOf, weightOf, type Deletion, type Removal } from './deletions';
-import { isEvent } from './kubernetes';
 import { senderOf, type KnownDelete } from './large-deletes';
 import type { Span } from './past';
 import type { Selection, Source } from './selection';
@@ -87,12 +86,10 @@ export function listMissing(
   };
   remediesOf(meanwhile).forEach(add);
   for (const origin of origins) {
-    const { found, past, isMissing } = origin.source;
-    const isLock = ({ id, role }: Removal): boolean =>
-      role === 'noise' && !isEvent(past.scope, Buffer.from(id, 'latin1'));
+    const { found, isMissing } = origin.source;
     for (const deletion of found.deletions) {
       const missing = deletion.removals.filter(
-        (it) => isMissing(it) && isNew(it.id) && !isLock(it),
+        (it) => isMissing(it) && isNew(it.id) && it.role !== 'lock',
       );
       const missingIds = missing.map(({ id }) => id);
       if (missing.length > 0) push(rowOf(origin, deletion, missing), missingIds);

@@ -6,12 +6,14 @@
  *   entry      f64 expected modRevision · lease id (8) · u32 keyLength · key · value
  */
 import { utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import type { Kv, Revision } from '../../store';
 import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
 import { batchesOf } from './batches';
 import type { Judgement, Skip, Write } from './judge';
 import {
+  isEvent,
   isOwnNamespace,
   isService,
   isTerminating,
@@ -25,7 +27,8 @@ import { goneOwners } from './owners';
 import type { Version } from './versions';
 
 /** What else the user must know of a key that is written. */
-export type Remark = 'older' | 'late' | 'service' | 'encrypted' | 'ownerElsewhere' | 'ownerGone';
+export type Remark =
+  'older' | 'leased' | 'late' | 'service' | 'encrypted' | 'ownerElsewhere' | 'ownerGone';
 /** What is planned for a key. */
 export type Verdict = 'create' | 'overwrite' | Skip | Remark;
 
@@ -71,6 +74,7 @@ export async function makePlan(
       const { write, isOlder } = judgement;
       report(write.modRevision === 0 ? 'create' : 'overwrite', key);
       if (isOlder) report('older', key);
+      if (write.leaseId !== NO_ID && !isEvent(scope, key)) report('leased', key);
       if (isLate === true) report('late', key, true);
       if (isService(scope, key)) report('service', key);
       lacksNamespace &&= !isOwnNamespace(scope, write);

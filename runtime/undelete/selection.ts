@@ -1,6 +1,7 @@
 /** Turns the flags into the versions to put back, and says what is uncertain about them. */
 import { CommandError } from '../../base/failure';
-import { choose, closeBy, mayBeCutOff, unfinishedAt, type Circumstances } from './choice';
+import { choose, closeBy, isClose, laterThan, mayBeCutOff, unfinishedAt } from './choice';
+import type { Circumstances } from './choice';
 import { flagOf, sizeOf, weightOf, type Deletion, type Removal } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, type KnownDelete } from './large-deletes';
@@ -64,8 +65,27 @@ export function selectFromBackup(source: Source, wish: Wish, store: Source): Sel
     if (isUnfinished === true) return atRevision(source, termination.from - 1);
   }
   const hasDeletes = found.deletions.some(({ removals }) => removals.some((it) => !it.isHeld));
-  if (found.present.size === 0 && hasDeletes) return likeliest(source);
+  if (found.present.size === 0 && hasDeletes) {
+    const guess = likeliest(source);
+    return { ...guess, doubts: [...guess.doubts, ...doubtsSince(found.to, store)] };
+  }
   return wish.isLastKeys === true ? atRevision(source, found.to) : lastKeys(source, wish, store);
+}
+
+/** Why the accident may be later than a backup that ends at `revision`. */
+function doubtsSince(revision: number, { past, found, needsNamespace }: Source): string[] {
+  const later = laterThan(revision, found.deletions);
+  if (later !== undefined) return [`A later deletion exists (${inStore(later)}).`];
+  const isSeen = found.from <= revision + 1 || needsNamespace || isSingleKey(past.scope);
+  return isSeen ? [] : [unseenDoubt({ from: revision + 1, to: found.from - 1 })];
+}
+
+/** The doubt about keys that were gone before revisions that no history has. */
+export function unseenDoubt({ from, to }: Span): string {
+  return (
+    `These keys were gone by revision ${from - 1}. A later deletion, of keys that no backup has, ` +
+    `cannot be ruled out: no history has the revisions ${from}-${to}.`
+  );
 }
 
 /** A backup's last keys, with the signs that it was taken during or after the accident. */
@@ -172,6 +192,16 @@ function likeliest(source: Source): Selection {
 /** Why a deletion that the user has not named may be only a part of the accident. */
 export function gapsOfGuess(source: Source, chosen: Deletion): string[] {
   const gaps = isRunCutOff(source.past, source.found, chosen) ? [CUT_OFF] : [];
+  const timeOf = (revision: number): number | undefined => {
+    const known = source.compacted?.find((it) => it.revision === revision);
+    return known === undefined ? source.timeOf(revision) : Date.parse(known.time);
+  };
+  const before = source.compacted?.find(({ revision }) => isClose(revision, chosen.from, timeOf));
+  if (before !== undefined && chosen.kind !== 'namespace' && !isSingleKey(source.past.scope)) {
+    gaps.push(
+      `A delete just before is compacted, and needs a --backup: ${describeDelete(before)}.`,
+    );
+  }
   const near = closeBy(source.found.deletions, chosen, source);
   if (near === undefined) return gaps;
   return [

@@ -114,9 +114,9 @@ export async function roleOf(
   pair: KeyValue,
   obstacleOf: LeaseObstacle,
 ): Promise<Removal['role']> {
-  if (isEvent(scope, pair.key)) return 'noise';
+  if (isEvent(scope, pair.key)) return 'event';
   const obstacle = await obstacleOf(pair);
-  if (obstacle === 'lock') return 'noise';
+  if (obstacle === 'lock') return 'lock';
   const isOwned = (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0;
   return isOwned || isReplaceable(scope, pair.key) || obstacle === 'leaseGone' ? 'routine' : 'data';
 }

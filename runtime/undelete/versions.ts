@@ -1,7 +1,7 @@
 /** Reads the versions to put back, as they were before a deletion or at a revision. */
 import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import type { KeyValue } from '../../store';
-import type { Removal } from './deletions';
+import { isNoise, type Removal } from './deletions';
 import type { Scope } from './kubernetes';
 import { beforeTermination, type Past, type Span, type Stored } from './past';
 import type { Survey } from './survey';
@@ -74,11 +74,11 @@ function wantedIn({ deletions, last }: Survey, span: Span): Wanted {
   for (const { kind, from, removals } of deletions) {
     for (const removal of removals) {
       if (!isWithin(removal)) continue;
-      const { id, createRevision, role } = removal;
+      const { id, createRevision } = removal;
       const isReaction = kind === 'namespace' && createRevision >= from;
       if (isReaction && earlier.has(id)) continue;
       if (!earlier.has(id) && (isReaction || createRevision >= span.from)) {
-        newer.set(id, isReaction || role === 'noise' ? 'reaction' : 'data');
+        newer.set(id, isReaction || isNoise(removal) ? 'reaction' : 'data');
       }
       if (last.get(id) === removal) earlier.delete(id);
       else earlier.set(id, removal);

@@ -3,7 +3,7 @@ import t from 'tap';
 import { foundingConflicts, isServed } from '../../../runtime/admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
-import { alarmLines, backupLines, formatLines, lagOf } from './status';
+import { alarmLines, backupLines, formatLines, lagOf, undeleteLines } from './status';
 
 function answer(name: string, memberId: string, alarms: readonly Alarm[]): EndpointStatus {
   const figures = {
@@ -59,6 +59,19 @@ t.test('the store is served if a member knows a leader, whatever the others repo
   t.ok(isServed([voter(leaderId), lost, lost]), 'the others may be learners');
   t.notOk(isServed([voter(), voter(), lost, lost]), 'half of the voters are no majority');
   t.notOk(isServed([lost]));
+  t.end();
+});
+
+t.test('undelete reaches as far as the members that have a leader', (t) => {
+  const member = (undeleteFromMs: number, leaderId?: string): EndpointStatus => {
+    const each = answer('r1', '000000000000000a', []);
+    return each.reachable
+      ? { ...each, status: { ...each.status, leaderId, undeleteFromMs } }
+      : each;
+  };
+  t.same(undeleteLines([member(0), member(2000, 'a'), member(1000, 'a')]), [
+    'Undelete reaches back to 1970-01-01T00:00:01.000Z',
+  ]);
   t.end();
 });
 

@@ -88,7 +88,7 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
       print(`${name} (${address}) is unreachable: ${reason}`);
     }
     for (const line of [...formatLines(rows), ...backupLines(rows)]) print(line);
-    for (const line of [...undeleteLines(rows), ...alarmLines(responses)]) print(line);
+    for (const line of [...undeleteLines(responses), ...alarmLines(responses)]) print(line);
     for (const line of authenticationLines(lacking)) print(line);
     if (flags.endpoints === undefined && storage !== 'member' && isServed(responses)) {
       const { dataDir } = flags;
@@ -136,9 +136,14 @@ function describeFormat({ version, isHeld, oldestRelease }: MemberFormat): strin
   return `${version}, ${isHeld ? 'held' : 'not held'}; opens with keelson ${oldestRelease} or newer`;
 }
 
-/** How far back `keelson undelete` reaches, on the member that it would ask. */
-export function undeleteLines(rows: readonly Pick<StatusRow, 'undeleteFrom'>[]): readonly string[] {
-  const times = rows.flatMap(({ undeleteFrom }) => undeleteFrom ?? []).sort();
+/** How far back `keelson undelete` reaches, on the member that it would ask: one with a leader. */
+export function undeleteLines(responses: readonly EndpointStatus[]): readonly string[] {
+  const times = responses
+    .flatMap((each) => (each.reachable && each.status.leaderId !== undefined ? each.status : []))
+    .flatMap(({ undeleteFromMs }) =>
+      undeleteFromMs === undefined ? [] : reachText(undeleteFromMs),
+    )
+    .sort();
   if (times.includes('all')) return ['Undelete reaches back to the first write'];
   return times.slice(0, 1).map((time) => `Undelete reaches back to ${time}`);
 }

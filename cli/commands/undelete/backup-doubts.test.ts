@@ -158,3 +158,39 @@ t.test('--yes does not undo an old loss if a later one would be unseen', async (
     [undefined, 4],
   );
 });
+
+t.test("--yes does not take a cleanup in a file's history for a later accident", async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(5);
+  const at = await s.remove('/app/');
+  const flags = { ...YES, backup: await s.save('1') };
+  t.notOk((await s.run({ ...flags, yes: false }, null))['warnings'], 'nothing has happened since');
+  await s.put('/app/young');
+  const later = await s.remove('/app/');
+  t.match(await s.run(flags), { warnings: [`${later} without --backup`], failure: /Several/ });
+  await s.compact();
+  t.match(await s.run(flags), { warnings: [/cannot be ruled out/], failure: /Several/ });
+  t.equal(await s.count(), 1);
+  t.notOk((await s.run({ yes: true, backup: flags.backup }, null, '/app/0')).failure, 'one key');
+  t.notOk((await s.run({ ...flags, deleted: { from: at, to: at } })).failure);
+});
+
+t.test(
+  '--overwrite rolls back a key that was never deleted only for a point in time',
+  async (t) => {
+    const s = await openWithBackups(t);
+    await s.fill(3, 'old');
+    const revision = await s.put('/app/live', 'old');
+    await s.save('1');
+    await s.put('/app/live', 'new');
+    await s.remove('/app/0').then(() => s.put('/app/0', 'default'));
+    const flags = { ...YES, backup: s.directory, overwrite: true };
+    for (const named of [{}, { file: '1.snapshot' }]) {
+      const { plan, failure } = await s.run({ ...flags, ...named });
+      t.same([plan.updated?.keys, failure], [['/app/live'], undefined]);
+      t.same([await s.read('/app/0'), await s.read('/app/live')], ['old', 'new']);
+    }
+    await s.run({ ...flags, revision });
+    t.equal(await s.read('/app/live'), 'old');
+  },
+);

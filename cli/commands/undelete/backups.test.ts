@@ -150,10 +150,7 @@ t.test('a directory gives the newest backup that has the keys, also on a repeat'
     .then(() => s.put('/app/job'))
     .then(s.compact);
   await s.save('a');
-  await s.kv.compact(await s.remove('/app/job'));
   const flags = { ...APP, backup: s.directory, yes: true };
-  t.match(await s.run(flags), { warnings: [/in the store/, /lost later/], failure: /Several/ });
-  await s.put('/app/job');
   for (const run of ['first', 'repeat']) {
     const report = await s.run(flags);
     t.same([report['backup'], report.failure], [right, undefined], run);
@@ -163,8 +160,10 @@ t.test('a directory gives the newest backup that has the keys, also on a repeat'
   t.match(await s.run({ ...flags, revision: 5, yes: false }, null), { backup: /z.snapshot/ });
   await t.rejects(s.run({ ...flags, revision: 999 }), { message: /has these revisions/ });
   await t.rejects(s.run({ ...flags, prefix: '/none/' }), { message: /has such a deleted key/ });
-  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 25, 147)]);
+  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 25, 146)]);
   t.match((await s.run(flags)).failure, 'lacks some of the 25 keys');
+  await s.remove('/app/job').then(() => s.put('/app/job'));
+  t.match(await s.run(flags), { warnings: [/in the store/, /lost later/], failure: /Several/ });
 });
 
 t.test('--yes does not choose from a directory whose answer is in doubt', async (t) => {

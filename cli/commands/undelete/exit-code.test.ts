@@ -24,19 +24,16 @@ t.test('--yes does not skip a later deletion of several keys, and lists both', a
   t.notMatch(s.lines.at(-1), '--deleted', 'the plan does not recommend its guess');
 });
 
-t.test('--yes passes over no later delete whose key is missing', async (t) => {
+t.test('--yes passes over no later delete, even if its key exists again', async (t) => {
   const s = await open(t);
   await s.fill(30).then(() => s.remove('/app/'));
   await s.put('/app/job');
   const last = await s.remove('/app/job');
-  t.match(await s.run(YES), { warnings: [`missing (--deleted ${last})`], failure: /Several/ });
+  t.match(await s.run(YES), { warnings: [`exists (--deleted ${last})`], failure: /Several/ });
   t.equal(await s.count(), 0);
-  const { leaseId } = await s.kv.grantLease(3600);
-  await s.put('/app/job');
-  await s.put(`/app/lock/${leaseId}`, '', leaseId).then(() => s.remove('/app/lock/'));
-  const report = await s.run(YES);
-  t.same([report.failure, await s.count(), report.missing.count], [undefined, 31, 0]);
-  t.match(report['warnings'], [/exists again/]);
+  await s.put('/app/job', 'default');
+  t.match(await s.run({ ...YES, overwrite: true }), { failure: /Several/ });
+  t.equal(await s.count(), 1);
 });
 
 t.test('nor one of a key that may have gone by itself', async (t) => {
@@ -45,12 +42,15 @@ t.test('nor one of a key that may have gone by itself', async (t) => {
   await s.fill(30).then(() => s.remove('/app/'));
   await s.put('/app/session', 'v', leaseId).then(() => s.remove('/app/session'));
   await s.kv.revokeLease(leaseId);
-  t.match(await s.run(YES), { warnings: [/still missing/], failure: /Several/ });
+  t.match(await s.run(YES), { warnings: [/later deletion/], failure: /Several/ });
   await s.put(NAMESPACE, object('n'));
   for (const key of ['/registry/configmaps/shop/c', '/registry/pods/shop/p']) {
     await s.put(key, object(key)).then(() => s.remove(key));
   }
-  t.match(await s.run({ ...SHOP, yes: true }), { warnings: [/still missing/], failure: /Several/ });
+  t.match(await s.run({ ...SHOP, yes: true }), {
+    warnings: [/later deletion/],
+    failure: /Several/,
+  });
   t.equal(await s.count(), 1);
 });
 
@@ -168,7 +168,8 @@ t.test('--yes does not take a routine delete for a compacted accident', async (t
   for (const range of ['/apple/*', '/b../c', 'lease 0a', '/b/a and 9 more', 'namespace app']) {
     t.equal(await withList(range), 'undefined', range);
   }
-  t.same([await withList('/app/*', 2), await withList('/app/*', 9, 6)], ['undefined', 'undefined']);
+  t.notMatch(await withList('/app/*', 2), 'larger deletion');
+  t.equal(await withList('/app/*', 9, 6), 'undefined');
   await withList('/app/*');
   t.match(await s.run(YES), { failure: /Several/, compactedDeletes: [{ keys: 100 }] });
   t.match(s.lines.join('\n'), /as far as is known.*\n.*before revision 6.*\n +100 keys of \/app/);

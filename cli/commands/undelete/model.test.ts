@@ -189,8 +189,7 @@ class World {
       ({ revision }) => span.from <= revision && revision <= span.to,
     ).length;
     for (const { revision, key } of deletes) {
-      const isPassedOver = revision > span.to && !before.has(key);
-      assert.ok(!isPassedOver, `${key} was deleted later, and is missing`);
+      assert.ok(revision <= span.to, `${key} was not deleted later`);
     }
     for (const [revision, keys] of this.sizes()) {
       assert.ok(revision <= span.to, 'no later deletion has several keys');

@@ -29,7 +29,7 @@ export class Outcome {
 
   planned(verdict: Verdict, key: Uint8Array, isLoss = false): void {
     const id = this.#add(this.plan, verdict, key, isLoss);
-    if (['create', 'overwrite', 'same', 'exists'].includes(verdict)) this.back.add(id);
+    if (['create', 'overwrite', 'same', 'exists', 'updated'].includes(verdict)) this.back.add(id);
     else if (isLoss && !this.back.has(id) && !this.#existed(id)) this.absent.add(id);
   }
 

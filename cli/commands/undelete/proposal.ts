@@ -220,8 +220,5 @@ function proposalOf(
   const note = oldest > 1 ? ` (history before revision ${oldest} is compacted)` : '';
   const chosen = rows.find(({ to }) => to === choice.chosen.to)?.flags ?? '';
   const menu = { title: `The largest and latest deletions${note}`, rows, chosen };
-  const later = rows.findLast(({ to, weight }) => to > choice.chosen.to && weight > 0);
-  const isPassedOver = later !== undefined && selection.doubts.length === 0;
-  const warnings = isPassedOver ? [`The key of a later delete exists again (${later.flags}).`] : [];
-  return { ...base, menu, warnings, pin: flagOf(choice.chosen) };
+  return { ...base, menu, pin: flagOf(choice.chosen) };
 }

@@ -259,11 +259,8 @@ function failureOf({ proposal, outcome }: Run, late: readonly string[]): { failu
   const denied = outcome.result.forbidden ? ' (permission denied)' : '';
   const reasons = [...proposal.gaps, ...late];
   if (Object.keys(outcome.plan).join() === 'lock') reasons.push('Locks never return.');
-  if (
-    size === 0 &&
-    proposal.revision !== undefined &&
-    Object.keys(outcome.plan).join() === 'exists'
-  ) {
+  const isAllChanged = Object.keys(outcome.plan).every((it) => ['exists', 'updated'].includes(it));
+  if (size === 0 && proposal.revision !== undefined && isAllChanged) {
     reasons.push('Every selected key has another value.');
   }
   if (size > 0) reasons.unshift(`${keyCount(size)} did not return as asked${denied}.`);
