@@ -1,7 +1,8 @@
 /**
- * `npm run bench -- sizes`: the start, the backup and a new member of a store by its size, beside
+ * `npm run bench -- sizes`: a store's start, backup, new member and writes by its size, beside
  * etcd. Filling takes most of the time, so `--dir` keeps the stores for later runs.
  */
+import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { KV } from '../../store/etcd/proto';
@@ -9,14 +10,18 @@ import { formatSeconds, printTable, subjectsBeside, type Figure } from '../catch
 import type { Member, Subject } from '../catch-up/member';
 import type { Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { runLoad } from '../harness/workload';
+import { VALUE_BYTES } from '../maintenance/data';
 import { GrowingCluster, STEP_MS_MAX } from './growing';
-import { ALL_KEYS, fill, keyOf, keysOf } from './model';
+import { ALL_KEYS, fill, keyOf, keysOf, valueOf } from './model';
 
 const SMALL_KEYS = 10_000_000;
 const STARTS = 3;
+const PAIRS_PER_WRITE = 10;
+const WRITTEN_BYTES_MAX = 1e9;
 
 /** What is measured of each store. */
-export const SIZES_PARTS = { start, backup, member: newMember } as const;
+export const SIZES_PARTS = { start, backup, member: newMember, writes } as const;
 
 /** The stores of a run. */
 export interface SizesOptions {
@@ -109,6 +114,34 @@ async function* newMember(cluster: GrowingCluster): AsyncGenerator<Figure> {
   yield ['new member', formatSeconds(await cluster.add())];
   const member = cluster.members[1] as Member;
   await cluster.remove(member, await member.client.memberId());
+}
+
+/** Overwrites random keys as fast as the member takes them, which gives its merges the most work. */
+async function* writes({ first }: GrowingCluster, keys: number): AsyncGenerator<Figure> {
+  const bytesPerWrite = PAIRS_PER_WRITE * VALUE_BYTES;
+  const requests = Math.floor(Math.min(keys * VALUE_BYTES, WRITTEN_BYTES_MAX) / bytesPerWrite);
+  if (requests === 0) return;
+  const startMs = performance.now();
+  let lastMs = startMs;
+  let gapMs = 0;
+  let failures = 0;
+  const write = async (): Promise<void> => {
+    const numbers = new Set(Array.from({ length: PAIRS_PER_WRITE }, () => randomInt(keys)));
+    const pairs = [...numbers].map((number) => [keyOf(number), valueOf(number, 0)] as const);
+    try {
+      await first.client.putAll(pairs);
+      gapMs = Math.max(gapMs, performance.now() - lastMs);
+      lastMs = performance.now();
+    } catch {
+      failures += 1;
+    }
+  };
+  await runLoad(write, { inFlight: 8, requests });
+  const rate = ((requests - failures) * bytesPerWrite) / (lastMs - startMs) / 1e3;
+  yield [
+    'scattered writes: rate, longest gap, failures',
+    `${formatValue(rate)} MB/s, ${formatSeconds(gapMs)}, ${failures}`,
+  ];
 }
 
 async function expectCount({ client }: Member, keys: number): Promise<void> {
