@@ -16,8 +16,8 @@ const OF_STATE: readonly Row[] = [
   [
     'a delete that an older release has swept in part is offered',
     'store/state/retention/open-retention.ts',
-    `!equalBytes(sweepMarkOf(queue), sweepMark)`,
-    `equalBytes(EMPTY_BYTES, sweepMark)`,
+    `!equalBytes(sweepMark, stored.sweepMark)`,
+    `!equalBytes(sweepMark, sweepMark)`,
   ],
   [
     'history that an older release has removed in part is offered',

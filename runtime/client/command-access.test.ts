@@ -37,3 +37,9 @@ t.test('a server in memory keeps its own error', (t) =>
     message: /belongs to `keelson up --memory`/,
   }),
 );
+
+t.test('so does a directory that cannot be read', (t) =>
+  t.rejects(runIn(t, { '.keelson': t.fixture('symlink', '.keelson'), 'default.etcd': ofEtcd() }), {
+    message: /Cannot read .*ELOOP/,
+  }),
+);

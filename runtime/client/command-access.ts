@@ -2,7 +2,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { dataPaths, holdsOneMember, type DataPaths } from '../data-dir/data-directory';
+import {
+  dataPaths,
+  holdsOneMember,
+  readOptionalFile,
+  type DataPaths,
+} from '../data-dir/data-directory';
 import { storesInFolderHint } from '../data-dir/stores-in-folder';
 import type { StoreOptions } from '../options';
 import type * as Library from './library-access';
@@ -33,8 +38,8 @@ export async function withStoreAccess<T>(
 
 /** For a directory without a store. The command never picks another one by itself. */
 function rejectIfStoreIsNearby(paths: DataPaths): void {
-  // The directory of `keelson up --memory` has an error of its own.
-  const hint = existsSync(paths.up) ? undefined : storesInFolderHint('.');
+  // The directory of `keelson up --memory` has an error of its own, as does one that is unreadable.
+  const hint = readOptionalFile(paths.up) === undefined ? storesInFolderHint('.') : undefined;
   if (hint === undefined) return;
   throw new CommandError(`No cluster found in ${paths.root} (no cluster.json). ${hint}`);
 }

@@ -1,7 +1,7 @@
 /** Picks the loss in a directory that is likely the accident, and says why it might not be. */
 import type { Directory, Loss } from './backup-directory';
-import { ROUTINE_FACTOR } from './choice';
-import { flagOf, GAP_MAX, isNoise, weightOf, type Removal } from './deletions';
+import { laterThan, ROUTINE_FACTOR } from './choice';
+import { flagOf, GAP_MAX, weightOf, type Removal } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, isWithin } from './large-deletes';
 import type { Span } from './past';
@@ -44,12 +44,10 @@ export function doubtsOfLoss(guess: Guess): string[] {
 
 /** The accident may be a later deletion, of keys that are younger than the backup. */
 function passedOver({ backup: { found: saved }, store }: Guess): string[] {
-  const later = store.found.deletions.findLast(
-    ({ to, removals }) =>
-      to > saved.to &&
-      removals.some((each) => !isNoise(each)) &&
-      !removals.some(({ id }) => saved.present.has(id)),
+  const unsaved = store.found.deletions.filter(
+    ({ removals }) => !removals.some(({ id }) => saved.present.has(id)),
   );
+  const later = laterThan(saved.to, unsaved);
   return later ? [`A later deletion in the store exists (${flagOf(later)}).`] : [];
 }
 

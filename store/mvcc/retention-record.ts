@@ -18,7 +18,7 @@ export interface RetentionRecord {
   /** The changes up to this revision may be removed once they are compacted. */
   readonly releasedRevision: number;
   readonly timeline: Timeline;
-  /** Where the last slice of a member that retains has left the sweeps. Empty before the first. */
+  /** Where a member that retains has left the sweeps. Empty if none was due. */
   readonly sweepMark: Uint8Array;
 }
 

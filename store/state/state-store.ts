@@ -324,6 +324,7 @@ export class StateStore {
     for (let rest = entries; ;) {
       const batch = yield* stageBatch(rest, confState, this.#batchBase());
       const { records, outcome } = batch;
+      if (outcome.sweeps.length > 0) this.retention.putSweepMark(records, batch.position.sweeps);
       const stall = faults('applyBeforeBatch');
       if (stall) yield () => stall;
       const sync = this.syncEveryBatch && (batch.changesRules || !this.#engine.syncSoon);

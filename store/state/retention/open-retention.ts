@@ -27,19 +27,12 @@ export function wholeMs(clock: Clock | undefined): number {
   return Math.max(0, Math.floor(clock?.wallMs() ?? 0));
 }
 
-/** Names the position of the sweeps. Every slice changes it, and no apply does. */
+/** Names the position of the sweeps. Every slice changes it. */
 export function sweepMarkOf({ sweeps, cursor, staleCrcs }: SweepQueue): Uint8Array {
   const stage = sweeps[0]?.main === staleCrcs?.main ? 'keys' : 'log';
   return staleCrcs === undefined
     ? EMPTY_BYTES
     : Buffer.concat([utf8(`${staleCrcs.main} ${staleCrcs.sub} ${stage} `), cursor.key]);
-}
-
-/** Whether a process that does not retain may have run the last slice of the sweeps. */
-function isSweptByOther(queue: SweepQueue, { sweepMark }: RetentionRecord): boolean {
-  const { sweeps, cursor, staleCrcs } = queue;
-  const hasBegun = sweeps[0]?.main !== staleCrcs?.main || cursor.key.length > 0;
-  return hasBegun && !equalBytes(sweepMarkOf(queue), sweepMark);
 }
 
 /**
@@ -52,27 +45,27 @@ export async function openRetention(
   clock: Clock | undefined,
 ): Promise<RetentionRecord> {
   const nowMs = wholeMs(clock);
+  const sweepMark = sweepMarkOf(sweeps);
   const value = engine.getSync(META_KEYS.retention);
   if (value === undefined) {
     const timeline = [{ revision, timeMs: nowMs, bytes: 0 }] as const;
-    return { releasedRevision: revision, timeline, sweepMark: EMPTY_BYTES };
+    return { releasedRevision: revision, timeline, sweepMark };
   }
   const stored = decodeRetention(engine.location, value);
   // An older release may have run since. It removes in order, so this record would be gone.
   const oldest = revisionLogKey(Math.max(stored.releasedRevision, FIRST_REVISION) + 1, 0);
   // Its removal waits only for a sweep, which drops the values of a delete that is compacted.
-  const isSweeping = (sweeps.staleCrcs?.main ?? Infinity) < compactRevision;
-  const lacksValues = isSweeping && isSweptByOther(sweeps, stored);
-  const isWhole = !lacksValues && engine.getSync(oldest) !== undefined;
+  const isSweptByOther = !equalBytes(sweepMark, stored.sweepMark);
+  const isWhole = !isSweptByOther && engine.getSync(oldest) !== undefined;
   const releasedRevision = Math.max(stored.releasedRevision, isWhole ? 0 : compactRevision);
   const unnoted = revision - (stored.timeline.at(-1) as Period).revision;
   if (unnoted <= 0)
-    return { ...stored, releasedRevision, timeline: notAfter(stored.timeline, nowMs) };
+    return { releasedRevision, sweepMark, timeline: notAfter(stored.timeline, nowMs) };
   // The bytes of the last revisions were not stored, so they get their share of the files.
   const held = revision - Math.min(releasedRevision, compactRevision);
   const bytes = Math.ceil(
     (await engine.sizeBytes(PAST_BOUNDS)) * Math.min(1, unnoted / (held + 1)),
   );
   const timeline = withPeriod(stored.timeline, { revision, timeMs: nowMs, bytes });
-  return { ...stored, releasedRevision, timeline };
+  return { releasedRevision, sweepMark, timeline };
 }

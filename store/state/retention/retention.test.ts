@@ -150,7 +150,6 @@ t.test('history that a process without retention has touched is not offered', as
   const pending = engine.fork();
   await settle(store);
   await store.close();
-  pending.corrupt(META_KEYS.retention, engine.getSync(META_KEYS.retention));
   const reach = async (from: MemoryEngine) =>
     (await Bench.open(from.fork(), RETAINS)).store.retention.retainedRevision;
   t.equal(await reach(engine), 1);
@@ -159,7 +158,9 @@ t.test('history that a process without retention has touched is not offered', as
   await older.store.sweeper.step();
   t.equal(await reach(older.engine), 9, 'it has only swept');
   await older.store.sweeper.finish();
+  t.equal(await reach(older.engine), 9, 'it has finished the sweep');
   await older.store.removal.historySlice(1);
+  older.engine.corrupt(META_KEYS.retention, engine.getSync(META_KEYS.retention));
   t.equal(await reach(older.engine), 9, 'it has begun to remove');
 });
 

@@ -117,11 +117,11 @@ export class Retention {
     else this.#timeline = withBytes(this.#timeline, revision, bytes);
   }
 
-  /** Adds to a slice of the sweeps the proof that it has kept what is not released. */
-  putSweepMark(writer: RecordWriter, sink: RecordSink, sweeps: SweepQueue): void {
+  /** Adds to a batch that changes the sweeps the proof that this build has written it. */
+  putSweepMark(sink: RecordSink, sweeps: SweepQueue): void {
     if (!this.#options.isOn) return;
     this.#sweepMark = sweepMarkOf(sweeps);
-    putRetention(writer, sink, this.#recordOf(this.#releasedRevision));
+    putRetention(new RecordWriter(), sink, this.#recordOf(this.#releasedRevision));
   }
 
   /** The timeline, after ending its last period at the current revision. */

@@ -241,7 +241,7 @@ export class Sweeper {
     } else mark('sweep finished');
     putApplied(writer, sink, after.applied);
     putPosition(writer, sink, before, after);
-    retention.putSweepMark(writer, sink, after.sweeps);
+    retention.putSweepMark(sink, after.sweeps);
     await faults('sweepBeforeBatch');
     await sink.write();
     return after;
