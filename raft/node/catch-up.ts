@@ -7,8 +7,10 @@ import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { Cancel } from '../../base/ports/clock';
 import { membersOf, type MemberId, type ProgressStatus, type RawNode, type Ready } from '../core';
+import type { ConfChange, ProposeConfChangeResult } from '../core';
 import { Laggards, SAMPLE_MS } from './laggards';
 import type { RaftNodeOptions } from './options';
+import { wouldStall } from './promotion';
 import { budgetOf, DEFAULT_LOG_RETENTION, releasableIndex, type LogRetention } from './retention';
 import type { SnapshotSender } from './snapshot-sender';
 import { WritePause } from './write-pause';
@@ -61,6 +63,14 @@ export class CatchUp {
   /** Lets the writes that wait go on, as before a transfer of leadership. */
   endPause(): void {
     this.#pause.end();
+  }
+
+  /** Rejects a promotion that would make writes wait for a member that is catching up (R58). */
+  refusalOf(change: ConfChange): ProposeConfChangeResult | undefined {
+    const isCatchingUp = (id: MemberId): boolean => this.#laggards.isCatchingUp(id);
+    return wouldStall(change, this.#parts.core.status(), isCatchingUp)
+      ? { kind: 'refused', reason: 'notCaughtUp' }
+      : undefined;
   }
 
   /** Keeps the entries after `index`, as for a snapshot's receiver, until it is cancelled. */

@@ -220,7 +220,8 @@ export class RaftNode {
     const refusal = leaderRefusal(this.#leadership.current);
     if (refusal !== undefined) return Promise.reject(refusal);
     try {
-      const changed = this.#confChanges.add(this.#core.proposeConfChange(change));
+      const result = this.#catchUp.refusalOf(change) ?? this.#core.proposeConfChange(change);
+      const changed = this.#confChanges.add(result);
       this.#scheduleTurn();
       return changed;
     } catch (error) {

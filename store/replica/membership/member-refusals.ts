@@ -120,6 +120,9 @@ function lagCondition({ list, learnerReadyPercent }: RefusalContext, memberId: s
   const member = list.members.find((each) => each.memberId === memberId);
   const lag =
     member === undefined ? 'its replication progress is unknown' : describeLag(list, member);
+  if ((member?.matchIndex ?? 0) * 100 >= list.lastIndex * learnerReadyPercent) {
+    return 'writes would have to wait for its backlog; wait until it has caught up';
+  }
   const snapshot = member?.isSnapshotting === true ? ' and is receiving a snapshot' : '';
   return (
     `${lag}${snapshot}, and promotion requires ${learnerReadyPercent} %; wait until it has ` +

@@ -1,0 +1,62 @@
+/** Goal: a promotion does not make writes wait for a learner that is far behind (R58). */
+import t from 'tap';
+import { utf8 } from '../../base/encoding/bytes';
+import type { ConfChange, MemberId } from '../core';
+import { RaftCluster } from '../test-support/raft-cluster';
+import { wouldStall } from './promotion';
+
+const change = (kind: 'addLearner' | 'addVoter', memberId: MemberId): ConfChange => ({
+  transition: 'auto',
+  changes: [{ kind, memberId }],
+  context: new Uint8Array(0),
+});
+
+t.test('a second voter is promoted only once it has applied its backlog', async (t) => {
+  const cluster = new RaftCluster('backlog of a learner', 1);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const leader = await cluster.untilLeader();
+  await cluster.put(leader, 'first');
+  const id = cluster.addMachine();
+  const propose = (kind: 'addLearner' | 'addVoter') =>
+    simulator.runUntilSettled(leader.node.proposeConfChange(change(kind, id)));
+  await propose('addLearner');
+  await cluster.start(id);
+  await cluster.untilEqual();
+  const { machine } = cluster.lives.get(id)!;
+  machine.workMs = 500;
+  for (let round = 0; round < 60; round++) {
+    for (let i = 0; i < 40; i++) void leader.node.propose(utf8('x'.repeat(2_000)));
+    await simulator.runFor(100);
+  }
+  const { lastIndex, progress } = leader.node.status();
+  t.equal(progress.find((each) => each.id === id)?.match, lastIndex, 'it has the whole log');
+  await t.rejects(propose('addVoter'), { code: 'RAFT_CONF_CHANGE_REFUSED', message: /has not caught up/ });
+  machine.workMs = 0;
+  await cluster.untilEqual();
+  await simulator.runFor(200);
+  t.equal((await propose('addVoter')).voters.length, 2);
+});
+
+t.test('only a quorum that needs the learner rejects it', (t) => {
+  const stalls = (othersActive: readonly boolean[], match: number, isCatchingUp = true) => {
+    const voters = [true, ...othersActive].map((isRecentlyActive, i) => ({
+      id: `v${i}`,
+      isRecentlyActive,
+    }));
+    const learner = { id: 'l', isLearner: true, isRecentlyActive: true, match, unapplied: 0 };
+    const status = {
+      id: 'v0',
+      commitIndex: 100_000,
+      confState: { voters: voters.map(({ id }) => id) },
+      progress: [...voters, learner],
+    };
+    return wouldStall(change('addVoter', 'l' as MemberId), status as never, () => isCatchingUp);
+  };
+  t.ok(stalls([], 98_999));
+  t.notOk(stalls([], 99_000), 'it is nearly current');
+  t.notOk(stalls([], 98_999, false), 'it keeps up with a high rate');
+  t.notOk(stalls([true], 0), 'two of three can do without it');
+  t.ok(stalls([true, false], 0), 'two of four cannot');
+  t.end();
+});
