@@ -72,7 +72,7 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
       if (isTerminating(scope, now)) return lost('held');
       return { skip: 'exists', isLoss: isReplacement(now, old, options) };
     }
-    const isOlder = now === undefined && (await hadLaterValue(old, options));
+    const isOlder = await hadLaterValue(old, now !== undefined, options);
     if (isOlder && !options.allowsOlder) return lost('rewritten');
     if (await isNamespaceTerminating(namespaceKeyOf(scope, old))) return lost('inTerminating');
     if (obstacle === 'leaseNamed') return lost(obstacle);
@@ -95,9 +95,15 @@ function isReplacement(now: KeyValue, old: Version, { history }: JudgeOptions): 
   return uid === '' || uid !== metadataOf(history.scope, now)?.uid;
 }
 
-/** Whether an absent key had another value when it was last deleted, or may have had one. */
-async function hadLaterValue(old: Version, { history, found }: JudgeOptions): Promise<boolean> {
-  if (old.wasRewritten === true) return true;
+/** Whether the key had another value when it was last deleted, or may have had one. */
+async function hadLaterValue(
+  old: Version,
+  exists: boolean,
+  { history, found }: JudgeOptions,
+): Promise<boolean> {
+  // To overwrite a key with what a certain deletion took is to ask for that value.
+  if (exists && old.removedAt !== undefined) return false;
+  if (!exists && old.wasRewritten === true) return true;
   const { revision = 0, modRevision = 0 } = found.last.get(bytesId(old.key)) ?? {};
   if (modRevision <= (old.removedAt ?? old.modRevision)) return false;
   const stored = await history.deletedAt(old.key, revision);

@@ -66,7 +66,7 @@ export function listChoice(
     .map((each) => rowOf(origin, each, each.removals));
 }
 
-/** Counts each key that is not back once. Locks never return, so they do not count. */
+/** Counts each key that is not back once, except locks and what a namespace's end has created. */
 export function listMissing(
   { meanwhile, origins, losses, unlisted, leaseNamed }: Records,
   isBack: (id: string) => boolean,
@@ -88,8 +88,10 @@ export function listMissing(
   for (const origin of origins) {
     const { found, isMissing } = origin.source;
     for (const deletion of found.deletions) {
+      const mayReturn = ({ role, createRevision }: Removal): boolean =>
+        role !== 'lock' && (deletion.kind !== 'namespace' || createRevision < deletion.from);
       const missing = deletion.removals.filter(
-        (it) => isMissing(it) && isNew(it.id) && it.role !== 'lock',
+        (it) => isMissing(it) && isNew(it.id) && mayReturn(it),
       );
       const missingIds = missing.map(({ id }) => id);
       if (missing.length > 0) push(rowOf(origin, deletion, missing), missingIds);

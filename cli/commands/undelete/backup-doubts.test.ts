@@ -194,3 +194,15 @@ t.test(
     t.equal(await s.read('/app/live'), 'old');
   },
 );
+
+t.test("--overwrite does not write a backup's value if a later one was deleted", async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(2, 'v1').then(() => s.save('1'));
+  await s.put('/app/0', 'v2').then(() => s.remove('/app/'));
+  await s.put('/app/0', 'default');
+  t.match(await s.run({ ...YES, backup: s.directory, file: '1.snapshot', overwrite: true }), {
+    plan: { rewritten: { keys: ['/app/0'] } },
+    failure: /1 key did not return/,
+  });
+  t.equal(await s.read('/app/0'), 'default');
+});

@@ -1,6 +1,6 @@
 /** What the deletes around the chosen one mean for `keelson undelete --yes`. */
 import t from 'tap';
-import { APP, known, open } from './test-support';
+import { APP, known, NAMESPACE, object, open, SHOP, terminating } from './test-support';
 
 const YES = { ...APP, yes: true };
 
@@ -52,4 +52,14 @@ t.test('the plan names the keys that will expire with a lease', async (t) => {
   await s.put('/app/a').then(() => s.put('/app/b', 'v', leaseId));
   await s.remove('/app/');
   t.same((await s.run(APP, null)).plan.leased?.keys, ['/app/b']);
+});
+
+t.test('what was created while a namespace terminated is not listed as missing', async (t) => {
+  const s = await open(t);
+  const key = '/registry/configmaps/shop/late';
+  await s.put(NAMESPACE, object('n')).then(() => s.put(NAMESPACE, terminating('n')));
+  await s.put(key, object('late')).then(() => s.remove(key));
+  await s.remove(NAMESPACE);
+  const { plan, missing, failure } = await s.run({ ...SHOP, yes: true });
+  t.same([plan.newer?.keys, missing.count, failure], [[key], 0, undefined]);
 });

@@ -29,7 +29,12 @@ export async function takeSnapshot(
   options: TakeSnapshotOptions,
 ): Promise<StateSnapshot> {
   const { random, signal, onError } = options;
-  if (current.checks.received.isUnchecked) await current.checks.received.finish(signal);
+  if (current.checks.received.isUnchecked) {
+    options.logger?.info(
+      'a snapshot waits until this member has verified the one that it received',
+    );
+    await current.checks.received.finish(signal);
+  }
   const files = options.isFallback ? undefined : await filesOf(current, options);
   const { applied, ...content } = files ?? (await recordsOf(current, signal));
   const { index, term, configuration } = applied;
