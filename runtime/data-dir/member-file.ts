@@ -83,9 +83,11 @@ export function isMember(
 export function requireMemberFile(directory: string): MemberFile {
   const found = readMemberFile(directory);
   if (typeof found === 'object') return found;
+  const ofEtcd = join(directory, 'keelson');
+  const example = existsSync(join(ofEtcd, 'member.json')) ? ofEtcd : '.keelson/replica-1';
   throw new CommandError(
     `No member found in ${directory} (no readable member.json). Specify a member directory, ` +
-      'such as .keelson/replica-1.',
+      `such as ${example}.`,
   );
 }
 

@@ -9,7 +9,7 @@
  */
 import { join } from 'node:path';
 import { bytesId, utf8 } from '../../base/encoding/bytes';
-import { linkAll } from '../../base/files/durable';
+import { linkAll, replaceFileSync } from '../../base/files/durable';
 import { SyncReader } from '../../base/files/sync-reader';
 import { codeOf, fileName, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
@@ -118,9 +118,15 @@ export class OriginalTables {
     return this.#links.discard(fileName(number, 'ldb'));
   }
 
-  /** Makes the next start find the damage before it serves. */
-  markDamaged(): Promise<void> {
-    return this.#writeStarts(UNFINISHED_STARTS_MAX);
+  /** Makes the next start find the damage before it serves. The process may end right after. */
+  markDamaged(): void {
+    const path = join(this.#path, FOLDER, STARTS_FILE);
+    try {
+      replaceFileSync(path, `${path}.new`, `${UNFINISHED_STARTS_MAX}\n`);
+    } catch (error) {
+      // The count of unfinished starts still leads to a full check.
+      if (codeOf(error) === undefined) throw error;
+    }
   }
 
   /** Removes the folder, when no table that only it has is left to verify. */

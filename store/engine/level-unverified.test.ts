@@ -154,6 +154,8 @@ t.test('damage that no read meets is reported, and the next start fails', async 
   const directory = await copy('e');
   const { engine, resume, close } = await open(t, directory);
   resume();
+  const startsAtFailure = () => readFileSync(join(root, directory, 'unverified/starts'), 'utf8');
+  t.equal(await engine.verified().catch(startsAtFailure), '3\n', 'it is noted before anyone exits');
   await t.rejects(engine.verified(), CORRUPT);
   await t.rejects(
     engine.checkFiles(() => Promise.resolve(), 'used'),

@@ -194,7 +194,7 @@ export class UnverifiedTables {
   #noteDamage(error: Error): void {
     if (this.#firstDamage !== undefined) return;
     this.#firstDamage = error;
-    this.#cleanUp(() => this.#options.originals.markDamaged());
+    this.#options.originals.markDamaged();
     this.#outcome.reject(error);
   }
 

@@ -101,6 +101,23 @@ export function receivedCheckJob(options: CheckOptions): Job {
   };
 }
 
+/** Lets a job that only reads report corruption as a check does, instead of ending the process. */
+export function asCheck(job: Job, options: CheckOptions): Job {
+  let isCorrupt = false;
+  return {
+    isDue: () => !isCorrupt && job.isDue?.() !== false,
+    step: async (context) => {
+      try {
+        await job.step(context);
+      } catch (error) {
+        if (!hasCode(error, 'STORE_CORRUPT')) throw error;
+        isCorrupt = true;
+        reportCorruption(error, options);
+      }
+    },
+  };
+}
+
 function endScrub(error: unknown, options: CheckOptions): void {
   if (isShortage(error, 'descriptors')) {
     const cause = describeWithCauses(error);

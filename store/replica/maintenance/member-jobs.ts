@@ -10,12 +10,18 @@ import { corrupt } from '../../mvcc';
 import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
-import { receivedCheckJob, scrubJob, tableCheckJob, type CheckOptions } from './check-jobs';
+import {
+  asCheck,
+  receivedCheckJob,
+  scrubJob,
+  tableCheckJob,
+  type CheckOptions,
+} from './check-jobs';
 import { RetentionKeeper } from './retention-keeper';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
-import { idleFlushJob } from './state-jobs';
+import { countIndexJob, idleFlushJob } from './state-jobs';
 
 /** The state, settings and callbacks of a member's jobs. */
 export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
@@ -78,6 +84,7 @@ export function addMemberJobs(
     comparison,
     retention: new RetentionKeeper(options),
     idleFlush: idleFlushJob(state, damaged),
+    countIndex: asCheck(countIndexJob(state), { ...options, onCorruption }),
     tableCheck: tableCheckJob({ ...options, onCorruption }),
     receivedCheck: receivedCheckJob({ ...options, onCorruption }),
     scrub: scrubJob({ ...options, onCorruption }),

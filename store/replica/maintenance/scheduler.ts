@@ -64,8 +64,9 @@ export class MaintenanceScheduler {
     }
   }
 
+  /** A job replaces an earlier one of its name. */
   add(jobs: Jobs): void {
-    for (const [name, slot] of this.#slots) slot.job ??= jobs[name as JobName];
+    for (const [name, slot] of this.#slots) slot.job = jobs[name as JobName] ?? slot.job;
     this.wake();
   }
 

@@ -7,9 +7,9 @@ import type { CommandBody } from '../../command';
 import { storeError } from '../../errors';
 import type { StateStore } from '../../state';
 import { at, Bench, put, remove } from '../../state/test-support';
-import { scrubJob } from './check-jobs';
+import { asCheck, scrubJob } from './check-jobs';
 import { MaintenanceScheduler } from './scheduler';
-import { idleFlushJob, stateJobs } from './state-jobs';
+import { countIndexJob, idleFlushJob, stateJobs } from './state-jobs';
 
 const MIB = 1024 * 1024;
 
@@ -197,4 +197,20 @@ t.test('a start counts its keys without pauses, in slices that end early if slow
   await simulator.runFor(100);
   t.equal(counter.total, 3_000);
   t.notOk(counter.isWanted);
+});
+
+t.test("a member's count of keys reports corruption once, and ends no process", async (t) => {
+  const { simulator, clock, scheduler, state } = await setUp(t);
+  const corrupt = storeError('STORE_CORRUPT', 'checksum mismatch');
+  const counter = { isDue: true, readSlice: () => Promise.reject(corrupt) };
+  const damaged = {
+    current: Object.create(state.current, { counter: { value: counter } }) as StateStore,
+  };
+  const reported: unknown[] = [];
+  const onCorruption = (error: unknown): void => void reported.push(error);
+  const options = { state, clock, logger: nullLogger, onWhole: () => Promise.resolve() };
+  scheduler.add({ countIndex: countIndexJob(damaged) });
+  scheduler.add({ countIndex: asCheck(countIndexJob(damaged), { ...options, onCorruption }) });
+  await simulator.runFor(10_000);
+  t.same(reported, [corrupt]);
 });

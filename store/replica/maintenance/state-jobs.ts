@@ -28,14 +28,19 @@ export function stateJobs(state: ServedState, turn?: () => Promise<void> | undef
       isDue: () => state.current.removal.isHistoryDue,
       step: inTurn(() => state.current.removal.historySlice()),
     },
-    countIndex: {
-      isDue: () => state.current.counter.isDue,
-      // Without pauses after a start, and once a count has had to scan a missing block.
-      step: async ({ signal }) => {
-        while (await state.current.counter.readSlice()) {
-          if (!state.current.counter.isWanted || signal.aborted) return;
-        }
-      },
+    countIndex: countIndexJob(state),
+  };
+}
+
+/** Counts the keys, which after a start reads the whole state. */
+export function countIndexJob(state: ServedState): Job {
+  return {
+    isDue: () => state.current.counter.isDue,
+    // Without pauses after a start, and once a count has had to scan a missing block.
+    step: async ({ signal }) => {
+      while (await state.current.counter.readSlice()) {
+        if (!state.current.counter.isWanted || signal.aborted) return;
+      }
     },
   };
 }
