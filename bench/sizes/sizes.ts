@@ -116,7 +116,7 @@ async function* newMember(cluster: GrowingCluster): AsyncGenerator<Figure> {
   await cluster.remove(member, await member.client.memberId());
 }
 
-/** Overwrites random keys as fast as the member takes them, which gives its merges the most work. */
+/** Overwrites random keys at the best rate, which gives the merges the most work. */
 async function* writes({ first }: GrowingCluster, keys: number): AsyncGenerator<Figure> {
   const bytesPerWrite = PAIRS_PER_WRITE * VALUE_BYTES;
   const requests = Math.floor(Math.min(keys * VALUE_BYTES, WRITTEN_BYTES_MAX) / bytesPerWrite);

@@ -8,7 +8,7 @@ import type { ConfChange, MemberId, ProgressStatus, RaftStatus } from '../core';
 /** A member that lacks no more entries is current, even before the next sample shows that. */
 const CURRENT_LAG_MAX = 1_000;
 
-/** Whether the change promotes a member that is catching up, and writes would have to wait for it. */
+/** Whether the change promotes a member that is catching up, so that writes would wait for it. */
 export function wouldStall(
   { changes }: ConfChange,
   status: Pick<RaftStatus, 'id' | 'commitIndex' | 'confState' | 'progress'>,
