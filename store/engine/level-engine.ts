@@ -27,13 +27,15 @@ import type {
 import { spanAt } from './level-admitted';
 import { shareChecksumAddon } from './level-checksum';
 import { CacheCoverage, cacheTables } from './level-cache';
+import type { LevelEngineOptions, OpenedLevel } from './level-contract';
 import { LevelCursor } from './level-cursor';
 import { noNewLog, openError, readError } from './level-errors';
 import { LevelGuard } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
 import { pollLogs } from './level-logs';
 import { LevelManifest } from './level-manifest';
-import { mustCreate, prepareLevelFiles, type PrepareOptions } from './level-prepare';
+import { WritePace } from './level-pace';
+import { mustCreate, prepareLevelFiles } from './level-prepare';
 import { LevelReads } from './level-reads';
 import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
@@ -65,34 +67,6 @@ const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 const QUICK_POLLS = 1_000;
 /** The most compactions at once. Each holds a libuv thread, of which there may be only four. */
 const COMPACTIONS_MAX = 3;
-
-/** The directory and tuning of a LevelDB engine. */
-export interface LevelEngineOptions extends PrepareOptions {
-  /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
-  readonly writeBufferBytes?: number;
-  /** False saves CPU for data that is read back at once. Default true. */
-  readonly isCompressed?: boolean;
-  /** How large the database may become. */
-  readonly quotaBytes?: number | undefined;
-  /** Memory for blocks that were read. */
-  readonly cacheBytes?: number;
-  /** The process's limit on file descriptors, of which the engine holds a share. */
-  readonly openFilesLimit?: number;
-  /** Called when a batch write starts. The returned function is called when it ends. */
-  readonly onWrite?: () => () => void;
-}
-
-/** An engine, with what it takes to open its files again. */
-export interface OpenedLevel extends KvEngine {
-  /** The sequence number of the last change, or 0 if a flush has synced it. */
-  readonly loggedSequence: number;
-  /** About how much of the logs may not be in tables yet. */
-  readonly loggedBytes: number;
-  /** Resolves when the tables that it was opened with have all passed their check (S72). */
-  verified(): Promise<void>;
-  /** Like `verified`, for only those that LevelDB has merged so far. */
-  verifyMerged(): Promise<void>;
-}
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
 export async function openLevelEngine(options: LevelEngineOptions): Promise<OpenedLevel> {
@@ -154,6 +128,7 @@ class LevelEngine implements OpenedLevel {
   readonly #coverage: CacheCoverage;
   readonly #snapshots: LevelSnapshots;
   readonly #reads: LevelReads;
+  readonly #pace: WritePace | undefined;
   readonly #reclaimed: ReclaimedLevel;
   readonly #compactions = new Set<Promise<void>>();
   readonly #garbage = new NativeGarbage();
@@ -184,6 +159,8 @@ class LevelEngine implements OpenedLevel {
       garbage: this.#garbage,
       translate: (error) => readError(this.location, this.#explain(error)),
     });
+    const countLevel0 = (): number => Number(database.getProperty('leveldb.num-files-at-level0'));
+    this.#pace = options.clock && new WritePace(options.clock, countLevel0);
     this.#reclaimed = {
       clock: options.clock,
       stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
@@ -278,6 +255,8 @@ class LevelEngine implements OpenedLevel {
       done?.();
       this.#writesInFlight -= 1;
     }
+    // After the write, so that the pause changes no order.
+    if (!isBulk && this.#database.status === 'open') await this.#pace?.after(bytes);
   }
 
   /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */

@@ -27,7 +27,7 @@ import type {
   ReclaimOptions,
 } from './engine';
 import type { ShortageHandler } from './engine-set';
-import type { OpenedLevel } from './level-engine';
+import type { OpenedLevel } from './level-contract';
 import { isShortage } from './level-errors';
 import { Headroom } from './level-headroom';
 

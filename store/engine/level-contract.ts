@@ -1,0 +1,31 @@
+/** What opening a LevelDB engine takes, and what it gives. */
+import type { KvEngine } from './engine';
+import type { PrepareOptions } from './level-prepare';
+
+/** The directory and tuning of a LevelDB engine. */
+export interface LevelEngineOptions extends PrepareOptions {
+  /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
+  readonly writeBufferBytes?: number;
+  /** False saves CPU for data that is read back at once. Default true. */
+  readonly isCompressed?: boolean;
+  /** How large the database may become. */
+  readonly quotaBytes?: number | undefined;
+  /** Memory for blocks that were read. */
+  readonly cacheBytes?: number;
+  /** The process's limit on file descriptors, of which the engine holds a share. */
+  readonly openFilesLimit?: number;
+  /** Called when a batch write starts. The returned function is called when it ends. */
+  readonly onWrite?: () => () => void;
+}
+
+/** An engine, with what it takes to open its files again. */
+export interface OpenedLevel extends KvEngine {
+  /** The sequence number of the last change, or 0 if a flush has synced it. */
+  readonly loggedSequence: number;
+  /** About how much of the logs may not be in tables yet. */
+  readonly loggedBytes: number;
+  /** Resolves when the tables that it was opened with have all passed their check (S72). */
+  verified(): Promise<void>;
+  /** Like `verified`, for only those that LevelDB has merged so far. */
+  verifyMerged(): Promise<void>;
+}
