@@ -107,7 +107,7 @@ export const FILE_MUTANTS: readonly Mutant[] = [
   ]),
   mutant('S75', 'files: a leader sends an unchecked state', STATE, [
     TAKE,
-    `if (current.checks.received.isUnchecked) await current.checks.received.finish(signal);`,
+    `await current.checks.received.finish(signal);`,
     ``,
   ]),
   mutant('S75', 'files: a backup is taken of an unchecked state', STATE, [

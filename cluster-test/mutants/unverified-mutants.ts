@@ -45,10 +45,5 @@ export const UNVERIFIED_MUTANTS: readonly Mutant[] = [
     'if (isSound && ',
     'if (',
   ),
-  mutant(
-    'a start after damage serves again',
-    'level-originals',
-    'this.#writeStarts(UNFINISHED_STARTS_MAX)',
-    'this.#writeStarts(0)',
-  ),
+  mutant('a start after damage serves again', 'level-originals', '${UNFINISHED_STARTS_MAX}', '0'),
 ];

@@ -104,9 +104,11 @@ async function hadLaterValue(
   // To overwrite a key with what a certain deletion took is to ask for that value.
   if (exists && old.removedAt !== undefined) return false;
   if (!exists && old.wasRewritten === true) return true;
-  const { revision = 0, modRevision = 0 } = found.last.get(bytesId(old.key)) ?? {};
+  const { revision = 0, modRevision = 0, isHeld = false } = found.last.get(bytesId(old.key)) ?? {};
   if (modRevision <= (old.removedAt ?? old.modRevision)) return false;
   const stored = await history.deletedAt(old.key, revision);
+  // An object that has been held since compacted history is replaced by what a backup has.
+  if (isHeld && stored === undefined) return false;
   const last = stored && (await intactVersion(history.scope, found, stored, revision));
   return last === undefined || !equalBytes(last.value, old.value);
 }

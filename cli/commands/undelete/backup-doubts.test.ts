@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { APP, known, openWithBackups } from './test-support';
+import { APP, known, object, openWithBackups, terminating } from './test-support';
 
 const YES = { ...APP, yes: true };
 
@@ -205,4 +205,13 @@ t.test("--overwrite does not write a backup's value if a later one was deleted",
     failure: /1 key did not return/,
   });
   t.equal(await s.read('/app/0'), 'default');
+});
+
+t.test('a backup replaces an object that has been held since compacted history', async (t) => {
+  const s = await openWithBackups(t);
+  const key = '/registry/persistentvolumeclaims/shop/p';
+  await s.put(key, object('p')).then(() => s.save('1'));
+  await s.put(key, terminating('p')).then(s.compact);
+  await s.run({ backup: s.directory, file: '1.snapshot', overwrite: true }, undefined, key);
+  t.equal(await s.read(key), object('p'));
 });

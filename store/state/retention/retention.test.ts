@@ -191,6 +191,17 @@ t.test('a slice after one of an older release does not vouch for it', async (t) 
   }
 });
 
+t.test('a delete that was swept while retention was off is not offered later', async (t) => {
+  const clock = new ManualClock();
+  const on = await Bench.open(undefined, { ...RETAINS, clock });
+  await on.apply(...'abcdef'.split('').map((key) => put(key, 'value')));
+  await on.store.retention.saveLast();
+  const off = await Bench.open(on.engine.fork(), { batchLimits: RETAINS.batchLimits, clock });
+  await off.apply(remove('a', 'z'), put('z', '1'), compact(9));
+  await off.store.sweeper.finish();
+  t.equal((await Bench.open(off.engine.fork(), RETAINS)).store.retention.retainedRevision, 9);
+});
+
 t.test('events of a future revision are rejected', async (t) => {
   const { store } = await deleted();
   for (const revision of [at(10), at(Number.MAX_SAFE_INTEGER)]) {

@@ -119,9 +119,11 @@ export class Retention {
 
   /** Adds to a batch that changes the sweeps the proof that this build has written it. */
   putSweepMark(sink: RecordSink, sweeps: SweepQueue): void {
-    if (!this.#options.isOn) return;
+    const { isOn, clock } = this.#options;
+    if (!isOn && clock === undefined) return;
     this.#sweepMark = sweepMarkOf(sweeps);
-    putRetention(new RecordWriter(), sink, this.#recordOf(this.#releasedRevision));
+    const releasedRevision = Math.max(this.#releasedRevision, this.retainedRevision);
+    putRetention(new RecordWriter(), sink, this.#recordOf(releasedRevision));
   }
 
   /** The timeline, after ending its last period at the current revision. */
