@@ -71,7 +71,8 @@ async function openTerminals(t: Test) {
   const cwd = fs.mkdtempSync(join(tmpdir(), 'keelson-tour-'));
   fs.symlinkSync(join(packageRoot(), 'dist'), join(cwd, 'dist'));
   const PATH = [dirname(process.execPath), dirname(findKubectl()), process.env['PATH']].join(':');
-  const [one, two] = [1, 2].map(() => new Shell(cwd, { PATH, HOME: cwd })) as [Shell, Shell];
+  const one = new Shell(cwd, { PATH, HOME: cwd });
+  const two = new Shell(cwd, { PATH, HOME: cwd });
   t.teardown(async () => {
     await Promise.all([one.close(), two.close()]);
     const dataDir = join(cwd, 'keelson-tour', '.keelson');
