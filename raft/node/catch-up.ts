@@ -67,8 +67,8 @@ export class CatchUp {
 
   /** Rejects a promotion that would make writes wait for a member that is catching up (R58). */
   refusalOf(change: ConfChange): ProposeConfChangeResult | undefined {
-    const isCatchingUp = (id: MemberId): boolean => this.#laggards.isCatchingUp(id);
-    return wouldStall(change, this.#parts.core.status(), isCatchingUp)
+    const keepsUp = (id: MemberId): boolean => this.#laggards.keepsUp(id);
+    return wouldStall(change, this.#parts.core.status(), keepsUp)
       ? { kind: 'refused', reason: 'notCaughtUp' }
       : undefined;
   }

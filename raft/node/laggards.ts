@@ -61,6 +61,13 @@ export class Laggards {
     return this.#members.get(id)?.isCatchingUp ?? false;
   }
 
+  /** Whether the last sample showed the member close behind. It is false until there is one. */
+  keepsUp(id: MemberId): boolean {
+    const member = this.#members.get(id);
+    if (member === undefined || member.isCatchingUp) return false;
+    return member.applied >= (this.#commits.at(-1) ?? Infinity);
+  }
+
   isStuck(id: MemberId): boolean {
     return (this.#members.get(id)?.idleSamples ?? 0) >= STUCK_SAMPLES;
   }

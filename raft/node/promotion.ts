@@ -8,11 +8,11 @@ import type { ConfChange, MemberId, ProgressStatus, RaftStatus } from '../core';
 /** A member that lacks no more entries is current, even before the next sample shows that. */
 const CURRENT_LAG_MAX = 1_000;
 
-/** Whether the change promotes a member that is catching up, so that writes would wait for it. */
+/** Whether the change promotes a member that is far behind, so that writes would wait for it. */
 export function wouldStall(
   { changes }: ConfChange,
   status: Pick<RaftStatus, 'id' | 'commitIndex' | 'confState' | 'progress'>,
-  isCatchingUp: (id: MemberId) => boolean,
+  keepsUp: (id: MemberId) => boolean,
 ): boolean {
   const voters = new Set(status.confState.voters);
   for (const { kind, memberId } of changes) {
@@ -20,11 +20,10 @@ export function wouldStall(
     else voters.delete(memberId);
   }
   const isBehind = ({ id, match, unapplied }: ProgressStatus): boolean =>
-    isCatchingUp(id) && (unapplied > 0 || status.commitIndex - match > CURRENT_LAG_MAX);
+    !keepsUp(id) && (unapplied > 0 || status.commitIndex - match > CURRENT_LAG_MAX);
   const next = status.progress.filter(({ id }) => voters.has(id));
-  const late = next.filter((each) => each.isLearner && isBehind(each));
   const able = next.filter(
-    (each) => each.id === status.id || (each.isRecentlyActive && !late.includes(each)),
+    (each) => each.id === status.id || (each.isRecentlyActive && !isBehind(each)),
   );
-  return late.length > 0 && 2 * able.length <= voters.size;
+  return next.some((each) => each.isLearner && isBehind(each)) && 2 * able.length <= voters.size;
 }
