@@ -1,5 +1,4 @@
 /** Wires up one member of the store, Raft and all, on its own data directory. */
-import { resolve } from 'node:path';
 import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
@@ -16,21 +15,13 @@ import { RAFT_PROFILES } from '../../raft';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
-import { redirectsOf, rejectCopy } from '../data-dir/copies';
-import {
-  dataPaths,
-  holdDirectory,
-  memberIdOf,
-  requireClusterFile,
-  type DataPaths,
-} from '../data-dir/data-directory';
+import { dataPaths, holdDirectory } from '../data-dir/data-directory';
 import { checkMemberFile } from '../data-dir/member-file';
 import { ownDirectory } from '../data-dir/own-directories';
 import { followMembership } from '../cluster/machines/membership';
 import type { NamedMember, RetentionOptions, SlowOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
-import { pkiPaths, type CertificatePaths } from '../pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
 import { BackupReport } from './backup-report';
@@ -40,6 +31,7 @@ import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf, UNDELETE_KEPT_MS } from './history';
 import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
+import { membershipOf, type Membership } from './member-identity';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { MetricsPorts } from './metrics-ports';
 import { observeCluster } from './observe-cluster';
@@ -87,16 +79,6 @@ export interface RunningReplica extends RunningService {
 
 /** Raft's timing profiles, by name. */
 export const PROFILES = RAFT_PROFILES;
-
-/** Who this member is, where its files are, and how it proves itself. */
-interface Membership {
-  readonly config: ReplicaConfig;
-  readonly directory: string;
-  /** Set if it runs from a machine's bundle. */
-  readonly bundle?: DataPaths;
-  readonly redirects?: ReadonlyMap<string, string>;
-  readonly tls: { readonly pair: CertificatePaths; readonly authority: string } | undefined;
-}
 
 /** A predecessor that is still stopping holds the directory for a moment. */
 const LOCK_WAIT_MS = 5_000;
@@ -314,72 +296,6 @@ async function openReplica(options: Parameters<typeof openOnFullDisk>[0]): Promi
       `${error.message}. Peers expect this member at that address: stop the process that uses it.`,
     );
   }
-}
-
-function membershipOf(options: StartReplicaOptions): Membership {
-  if ((options.members ?? options.clusterId ?? options.ports) !== undefined)
-    return membershipByFlags(options);
-  const paths = dataPaths(options.dataDir);
-  const cluster = requireClusterFile(paths);
-  rejectCopy(paths, cluster);
-  const own = cluster.members.find((member) => member.name === options.name);
-  if (own === undefined) {
-    const names = cluster.members.map((member) => member.name).join(', ');
-    throw new CommandError(
-      `Member ${options.name} not found in ${paths.cluster}. Set --name to one of: ${names}.`,
-    );
-  }
-  const pki = pkiPaths(paths.pki);
-  return {
-    config: {
-      clusterId: cluster.clusterId,
-      memberId: own.memberId,
-      name: own.name,
-      address: own.address,
-      raft: PROFILES[options.profile],
-      peers: cluster.members.map(({ memberId, name, address }) => ({ memberId, name, address })),
-      isJoining: own.joins === true,
-    },
-    directory: paths.member(own.name),
-    ...(cluster.bundleOf !== undefined && { bundle: paths }),
-    redirects: redirectsOf(cluster),
-    tls: { pair: pki.member(own.name), authority: pki.storeAuthority.certificate },
-  };
-}
-
-function membershipByFlags(options: StartReplicaOptions): Membership {
-  const { members, clusterId, memberDir, ca, cert, key } = options;
-  if (members === undefined || clusterId === undefined || memberDir === undefined) {
-    throw new CommandError('--members, --cluster-id and --member-dir must be set together.');
-  }
-  const peers = members.map(({ name, address, memberId }) => ({
-    memberId: memberId ?? memberIdOf(clusterId, name),
-    name,
-    address,
-  }));
-  const own = peers.find((peer) => peer.name === options.name);
-  if (own === undefined) {
-    throw new CommandError(`Member ${options.name} is not listed in --members.`);
-  }
-  // Separate ports have their own certificates.
-  const isPlain = options.insecurePlaintext === true || options.ports !== undefined;
-  if (!isPlain && (ca === undefined || cert === undefined || key === undefined)) {
-    throw new CommandError('--members requires --ca, --cert and --key, or --insecure-plaintext.');
-  }
-  return {
-    config: {
-      clusterId,
-      ...own,
-      peers,
-      raft: PROFILES[options.profile],
-      isJoining: options.join === true,
-    },
-    directory: resolve(memberDir),
-    tls:
-      ca === undefined || cert === undefined || key === undefined || isPlain
-        ? undefined
-        : { pair: { certificate: cert, key }, authority: ca },
-  };
 }
 
 async function takeMemberDirectory(
