@@ -11,6 +11,9 @@ import { writerEntry } from './field-manager';
 import { maskSecrets } from './mask';
 import type { WriteAuthors } from './write-authors';
 
+/** Timestamps have whole seconds, and are set before the write. */
+const TIMESTAMP_SLACK_MS = 2_000;
+
 /** Two stored states of a key, each undefined if the key did not exist. */
 export interface StoredPair {
   readonly previous?: KeyValue | undefined;
@@ -65,6 +68,7 @@ export function presentChange(
   const writer = type === 'BASELINE' ? undefined : writerEntry(states.previous, states.object);
   const written = authors.of(revision);
   const markedMs = type === 'MODIFIED' ? markedAt(states) : undefined;
+  const statedMs = markedMs ?? timeOf(type === 'ADDED' ? states.object : undefined, writer);
   return {
     type,
     revision,
@@ -77,10 +81,16 @@ export function presentChange(
     },
     author: written?.author,
     terminating: markedMs === undefined ? undefined : true,
-    timeMs:
-      written?.timeMs ?? markedMs ?? timeOf(type === 'ADDED' ? states.object : undefined, writer),
+    timeMs: written?.timeMs ?? unlessEarlier(statedMs, authors.timeBefore(revision)),
     ...presentPair(resource, states, reveal),
   };
+}
+
+/** A restored object keeps its old timestamps, which would date the write before earlier ones. */
+function unlessEarlier(statedMs?: number, earlierWriteMs = -Infinity): number | undefined {
+  return statedMs !== undefined && statedMs + TIMESTAMP_SLACK_MS >= earlierWriteMs
+    ? statedMs
+    : undefined;
 }
 
 /** When the deletion was requested, if this change set `deletionTimestamp`. */

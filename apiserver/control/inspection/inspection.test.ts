@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { BoundedQueue } from '../../../base/async/bounded-queue';
+import { utf8 } from '../../../base/encoding/bytes';
 import { ciphers } from '../../../base/node';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { storeError, type KvWatch, type Revision, type WatchBatch } from '../../../store';
@@ -10,7 +11,7 @@ import { Encryption, parseEncryptionConfig } from '../../storage';
 import { startTestApi } from '../../test-support/test-api';
 import { ChangeStream, type ChangeStreamOptions } from './change-stream';
 import { ClusterMonitor } from './cluster-monitor';
-import type { Member } from './contract';
+import type { Change, Member } from './contract';
 import { writerEntry } from './field-manager';
 import { consume } from './revisions';
 import { WriteStats } from './write-stats';
@@ -35,6 +36,27 @@ t.test('encrypted values are decrypted, or reported if their key is gone', async
   encryption.use(keyConfig('new'));
   t.match(await history(), { items: [{ problem: '/registry/secrets/default/s' }] });
   t.match((await api.get('/keelson/v1/tree?resource=secrets')).json, { count: 1 });
+});
+
+t.test('an object that is written back is not dated by its first creation', async (t) => {
+  const api = await startTestApi(t, { withoutCache: true });
+  const key = utf8('/registry/secrets/default/s');
+  const lastChange = async () => {
+    const { items } = (await api.get('/keelson/v1/history?resource=secrets&name=s')).json;
+    return items.at(-1) as unknown as Change;
+  };
+  await api.post(SECRETS, { metadata: { name: 's' } });
+  const createdMs = (await lastChange()).timeMs!;
+  const { value } = (await api.kv.get(key)).keyValue!;
+  const deleteAndRestore = async () => {
+    await api.delete(`${SECRETS}/s`);
+    await api.kv.optimisticPut(key, value, 0 as Revision);
+    return lastChange();
+  };
+  t.match(await deleteAndRestore(), { type: 'ADDED', timeMs: Math.floor(createdMs / 1000) * 1000 });
+  api.clock.advance(60_000);
+  const { type, timeMs } = await deleteAndRestore();
+  t.strictSame([type, timeMs], ['ADDED', undefined]);
 });
 
 t.test('within one second, the writer is the owner of what changed', (t) => {

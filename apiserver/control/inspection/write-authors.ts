@@ -10,6 +10,8 @@ import type { Author } from './contract';
 
 /** About 2.5 MB with typical entries. */
 const REVISIONS_MAX = 10_000;
+/** How many revisions back a write's predecessor is looked for. */
+const LOOK_BACK_MAX = 1_000;
 const FIELD_LENGTH_MAX = 256;
 const SEPARATOR = '\0';
 
@@ -56,6 +58,15 @@ export class WriteAuthors {
     const [, , verb = '', subresource = '', userAgent = '', user = ''] =
       entry.text.split(SEPARATOR);
     return { author: { user, userAgent, verb, subresource }, timeMs: entry.timeMs };
+  }
+
+  /** The time of the last known write before `revision`. */
+  timeBefore(revision: number): number | undefined {
+    for (let each = revision - 1; each > 0 && each >= revision - LOOK_BACK_MAX; each--) {
+      const entry = this.#entries[each % REVISIONS_MAX];
+      if (entry?.revision === each) return entry.timeMs;
+    }
+    return undefined;
   }
 
   /** The paths of the objects that were removed, by resource. Some may exist again. */
