@@ -188,7 +188,7 @@ class SupervisedCluster implements Cluster {
     if (this.#isStopping()) return undefined;
     this.#changed();
     const slow = this.#clock.after(SLOW_START_MS, () =>
-      this.#log(`not ready yet; see the logs in ${this.#paths.logs}`),
+      this.#log(`still starting; the logs are in ${this.#paths.logs}`),
     );
     this.#stop.signal.addEventListener('abort', slow, { once: true });
     await this.#startProcesses();

@@ -121,7 +121,7 @@ t.test(
     });
     t.same((await done).data, { state: 'done' });
     t.equal((await k.waitFor({ resource: 'cm', labelSelector: 'x=y' })).length, 1);
-    await t.rejects(k.waitFor(mapA, 'deleted', soon), /"state": "done"/);
+    await t.rejects(k.waitFor(mapA, 'deleted', soon), /to be deleted.*"state": "done"/s);
     await Promise.all([k.waitFor(mapA, 'deleted'), send(k, 'DELETE', `${MAPS}/a`)]);
     await t.rejects(k.waitFor({ resource: 'widgets' }), /unknown resource "widgets"/);
     await t.rejects(k.waitFor({ resource: 'cm', labelSelector: '=' }), /found '='|unable to parse/);

@@ -88,7 +88,8 @@ async function waitFor(
     `Last state seen: ${hasRead ? describeState(state) : 'none, no read succeeded'}`;
   for await (const event of client.stream<FollowEvent>('follow', { query })) {
     if (event.type === 'TIMEOUT') {
-      const awaited = inspect(target, { breakLength: Infinity });
+      const goal = condition === 'deleted' ? ' to be deleted' : '';
+      const awaited = inspect(target, { breakLength: Infinity }) + goal;
       const failed = event.error === undefined ? '' : `\nThe last read failed: ${event.error}`;
       throw new Error(
         `Timed out after ${event.timeoutMs} ms waiting for ${awaited}.${thrown}${failed}\n` +

@@ -38,7 +38,9 @@ export async function runMemberRestore(path: string, flags: RestoreOptions): Pro
   const { name, clusterId, members } = restored.identity;
   printRestored(`member ${name} of cluster ${clusterId} to ${restored.root}`, restored, flags);
   if (members.length > 1) {
-    print(`Restore all ${members.length} members from this file: each must print this cluster ID.`);
+    print(
+      `Restore all ${members.length} members from this source: each must print this cluster ID.`,
+    );
   }
   print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
 }
