@@ -163,7 +163,7 @@ async function changeSetting(primary: PatroniNode, replica: PatroniNode, size: s
   });
 }
 
-const PROGRAMS = ['etcd', 'etcdctl', 'python3', 'systemd-notify'];
+const PROGRAMS = ['etcd', 'etcdctl', 'jq', 'python3', 'systemd-notify'];
 const skip = missingPatroni() || missingPrograms(...PROGRAMS);
 
 t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, async (t) => {
@@ -191,7 +191,8 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
   await t.rejects(members[0]!.run('set -a; . /etc/default/etcd; keelson etcd $DAEMON_ARGS'), {
     message: /holds etcd's data.*keelson snapshot restore/s,
   });
-  await follow(world, MOVE, 2);
+  const checksum = (await follow(world, MOVE, 2)).at(-1)!;
+  t.match(checksum, /^\w{64} /);
   await world.makeFirstLeader();
   await etcdctl('put key last');
   await follow(world, MOVE, 3);
@@ -200,7 +201,7 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
   );
   t.same(ids, [ids[0], ids[0], ids[0]]);
   await follow(world, MOVE, 5);
-  await follow(world, MOVE, 6);
+  t.equal((await follow(world, MOVE, 6)).at(-2), checksum);
 
   t.same(
     (await status()).map((row) => row[2]),

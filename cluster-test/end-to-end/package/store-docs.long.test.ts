@@ -1,7 +1,7 @@
 /**
  * The TypeScript samples of store-client.md and values.md, also those of each release, compile
  * against the built declarations. `upgrade/samples-programs.long.test.ts` runs all samples, each in
- * one process. The recipe for three processes runs here.
+ * one process. The recipes for three processes run here.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -51,6 +51,19 @@ t.test('the job of the first recipe runs once among three processes', async (t) 
   const project = createProject(t, { 'job.mjs': programs[0]! });
   const stdout = await runIn(t, project, 'bash', '-c', command.replace('$ ', ''));
   t.strictSame(stdout.split('\n'), shown);
+});
+
+t.test('each tick of the schedule runs once among three processes', async (t) => {
+  const { programs } = readPages().findLast(({ path }) => path.endsWith('store/recipes.md'))!;
+  const project = createProject(t, { 'ticks.mjs': programs[1]! });
+  const command = 'for i in 1 2 3; do node ticks.mjs & done; wait';
+  const lines = (await runIn(t, project, 'bash', '-c', command)).split('\n');
+  const ticks = lines.map((line) => Number(/ runs tick (\d+)$/.exec(line)![1]));
+  t.ok(ticks.length >= 2);
+  t.strictSame(
+    ticks,
+    ticks.map((_, i) => ticks[0]! + i),
+  );
 });
 
 t.test('the samples compile', async (t) => {
