@@ -191,8 +191,7 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
   await t.rejects(members[0]!.run('set -a; . /etc/default/etcd; keelson etcd $DAEMON_ARGS'), {
     message: /holds etcd's data.*keelson snapshot restore/s,
   });
-  const checksum = (await follow(world, MOVE, 2)).at(-1)!;
-  t.match(checksum, /^\w{64} /);
+  await follow(world, MOVE, 2);
   await world.makeFirstLeader();
   await etcdctl('put key last');
   await follow(world, MOVE, 3);
@@ -201,7 +200,7 @@ t.test('a cluster of etcd is moved, and Patroni keeps its primary', { skip }, as
   );
   t.same(ids, [ids[0], ids[0], ids[0]]);
   await follow(world, MOVE, 5);
-  t.equal((await follow(world, MOVE, 6)).at(-2), checksum);
+  await follow(world, MOVE, 6);
 
   t.same(
     (await status()).map((row) => row[2]),
@@ -319,8 +318,11 @@ t.test(
 
     await follow(world, MOVE, 1, { prelude: `MEMBER=${first}` });
     await makeFirstLeader();
-    for (const step of [2, 3, 4, 5, 6])
-      await follow(world, MOVE, step, { prelude: 'patronictl() { :; }' });
+    const move = (step: number) => follow(world, MOVE, step, { prelude: 'patronictl() { :; }' });
+    const checksum = (await move(2)).at(-1)!;
+    t.match(checksum, /^\w{64} /);
+    for (const step of [3, 4, 5]) await move(step);
+    t.equal((await move(6)).at(-2), checksum);
     await checkData('moved');
 
     // Once two members have committed a write, both have all that is acknowledged.

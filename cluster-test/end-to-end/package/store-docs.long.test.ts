@@ -57,7 +57,7 @@ t.test('each tick of the schedule runs once among three processes', async (t) =>
   const { programs } = readPages().findLast(({ path }) => path.endsWith('store/recipes.md'))!;
   const project = createProject(t, { 'ticks.mjs': programs[1]! });
   const command = 'for i in 1 2 3; do node ticks.mjs & done; wait';
-  const lines = (await runIn(t, project, 'bash', '-c', command)).split('\n');
+  const lines = (await runIn(t, project, 'bash', '-c', command)).trim().split('\n');
   const ticks = lines.map((line) => Number(/ runs tick (\d+)$/.exec(line)![1]));
   t.ok(ticks.length >= 2);
   t.strictSame(
