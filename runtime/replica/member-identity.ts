@@ -1,5 +1,6 @@
 /** Finds out which member of which cluster a replica is. */
 import { resolve } from 'node:path';
+import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { RAFT_PROFILES } from '../../raft';
 import type { ReplicaConfig } from '../../store/replica';
@@ -10,8 +11,21 @@ import {
   requireClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
+import type { NamedMember } from '../options';
 import { pkiPaths, type CertificatePaths } from '../pki/pki';
-import type { StartReplicaOptions } from './start-replica';
+import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
+import type { ReplicaPorts } from './ports';
+
+/** The options that say which member to run, and how it is reached. */
+export interface IdentityOptions extends OptionsOf<
+  typeof MEMBER_SETTINGS & typeof REPLICA_NETWORK_SETTINGS
+> {
+  readonly name: string;
+  readonly dataDir: string;
+  readonly members?: readonly NamedMember[];
+  /** Separate ports for peers and clients. Requires `members`. */
+  readonly ports?: ReplicaPorts;
+}
 
 /** Who this member is, where its files are, and how it proves itself. */
 export interface Membership {
@@ -24,7 +38,7 @@ export interface Membership {
 }
 
 /** Takes it from the flags if they name the members, and otherwise from the data directory. */
-export function membershipOf(options: StartReplicaOptions): Membership {
+export function membershipOf(options: IdentityOptions): Membership {
   if ((options.members ?? options.clusterId ?? options.ports) !== undefined)
     return membershipByFlags(options);
   const paths = dataPaths(options.dataDir);
@@ -55,7 +69,7 @@ export function membershipOf(options: StartReplicaOptions): Membership {
   };
 }
 
-function membershipByFlags(options: StartReplicaOptions): Membership {
+function membershipByFlags(options: IdentityOptions): Membership {
   const { members, clusterId, memberDir, ca, cert, key } = options;
   if (members === undefined || clusterId === undefined || memberDir === undefined) {
     throw new CommandError('--members, --cluster-id and --member-dir must be set together.');

@@ -1,5 +1,4 @@
 /** Wires up one member of the store, Raft and all, on its own data directory. */
-import type { OptionsOf } from '../../base/arguments/settings';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import {
@@ -19,11 +18,10 @@ import { dataPaths, holdDirectory } from '../data-dir/data-directory';
 import { checkMemberFile } from '../data-dir/member-file';
 import { ownDirectory } from '../data-dir/own-directories';
 import { followMembership } from '../cluster/machines/membership';
-import type { NamedMember, RetentionOptions, SlowOptions } from '../options';
+import type { RetentionOptions, SlowOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
-import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
 import { BackupReport } from './backup-report';
 import { bufferSizes } from './buffer-sizes';
 import { ClusterLog } from './cluster-log';
@@ -31,31 +29,22 @@ import { EtcdFace, type LoginOptions } from './etcd-api';
 import { historyOf, UNDELETE_KEPT_MS } from './history';
 import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
-import { membershipOf, type Membership } from './member-identity';
+import { membershipOf, type IdentityOptions, type Membership } from './member-identity';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { MetricsPorts } from './metrics-ports';
 import { observeCluster } from './observe-cluster';
 import { openOnFullDisk } from './open-on-full-disk';
-import { hasCertifiedPeers, type ReplicaPorts } from './ports';
+import { hasCertifiedPeers } from './ports';
 import { probeLevel } from './probe-level';
 import { replicaPages } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
 import { SlowStart } from './slow-start';
 
-export interface StartReplicaOptions
-  extends
-    RetentionOptions,
-    SlowOptions,
-    OptionsOf<typeof MEMBER_SETTINGS & typeof REPLICA_NETWORK_SETTINGS> {
-  readonly name: string;
-  readonly dataDir: string;
+export interface StartReplicaOptions extends IdentityOptions, RetentionOptions, SlowOptions {
   readonly existing?: boolean;
   /** The `id` of the member's directory, if the caller has looked at it and still holds it. */
   readonly directoryId?: string | undefined;
-  readonly members?: readonly NamedMember[];
-  /** Separate ports for peers and clients. Requires `members`. */
-  readonly ports?: ReplicaPorts;
   readonly tuning?: ReplicaTuning;
 }
 
