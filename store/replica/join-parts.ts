@@ -263,6 +263,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     undeleteKeptMs: config.undeleteKeptMs ?? 0,
     freeBytes: () => options.disk.freeBytes(''),
     isLeader: () => proposer.leadership().isLeader,
+    commitIndex: () => node.status().commitIndex,
     submit: (body) => assembled.submit(body),
     send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
     onWhole: () => forgetStarts(options.disk),

@@ -21,7 +21,7 @@ import { RetentionKeeper } from './retention-keeper';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
-import { countIndexJob, idleFlushJob } from './state-jobs';
+import { backlogJob, countIndexJob, idleFlushJob } from './state-jobs';
 
 /** The state, settings and callbacks of a member's jobs. */
 export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
@@ -33,6 +33,7 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly undeleteKeptMs: number;
   readonly freeBytes: () => Promise<number>;
   readonly isLeader: () => boolean;
+  readonly commitIndex: () => number;
   readonly submit: (body: CommandBody) => Promise<unknown>;
   /** Sends to one member, or to all others (N10). */
   readonly send: (data: Uint8Array, to?: string) => void;
@@ -84,6 +85,7 @@ export function addMemberJobs(
     comparison,
     retention: new RetentionKeeper(options),
     idleFlush: idleFlushJob(state, damaged),
+    backlog: backlogJob(state, options.commitIndex),
     countIndex: asCheck(countIndexJob(state), { ...options, onCorruption }),
     tableCheck: tableCheckJob({ ...options, onCorruption }),
     receivedCheck: receivedCheckJob({ ...options, onCorruption }),

@@ -11,6 +11,7 @@ export type JobName =
   | 'sweep'
   | 'compaction'
   | 'wasteReclaim'
+  | 'backlog'
   | 'countIndex'
   | 'idleFlush'
   | 'tableCheck'
@@ -54,12 +55,14 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   // since watches can sweep faster than that follows.
   compaction: { delayMs: 0, waitsFor: ['sweep'] },
   wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
+  // Reading the whole state would slow the entries that follow a snapshot.
+  backlog: { delayMs: 0 },
   // A slice takes about two milliseconds: a fiftieth of the time at most.
-  countIndex: { delayMs: 100 },
+  countIndex: { delayMs: 100, waitsFor: ['backlog'] },
   idleFlush: { delayMs: SECOND_MS },
-  // The checks wait for nothing either: their periods bound how long corruption is served (S7).
+  // The periodic checks wait for nothing: their periods bound how long corruption is served (S7).
   tableCheck: { delayMs: 5 * SECOND_MS, retryMs: 5 * SECOND_MS },
-  receivedCheck: { delayMs: SECOND_MS, retryMs: 10 * SECOND_MS },
+  receivedCheck: { delayMs: SECOND_MS, retryMs: 10 * SECOND_MS, waitsFor: ['backlog'] },
   // The first comes soon, since the check at open skips flushed data.
   scrub: { delayMs: 60 * MINUTE_MS, firstMs: 10 * SECOND_MS, retryMs: 5 * MINUTE_MS, jitter: 0.25 },
 };

@@ -19,10 +19,11 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     sweep: { ms: 0, waitsFor: 'sweepReclaim' },
     compaction: { ms: 0, waitsFor: 'sweep' },
     wasteReclaim: { ms: 0, waitsFor: 'quotaReclaim' },
-    countIndex: { ms: 100 },
+    backlog: { ms: 0 },
+    countIndex: { ms: 100, waitsFor: 'backlog' },
     idleFlush: { ms: 1_000 },
     tableCheck: { ms: 5_000, retryMs: 5_000 },
-    receivedCheck: { ms: 1_000, retryMs: 10_000 },
+    receivedCheck: { ms: 1_000, retryMs: 10_000, waitsFor: 'backlog' },
     // With half of the jitter.
     scrub: { ms: 11_250, nextMs: 4_050_000, retryMs: 337_500 },
   };
@@ -181,6 +182,6 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
   t.equal(nextMs(), Infinity);
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    ['quotaReclaim', 'sweepReclaim', 'compaction'],
+    ['quotaReclaim', 'sweepReclaim', 'compaction', 'backlog'],
   );
 });

@@ -9,7 +9,7 @@ import type { StateStore } from '../../state';
 import { at, Bench, put, remove } from '../../state/test-support';
 import { asCheck, scrubJob } from './check-jobs';
 import { MaintenanceScheduler } from './scheduler';
-import { countIndexJob, idleFlushJob, stateJobs } from './state-jobs';
+import { backlogJob, countIndexJob, idleFlushJob, stateJobs } from './state-jobs';
 
 const MIB = 1024 * 1024;
 
@@ -213,4 +213,28 @@ t.test("a member's count of keys reports corruption once, and ends no process", 
   scheduler.add({ countIndex: asCheck(countIndexJob(damaged), { ...options, onCorruption }) });
   await simulator.runFor(10_000);
   t.same(reported, [corrupt]);
+});
+
+t.test('after a snapshot, the check waits for the backlog, but not for long (S65)', async (t) => {
+  /** Returns the seconds until the check begins. A quarter of a second applies one entry. */
+  const waitWith = async (backlog: number, committedPerApply: number): Promise<number> => {
+    const { simulator, scheduler, state } = await setUp(t);
+    let commitIndex = 0;
+    let begunMs: number | undefined;
+    scheduler.add({ backlog: backlogJob(state, () => commitIndex) });
+    const received = await Bench.open();
+    state.current = received.store;
+    commitIndex = received.store.applied().index + backlog;
+    scheduler.add({ receivedCheck: { step: () => (begunMs ??= simulator.nowMs) } });
+    while (begunMs === undefined) {
+      await received.apply(put('key', 'value'));
+      commitIndex += committedPerApply;
+      await simulator.runFor(250);
+    }
+    return Math.round(begunMs / 1_000);
+  };
+  t.equal(await waitWith(0, 0), 1, 'its own delay');
+  t.equal(await waitWith(2, 1), 1, 'a member that keeps up with the writes');
+  t.equal(await waitWith(40, 0), 10);
+  t.equal(await waitWith(40, 2), 60);
 });

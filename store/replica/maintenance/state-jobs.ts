@@ -9,6 +9,9 @@ import type { Job, Jobs } from './scheduler';
  */
 const IDLE_FLUSH_BYTES_MIN = 1024 * 1024;
 
+/** A member has caught up once it applies within `sampleMs` what is committed. */
+const BACKLOG = { sampleMs: 500, samplesMax: 120 } as const;
+
 /**
  * The jobs that every store runs. Their slices share the state's queue, so applies run between
  * them. `turn` is awaited before each slice that removes records.
@@ -29,6 +32,26 @@ export function stateJobs(state: ServedState, turn?: () => Promise<void> | undef
       step: inTurn(() => state.current.removal.historySlice()),
     },
     countIndex: countIndexJob(state),
+  };
+}
+
+/**
+ * Lasts from the install of a snapshot until the member has applied the entries that follow it,
+ * and for a minute at most. It does no work: other jobs wait for it.
+ */
+export function backlogJob(state: ServedState, commitIndex: () => number): Job {
+  let known = state.current;
+  return {
+    isDue: () => state.current !== known,
+    step: async ({ pause }) => {
+      known = state.current;
+      let earlier = Infinity;
+      for (let sample = 0; sample < BACKLOG.samplesMax; sample++) {
+        await pause(BACKLOG.sampleMs);
+        if (state.current.applied().index >= Math.min(earlier, commitIndex())) return;
+        earlier = commitIndex();
+      }
+    },
   };
 }
 
