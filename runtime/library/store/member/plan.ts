@@ -103,6 +103,7 @@ export function planMember(options: DurableOptions): MemberPlan {
     throw raftError(
       'RAFT_DIRECTORY_UNUSABLE',
       `${directory} holds no store, and "bootstrap" is false. Pass true to found a new store. ` +
+        'To add this member to a running store, pass "join: true". ' +
         'If this member has lost its data, remove it with memberRemove, then open a new "id" ' +
         'with "join: true".',
     );
