@@ -35,6 +35,8 @@ interface Member {
   applied: number;
   idleSamples: number;
   isCatchingUp: boolean;
+  /** Whether it had applied what was committed at the oldest sample that is kept. */
+  isClose?: boolean;
   /** The entries that it could have spared the writers since it began to catch up. */
   lead: number;
   /** The member's lag when the current series of pauses began, and the samples taken since. */
@@ -64,8 +66,7 @@ export class Laggards {
   /** Whether the last sample showed the member close behind. It is false until there is one. */
   keepsUp(id: MemberId): boolean {
     const member = this.#members.get(id);
-    if (member === undefined || member.isCatchingUp) return false;
-    return member.applied >= (this.#commits.at(-1) ?? Infinity);
+    return member?.isClose === true && !member.isCatchingUp;
   }
 
   isStuck(id: MemberId): boolean {
@@ -99,6 +100,7 @@ export class Laggards {
       const isCurrent = applied > 0 && applied >= (this.#commits[0] ?? commitIndex);
       member.idleSamples = isCurrent || applied > member.applied ? 0 : member.idleSamples + 1;
       member.applied = applied;
+      member.isClose = applied >= (this.#commits.at(-1) ?? commitIndex);
       if (isCurrent) Object.assign(member, { isCatchingUp: false, lead: 0, trial: undefined });
       member.isCatchingUp ||= advanced > 0 && applied < (this.#commits[BEHIND_SAMPLES - 1] ?? 0);
       const isSuspended = this.#samples < (member.suspendedUntil ?? 0);
