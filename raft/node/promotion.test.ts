@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { ConfChange, MemberId } from '../core';
 import { RaftCluster } from '../test-support/raft-cluster';
+import { Laggards } from './laggards';
 import { wouldStall } from './promotion';
 
 const change = (kind: 'addLearner' | 'addVoter', memberId: MemberId): ConfChange => ({
@@ -82,5 +83,19 @@ t.test('only a quorum that needs the learner rejects it', (t) => {
   t.ok(stalls(['current', 'down'], 0), 'two of four cannot');
   t.ok(stalls(['current', 'behind'], 0), 'nor with a third that has a backlog');
   t.notOk(stalls(['current', 'behind'], 100_000), 'a current learner helps them');
+  t.end();
+});
+
+t.test('a member either keeps up or is catching up, by one limit (R112)', (t) => {
+  const id = 'l' as MemberId;
+  const judge = (unapplied: number): boolean[] => {
+    const laggards = new Laggards();
+    for (let match = 10_000; match < 20_000; match += 1_000) {
+      laggards.sample(match, [{ id, match, unapplied, needsSnapshot: false } as never]);
+    }
+    return [laggards.keepsUp(id), laggards.isCatchingUp(id)];
+  };
+  t.same(judge(3_000), [true, false]);
+  t.same(judge(3_001), [false, true]);
   t.end();
 });
