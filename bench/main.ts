@@ -305,7 +305,7 @@ async function run(name: string, values: Values): Promise<number> {
       seconds,
       events: Math.ceil(Number(values.events ?? 0)),
     };
-    if (values.failover) return benchNodesFailover(options, number('faults'), runtimes);
+    if (values.failover) return benchNodesFailover(options, number('faults'), runtimes, beside);
     return parts === undefined ? 2 : benchNodes(parts, options, runtimes, beside);
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProcessCluster } from '../../cluster-test/launch/process-cluster';
 import { missingPrograms } from '../../cluster-test/launch/programs';
 import { startApiCluster } from '../harness/api-cluster';
+import { sidesOf, THIS_BUILD, type Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
 import { startEventFlood, type FloodResult } from './event-flood';
 import { KubeletLoad, KUBELETS, LOAD_USERS, type PhaseResult } from './kubelet-load';
@@ -24,6 +25,8 @@ export interface Stage {
 /** The cluster, and what happens to it. */
 export interface FailoverPlan extends Omit<NodesOptions, 'seconds'> {
   readonly execPath: string;
+  /** The `keelson` command of another build. */
+  readonly command?: string;
   readonly controllerManagerFlags: readonly string[];
   readonly stages: readonly Stage[];
   /** Called as each step begins. */
@@ -78,7 +81,7 @@ export async function measureFailover(plan: FailoverPlan): Promise<FailoverResul
   const flags = ['--apiservers=2'];
   const api = await startApiCluster(
     [...LOAD_USERS, CONTROLLER_MANAGER],
-    { node: [plan.execPath] },
+    { node: [plan.execPath], command: plan.command ?? THIS_BUILD.command },
     flags,
   );
   const load = new KubeletLoad(api.target, plan);
@@ -176,11 +179,12 @@ export function problemsOf(result: FailoverResult, nodes: number): readonly stri
   ].filter((problem) => problem !== false);
 }
 
-/** Prints a table for each Node.js. Returns the exit code, which is 1 if there was a problem. */
+/** Prints a table for each build and Node.js. Returns the exit code, which is 1 after a problem. */
 export async function benchNodesFailover(
   options: NodesOptions,
   faults: number,
   runtimes: readonly Runtime[],
+  beside: readonly Build[],
 ): Promise<number> {
   if (missingPrograms('kube-controller-manager') !== false) {
     console.error('This benchmark needs kube-controller-manager on PATH.');
@@ -201,16 +205,16 @@ export async function benchNodesFailover(
     { name: 'the first hangs', seconds: 2 * seconds, inject: signalApiServer(0, 'SIGSTOP') },
   ].slice(0, 1 + faults);
   let exitCode = 0;
-  for (const { execPath, version } of runtimes) {
+  for (const { name: side, command, execPath } of sidesOf(beside, runtimes)) {
     // keelson's own controller publishes the CA, which this one is not given.
     const controllerManagerFlags = ['--controllers=*,-root-ca-certificate-publisher-controller'];
     const startMs = performance.now();
     const onStep = (name: string): void =>
       console.error(`${Math.round((performance.now() - startMs) / 1000)} s: ${name}`);
-    const plan = { ...options, execPath, controllerManagerFlags, stages, onStep };
+    const plan = { ...options, execPath, command, controllerManagerFlags, stages, onStep };
     const result = await measureFailover(plan);
     print(
-      `${formatValue(options.nodes)} Nodes, ${formatValue(options.pods)} Pods, Node.js ${version}`,
+      `${side}, ${formatValue(options.nodes)} Nodes, ${formatValue(options.pods)} Pods`,
       result,
     );
     for (const problem of problemsOf(result, options.nodes)) {
