@@ -10,8 +10,8 @@ type Field<K extends Kind> = Exclude<keyof Extract<HistoryRecord, { kind: K }>, 
 
 const CALL = ['client', 'startMs', 'endMs', 'error'] as const;
 
-/** The fields of each kind of record, in line order. */
-const FIELDS: { readonly [K in Kind]: readonly Field<K>[] } = {
+/** The fields of each kind of record, in line order. Only the last may be optional. */
+const LISTED = {
   write: [...CALL, 'changes', 'outcome', 'revision'],
   read: [...CALL, 'range', 'label', 'freshness', 'revision', 'found'],
   watch: ['client', 'atMs', 'range', 'label', 'after'],
@@ -31,10 +31,16 @@ const FIELDS: { readonly [K in Kind]: readonly Field<K>[] } = {
   watchEnd: ['client', 'atMs', 'error'],
   lease: [...CALL, 'action', 'leaseId', 'ttlMs', 'key', 'revision', 'term', 'arrivedMs'],
   pulse: [...CALL, 'term', 'revision'],
-  section: [...CALL, 'lock', 'isShared', 'fencingRevision', 'keptUntilMs', 'isTold'],
+  section: [...CALL, 'lock', 'isShared', 'fencingRevision', 'keptUntilMs', 'isTold', 'call'],
   lead: ['client', 'startMs', 'endMs', 'election'],
   lock: [...CALL, 'lock', 'action', 'outcome', 'holder'],
-};
+} as const satisfies { readonly [K in Kind]: readonly Field<K>[] };
+
+/** The fields that a record has and its list lacks. The checkers would never see them. */
+type Unlisted = { [K in Kind]: Exclude<Field<K>, (typeof LISTED)[K][number]> }[Kind];
+
+/** This assignment does not compile while a field is unlisted. */
+const FIELDS: Record<Kind, readonly string[]> & Record<Unlisted, never> = LISTED;
 
 const READ_BYTES = 1 << 20;
 
@@ -91,12 +97,15 @@ function* recordsOf(path: string): Generator<HistoryRecord> {
 
 function lineOf(record: HistoryRecord): string {
   const fields = record as unknown as Readonly<Record<string, unknown>>;
-  return `${JSON.stringify([record.kind, ...FIELDS[record.kind].map((name) => fields[name])])}\n`;
+  const values = FIELDS[record.kind].map((name) => fields[name]);
+  // JSON would turn an absent field into null.
+  if (values.at(-1) === undefined) values.pop();
+  return `${JSON.stringify([record.kind, ...values])}\n`;
 }
 
 function recordOf(line: string): HistoryRecord {
   const [kind, ...values] = JSON.parse(line) as [Kind, ...unknown[]];
   const record: Record<string, unknown> = { kind };
-  FIELDS[kind].forEach((name, index) => (record[name] = values[index]));
+  FIELDS[kind].slice(0, values.length).forEach((name, index) => (record[name] = values[index]));
   return record as unknown as HistoryRecord;
 }

@@ -99,3 +99,26 @@ t.test('a history is read back from its file, ignoring a torn last line', (t) =>
   t.strictSame([...history], sound.slice(0, -1));
   t.end();
 });
+
+t.test("a history's file keeps how the call of a critical section has ended", (t) => {
+  const withHandle = {
+    kind: 'section',
+    client: 'holder',
+    startMs: 1,
+    endMs: 2,
+    error: '',
+    lock: 'a',
+    isShared: false,
+    fencingRevision: 7,
+    keptUntilMs: 9,
+    isTold: true,
+  } as const;
+  const call = { settledMs: 3, isRejected: true, deletion: 'acknowledged' } as const;
+  const sections = [withHandle, { ...withHandle, call }];
+  const path = join(t.testdir(), 'history');
+  const writer = new HistoryWriter(path);
+  for (const section of sections) writer.add(section);
+  writer.close();
+  t.strictSame([...readHistory(path)], sections);
+  t.end();
+});
