@@ -16,6 +16,7 @@ import type { StoreOptions } from '../options';
 import { withStoreAccess } from '../client/command-access';
 import type { StoreAccess } from '../client/store-access';
 import { mostRecent } from './current-members';
+import { namedStatus } from './named-status';
 
 /** The status of every endpoint; an unreachable one is reported, not thrown. */
 export interface ClusterStatus {
@@ -58,7 +59,7 @@ async function replicaStatus(access: StoreAccess): Promise<ClusterStatus> {
   const { random } = systemRandom();
   const { network, endpoints } = access;
   const client = createKvClient({ network, clock, random, endpoints });
-  const responses = await client.endpointStatus();
+  const responses = await namedStatus(client);
   const backups = new Map<string, BackupStatus>();
   const reachable = responses.filter((each) => each.reachable);
   const isUnnamed = access.members.length === 0 && reachable.length < responses.length;

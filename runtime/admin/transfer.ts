@@ -6,6 +6,7 @@ import type { MemberStatus, TransferReason, TransferResult } from '../../store';
 import { createKvClient, type EndpointStatus } from '../../store/wire';
 import type { StoreOptions } from '../options';
 import { openStoreAccess } from '../client/store-access';
+import { namedStatus, unnamed } from './named-status';
 import { rejectDenied } from './status';
 
 export interface TransferOptions extends StoreOptions {
@@ -94,7 +95,8 @@ function findTarget(
   for (const answer of answers) {
     const name = answer.reachable ? answer.status.name : nameAt(answer.address);
     names.push(name ?? answer.address);
-    if (name !== to) continue;
+    const isMeant = name === to || (answer.reachable && unnamed(answer.status) === to);
+    if (!isMeant) continue;
     if (answer.reachable) return answer.status;
     throw new CommandError(`Leadership transfer failed: ${to} is unreachable: ${answer.reason}`);
   }
@@ -143,7 +145,7 @@ async function askAll(
   endpoints: readonly string[],
 ): Promise<readonly EndpointStatus[]> {
   const client = makeClient(network, endpoints);
-  const answers = await client.endpointStatus();
+  const answers = await namedStatus(client);
   client.close();
   rejectDenied(answers);
   return answers;

@@ -10,6 +10,7 @@ import { nullLogger } from '../../../base/ports/logger';
 import type { MemberAddress } from '../../../store/membership';
 import { createKvClient, withLogin, type EndpointStatus } from '../../../store/wire';
 import { mostRecent } from '../../admin/current-members';
+import { namedStatus } from '../../admin/named-status';
 import { writePrivateFile } from '../../data-dir/data-directory';
 import { loadOnce } from '../../pki/certificate-reloader';
 import type { ClientPorts, PeerPorts } from '../../replica/ports';
@@ -69,7 +70,7 @@ export async function askPeers(
     Promise.all(urls.map((url) => client.memberListAt(url))),
   );
   const current = mostRecent(lists)?.members ?? recorded;
-  const all = await ask(current, (client) => client.endpointStatus());
+  const all = await ask(current, namedStatus);
   const found = current.map((member) => {
     const own = all.filter(({ address }) => urlsOf(member).includes(address));
     const response = own.find(({ reachable }) => reachable) ?? own[0];
