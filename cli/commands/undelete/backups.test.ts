@@ -38,6 +38,24 @@ t.test('a backup from after the delete has the last values in its history', asyn
   t.notOk((await s.run(busy)).failure);
 });
 
+t.test("a row of the store's history says to leave out --backup", async (t) => {
+  const s = await openWithBackups(t);
+  const backup = await s.save('empty');
+  await s.fill(2);
+  await s.remove('/app/');
+  const hasAdvised = () => s.lines.splice(0).some((line) => line.includes('leave that flag out'));
+  await t.rejects(s.run({ ...APP, backup }, null), /No matching key/);
+  t.ok(hasAdvised());
+  await s.fill(1);
+  await s.remove('/app/');
+  t.match(await s.run(APP, null), { missing: { count: 1 } });
+  t.notOk(hasAdvised(), 'not without the flag');
+  const later = await s.save('later');
+  await s.compact();
+  t.match(await s.run({ ...APP, backup: later }, null), { missing: { count: 1 } });
+  t.notOk(hasAdvised(), 'nor for a row of the backup');
+});
+
 t.test('a backup from the middle of a loop of deletes does not pass for all of it', async (t) => {
   const s = await openWithBackups(t);
   await s.fill(6);

@@ -63,6 +63,8 @@ const SERVICE_WARNING =
   'A restored Service keeps its cluster IP and node ports, which another Service may have taken. ' +
   'kube-apiserver reserves them again only at its next repair, within 3 minutes: create no ' +
   'Service until then, and check `kubectl get services -A` for duplicates.';
+const IN_HISTORY =
+  "Rows without --backup are in the store's history: leave that flag out for them.";
 const UNWATCHED = 'Deletes by other clients could not be followed meanwhile. Repeat the command.';
 const STILL_DELETING = 'Another client is still deleting such keys. Stop it, and look again.';
 
@@ -179,7 +181,8 @@ async function decide(run: Run): Promise<Report> {
   if (flags.yes !== true && confirm === undefined) return unchanged;
   if (plan.count > 0 && flags.yes !== true) return { ...unchanged, failure: 'Not confirmed.' };
   if (doubts.length === 0) return { ...unchanged, ...failureOf(run, []) };
-  const failure = 'Several deletions could be meant. Pass the flags of one, or another --backup.';
+  const other = flags.backup === undefined ? 'a' : 'another';
+  const failure = `Several deletions could be meant. Pass the flags of one, or ${other} --backup.`;
   return { ...unchanged, failure };
 }
 
@@ -238,6 +241,8 @@ function sayMissing(title: string, run: Run): Missing {
   const missing = listMissing(records, (id) => outcome.back.has(id), flags.show);
   const { compacted = [] } = origins.at(-1)?.source ?? store;
   missingLines(title, missing, { oldestRevision: store.found.from, compacted }).forEach(parts.say);
+  const isInHistory = missing.deletions.some((row) => !row.flags.startsWith('--backup'));
+  if (flags.backup !== undefined && isInHistory) parts.say(IN_HISTORY);
   return { count: missing.count, deletions: plainRows(missing.deletions) };
 }
 
