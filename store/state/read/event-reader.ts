@@ -21,7 +21,7 @@ import type { SizesPage, SizesRequest } from '../../version-size';
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
 import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
-import { eventSize, EventValues, GROUP_RECORDS } from './event-values';
+import { eventSize, EventValues } from './event-values';
 import { hashHistory } from './history-hash';
 import type { ReadView, ViewSource } from './read-view';
 import { readSizes } from './version-sizes';
@@ -104,7 +104,7 @@ export class EventReader {
       const recordsMax = Math.min(SLICE.eventsMax, this.#whole.keysMax);
       const events: WatchEvent[] = [];
       let bytes = 0;
-      for await (const group of this.#groups(view, bounds)) {
+      for await (const group of this.#groups(view, bounds, values)) {
         for (const event of await values.neededEvents(group, needs)) {
           if (event === undefined) continue;
           events.push(event);
@@ -169,7 +169,7 @@ export class EventReader {
     let revisionBytes = 0;
     let nextSub = -1;
     let changeCount = 0;
-    for await (const group of this.#groups(view, bounds)) {
+    for await (const group of this.#groups(view, bounds, values)) {
       const events = await values.neededEvents(group, needs);
       for (const [at, { main, sub, head }] of group.entries()) {
         if (head !== undefined) {
@@ -197,12 +197,13 @@ export class EventReader {
   async *#groups(
     { snapshot }: ReadView,
     bounds: Bounds,
+    values: EventValues,
   ): AsyncGenerator<readonly RevisionLogRecord[]> {
     const { location } = this.#engine;
     const iterator = this.#engine.iterate(bounds, { snapshot });
     for await (const chunk of chunksOf(iterator, CHUNK.records, CHUNK.first)) {
       for (let at = 0; at < chunk.length;) {
-        const group = chunk.slice(at, at + GROUP_RECORDS);
+        const group = chunk.slice(at, at + values.groupSize);
         at += group.length;
         yield group.map(({ key, value }) => decodeRevisionLog(location, key, value));
       }

@@ -18,7 +18,9 @@ import type { PartRequest } from '../../watch';
 import type { ReadView } from './read-view';
 
 /** The records of one call. They are few, because the size of their values is unknown. */
-export const GROUP_RECORDS = 4;
+const GROUP_RECORDS = 4;
+/** An engine on this thread yields only in a larger lookup, so its groups grow up to this size. */
+const GROWN_GROUP_RECORDS = 32;
 /** What this thread looks up before the event loop needs a turn. */
 const TURN = { lookups: 160, bytes: 1024 * 1024 } as const;
 /** A put of so few revisions ago is probably still current. */
@@ -34,6 +36,8 @@ interface Wanted {
 
 /** Fetches the values of consecutive groups of records from one view. */
 export class EventValues {
+  /** How many records the next call should have. */
+  groupSize = GROUP_RECORDS;
   readonly #engine: KvEngine;
   readonly #view: ReadView;
   /** Where most puts of the last group were found, and so where the next are looked up first. */
@@ -64,6 +68,9 @@ export class EventValues {
       return { kind: type, put, previous };
     });
     await this.#find(puts, replaced);
+    if (this.#view.snapshot.takesTurns === true) {
+      this.groupSize = Math.min(2 * this.groupSize, GROWN_GROUP_RECORDS);
+    }
     return wanted.map((each) => {
       if (each === undefined) return undefined;
       const { kind, put, previous } = each;
