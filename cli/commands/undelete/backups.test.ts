@@ -43,7 +43,7 @@ t.test("a row of the store's history says to leave out --backup", async (t) => {
   const backup = await s.save('empty');
   await s.fill(2);
   await s.remove('/app/');
-  const hasAdvised = () => s.lines.splice(0).some((line) => line.includes('leave that flag out'));
+  const hasAdvised = () => s.lines.splice(0).some((line) => line.includes('leave out --backup'));
   await t.rejects(s.run({ ...APP, backup }, null), /No matching key/);
   t.ok(hasAdvised());
   await s.fill(1);

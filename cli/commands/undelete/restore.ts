@@ -64,7 +64,7 @@ const SERVICE_WARNING =
   'kube-apiserver reserves them again only at its next repair, within 3 minutes: create no ' +
   'Service until then, and check `kubectl get services -A` for duplicates.';
 const IN_HISTORY =
-  "Rows without --backup are in the store's history: leave that flag out for them.";
+  "Rows without --backup are in the store's history: leave out --backup and --file for them.";
 const UNWATCHED = 'Deletes by other clients could not be followed meanwhile. Repeat the command.';
 const STILL_DELETING = 'Another client is still deleting such keys. Stop it, and look again.';
 
