@@ -8,9 +8,10 @@ import { mergeChunks, type Chunks } from '../../../store/engine';
 import { isStoreError, storeError } from '../../../store/errors';
 import type { KeyRange, MemberStatus } from '../../../store/kv';
 import { sizeOf, type SizesPage, type VersionSize } from '../../../store/version-size';
-import { askEndpoint, Questions } from '../../../store/wire';
+import { askEndpoint, askMembers, Questions } from '../../../store/wire';
 import type { StoreAccess } from '../../client/store-access';
 import type { BackupVersions } from '../backup-versions';
+import { withListedName } from '../named-status';
 import { rejectDenied } from '../status';
 import { tally, type UsageQuery, type UsageSummary } from './tally';
 
@@ -50,6 +51,9 @@ export async function storeUsage(
   const problems = responses.flatMap((it) => (it.reachable ? [] : `${it.address}: ${it.reason}`));
   members.sort((a, b) => b.status.appliedIndex - a.status.appliedIndex);
   for (const { address, status } of members) {
+    const named = await withListedName(status, () =>
+      askMembers({ network, clock }, address, STATUS_TIMEOUT_MS),
+    );
     const questions = new Questions({
       network,
       clock,
@@ -60,7 +64,7 @@ export async function storeUsage(
         hasSizes ? undefined : 'it runs keelson 0.6.0 or older, is rebuilding, or is a peer port',
     });
     try {
-      return await scanMember(questions, status, options);
+      return await scanMember(questions, named, options);
     } catch (error) {
       if (!isStoreError(error) || error.code === 'STORE_AUTH_REFUSED') throw error;
       problems.push(error.message);

@@ -25,6 +25,8 @@ import { restoreCluster, restoreMember } from '../../admin/restore';
 import { findMemberDirectory } from '../../admin/restore-source';
 import { clusterStatus } from '../../admin/status';
 import { transferLeadership } from '../../admin/transfer';
+import { storeUsage } from '../../admin/usage/usage';
+import { openStoreAccess } from '../../client/store-access';
 import type { ClusterOptions } from '../../cluster/options';
 import { ensureClusterFile } from '../../cluster/preparation';
 import { dataPaths } from '../../data-dir/data-directory';
@@ -109,7 +111,7 @@ async function stoppedMember(t: Test, value: string) {
   return { urls, dataDir, directory: join(dataDir, 'keelson') };
 }
 
-t.test('status and a transfer know an added member by its name', async (t) => {
+t.test('status, du and a transfer know an added member by its name', async (t) => {
   const urls = await planUrls(2);
   const first = await start(t, urls.slice(0, 1), 0);
   await first.serving;
@@ -126,6 +128,8 @@ t.test('status and a transfer know an added member by its name', async (t) => {
   for (const options of [{ dataDir }, remote]) {
     t.same((await statuses(options)).map(({ name }) => name).sort(), ['m0', 'm1']);
   }
+  const usage = await storeUsage(openStoreAccess({ ...remote, endpoints: endpoints.slice(1) }));
+  t.equal(usage.member?.name, 'm1');
   const [, added] = await statuses(remote);
   for (const to of ['m1', `member-${added!.memberId}`]) {
     t.equal((await transferLeadership({ ...remote, to })).to, 'm1');
