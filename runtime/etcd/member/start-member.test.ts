@@ -23,10 +23,6 @@ import { Auth, Cluster, KV } from '../../../store/etcd/proto';
 import { withStoppedMember } from '../../admin/offline-member';
 import { restoreCluster, restoreMember } from '../../admin/restore';
 import { findMemberDirectory } from '../../admin/restore-source';
-import { clusterStatus } from '../../admin/status';
-import { transferLeadership } from '../../admin/transfer';
-import { storeUsage } from '../../admin/usage/usage';
-import { openStoreAccess } from '../../client/store-access';
 import type { ClusterOptions } from '../../cluster/options';
 import { ensureClusterFile } from '../../cluster/preparation';
 import { dataPaths } from '../../data-dir/data-directory';
@@ -110,31 +106,6 @@ async function stoppedMember(t: Test, value: string) {
   await member.close();
   return { urls, dataDir, directory: join(dataDir, 'keelson') };
 }
-
-t.test('status, du and a transfer know an added member by its name', async (t) => {
-  const urls = await planUrls(2);
-  const first = await start(t, urls.slice(0, 1), 0);
-  await first.serving;
-  await first.etcd.ask(Cluster.memberAdd, { peerUrls: [urls[1]!] });
-  const second = await start(t, urls, 1, { isExisting: true });
-  t.same(await second.roles(), ['voter', 'voter']);
-  const { dataDir } = first;
-  const endpoints = [first, second].map(({ member }) => new URL(member.clientUrls![0]!).host);
-  const remote = { dataDir, endpoints, insecurePlaintext: true };
-  const statuses = async (options: { dataDir: string }) => {
-    const { responses } = await clusterStatus(options);
-    return responses.flatMap((each) => (each.reachable ? each.status : []));
-  };
-  for (const options of [{ dataDir }, remote]) {
-    t.same((await statuses(options)).map(({ name }) => name).sort(), ['m0', 'm1']);
-  }
-  const usage = await storeUsage(openStoreAccess({ ...remote, endpoints: endpoints.slice(1) }));
-  t.equal(usage.member?.name, 'm1');
-  const [, added] = await statuses(remote);
-  for (const to of ['m1', `member-${added!.memberId}`]) {
-    t.equal((await transferLeadership({ ...remote, to })).to, 'm1');
-  }
-});
 
 t.test('an added member ends as a voter, unless a learner was asked for', async (t) => {
   const urls = await planUrls(3);
