@@ -49,6 +49,18 @@ t.test('a restart restores the snapshot and replays only the rest', async (t) =>
   }
 });
 
+t.test('the log stays while snapshots fail, so a power cut loses nothing (R40)', async (t) => {
+  const cluster = await Cluster.start('unsaved', { a: {} });
+  await cluster.fill(20);
+  // No snapshot can hold a function.
+  cluster.life('a').state.items.push((() => undefined) as never);
+  const items = Array.from({ length: 100 }, (_, i) => String(i).padEnd(1_000));
+  for (const item of items) await cluster.run(cluster.at('a').propose(item));
+  cluster.powerCut('a');
+  await cluster.start('a');
+  t.strictSame((await cluster.items('a')).slice(21), items);
+});
+
 t.test('replayed commands do not resolve the proposals of a restarted member', async (t) => {
   const cluster = await Cluster.start('replay');
   const [leader, ...followers] = cluster.roles();

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { Operation } from '../../store';
 import type { ReplicaConfig } from '../../store/replica';
+import { RetentionKeeper } from '../../store/replica/maintenance/retention-keeper';
 import { Reclaimer } from '../../store/state/reclaimer';
 import { ALL, at, put, remove } from '../../store/state/test-support';
 import { SimReplicas } from '../../store/test-support/sim-replicas';
@@ -140,6 +141,18 @@ t.test('it takes a quarter of the quota, is not in the size, and gives way to da
     t.same((await cluster.statuses())[0]!.alarms, []);
   }
   t.equal(await kept(), '');
+});
+
+t.test('it raises no alarm while it has yet to give way', async (t) => {
+  const { cluster, wait, write, lose, has } = await setUp(t, 1, { quotaBytes: 4_000_000 });
+  const value = 'x'.repeat(900_000);
+  const revision = await lose('lost', value);
+  t.capture(RetentionKeeper.prototype, 'step', () => Promise.resolve());
+  for (const key of 'abcd') await write(put(key, value));
+  await wait(10_000);
+  t.ok((await cluster.members[0]!.engines.current.sizeBytes()) > 4_000_000);
+  t.same((await cluster.statuses())[0]!.alarms, []);
+  t.ok(await has('lost', revision));
 });
 
 t.test('the old copies of deleted keys do not push their history out', async (t) => {
