@@ -16,6 +16,7 @@ export const RELEASES = {
   '0.5.0': '619490b2',
   '0.6.0': '42e6d45e',
   '0.7.0': '9e375243',
+  '0.8.0': 'a6beb489',
 } as const;
 
 /** A released version. */
