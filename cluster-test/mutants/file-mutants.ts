@@ -62,7 +62,7 @@ export const FILE_MUTANTS: readonly Mutant[] = [
   ]),
   mutant('S74', 'files: the free space is not checked', ENGINE, [
     'store/engine/level-engine-set.ts',
-    `if (freeBytes < bytes + SPARE_BYTES) {`,
+    `if (freeBytes < neededBytes) {`,
     `if (freeBytes < 0) {`,
   ]),
   mutant('S74', 'files: another position than the announced one is accepted', STATE, [

@@ -57,7 +57,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     name: 'synced end: the second copy takes over 5 s',
     rule: 'S6',
-    patches: [{ file: 'store/engine/overlay/overlay-engine.ts', old: `4_500`, new: `5_500` }],
+    patches: [{ file: 'store/tuning.ts', old: `4_500`, new: `5_500` }],
     killers: [LOST_END],
   },
   {

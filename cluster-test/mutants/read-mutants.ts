@@ -148,7 +148,9 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'concurrent lanes read values beyond the size of a trip',
     rule: 'S9',
-    patches: [{ file: HISTORY_LANE, old: 'tally.bytes >= TRIP.bytes || ', new: '' }],
+    patches: [
+      { file: HISTORY_LANE, old: 'tally.bytes >= view.tuning.pastTrip.bytes || ', new: '' },
+    ],
     killers: [PAST_READS],
   },
   {

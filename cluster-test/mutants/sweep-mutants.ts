@@ -57,7 +57,7 @@ const OF_BATCHES: readonly Row[] = [
   [
     'a sweep follows other changes in its batch',
     'store/state/apply/stage-changes.ts',
-    `if (!this.fits) requireInEngine(state);`,
+    `if (!this.fits) requireInEngine(state, this.#stored.tuning);`,
     ``,
   ],
   [
@@ -69,7 +69,7 @@ const OF_BATCHES: readonly Row[] = [
   [
     'the range cache is loaded behind its batch',
     'store/state/apply/command-source.ts',
-    `requireInEngine(this.#state, ({ key }) => isInRange(key, range));`,
+    `requireInEngine(this.#state, this.#stored.tuning, ({ key }) => isInRange(key, range));`,
     ``,
   ],
   [

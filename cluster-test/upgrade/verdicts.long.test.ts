@@ -13,6 +13,7 @@ import { MemoryEngine } from '../../store/engine';
 import * as current from '../../store/state';
 import { Commands, expectSame, exported } from '../../store/state/sweep/test-support';
 import { at, Bench, CLUSTER } from '../../store/state/test-support';
+import { tuningWith } from '../../store/tuning';
 import { releaseFolder, whyUnavailable } from './release';
 
 const SEEDS = isLongRun ? 100 : 15;
@@ -21,10 +22,13 @@ t.setTimeout(600_000);
 
 async function open({ StateStore }: typeof current, engine: MemoryEngine, keysMax: number) {
   const batches: current.BatchResult[] = [];
+  const batchLimits = { keysMax, bytesMax: 1e6 };
+  // Releases up to 0.8.0 take the limits without a tuning.
+  const limits = { batchLimits, tuning: tuningWith({ batchLimits }) };
   const store = await StateStore.open({
     engine,
     clusterId: CLUSTER,
-    batchLimits: { keysMax, bytesMax: 1e6 },
+    ...limits,
     onApplied: (batch) => void batches.push(batch),
   });
   return new Bench(engine, store, batches);

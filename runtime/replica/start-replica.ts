@@ -14,6 +14,7 @@ import { RAFT_PROFILES } from '../../raft';
 import { LevelEngineSet } from '../../store/engine/level-engine-set';
 import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
+import { tuningWith } from '../../store/tuning';
 import { dataPaths, holdDirectory } from '../data-dir/data-directory';
 import { checkMemberFile } from '../data-dir/member-file';
 import { ownDirectory } from '../data-dir/own-directories';
@@ -26,6 +27,7 @@ import { BackupReport } from './backup-report';
 import { bufferSizes } from './buffer-sizes';
 import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
+import { attachHarness } from './harness';
 import { historyOf, UNDELETE_KEPT_MS } from './history';
 import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
@@ -121,6 +123,7 @@ async function assemble(
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const sizes = bufferSizes(options.retainedLogBytes);
+  const thresholds = tuningWith({ flushBytes: sizes.memory.flushBytes, ...attachHarness() });
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
   const metricsPorts = new MetricsPorts({ plain: options.metricsListen, ports, connections });
@@ -141,6 +144,7 @@ async function assemble(
       },
       ...sizes,
       ...tuning,
+      tuning: thresholds,
       rememberedPeers: known.remembered,
       votesOnceCaughtUp: !isEtcdMember || isMeantToVote(config.memberId),
     },
@@ -163,7 +167,7 @@ async function assemble(
         clock,
         logger,
         quotaBytes,
-        writeBufferBytes: 2 * sizes.memory.flushBytes,
+        tuning: thresholds,
         onWrite: metrics.onWrite,
         openFilesLimit: filesLimit,
         probe: probeLevel,

@@ -4,6 +4,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { delay, type Clock } from '../../base/ports/clock';
 import { isStoreError, type StoreError, type Txn, type TxnKv } from '../../store';
+import type { StoreTuning } from '../../store/tuning';
 import { batchesOf } from './batches';
 import { isForbidden } from './forbidden';
 import type { Write } from './judge';
@@ -17,6 +18,7 @@ export type Result = 'restored' | 'changed' | 'leaseGone' | 'tooLarge' | 'forbid
 export interface ApplyOptions {
   readonly kv: TxnKv;
   readonly clock: Clock;
+  readonly tuning?: StoreTuning | undefined;
   readonly deletes: LaterDeletes;
   readonly withoutLease?: boolean | undefined;
   /** How long a write is retried while the store is full or unavailable. */
@@ -51,7 +53,7 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<bool
     }
   }
   while (left.length > 0) {
-    for await (const batch of batchesOf(untilPause())) await write(batch, options);
+    for await (const batch of batchesOf(untilPause(), options.tuning)) await write(batch, options);
     if (left.length > 0) await delay(options.clock, STAGE_PAUSE_MS);
   }
   return retried(() => options.deletes.catchUp(), options);

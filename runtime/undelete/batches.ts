@@ -1,18 +1,17 @@
 /** Splits a stream of pairs into batches that fit a transaction. */
 import type { KeyValue } from '../../store';
-
-/** Within the default limits of a transaction, and small enough not to delay other writers. */
-const BATCH = { keys: 128, bytes: 512 * 1024 } as const;
+import { DEFAULT_TUNING, type StoreTuning } from '../../store/tuning';
 
 /** A pair that is larger than a batch is alone in one. */
 export async function* batchesOf<T extends Pick<KeyValue, 'key' | 'value'>>(
   pairs: AsyncIterable<T>,
+  { undeleteBatch: limits }: StoreTuning = DEFAULT_TUNING,
 ): AsyncGenerator<T[]> {
   let batch: T[] = [];
   let bytes = 0;
   for await (const pair of pairs) {
     const size = 2 * pair.key.length + pair.value.length;
-    if (batch.length === BATCH.keys || (bytes > 0 && bytes + size > BATCH.bytes)) {
+    if (batch.length === limits.keys || (bytes > 0 && bytes + size > limits.bytes)) {
       yield batch;
       batch = [];
       bytes = 0;

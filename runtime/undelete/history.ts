@@ -4,6 +4,7 @@ import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import type { KeyValue, Kv, Revision } from '../../store';
 import { iterateRange } from '../../store/client';
+import type { StoreTuning } from '../../store/tuning';
 import { batchesOf } from './batches';
 import { hasObjects, hasOnlyObjects, isInScope, mayBeInScope, type Scope } from './kubernetes';
 import type { Change, Past, Span, Stored } from './past';
@@ -15,10 +16,12 @@ export type PastKv = Pick<Kv, 'get' | 'list' | 'watch' | 'currentRevision'>;
 export class History implements Past {
   readonly scope: Scope;
   readonly #kv: PastKv;
+  readonly #tuning: StoreTuning | undefined;
   #oldestDeletes: Promise<ReadonlyMap<string, Stored>> | undefined;
 
-  constructor(kv: PastKv, scope: Scope) {
+  constructor(kv: PastKv, scope: Scope, tuning?: StoreTuning) {
     this.#kv = kv;
+    this.#tuning = tuning;
     this.scope = scope;
   }
 
@@ -70,7 +73,7 @@ export class History implements Past {
     });
     const withValue = async (pair: KeyValue): Promise<KeyValue | undefined> =>
       isSparse ? (await this.#kv.get(pair.key, { revision: revision as Revision })).keyValue : pair;
-    for await (const batch of batchesOf(listed)) {
+    for await (const batch of batchesOf(listed, this.#tuning)) {
       const candidates = batch.filter((pair) => mayBeInScope(scope, pair.key));
       for (const pair of await Promise.all(candidates.map(withValue))) {
         if (pair !== undefined && isInScope(scope, pair)) yield this.#stored(pair);

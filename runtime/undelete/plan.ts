@@ -9,6 +9,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import type { Kv, Revision } from '../../store';
+import type { StoreTuning } from '../../store/tuning';
 import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
 import { batchesOf } from './batches';
 import type { Judgement, Skip, Write } from './judge';
@@ -36,6 +37,7 @@ export interface PlanOptions {
   readonly kv: Pick<Kv, 'get' | 'list'>;
   readonly scope: Scope;
   readonly needsNamespace: boolean;
+  readonly tuning?: StoreTuning | undefined;
   readonly judge: (old: Version) => Promise<Judgement>;
   /** `isLoss`: the user will lack something that they asked for. */
   readonly report: (verdict: Verdict, key: Uint8Array, isLoss?: boolean) => void;
@@ -64,7 +66,7 @@ export async function makePlan(
   const owners: Owners = new Map();
   let lacksNamespace = options.needsNamespace;
   let count = 0;
-  for await (const batch of batchesOf(versions)) {
+  for await (const batch of batchesOf(versions, options.tuning)) {
     const judged = batch.map(async (each) => [each, await options.judge(each)] as const);
     for (const [{ key, createRevision, isLate }, judgement] of await Promise.all(judged)) {
       if ('skip' in judgement) {

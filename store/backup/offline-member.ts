@@ -5,6 +5,7 @@ import { nullLogger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import type { createLog } from '../../raft';
 import type { EngineSet } from '../engine';
+import type { StoreTuning } from '../tuning';
 
 /** The storage of a stopped member. The caller has exclusive access to it, and closes it. */
 export interface OfflineMember {
@@ -15,6 +16,7 @@ export interface OfflineMember {
   /** Rooted at the member's directory, which holds `wal/` and `state/`. */
   readonly disk: Disk;
   readonly engines: EngineSet;
+  readonly tuning?: StoreTuning;
   readonly clock: Clock;
   readonly random: Random;
 }

@@ -56,9 +56,16 @@ export async function restoreState(
   members: ConstructorParameters<typeof StateRestore>[0]['members'],
   onProgress?: OnProgress,
 ): Promise<RestoredState> {
-  const { clusterId } = member;
+  const { clusterId, tuning } = member;
   const engine = await member.engines.open();
-  const restore = new StateRestore({ engine, header: file.header, clusterId, members, revision });
+  const restore = new StateRestore({
+    engine,
+    header: file.header,
+    clusterId,
+    members,
+    revision,
+    tuning,
+  });
   let bytes = 0;
   for await (const piece of readState(file)) {
     await restore.write(piece);

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { utf8, viewOf } from '../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
+import { tuningWith } from '../tuning';
 import { readAll, type KvEngine } from './engine';
 import {
   FileStreamParser,
@@ -208,7 +209,11 @@ t.test('no files are pinned before the checks of a start have passed (S72)', asy
     list('1').find((name) => name.endsWith('.ldb'))!,
   );
   writeFileSync(table, readFileSync(table).with(500, NOISE[0]!).with(501, ~NOISE[0]!));
-  const options = { disk, root: dirname(engines.location), verifiedFirstBytesMax: 0 };
+  const options = {
+    disk,
+    root: dirname(engines.location),
+    tuning: tuningWith({ verifiedFirstBytesMax: 0 }),
+  };
   const next = new LevelEngineSet({ ...options, clock: new RealClock() });
   t.teardown(() => next.close());
   const pinning = next.pinFiles(await next.open(), (capture) => capture());

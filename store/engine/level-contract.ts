@@ -1,17 +1,18 @@
 /** What opening a LevelDB engine takes, and what it gives. */
+import type { StoreTuning } from '../tuning';
 import type { KvEngine } from './engine';
 import type { PrepareOptions } from './level-prepare';
 
 /** The directory and tuning of a LevelDB engine. */
 export interface LevelEngineOptions extends PrepareOptions {
-  /** Memory for what is not flushed yet; at least twice the owner's flush interval. */
+  /** Its owner's too. */
+  readonly tuning?: StoreTuning | undefined;
+  /** Memory for what is not flushed yet. Default: twice the owner's flush interval. */
   readonly writeBufferBytes?: number;
   /** False saves CPU for data that is read back at once. Default true. */
   readonly isCompressed?: boolean;
   /** How large the database may become. */
   readonly quotaBytes?: number | undefined;
-  /** Memory for blocks that were read. */
-  readonly cacheBytes?: number;
   /** The process's limit on file descriptors, of which the engine holds a share. */
   readonly openFilesLimit?: number;
   /** Called when a batch write starts. The returned function is called when it ends. */

@@ -18,6 +18,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { KvEngine } from './engine';
 import type { IncomingFiles, PinnedFiles } from './engine-files';
 import type { BetweenApplies, EngineSet, OpenOptions, ShortageHandler } from './engine-set';
@@ -36,18 +37,11 @@ export const POINTER_FILE = 'CURRENT-STATE';
 const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
-/**
- * Verifying this much takes about half a second. Such a store also fits the table cache, and so
- * needs no descriptor for a read once it serves.
- */
-const VERIFIED_FIRST_BYTES_MAX = 400 * 1024 * 1024;
-/** Beside received files, for their logs' tables, a first merge and the WAL. */
-const SPARE_BYTES = 128 * 1024 * 1024;
 
 /** The location of an engine set, and the options of its engines. */
 export interface LevelEngineSetOptions extends Omit<
   LevelEngineOptions,
-  'directory' | 'files' | 'pinned'
+  'directory' | 'files' | 'pinned' | 'verifiedFirstBytesMax'
 > {
   /** The disk of the data directory. */
   readonly disk: Disk;
@@ -66,6 +60,7 @@ type OpenChecks = Pick<
 export class LevelEngineSet implements EngineSet {
   readonly location: string;
   readonly #options: LevelEngineSetOptions;
+  readonly #tuning: StoreTuning;
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #engines = new Map<number, PatientEngine>();
@@ -82,6 +77,7 @@ export class LevelEngineSet implements EngineSet {
   constructor(options: LevelEngineSetOptions) {
     const { disk, root, directory = 'state' } = options;
     this.#options = options;
+    this.#tuning = options.tuning ?? DEFAULT_TUNING;
     this.#disk = disk;
     this.#directory = directory;
     this.location = join(root, directory);
@@ -99,7 +95,8 @@ export class LevelEngineSet implements EngineSet {
     if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
       throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
     }
-    const { probe, verifiedFirstBytesMax = VERIFIED_FIRST_BYTES_MAX } = this.#options;
+    const { probe } = this.#options;
+    const { verifiedFirstBytesMax } = this.#tuning;
     return this.#open(this.#pointer, isSuspect ? { probe } : { verifiedFirstBytesMax });
   }
 
@@ -154,10 +151,11 @@ export class LevelEngineSet implements EngineSet {
   async receiveFiles(bytes: number): Promise<IncomingFiles> {
     assert(this.#pointer > 0, 'an engine set is open before something is created in it');
     const freeBytes = await this.#disk.freeBytes(this.#directory);
-    if (freeBytes < bytes + SPARE_BYTES) {
+    const neededBytes = bytes + this.#tuning.spareBytes;
+    if (freeBytes < neededBytes) {
       throw storeError(
         'STORE_NO_SPACE',
-        `The snapshot's files need ${bytes + SPARE_BYTES} bytes in ${this.location}, and ` +
+        `The snapshot's files need ${neededBytes} bytes in ${this.location}, and ` +
           `${freeBytes} are free`,
       );
     }
@@ -224,6 +222,7 @@ export class LevelEngineSet implements EngineSet {
   async #open(generation: number, checks: OpenChecks = {}): Promise<KvEngine> {
     const engine = new PatientEngine(await this.#openLevel(generation, checks), {
       freeBytes: () => this.#disk.freeBytes(this.#directory),
+      headroom: this.#tuning.headroom,
       reopen: (failed) => this.#reopen(failed),
       discard: async (failed) => {
         await failed.close();

@@ -12,6 +12,7 @@
 import { Level } from 'level';
 import { assert } from '../../base/assert';
 import { descriptorShares } from '../../base/descriptor-shares';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import { ChangeBatch, type Changes } from './change-batch';
 import type {
   EngineBatch,
@@ -53,29 +54,16 @@ type Database = Level<Uint8Array, Uint8Array> & {
 };
 
 type Flushed = { readonly compacted: Promise<void> };
+type TunedOptions = LevelEngineOptions & { tuning: StoreTuning; writeBufferBytes: number };
 
-/** Larger blocks save system calls. */
-const BLOCK_BYTES = 16 * 1024;
-const WRITE_BUFFER_BYTES = 32 * 1024 * 1024;
-
-/**
- * One write is synced after this many bytes, so that a flush, which blocks all writes while it
- * syncs the rest, has little to do.
- */
-const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 /** Polls for LevelDB's new log that run without a pause (0.1 s or more), since writes wait. */
 const QUICK_POLLS = 1_000;
-/** The most compactions at once. Each holds a libuv thread, of which there may be only four. */
-const COMPACTIONS_MAX = 3;
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
-export async function openLevelEngine(options: LevelEngineOptions): Promise<OpenedLevel> {
-  const {
-    directory,
-    pinned,
-    writeBufferBytes = WRITE_BUFFER_BYTES,
-    cacheBytes = 8 * 1024 * 1024,
-  } = options;
+export async function openLevelEngine(given: LevelEngineOptions): Promise<OpenedLevel> {
+  const { directory, pinned, tuning = DEFAULT_TUNING } = given;
+  const { writeBufferBytes = 2 * tuning.flushBytes } = given;
+  const options = { ...given, tuning, writeBufferBytes };
   shareChecksumAddon();
   const { split, unverified } = await prepareLevelFiles(options);
   const createIfMissing = await mustCreate(options);
@@ -84,11 +72,11 @@ export async function openLevelEngine(options: LevelEngineOptions): Promise<Open
     keyEncoding: 'view',
     valueEncoding: 'view',
     writeBufferSize: writeBufferBytes,
-    cacheSize: cacheBytes,
-    blockSize: BLOCK_BYTES,
+    cacheSize: tuning.level.cacheBytes,
+    blockSize: tuning.level.blockBytes,
     compression: options.isCompressed ?? true,
     maxOpenFiles: descriptorShares(options.openFilesLimit ?? Infinity).cachedTables,
-    maxFileSize: tableBytesFor(options.quotaBytes ?? 0),
+    maxFileSize: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
   }) as Database;
   try {
     await database.open();
@@ -122,7 +110,7 @@ class LevelEngine implements OpenedLevel {
   loggedSequence = 0;
   flushBlocker: Promise<void> | undefined;
   readonly #database: Database;
-  readonly #options: LevelEngineOptions;
+  readonly #options: TunedOptions;
   readonly #guard: LevelGuard | undefined;
   readonly #unverified: UnverifiedTables | undefined;
   readonly #coverage: CacheCoverage;
@@ -141,7 +129,8 @@ class LevelEngine implements OpenedLevel {
   #hasNewLog = false;
   #isFlushing = false;
 
-  constructor(database: Database, options: LevelEngineOptions, unverified?: UnverifiedTables) {
+  constructor(database: Database, options: TunedOptions, unverified?: UnverifiedTables) {
+    const { tuning, files } = options;
     this.#unverified = unverified;
     this.#database = database;
     this.#options = options;
@@ -149,8 +138,11 @@ class LevelEngine implements OpenedLevel {
       (name) => database.getProperty(name),
       options.openFilesLimit,
     );
-    this.#snapshots = new LevelSnapshots(database, () => this.#coverage.update());
-    this.#guard = options.files && new LevelGuard(options.files, options.openFilesLimit);
+    this.#snapshots = new LevelSnapshots(database, {
+      maySkipTables: () => this.#coverage.update(),
+      iteratorBytes: tuning.level.iteratorBytes,
+    });
+    this.#guard = files && new LevelGuard(files, tuning.guard, options.openFilesLimit);
     this.#reads = new LevelReads({
       database,
       snapshots: this.#snapshots,
@@ -160,12 +152,13 @@ class LevelEngine implements OpenedLevel {
       translate: (error) => readError(this.location, this.#explain(error)),
     });
     const countLevel0 = (): number => Number(database.getProperty('leveldb.num-files-at-level0'));
-    this.#pace = options.clock && new WritePace(options.clock, countLevel0);
+    this.#pace = options.clock && new WritePace(options.clock, countLevel0, tuning.pace);
     this.#reclaimed = {
       clock: options.clock,
+      limits: tuning.reclaim,
       stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
       sizeBytes: () => this.sizeBytes(),
-      tables: async () => (await options.files?.tables())?.values() ?? [],
+      tables: async () => (await files?.tables())?.values() ?? [],
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };
   }
@@ -180,7 +173,7 @@ class LevelEngine implements OpenedLevel {
 
   get loggedBytes(): number {
     // Of more than its two buffers hold, LevelDB has made tables by itself.
-    const bytesMax = 2 * (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES);
+    const bytesMax = 2 * this.#options.writeBufferBytes;
     return Math.min(this.#unflushedBytes + this.#flushingBytes, bytesMax);
   }
 
@@ -237,15 +230,16 @@ class LevelEngine implements OpenedLevel {
     { sync = false, isBulk = false }: EngineWriteOptions,
   ): Promise<void> {
     const { changes, bytes } = batch;
+    const { level, write: limits } = this.#options.tuning;
     this.#unflushedBytes += bytes;
     this.#unsyncedBytes += bytes;
-    const isSynced = sync || (!isBulk && this.#unsyncedBytes >= UNSYNCED_BYTES_MAX);
+    const isSynced = sync || (!isBulk && this.#unsyncedBytes >= level.unsyncedBytesMax);
     if (isSynced) this.#unsyncedBytes = 0;
     this.#writesInFlight += 1;
     const done = this.#options.onWrite?.();
     try {
       const write = (): Promise<void> =>
-        writeChanges(this.#database, batch, { sync: isSynced, garbage: this.#garbage });
+        writeChanges(this.#database, batch, { sync: isSynced, garbage: this.#garbage, limits });
       await this.#snapshots.write(write, this.#maySwitchLogs);
       if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
       if (sync) await this.#syncSwitchedLogs();
@@ -261,7 +255,7 @@ class LevelEngine implements OpenedLevel {
 
   /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */
   get #maySwitchLogs(): boolean {
-    return this.#unflushedBytes > (this.#options.writeBufferBytes ?? WRITE_BUFFER_BYTES) / 2;
+    return this.#unflushedBytes > this.#options.writeBufferBytes / 2;
   }
 
   async #syncSwitchedLogs(): Promise<void> {
@@ -315,11 +309,11 @@ class LevelEngine implements OpenedLevel {
     { start, end = END_KEY }: EngineRange,
     onRoom?: () => void,
   ): Promise<Flushed> {
-    const { files, directory } = this.#options;
+    const { files, directory, tuning } = this.#options;
     const compacted = this.#database
       .compactRange(start, end)
       .finally(() => void this.#compactions.delete(compacted));
-    if (this.#compactions.add(compacted).size >= COMPACTIONS_MAX) {
+    if (this.#compactions.add(compacted).size >= tuning.level.compactionsMax) {
       const unblock = (): void => (this.flushBlocker = undefined);
       this.flushBlocker = Promise.race(this.#compactions).then(unblock, unblock);
     }

@@ -8,18 +8,17 @@
  */
 import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shares';
 import type { DiskFile } from '../../base/ports/disk';
+import type { StoreTuning } from '../tuning';
 import { codeOf, fileName, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { ReadKeys } from './read-keys';
-
-/** A pass over a large store takes minutes, and returns to the merged tables this often. */
-const MERGED_INTERVAL_BYTES = 64 * 1024 * 1024;
 
 type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskFile }>;
 
 /** Tracks the use of one open database. */
 export class LevelGuard {
   readonly #files: LevelFiles;
+  readonly #limits: StoreTuning['guard'];
   readonly #manifest = new LevelManifest();
   readonly #open: OpenTables = new Map();
   /**
@@ -30,11 +29,13 @@ export class LevelGuard {
   /** The checksums of the live tables that have passed a check, by table number. */
   readonly #fileChecksums = new Map<number, number | undefined>();
   #openMax: number;
-  #reads = new ReadKeys();
+  #reads: ReadKeys;
 
-  constructor(files: LevelFiles, openFilesLimit = Infinity) {
+  constructor(files: LevelFiles, limits: StoreTuning['guard'], openFilesLimit = Infinity) {
     this.#openMax = descriptorShares(openFilesLimit).working;
     this.#files = files;
+    this.#limits = limits;
+    this.#reads = new ReadKeys(limits.spansMax);
   }
 
   /** Records a read of the keys from `first` to `last`, whether or not it found any. */
@@ -48,7 +49,7 @@ export class LevelGuard {
    */
   async check(pause: (bytes: number) => Promise<void>): Promise<number> {
     const reads = this.#reads;
-    this.#reads = new ReadKeys();
+    this.#reads = new ReadKeys(this.#limits.spansMax);
     try {
       return await this.#check(reads, pause);
     } catch (error) {
@@ -64,7 +65,7 @@ export class LevelGuard {
     let mergedAtBytes = bytes;
     for (const table of [...this.#manifest.tables.values()]) {
       if (reads.overlaps(table)) bytes += await this.#checkTable(table, pause);
-      if (bytes - mergedAtBytes < MERGED_INTERVAL_BYTES) continue;
+      if (bytes - mergedAtBytes < this.#limits.mergedIntervalBytes) continue;
       bytes += await this.#checkMerged(pause);
       mergedAtBytes = bytes;
     }

@@ -9,14 +9,9 @@
  * linearizable reads depend on.
  */
 import { delay, type Cancel } from '../../base/ports/clock';
+import type { StoreTuning } from '../tuning';
 import type { ShortageHandler } from './engine-set';
 
-const MIB = 1024 * 1024;
-/** For the manifest, the file system's rounding, and small files beside the state. */
-const FLOOR_BYTES = MIB / 4;
-const LOW_BYTES = 2 * MIB;
-/** The free space at which writes resume. The owner frees a WAL segment, and needs 1.5 to go on. */
-const RESUME_BYTES = LOW_BYTES + 12 * MIB;
 const POLL_MS = 100;
 /**
  * The interval of idle checks, so that a member does not forward writes that it could not apply.
@@ -26,6 +21,7 @@ const IDLE_POLL_MS = 1_000;
 /** The disk and database that a {@link Headroom} watches. */
 export interface HeadroomOptions {
   readonly handler: ShortageHandler;
+  readonly limits: StoreTuning['headroom'];
   readonly freeBytes: () => Promise<number>;
   readonly unflushedBytes: () => number;
 }
@@ -82,17 +78,18 @@ export class Headroom {
   }
 
   async #fits(bytes: number, bytesWithFlush: number): Promise<boolean> {
+    const { lowBytes, floorBytes } = this.#options.limits;
     const free = await this.#options.freeBytes();
-    if (free < bytesWithFlush + LOW_BYTES) {
+    if (free < bytesWithFlush + lowBytes) {
       this.#low ??= this.#stayLow(free, bytes).finally(() => (this.#low = undefined));
     }
-    return free >= bytes + FLOOR_BYTES;
+    return free >= bytes + floorBytes;
   }
 
   async #stayLow(freeBytes: number, waitingBytes: number): Promise<void> {
-    const { handler, unflushedBytes } = this.#options;
+    const { handler, unflushedBytes, limits } = this.#options;
     const { clock, signal } = handler;
-    const resumeBytes = (): number => Math.max(waitingBytes, unflushedBytes()) + RESUME_BYTES;
+    const resumeBytes = (): number => Math.max(waitingBytes, unflushedBytes()) + limits.resumeBytes;
     const end = handler.begin(`${freeBytes} bytes are free, and ${resumeBytes()} are required`);
     for (let free = 0; free < resumeBytes() && !signal.aborted;) {
       await delay(clock, POLL_MS, signal);

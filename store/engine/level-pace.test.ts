@@ -3,12 +3,13 @@ import { Level } from 'level';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { Simulator } from '../../base/test-support/simulator';
+import { DEFAULT_TUNING } from '../tuning';
 import { openLevelEngine } from './level-engine';
 import { WritePace } from './level-pace';
 
 async function pauseMs(tables: number, writes: readonly number[]): Promise<number> {
   const simulator = new Simulator('pace');
-  const pace = new WritePace(simulator.process('a').clock, () => tables);
+  const pace = new WritePace(simulator.process('a').clock, () => tables, DEFAULT_TUNING.pace);
   for (const bytes of writes) await simulator.runUntilSettled(Promise.resolve(pace.after(bytes)));
   return Math.round(simulator.nowMs);
 }

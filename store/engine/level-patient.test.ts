@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealClock } from '../../base/node';
+import { DEFAULT_TUNING } from '../tuning';
 import type { KvEngine } from './engine';
 import type { OpenedLevel } from './level-contract';
 import { openLevelEngine } from './level-engine';
@@ -40,6 +41,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
         : Promise.resolve(onRoom?.());
     const level: Parameters<typeof reclaimInPieces>[0] = {
       clock: undefined,
+      limits: DEFAULT_TUNING.reclaim,
       stats: () => '',
       sizeBytes: () => Promise.resolve(0),
       tables: () => Promise.resolve(tables),
@@ -58,6 +60,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
   };
   const discard = t.captureFn(() => Promise.resolve());
   const { engine, shortages } = patient(t, open(), {
+    headroom: DEFAULT_TUNING.headroom,
     freeBytes: () => Promise.resolve(100 * MIB),
     reopen: () => Promise.resolve(open()),
     discard,
@@ -77,6 +80,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
 t.test('a postponed flush needs no space for what is in tables already', async (t) => {
   const level = await openLevelEngine({ directory: t.testdir(), writeBufferBytes: MIB / 4 });
   const { engine, shortages } = patient(t, level, {
+    headroom: DEFAULT_TUNING.headroom,
     freeBytes: () => Promise.resolve(4 * MIB),
     reopen: () => Promise.reject(new Error('no write fails')),
     discard: () => Promise.resolve(),

@@ -14,6 +14,7 @@ import { backoff } from '../../base/backoff';
 import { equalBytes } from '../../base/encoding/bytes';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
+import type { StoreTuning } from '../tuning';
 import { batchOf, ChangeBatch } from './change-batch';
 import type {
   EngineBatch,
@@ -37,6 +38,7 @@ const REOPEN_MS = { first: 100, max: 8_000 } as const;
 /** What a {@link PatientEngine} needs of its engine set. */
 export interface PatientOptions {
   readonly freeBytes: () => Promise<number>;
+  readonly headroom: StoreTuning['headroom'];
   /** Opens another database with all that the failed one has written. */
   readonly reopen: (failed: OpenedLevel) => Promise<OpenedLevel>;
   /** Closes and removes the failed one, which nothing reads any more. */
@@ -91,11 +93,12 @@ export class PatientEngine implements KvEngine {
   }
 
   waitOnShortage(handler: ShortageHandler): void {
-    const { freeBytes } = this.#options;
+    const { freeBytes, headroom: limits } = this.#options;
     // While a flush is postponed, LevelDB makes tables by itself.
     const unflushedBytes = (): number =>
       Math.min(this.unflushedBytes, this.#current.engine.loggedBytes);
-    this.#patience = { handler, headroom: new Headroom({ handler, freeBytes, unflushedBytes }) };
+    const headroom = new Headroom({ handler, limits, freeBytes, unflushedBytes });
+    this.#patience = { handler, headroom };
   }
 
   get location(): string {

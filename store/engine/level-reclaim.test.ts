@@ -3,6 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { DEFAULT_TUNING } from '../tuning';
 import { pieceBytesOf, reclaimInPieces } from './level-reclaim';
 
 const MIB = 1024 * 1024;
@@ -20,6 +21,7 @@ function levelWith(rows: string[], bytes = 0) {
     rows,
     pieces: 0,
     clock: new ManualClock(),
+    limits: DEFAULT_TUNING.reclaim,
     stats: (): string =>
       ['Level  Files Size(MB) Time(sec) Read(MB) Write(MB)', '-----', ...level.rows].join('\n'),
     sizeBytes: () => Promise.resolve(bytes),

@@ -6,26 +6,17 @@
  * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
  */
 import { delay, type Clock } from '../../base/ports/clock';
+import type { StoreTuning } from '../tuning';
 import type { EngineRange, ReclaimOptions } from './engine';
 import { splitAtTables, type LevelTable } from './level-manifest';
 
-/** The least size where pieces may have to wait: in a whole pass, and while merges are behind. */
-const LARGE_PIECE_BYTES = 128 * 1024 * 1024;
-/** The most pieces of a reclaim. Each also rewrites the tables at its ends, which may be large. */
-const PIECES_MAX = 64;
-/** Under a load that keeps the merges behind, space is still freed. */
-const BACKLOG_WAIT_MS_MAX = 30_000;
 const BACKLOG_POLL_MS = 100;
-/**
- * Three times its limit. LevelDB merges the level that is furthest over its limit, so level 1 stays
- * above this while any level is as far behind.
- */
-const LEVEL_1_MIB_MAX = 30;
 
 /** The parts of a database that reclaiming works on. */
 export interface ReclaimedLevel {
   /** Without it, no piece waits. */
   readonly clock: Clock | undefined;
+  readonly limits: StoreTuning['reclaim'];
   /** `leveldb.stats`: a table with each level's number, files and MiB. */
   stats(): string;
   sizeBytes(): Promise<number>;
@@ -36,8 +27,8 @@ export interface ReclaimedLevel {
 
 /** See `KvEngine.pieceBytes`. */
 export async function pieceBytesOf(level: ReclaimedLevel): Promise<number> {
-  const bytesMin = hasMergeBacklog(level) ? LARGE_PIECE_BYTES : 0;
-  return Math.max(bytesMin, (await level.sizeBytes()) / PIECES_MAX);
+  const bytesMin = hasMergeBacklog(level) ? level.limits.largePieceBytes : 0;
+  return Math.max(bytesMin, (await level.sizeBytes()) / level.limits.piecesMax);
 }
 
 /** See `KvEngine.reclaim`. */
@@ -46,9 +37,10 @@ export async function reclaimInPieces(
   range: EngineRange,
   { pieceBytes, isCanceled = () => false, runFlush = (flush) => flush() }: ReclaimOptions,
 ): Promise<void> {
-  const bytes = pieceBytes ?? Math.max(LARGE_PIECE_BYTES, await pieceBytesOf(level));
+  const { largePieceBytes, backlogWaitMsMax } = level.limits;
+  const bytes = pieceBytes ?? Math.max(largePieceBytes, await pieceBytesOf(level));
   for (const piece of splitAtTables(range, await level.tables(), bytes)) {
-    for (let ms = 0; level.clock && ms < BACKLOG_WAIT_MS_MAX; ms += BACKLOG_POLL_MS) {
+    for (let ms = 0; level.clock && ms < backlogWaitMsMax; ms += BACKLOG_POLL_MS) {
       if (isCanceled() || !hasMergeBacklog(level)) break;
       await delay(level.clock, BACKLOG_POLL_MS);
     }
@@ -65,5 +57,5 @@ export async function reclaimInPieces(
 
 function hasMergeBacklog(level: ReclaimedLevel): boolean {
   const [, mib = '0'] = /^ +1 +\d+ +(\d+)/m.exec(level.stats()) ?? [];
-  return Number(mib) > LEVEL_1_MIB_MAX;
+  return Number(mib) > level.limits.backlogMib;
 }

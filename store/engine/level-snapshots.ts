@@ -15,8 +15,11 @@ import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators
 type Database = Level<Uint8Array, Uint8Array>;
 type Values = readonly (Uint8Array | undefined)[];
 
-/** The default of 16 KiB cuts chunks short and doubles the cost of a scan. */
-const ITERATOR_BYTES = 1024 * 1024;
+/** How the snapshots of one database are read. */
+export interface SnapshotOptions {
+  readonly maySkipTables: () => boolean;
+  readonly iteratorBytes: number;
+}
 
 const ignore = (): void => undefined;
 
@@ -26,13 +29,13 @@ export class LevelSnapshot implements EngineSnapshot {
   readonly #native: ReturnType<Database['snapshot']>;
   /** Names the encodings, or `getSync` would copy the options to add them. */
   readonly #getOptions: object;
-  readonly #maySkipTables: () => boolean;
+  readonly #options: SnapshotOptions;
   readonly #onReleased: () => void;
   #cursor: LevelCursor | undefined;
   #isClosed = false;
 
-  constructor(database: Database, maySkipTables: () => boolean, onReleased: () => void) {
-    this.#maySkipTables = maySkipTables;
+  constructor(database: Database, options: SnapshotOptions, onReleased: () => void) {
+    this.#options = options;
     this.#database = database;
     this.#native = database.snapshot();
     this.#getOptions = { snapshot: this.#native, keyEncoding: 'view', valueEncoding: 'view' };
@@ -59,7 +62,8 @@ export class LevelSnapshot implements EngineSnapshot {
       assert(!reverse, 'an iterator-backed snapshot is read forward');
       return this.#cursor.iterate(range, keysOnly);
     }
-    const all = { reverse, maySkipTables: this.#maySkipTables, ...this.#iteratorOptions() };
+    const { maySkipTables } = this.#options;
+    const all = { reverse, maySkipTables, ...this.#iteratorOptions() };
     if (keysOnly) return iterateKeys(this.#database, range, all);
     if (reverse || !expectsTextKeys) return iterateEntries(this.#database, range, all);
     return iterateTextKeyed(this.#database, range, all, (rest) => this.iterate(rest, {}));
@@ -71,7 +75,7 @@ export class LevelSnapshot implements EngineSnapshot {
       this.#cursor ??= new LevelCursor(
         this.#database,
         this.#iteratorOptions(),
-        this.#maySkipTables,
+        this.#options.maySkipTables,
       );
     }
     return this.#release();
@@ -94,7 +98,7 @@ export class LevelSnapshot implements EngineSnapshot {
    */
   #iteratorOptions(): object {
     const snapshot = { __proto__: this.#native, ref: ignore, unref: ignore };
-    return { snapshot, highWaterMarkBytes: ITERATOR_BYTES };
+    return { snapshot, highWaterMarkBytes: this.#options.iteratorBytes };
   }
 }
 
@@ -103,18 +107,18 @@ export class LevelSnapshots {
   readonly #database: Database;
   /** With the number of writes that each is known to have. */
   readonly #native = new Map<LevelSnapshot, number>();
-  readonly #maySkipTables: () => boolean;
+  readonly #options: SnapshotOptions;
   #writes = 0;
   #lastWrite = Promise.resolve();
 
-  constructor(database: Database, maySkipTables: () => boolean) {
-    this.#maySkipTables = maySkipTables;
+  constructor(database: Database, options: SnapshotOptions) {
+    this.#options = options;
     this.#database = database;
   }
 
   open(): LevelSnapshot {
     const forget = (): void => void this.#native.delete(snapshot);
-    const snapshot = new LevelSnapshot(this.#database, this.#maySkipTables, forget);
+    const snapshot = new LevelSnapshot(this.#database, this.#options, forget);
     this.#native.set(snapshot, this.#writes);
     return snapshot;
   }

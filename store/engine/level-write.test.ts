@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Level } from 'level';
 import t from 'tap';
+import { DEFAULT_TUNING } from '../tuning';
 import { writeChanges } from './level-write';
 import { NativeGarbage } from './native-garbage';
 
@@ -15,7 +16,7 @@ t.test('a very large batch is copied over many turns, and written whole', async 
     key: Uint8Array.of(i),
     value: i === 0 ? undefined : value,
   }));
-  const options = { sync: true, garbage: new NativeGarbage() };
+  const options = { sync: true, garbage: new NativeGarbage(), limits: DEFAULT_TUNING.write };
   const written = writeChanges(database, { changes, bytes: 10 * value.length }, options);
   await nextTurn();
   t.equal(copied, 3);
@@ -36,7 +37,11 @@ t.test('a very large batch is synced on request, and lost whole at a close', asy
   const write = (key: number, sync: boolean) => {
     const changes = [{ key: Uint8Array.of(key), value }];
     const garbage = new NativeGarbage();
-    return writeChanges(database, { changes, bytes: value.length }, { sync, garbage });
+    return writeChanges(
+      database,
+      { changes, bytes: value.length },
+      { sync, garbage, limits: DEFAULT_TUNING.write },
+    );
   };
   await write(1, true);
   await write(2, false);

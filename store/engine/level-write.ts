@@ -5,26 +5,27 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Level } from 'level';
+import type { StoreTuning } from '../tuning';
 import type { Changes } from './change-batch';
 import type { NativeGarbage } from './native-garbage';
 
-/** From this average size of a change, the collections cost more than an array does. */
-const LARGE_CHANGE_BYTES = 2 * 1024;
-/** Copying more than this in one turn of the event loop would delay heartbeats. */
-const AT_ONCE_BYTES_MAX = 8 * 1024 * 1024;
-/** How much of a larger batch is copied in a turn. */
-const TURN_BYTES = 1024 * 1024;
+interface WriteOptions {
+  readonly sync: boolean;
+  readonly garbage: NativeGarbage;
+  readonly limits: StoreTuning['write'];
+}
 
 /** Writes the changes atomically. Without changes it does not sync either. */
 export function writeChanges(
   database: Level<Uint8Array, Uint8Array>,
   { changes, bytes }: Changes,
-  { sync, garbage }: { readonly sync: boolean; readonly garbage: NativeGarbage },
+  options: WriteOptions,
 ): Promise<void> {
-  if (bytes > AT_ONCE_BYTES_MAX) {
-    return writeInTurns(database, changes, sync).finally(() => garbage.add(bytes));
+  const { sync, garbage, limits } = options;
+  if (bytes > limits.atOnceBytesMax) {
+    return writeInTurns(database, changes, options).finally(() => garbage.add(bytes));
   }
-  if (bytes >= changes.length * LARGE_CHANGE_BYTES) {
+  if (bytes >= changes.length * limits.largeChangeBytes) {
     const operations = changes.map(({ key, value }) =>
       value === undefined ? { type: 'del' as const, key } : { type: 'put' as const, key, value },
     );
@@ -42,7 +43,7 @@ export function writeChanges(
 async function writeInTurns(
   database: Level<Uint8Array, Uint8Array>,
   changes: Changes['changes'],
-  sync: boolean,
+  { sync, limits }: WriteOptions,
 ): Promise<void> {
   const batch = database.batch();
   let copied = 0;
@@ -50,7 +51,7 @@ async function writeInTurns(
     if (value === undefined) batch.del(key);
     else batch.put(key, value);
     copied += key.length + (value?.length ?? 0);
-    if (copied < TURN_BYTES) continue;
+    if (copied < limits.turnBytes) continue;
     copied = 0;
     await nextTurn();
   }

@@ -8,18 +8,22 @@ interface KeySpan {
   readonly last: string | undefined;
 }
 
-/** The most spans kept. A further read counts for its whole namespace (the key's first byte). */
-const SPANS_MAX = 512;
 const BYTE_MAX = 0xff;
 
 /** Collects reads, and tells which tables they may have used. */
 export class ReadKeys {
   readonly #spans: KeySpan[] = [];
   readonly #firstBytes = new Uint8Array(BYTE_MAX + 1);
+  readonly #spansMax: number;
+
+  /** Beyond `spansMax` reads, each counts for its whole namespace (the key's first byte). */
+  constructor(spansMax: number) {
+    this.#spansMax = spansMax;
+  }
 
   /** Records a read of the keys from `first` to `last`. */
   add(first: Uint8Array, last: Uint8Array | undefined): void {
-    if (this.#spans.length < SPANS_MAX) {
+    if (this.#spans.length < this.#spansMax) {
       const id = bytesId(first);
       this.#spans.push({ first: id, last: last === first ? id : last && bytesId(last) });
       return;

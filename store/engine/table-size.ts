@@ -3,15 +3,12 @@
  * where one namespace ends and the next begins. But after each merge LevelDB lists and compares all
  * files, under the lock that reads take, so a large store needs larger ones.
  */
-
-/** How many tables a full store has. */
-const TABLES_AT_QUOTA = 2048;
-
-const MIB = 1024 * 1024;
-/** LevelDB's first level holds 10 MiB. */
-const TABLE_BYTES_MAX = 8 * MIB;
+import type { StoreTuning } from '../tuning';
 
 /** The size of new tables. Tables of any size can be read. */
-export function tableBytesFor(quotaBytes: number): number {
-  return Math.min(TABLE_BYTES_MAX, Math.max(MIB, Math.floor(quotaBytes / TABLES_AT_QUOTA)));
+export function tableBytesFor(
+  quotaBytes: number,
+  { atQuota, bytesMin, bytesMax }: StoreTuning['tables'],
+): number {
+  return Math.min(bytesMax, Math.max(bytesMin, Math.floor(quotaBytes / atQuota)));
 }

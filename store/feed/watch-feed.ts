@@ -10,11 +10,9 @@ import { isStoreError, storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
 import { sweepTouches } from '../mvcc';
 import type { BatchResult, EventReader, SweepObstacle } from '../state';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import { checkWatch, WatchHub, type CatchUp, type Watcher } from '../watch';
 import type { WatchHandle, WatchSink, WatchSource } from '../wire';
-
-/** Limits of one history read, small enough to let other work run in between. */
-const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000 } as const;
 
 /** What a feed needs of the store. */
 export interface WatchFeedState {
@@ -32,6 +30,8 @@ export interface WatchFeedOptions {
   readonly random: Random;
   /** Interval between progress notifications to idle watches, with 10% jitter. */
   readonly progressMs: number;
+  /** The limits of one history read. */
+  readonly slice?: StoreTuning['eventSlice'];
   /** Called when reading history fails. The process must then exit (R95). */
   readonly fail: (error: unknown) => void;
 }
@@ -226,8 +226,9 @@ export class WatchFeed implements WatchSource {
   }
 
   async #readSlice({ fromRevision, isInParts }: CatchUp): Promise<'muchLeft' | undefined> {
-    const { needs, provide } = this.#hub.nextSlice(fromRevision, SLICE.eventsMax);
-    const limits = { ...SLICE, needs };
+    const { slice: sliceLimits = DEFAULT_TUNING.eventSlice } = this.#options;
+    const { needs, provide } = this.#hub.nextSlice(fromRevision, sliceLimits.eventsMax);
+    const limits = { ...sliceLimits, needs };
     const slice = isInParts ? undefined : await this.#state.events.read(fromRevision, limits);
     if (slice === undefined || slice.obstacle?.kind === 'large') {
       const wanted = this.#hub.nextPart(fromRevision);
@@ -238,7 +239,9 @@ export class WatchFeed implements WatchSource {
     }
     if (slice.obstacle === undefined) provide(slice.throughRevision, slice.changes);
     else this.#awaitSweep(fromRevision, slice.obstacle);
-    return this.#catchUpEnd - slice.throughRevision > SLICE.eventsMax ? 'muchLeft' : undefined;
+    return this.#catchUpEnd - slice.throughRevision > sliceLimits.eventsMax
+      ? 'muchLeft'
+      : undefined;
   }
 
   /** The watchers that a sweep affects wait for it, without delaying the others (S9). */

@@ -22,18 +22,7 @@
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
-
-/** A block with more keys is due to be split. */
-const BLOCK_KEYS_MAX = 512;
-/** The target size of a new block, which leaves room to grow. */
-const NEW_BLOCK_KEYS = 256;
-/** Neighbours with at most this many keys in total are merged, so that empty blocks disappear. */
-const MERGED_KEYS_MAX = 128;
-/**
- * A lookup costs about 32 steps of a scan. Halving stands in for LevelDB's merges, and bounds the
- * keys in memory to 2 * 65,536 / 32 = 4,096.
- */
-const HOT = { stalePerKey: 32, staleMin: 512, halfLife: 65_536, keyBytesMax: 1024 } as const;
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 
 /** Upper bounds on when a block's keys changed. */
 interface Revisions {
@@ -80,10 +69,14 @@ export class CountIndex {
   readonly #blocks: Block[];
   /** Blocks that were never read, are too large, or are hot and lack their keys. */
   readonly #due: Set<Block>;
+  readonly #sizes: StoreTuning['countBlocks'];
+  readonly #hot: StoreTuning['hotBlocks'];
   #staleRecords = 0;
 
   /** `revision` is that of the state, about whose earlier changes the index knows nothing. */
-  constructor(revision: number) {
+  constructor(revision: number, { countBlocks, hotBlocks } = DEFAULT_TUNING) {
+    this.#sizes = countBlocks;
+    this.#hot = hotBlocks;
     this.#blocks = [unknownBlock('', revision)];
     this.#due = new Set(this.#blocks);
   }
@@ -124,11 +117,11 @@ export class CountIndex {
     const { ids } = block;
     if (difference === -1) ids?.splice(ids.indexOf(id), 1);
     else ids?.splice(ids.findLastIndex((each) => each < id) + 1, 0, id);
-    if (isLong(id) || !isHot(block)) block.ids = undefined;
-    if (block.count > BLOCK_KEYS_MAX) {
+    if (this.#isLong(id) || !this.#isHot(block)) block.ids = undefined;
+    if (block.count > this.#sizes.keysMax) {
       this.#due.add(block);
     } else if (difference === -1) {
-      if (!block.isWanted || !isHot(block)) this.#due.delete(block);
+      if (!block.isWanted || !this.#isHot(block)) this.#due.delete(block);
       this.#merge(at);
       this.#merge(at - 1);
     }
@@ -242,16 +235,16 @@ export class CountIndex {
     const at = this.#find(start);
     const old = this.#blocks[at] as Block;
     assert(old.start === start && old.count === count, 'the block is as it was when it was due');
-    const pieces = Math.max(1, Math.round(ids.length / NEW_BLOCK_KEYS));
+    const pieces = Math.max(1, Math.round(ids.length / this.#sizes.newKeys));
     const size = Math.ceil(ids.length / pieces);
     const blocks: Block[] = [];
-    const stale = ids.some(isLong) ? 0 : old.stale / pieces;
+    const stale = ids.some((id) => this.#isLong(id)) ? 0 : old.stale / pieces;
     for (let i = 0; i < pieces; i++) {
       const first = i * size;
       const pieceCount = Math.min(size, ids.length - first);
       const pieceStart = i === 0 ? start : (ids[first] as string);
       const block: Block = { ...old, start: pieceStart, count: pieceCount, isWanted: false, stale };
-      block.ids = isHot(block) ? ids.slice(first, first + size) : undefined;
+      block.ids = this.#isHot(block) ? ids.slice(first, first + size) : undefined;
       blocks.push(block);
     }
     if (!isWhole) {
@@ -259,7 +252,7 @@ export class CountIndex {
       const restStart = `${ids.at(-1) as string}\0`;
       const rest = { ...old, start: restStart, count: left, stale: 0, ids: undefined };
       blocks.push(rest);
-      if (left === undefined || left > BLOCK_KEYS_MAX) this.#due.add(rest);
+      if (left === undefined || left > this.#sizes.keysMax) this.#due.add(rest);
     }
     this.#due.delete(old);
     this.#blocks.splice(at, 1, ...blocks);
@@ -267,19 +260,27 @@ export class CountIndex {
 
   /** Makes a hot block due if it lacks its keys. */
   #hasIds(block: Block): boolean {
-    if (block.ids === undefined && isHot(block)) {
+    if (block.ids === undefined && this.#isHot(block)) {
       block.isWanted = true;
       this.#due.add(block);
     }
     return block.ids !== undefined;
   }
 
+  #isHot({ stale, count = Infinity }: Block): boolean {
+    return stale >= this.#hot.staleMin + this.#hot.stalePerKey * count;
+  }
+
+  #isLong(id: string): boolean {
+    return id.length > this.#hot.keyBytesMax;
+  }
+
   #addStale(changed: Block): void {
     changed.stale += 1;
-    if (++this.#staleRecords % HOT.halfLife !== 0) return;
+    if (++this.#staleRecords % this.#hot.halfLife !== 0) return;
     for (const block of this.#blocks) {
       block.stale /= 2;
-      if (!isHot(block)) block.ids = undefined;
+      if (!this.#isHot(block)) block.ids = undefined;
     }
   }
 
@@ -309,7 +310,7 @@ export class CountIndex {
     const left = this.#blocks[at];
     const right = this.#blocks[at + 1];
     if (left?.count === undefined || right?.count === undefined) return;
-    if (left.count + right.count > MERGED_KEYS_MAX) return;
+    if (left.count + right.count > this.#sizes.mergedKeysMax) return;
     left.count += right.count;
     left.stale += right.stale;
     inheritRevisions(left, right);
@@ -333,14 +334,6 @@ function unknownBlock(start: string, revision: number): Block {
 function inheritRevisions(block: Block, from: Block): void {
   block.keySetRevision = Math.max(block.keySetRevision, from.keySetRevision);
   block.deleteRevision = Math.max(block.deleteRevision, from.deleteRevision);
-}
-
-function isHot({ stale, count = Infinity }: Block): boolean {
-  return stale >= HOT.staleMin + HOT.stalePerKey * count;
-}
-
-function isLong(id: string): boolean {
-  return id.length > HOT.keyBytesMax;
 }
 
 function idsBetween({ ids = [] }: Block, from: string, to: string | undefined): string[] {

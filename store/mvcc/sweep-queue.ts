@@ -20,6 +20,7 @@ import { EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { overlapping, subtractRanges } from '../key-range';
 import type { KeyRange, Revision } from '../kv';
+import type { StoreTuning } from '../tuning';
 import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
 import { currentBounds, currentKey, NAMESPACE, shadowBounds, shadowKey } from './keyspace';
 import type { Bounds } from './keyspace';
@@ -48,9 +49,6 @@ export interface ColumnPart {
 
 const START: SweepCursor = { key: EMPTY_BYTES, done: 0 };
 
-/** Each lookup searches every sweep, and a list opens two iterators for each range. */
-export const SWEEP_LIMITS = { sweepsMax: 256, rangesMax: 4_096 } as const;
-
 /** An immutable queue of sweeps. */
 export class SweepQueue {
   static readonly EMPTY = new SweepQueue([], START, undefined);
@@ -72,11 +70,11 @@ export class SweepQueue {
   }
 
   /** Whether the state must not be read until further sweeps have finished. */
-  get blocksReads(): boolean {
+  blocksReads({ sweepsMax, rangesMax }: StoreTuning['sweep']): boolean {
     const ranges = this.sweeps.reduce((sum, sweep) => sum + sweep.ranges.length, 0);
     return (
-      this.sweeps.length > SWEEP_LIMITS.sweepsMax ||
-      ranges > SWEEP_LIMITS.rangesMax ||
+      this.sweeps.length > sweepsMax ||
+      ranges > rangesMax ||
       this.sweeps.some(({ leaseId }) => leaseId !== NO_ID)
     );
   }

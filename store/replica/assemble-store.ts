@@ -123,6 +123,7 @@ export function requestDeadlineMs(electionTimeoutMs: number): number {
 export function assembleStore(options: AssemblyOptions): AssembledStore {
   const { state, applier, proposer, clock, random, logger, fail } = options;
   const { memberId, incarnation, electionTimeoutMs, historyKeptMs, historyKeptRevisions } = options;
+  const { tuning } = state.current;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
   const proposals = new PendingProposals({
     proposer,
@@ -153,6 +154,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     state: following(state),
     clock,
     random: random.fork('progress'),
+    slice: tuning.eventSlice,
     progressMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
     fail,
   });
@@ -208,7 +210,12 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
     limits,
   });
-  const scheduler = new MaintenanceScheduler({ clock, random: random.fork('maintenance'), fail });
+  const scheduler = new MaintenanceScheduler({
+    clock,
+    random: random.fork('maintenance'),
+    delayFactor: tuning.jobDelayFactor,
+    fail,
+  });
 
   let applyingSinceMs = 0;
   applier.attach({

@@ -62,7 +62,7 @@ async function started(seed: string, more = 0, config: Partial<ReplicaConfig> = 
 
 t.test('a new member serves only once it has replayed the log, across restarts', async (t) => {
   const { cluster, simulator, founders, kv, run, servedAt } = await started('join', 1, {
-    batchLimits: { keysMax: 1, bytesMax: 1 },
+    tuning: { batchLimits: { keysMax: 1, bytesMax: 1 } },
   });
   const joiner = cluster.members[3]!;
   for (let i = 0; i < 50; i++) await run(kv.optimisticPut(utf8(`k${i}`), key, 0 as Revision));
@@ -208,7 +208,7 @@ t.test('a new member that crashes halfway through its catch-up still serves no k
 for (const mishap of ['broken transfer', 'slow installation']) {
   t.test(`a late founder serves no keys before its first snapshot: ${mishap}`, async (t) => {
     const retention = { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 2 ** 30 };
-    const world = await started('late', 0, { retention, flushEntries: 10 }, 2);
+    const world = await started('late', 0, { retention, tuning: { flushEntries: 10 } }, 2);
     const { cluster, simulator, founders, kv, run, servedAt } = world;
     const late = founders[2]!;
     const others = founders.slice(0, 2);

@@ -41,7 +41,10 @@ function slowDown({ engines, process }: SimMember, ms: number, isSlow = isSlice)
 
 async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {}) {
   const batchLimits = { keysMax: 4, bytesMax: 1e6 };
-  const cluster = new SimReplicas(t.name, size, { batchLimits, ...config });
+  const cluster = new SimReplicas(t.name, size, {
+    ...config,
+    tuning: { batchLimits, ...config.tuning },
+  });
   await cluster.startAll();
   const leader = await cluster.leader();
   const run = <T>(promise: Promise<T>) => cluster.simulator.runUntilSettled(promise);
@@ -86,7 +89,7 @@ t.test('a member whose state differs is found (S9, S52)', async (t) => {
 
 t.test('a follower catches up by one snapshot, also if that is slow to begin (S9)', async (t) => {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1e6 };
-  const world = await setUp(t, 3, { retention, flushEntries: 5 });
+  const world = await setUp(t, 3, { retention, tuning: { flushEntries: 5 } });
   const { cluster, leader, follower, kv, run, round, deleteUntil } = world;
   cluster.kill(follower);
   for (let i = 0; i < 30; i++) await round();

@@ -16,7 +16,7 @@ import type { ReplicaConfig } from './replica-options';
 
 t.setTimeout(300_000);
 
-const SMALL = { batchLimits: { keysMax: 8, bytesMax: 1e6 } };
+const SMALL = { tuning: { batchLimits: { keysMax: 8, bytesMax: 1e6 } } };
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `a${100 + i}`);
 const prefix = (text: string): KeyRange => ({ start: utf8(text), end: prefixRangeEnd(utf8(text)) });
 const write = (kv: TxnKv, ...success: Operation[]) => kv.txn({ compare: [], success, failure: [] });
@@ -148,7 +148,9 @@ t.test('a watch that must hold too large a revision ends as compacted (S9)', asy
 });
 
 t.test('reads, writes, backups and other watches do not wait for a sweep (S9)', async (t) => {
-  const { first, kv, run, fill } = await setUp(t, 1, { ...SMALL, flushEntries: 1e6 });
+  const { first, kv, run, fill } = await setUp(t, 1, {
+    tuning: { ...SMALL.tuning, flushEntries: 1e6 },
+  });
   await fill(300, new Uint8Array(100_000));
   slowDown(first);
   const { revision } = await run(write(kv, deletion('a')));
@@ -176,12 +178,11 @@ t.test('a member that holds its format finishes its sweeps before it stops (S9)'
 t.test('members that sweep agree with one that does not, through crashes (S2, S9)', async (t) => {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 };
   const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3, {
-    ...SMALL,
     retention,
-    flushEntries: 20,
+    tuning: { ...SMALL.tuning, flushEntries: 20 },
   });
   await cluster.stop(first);
-  await cluster.start(first, { batchLimits: { keysMax: 1e6, bytesMax: 1e9 } });
+  await cluster.start(first, { tuning: { batchLimits: { keysMax: 1e6, bytesMax: 1e9 } } });
   for (let round = 0; round < 12; round++) {
     await fill(30);
     const victim = cluster.members[1 + (round % 2)]!;

@@ -16,7 +16,7 @@ import type { EngineSet } from '../engine';
 import type { RequestLimits } from '../limits';
 import type { SlowThresholds } from '../load/request-log';
 import type { MemoryBudget } from '../memory-budget';
-import type { BatchLimits } from '../state';
+import type { StoreTuning } from '../tuning';
 import type { OriginOf } from '../wire';
 import type { LeaseJournal } from './leases/lease-journal';
 
@@ -91,20 +91,14 @@ export interface ReplicaConfig {
   readonly smallWal?: { readonly firstSegmentBytes: number; readonly catchUpBytes: number };
   /** As a learner, it is promoted without an operator. It then takes no files of a sole voter. */
   readonly votesOnceCaughtUp?: boolean;
-  /** A larger state serves before its keys are counted. Default 1 MiB. */
-  readonly countedBytesMax?: number;
   /** How many entries the log writes at once; default of `raft/limits`. */
   readonly walBatchEntriesMax?: number;
   /** How much of the applied log is kept; default of `raft/node`. */
   readonly retention?: LogRetention;
   /** Settings for snapshot transfers; default of `raft/transport`. */
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
-  /** A state of at least this size is sent to a member as files (S74). Default 16 MiB. */
-  readonly filesBytesMin?: number;
-  /** The number of entries between flushes of the state; default of `store/state`. */
-  readonly flushEntries?: number;
-  /** What is applied in one batch, and not in slices; default of `store/state`. */
-  readonly batchLimits?: BatchLimits;
+  /** Replaces thresholds of the state. The engines must have the same ones. */
+  readonly tuning?: Partial<StoreTuning>;
   /** False rejects an empty log directory, for a member that once had a log (R66). Default true. */
   readonly isLogCreationAllowed?: boolean;
 }

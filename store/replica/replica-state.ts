@@ -24,9 +24,6 @@ import {
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 import { takeSnapshot } from './snapshots/take-snapshot';
 
-/** About 30,000 keys at most. */
-const COUNTED_BYTES_MAX = 1024 * 1024;
-
 /** A state that a snapshot may replace. Read `current` again after every wait. */
 export interface ServedState {
   readonly current: StateStore;
@@ -56,12 +53,8 @@ export interface ReplicaStateOptions {
   readonly engine: KvEngine;
   /** Options for this state and each one that replaces it. */
   readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
-  /** A larger state builds its count index in the background. */
-  readonly countedBytesMax?: number | undefined;
   /** Without it, a state with one voter counts as that voter's. */
   readonly memberId?: string;
-  /** See `ReplicaConfig`. */
-  readonly filesBytesMin?: number | undefined;
   /** See `ReplicaConfig`. */
   readonly votesOnceCaughtUp?: boolean | undefined;
   /** The state has just replaced a corrupt one. */
@@ -251,12 +244,9 @@ export class ReplicaState implements ServedState {
 }
 
 /** Opens a state. A small one has its keys counted at once, for its status and its peers. */
-async function openStore(
-  { store, countedBytesMax = COUNTED_BYTES_MAX }: ReplicaStateOptions,
-  engine: KvEngine,
-): Promise<StateStore> {
+async function openStore({ store }: ReplicaStateOptions, engine: KvEngine): Promise<StateStore> {
   const state = await StateStore.open({ ...store, engine });
-  if ((await engine.sizeBytes()) > countedBytesMax) return state;
+  if ((await engine.sizeBytes()) > state.tuning.countedBytesMax) return state;
   while (state.counter.isDue) if (!(await state.counter.readSlice())) break;
   return state;
 }

@@ -180,7 +180,7 @@ const STORIES: readonly Story[] = [
     name: 'a snapshot',
     config: {
       retention: { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 2 ** 30 },
-      flushEntries: 10,
+      tuning: { flushEntries: 10 },
     },
     areReadersAway: true,
     mark: 'follower needs a snapshot',

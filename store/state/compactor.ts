@@ -17,14 +17,15 @@ import {
   supersededKey,
   type Bounds,
 } from '../mvcc';
+import type { StoreTuning } from '../tuning';
 
 /** One removed value in this many is read. A prime, since large and small ones often alternate. */
 const SAMPLE_INTERVAL = 31;
 /**
- * The changes removed between two applies, at 10 µs each: twice as many as were applied meanwhile.
+ * Between two applies, a slice removes twice as many changes as were applied meanwhile.
  * Removal therefore outpaces the backlog, and small applies do not wait for large slices.
  */
-const SLICE = { changesMin: 100, changesMax: 500, perChangeApplied: 2 } as const;
+const REMOVED_PER_APPLIED = 2;
 
 /** Removes old records. Its owner must not run it concurrently with an apply. */
 export class Compactor {
@@ -34,6 +35,7 @@ export class Compactor {
   changesSinceSlice = 0;
   readonly #engine: KvEngine;
   readonly #faults: FaultPoint;
+  readonly #slice: StoreTuning['compactionSlice'];
   readonly #writer = new RecordWriter();
   #compactDone: Revision;
   /** Where the last slice stopped. Starting earlier would scan all of LevelDB's tombstones. */
@@ -43,10 +45,12 @@ export class Compactor {
     readonly engine: KvEngine;
     readonly compactDone: Revision;
     readonly faults: FaultPoint;
+    readonly tuning: StoreTuning;
   }) {
     this.#engine = options.engine;
     this.#compactDone = options.compactDone;
     this.#faults = options.faults;
+    this.#slice = options.tuning.compactionSlice;
   }
 
   /** All history below this revision has been removed. */
@@ -61,9 +65,9 @@ export class Compactor {
   }
 
   #nextSlice(): number {
-    const wanted = SLICE.perChangeApplied * this.changesSinceSlice;
+    const wanted = REMOVED_PER_APPLIED * this.changesSinceSlice;
     this.changesSinceSlice = 0;
-    return Math.min(Math.max(wanted, SLICE.changesMin), SLICE.changesMax);
+    return Math.min(Math.max(wanted, this.#slice.changesMin), this.#slice.changesMax);
   }
 
   async #remove(compactRevision: Revision, recordsMax: number): Promise<boolean> {

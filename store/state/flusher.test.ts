@@ -6,6 +6,7 @@ import { RealClock, RealDisk } from '../../base/node';
 import { OverlayEngine } from '../engine';
 import { openLevelEngine } from '../engine/level-engine';
 import { LevelFiles } from '../engine/level-files';
+import { tuningWith } from '../tuning';
 import { StateStore } from './state-store';
 import { ALL, Bench, CLUSTER, put, remove, seeded } from './test-support';
 
@@ -30,7 +31,10 @@ t.test('writes go on however many flushes fall due during one merge (S4)', async
     const writeBufferBytes = 2 * flushBytes;
     const base = await openLevelEngine({ directory, files, clock, writeBufferBytes });
     const engine = new OverlayEngine(base, { clock });
-    return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER, flushBytes }));
+    return new Bench(
+      engine,
+      await StateStore.open({ engine, clusterId: CLUSTER, tuning: tuningWith({ flushBytes }) }),
+    );
   };
   const bench = await open();
   const { engine, store } = bench;
@@ -92,7 +96,7 @@ t.test('readers that close together share one flush', async (t) => {
 });
 
 t.test('flushes without a pause do not starve a background flush', async (t) => {
-  const bench = await Bench.open(undefined, { flushEntries: 1 });
+  const bench = await Bench.open(undefined, { tuning: tuningWith({ flushEntries: 1 }) });
   const { engine, store } = bench;
   const pieces = t.capture(engine, 'reclaim', engine.reclaim.bind(engine));
   let applies = 0;

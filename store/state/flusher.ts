@@ -14,13 +14,7 @@ import {
   type AppliedRecord,
   type FlushedRecord,
 } from '../mvcc';
-
-/** Journal records removed at once: 1 ms. */
-const JOURNAL_TRIM = 500;
-/**
- * Without new entries, fewer unflushed bytes are not flushed: a flush itself leaves some behind.
- */
-const SAME_INDEX_BYTES_MIN = 64 * 1024;
+import type { StoreTuning } from '../tuning';
 
 /** The parts of a state that its flusher works on. */
 export interface FlusherOptions {
@@ -28,8 +22,7 @@ export interface FlusherOptions {
   /** Serializes work with the state's applies. */
   readonly serial: Serial;
   readonly faults: FaultPoint;
-  /** After how much a flush is due. */
-  readonly due: { readonly flushBytes: number; readonly flushEntries: number };
+  readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
 }
@@ -67,7 +60,7 @@ export class Flusher {
    * a merge stays due, which only keeps the Raft log longer.
    */
   beginIfDue(applied: AppliedRecord): Promise<void> | undefined {
-    const { flushBytes, flushEntries } = this.#options.due;
+    const { flushBytes, flushEntries } = this.#options.tuning;
     const entries = applied.index - this.#begun.index;
     const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
     return isDue && this.#engine.flushBlocker === undefined ? this.begin(applied) : undefined;
@@ -75,7 +68,7 @@ export class Flusher {
 
   /** Resolves when background work may write without making {@link begin} wait for long. */
   async room(): Promise<void> {
-    if (this.#engine.unflushedBytes < this.#options.due.flushBytes / 2) return;
+    if (this.#engine.unflushedBytes < this.#options.tuning.flushBytes / 2) return;
     await this.#ending;
     await this.#engine.flushBlocker;
   }
@@ -112,7 +105,8 @@ export class Flusher {
     // Sweeps and compaction write without advancing the index.
     const isSame = applied.index === this.#begun.index && applied.logCrc === this.#begun.logCrc;
     const engine = this.#engine;
-    if (flush === undefined && isSame && engine.unflushedBytes < SAME_INDEX_BYTES_MIN) return;
+    const isSmall = engine.unflushedBytes < this.#options.tuning.sameIndexFlushBytesMin;
+    if (flush === undefined && isSame && isSmall) return;
     this.#begun = applied;
     await new Promise<void>((resolve, reject) => {
       const flushing = flush ? flush(resolve) : engine.flush(resolve);
@@ -143,7 +137,7 @@ export class Flusher {
     const iterator = this.#engine.iterate(range, { keysOnly: true });
     try {
       for (;;) {
-        const old = await iterator.next(JOURNAL_TRIM);
+        const old = await iterator.next(this.#options.tuning.journalTrimRecords);
         if (old.length === 0) return;
         const batch = this.#engine.batch();
         for (const { key } of old) batch.delete(key);

@@ -1,6 +1,6 @@
 /** The replicated state on an engine: apply, reads, old events. */
 export type { Configuration, MemberTable } from '../mvcc';
-export type { AppliedPosition, BatchResult, BatchLimits, StateEntry } from './apply/batch-result';
+export type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
 export { TurnBudget } from './read/turn-budget';
 export { RangeReader } from './read/range-reader';

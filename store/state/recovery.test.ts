@@ -14,11 +14,12 @@ import {
   putMetaCounter,
   RecordWriter,
 } from '../mvcc';
+import { tuningWith } from '../tuning';
 import { StateStore } from '.';
 import { ALL, at, Bench, CONF, LEASE, put, remove, seeded } from './test-support';
 
 t.test('two members with different local conditions have equal hashes (S2)', async (t) => {
-  const tiny = { cacheBytes: 0, flushEntries: 2 };
+  const tiny = { tuning: tuningWith({ cacheBytes: 0, flushEntries: 2 }) };
   const members = [await Bench.open(), await Bench.open(new MemoryEngine(), tiny)];
   for (let i = 0; i < 30; i++) {
     const bodies = [put(`k${String(i % 7)}`, String(i)), remove(`k${String(i % 5)}`)];
@@ -76,7 +77,7 @@ t.test('S1, R60 after a crash at any engine write data and applied index agree',
     });
     let bench: Bench | undefined;
     try {
-      bench = await Bench.open(engine, { flushEntries: 5 });
+      bench = await Bench.open(engine, { tuning: tuningWith({ flushEntries: 5 }) });
       for (const body of bodies) {
         await bench.apply(body);
         await bench.store.compactSlice(2);
@@ -104,7 +105,9 @@ t.test('applies continue during a flush, and the next flush waits for it (S4)', 
   const gate: EngineGate = ({ operation }) => {
     return operation === 'flush' ? new Promise((resolve) => gates.push(resolve)) : undefined;
   };
-  const bench = await Bench.open(new MemoryEngine({ gate }), { flushEntries: 2 });
+  const bench = await Bench.open(new MemoryEngine({ gate }), {
+    tuning: tuningWith({ flushEntries: 2 }),
+  });
   const pass = async (): Promise<void> => {
     await turns();
     gates.shift()?.();

@@ -3,7 +3,8 @@ import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
 import type { PeerAddress } from '../mvcc';
-import type { BatchResult, BatchLimits } from './apply/batch-result';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
+import type { BatchResult } from './apply/batch-result';
 
 /** The engine, identity and tuning of a `StateStore`. */
 export interface StateStoreOptions {
@@ -14,12 +15,8 @@ export interface StateStoreOptions {
   readonly initialMembers?: readonly PeerAddress[];
   /** For a cluster with a single voter (S6). May be changed later. */
   readonly syncEveryBatch?: boolean;
-  /** Flush after this many bytes (S4); at most half of the engine's write buffer. */
-  readonly flushBytes?: number;
-  readonly flushEntries?: number;
-  /** Memory for records read before writes. */
-  readonly cacheBytes?: number;
-  readonly batchLimits?: BatchLimits;
+  /** The same as the engine's. */
+  readonly tuning?: StoreTuning;
   /** Whether compacted history stays until `retention` releases it (S71). */
   readonly retainsHistory?: boolean;
   /** Without it, no keys are prefetched, and revisions have no times. */
@@ -40,11 +37,7 @@ export interface StateStoreOptions {
 export const STATE_DEFAULTS = {
   initialMembers: [],
   syncEveryBatch: false,
-  flushBytes: 16 * 1024 * 1024,
-  flushEntries: 40_000,
-  cacheBytes: 4 * 1024 * 1024,
-  // About 50 ms of work.
-  batchLimits: { keysMax: 2_000, bytesMax: 8 * 1024 * 1024 },
+  tuning: DEFAULT_TUNING,
   retainsHistory: false,
   clock: undefined,
   faults: noFaults,

@@ -23,6 +23,7 @@ import {
   type RetentionRecord,
   type SweepQueue,
 } from '../mvcc';
+import type { StoreTuning } from '../tuning';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { Compactor } from './compactor';
@@ -41,7 +42,8 @@ import { openRetention } from './retention/open-retention';
 import { RetainedReader } from './retention/retained-reader';
 import { Retention } from './retention/retention';
 import type { FileSource } from './snapshot/file-export';
-import { StateExport, type ExportContent } from './snapshot/state-export';
+import { OpenExports } from './snapshot/open-exports';
+import type { ExportContent, StateExport } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
@@ -64,7 +66,7 @@ export class StateStore {
   #position: StoredPosition;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
-  readonly #exports = new Set<StateExport>();
+  readonly #exports: OpenExports;
   #isClosed = false;
 
   /** Gets, lists and counts. */
@@ -74,7 +76,8 @@ export class StateStore {
   /** Old events for watches. */
   readonly events: EventReader;
   /** Recent state hashes, for comparison with other members. */
-  readonly hashes = new StateHashes(() => this.#position);
+  readonly hashes: StateHashes;
+  readonly tuning: StoreTuning;
   readonly flusher: Flusher;
   /** Finishes large deletes. */
   readonly sweeper: Sweeper;
@@ -102,27 +105,30 @@ export class StateStore {
 
   private constructor(options: StateStoreOptions, opened: OpenedState, retained: RetentionRecord) {
     this.#options = { ...STATE_DEFAULTS, ...options };
-    const { engine, cacheBytes, faults, batchLimits, clock, retainsHistory } = this.#options;
+    const { engine, tuning, faults, clock, retainsHistory } = this.#options;
     this.#engine = engine;
+    this.tuning = tuning;
+    this.hashes = new StateHashes(() => this.#position, tuning.hashInterval);
     this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
     this.syncEveryBatch = this.#options.syncEveryBatch;
     this.#installed = opened.installed;
     const sweeps = (): SweepQueue => this.#position.sweeps;
     this.#sessionsHash.set(opened.sessions.hash);
-    this.#lookups = new KeyLookups(engine, sweeps, clock);
-    this.#source = new CurrentSource(opened, this.#lookups, cacheBytes, batchLimits);
+    this.#lookups = new KeyLookups(engine, sweeps, tuning.prefetch, clock);
+    this.#source = new CurrentSource(opened, this.#lookups, tuning);
     const { compactDone } = opened;
     if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
-    this.compactor = new Compactor({ engine, compactDone, faults });
+    this.compactor = new Compactor({ engine, compactDone, faults, tuning });
     this.#views = new ReadViews(engine, () => {
       const { revision, compactRevision } = this.#applied;
       const { retainedRevision } = this.retention;
-      return { revision, compactRevision, retainedRevision, sweeps: sweeps() };
+      return { revision, compactRevision, retainedRevision, sweeps: sweeps(), tuning };
     });
     const applied = () => this.#applied;
     const isClosed = () => this.#isClosed;
-    const common = { engine, serial: this.#serial, views: this.#views, faults, applied, isClosed };
-    const flusher = (this.flusher = new Flusher({ ...common, due: this.#options }, opened.flushed));
+    const serial = this.#serial;
+    const common = { engine, serial, views: this.#views, tuning, faults, applied, isClosed };
+    const flusher = (this.flusher = new Flusher(common, opened.flushed));
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
     this.retention = new Retention({ ...common, flusher, clock, isOn: retainsHistory }, retained);
     const { retention, compactor } = this;
@@ -131,18 +137,18 @@ export class StateStore {
       flusher,
       retention,
       reclaimer,
-      limits: batchLimits,
       hashes: this.hashes,
       position: () => this.#position,
       publish: (position) => (this.#position = position),
     });
     this.counter = new KeyCounter({ ...common, sweeps, revision: this.revision(), clock });
-    this.ranges = new RangeReader(engine, this.#views, this.counter);
+    this.ranges = new RangeReader(engine, this.#views, this.counter, tuning);
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
-    this.events = new EventReader(engine, this.#views, this.sweeper, batchLimits);
+    this.events = new EventReader(engine, this.#views, this.sweeper);
     const { counter, sweeper } = this;
-    this.retained = new RetainedReader({ ...common, counter, sweeper, limits: batchLimits });
+    this.retained = new RetainedReader({ ...common, counter, sweeper });
     this.removal = new Removal({ ...common, flusher, compactor, sweeper, retention });
+    this.#exports = new OpenExports({ ...common, reclaimer });
     this.fileSource = { ...common, retention };
     this.checks = new StateChecks({
       ...common,
@@ -286,13 +292,7 @@ export class StateStore {
   export(content: ExportContent = 'whole'): StateExport {
     const omittedSessions = this.#sessionsHash.slice();
     const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
-    const view = this.#views.acquire();
-    const each = new StateExport(this.#engine, view, layout, () => {
-      this.#exports.delete(each);
-      if (view.snapshot.isIteratorBacked) this.reclaimer.freeUnpinned();
-    });
-    this.#exports.add(each);
-    return each;
+    return this.#exports.open(layout);
   }
 
   /**
@@ -301,7 +301,7 @@ export class StateStore {
    */
   async retire(): Promise<void> {
     this.#isClosed = true;
-    for (const each of this.#exports) each.close();
+    this.#exports.closeAll();
     await this.#serial.idle();
     await this.flusher.idle();
     await this.#views.drained();
@@ -311,7 +311,7 @@ export class StateStore {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const each of this.#exports) each.close();
+    this.#exports.closeAll();
     await this.#serial.run(() => this.retention.saveLast());
     await this.#serial.run(() => this.flusher.begin(this.#applied));
     await this.flusher.idle();
@@ -352,7 +352,7 @@ export class StateStore {
       sweeps,
       engine: this.#engine,
       ranges: this.ranges,
-      limits: this.#options.batchLimits,
+      tuning: this.tuning,
       budget: this.#budget,
       source: this.#source,
       lookups: this.#lookups,

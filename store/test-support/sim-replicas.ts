@@ -107,6 +107,7 @@ export class SimReplicas {
         walSegmentBytes: 256 * 1024,
         ...this.#config,
         ...config,
+        tuning: { ...this.#config.tuning, ...config.tuning },
       },
       clock: process.clock,
       random: simulator.random.fork(`${member.name} life ${member.lives}`),

@@ -16,6 +16,7 @@ import { Applier } from '../replica/applier';
 import { assembleStore, type AssembledStore } from '../replica/assemble-store';
 import { encodeFencedCommand } from '../replica/proposals/fenced-command';
 import { ReplicaState, type ReplicaStateOptions } from '../replica/replica-state';
+import { tuningWith, type StoreTuning } from '../tuning';
 import { ScriptedProposer } from './scripted-proposer';
 
 /** All keys. */
@@ -27,8 +28,8 @@ const MEMBERS = ['0000000000000001', '0000000000000002', '0000000000000003'] as 
 export const CONF = simpleConfState(MEMBERS);
 
 /** A member sends records, unless `filesBytesMin` says otherwise. */
-export type MemberOptions = Partial<ReplicaStateOptions['store']> & {
-  readonly filesBytesMin?: number;
+export type MemberOptions = Partial<Omit<ReplicaStateOptions['store'], 'tuning'>> & {
+  readonly tuning?: Partial<StoreTuning>;
 };
 
 /** A member as a test drives it. */
@@ -44,7 +45,7 @@ export class SnapshotMember<Engines extends EngineSet = EngineSet> {
 
   static async open<Engines extends EngineSet>(
     engines: Engines,
-    { filesBytesMin = Infinity, ...options }: MemberOptions = {},
+    { tuning, ...options }: MemberOptions = {},
   ): Promise<SnapshotMember<Engines>> {
     const opened: { member?: SnapshotMember<Engines> } = {};
     const failures: unknown[] = [];
@@ -54,9 +55,9 @@ export class SnapshotMember<Engines extends EngineSet = EngineSet> {
       store: {
         clusterId: CLUSTER,
         onApplied: (outcome) => opened.member?.applier.visible(outcome),
+        tuning: tuningWith({ filesBytesMin: Infinity, ...tuning }),
         ...options,
       },
-      filesBytesMin,
       random: new SeededRandom(engines.location),
       onDamage: (error) => failures.push(error),
     });

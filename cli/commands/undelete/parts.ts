@@ -7,6 +7,7 @@ import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
 import type { Span } from '../../../runtime/undelete/past';
 import type { Absent } from '../../../runtime/undelete/retained';
 import type { TxnKv } from '../../../store';
+import type { StoreTuning } from '../../../store/tuning';
 
 export interface UndeleteFlags extends StoreOptions {
   readonly prefix?: string | true;
@@ -38,6 +39,7 @@ export interface Parts {
   readonly largeDeletes: () => Promise<readonly KnownDelete[] | undefined>;
   readonly openBackup: OpenBackup;
   readonly clock: Clock;
+  readonly tuning?: StoreTuning | undefined;
   readonly say: (line: string) => void;
   readonly warn: (line: string) => void;
   /** Absent without a terminal. Only `--yes` then asks for more than the plan. */

@@ -70,13 +70,13 @@ const STILL_DELETING = 'Another client is still deleting such keys. Stop it, and
 
 /** The whole command, on a given store and terminal. */
 export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts): Promise<Report> {
-  const { kv, timeOf } = parts;
+  const { kv, timeOf, tuning } = parts;
   const needsNamespace = await isNamespaceAbsent(kv, scope);
   const to = await kv.currentRevision();
   const deletes = new LaterDeletes(kv, scope.range, to);
   const sorter = new EntrySorter(new RealDisk(tmpdir()));
   try {
-    const history = new History(parts.pastKv, scope);
+    const history = new History(parts.pastKv, scope, tuning);
     const obstacleOf = leaseObstacles(kv, flags.leaseNamed === true);
     const leaseNamed = new Set<string>();
     const noting = notingNamed(obstacleOf, leaseNamed);
@@ -103,7 +103,14 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
       const { allowsOlder, versions } = proposal;
       const judge = judgeWith({ ...flags, kv, history, found, obstacleOf, allowsOlder });
       const report = outcome.planned.bind(outcome);
-      const plan = await makePlan(versions, sorter, { kv, scope, needsNamespace, judge, report });
+      const plan = await makePlan(versions, sorter, {
+        kv,
+        scope,
+        needsNamespace,
+        tuning,
+        judge,
+        report,
+      });
       return { proposal, plan };
     });
     return await decide({ ...planned, flags, parts, store, outcome, deletes, leaseNamed });

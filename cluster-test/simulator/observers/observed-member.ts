@@ -159,12 +159,14 @@ export function limitsOf(swarm: Swarm): Partial<ReplicaConfig> {
     walBatchEntriesMax: swarm.walBatchEntriesMax,
     retention: swarm.retention,
     ...(swarm.snapshotStream !== undefined && { snapshotStream: swarm.snapshotStream }),
-    ...(swarm.sendsFiles === true && { filesBytesMin: 0 }),
     historyKeptMs: swarm.historyKeptMs,
     undeleteKeptMs: swarm.undeleteKeptMs,
     sessionsMax: swarm.sessionsMax,
     ...swarm.periods,
-    ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
-    ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
+    tuning: {
+      ...(swarm.sendsFiles === true && { filesBytesMin: 0 }),
+      ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
+      ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
+    },
   };
 }

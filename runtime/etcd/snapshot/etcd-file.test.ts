@@ -27,6 +27,7 @@ import {
   remove,
   seeded,
 } from '../../../store/state/test-support';
+import { tuningWith } from '../../../store/tuning';
 import { inspectSnapshot } from '../../admin/snapshot';
 import { prepareTarget } from '../../admin/snapshot-target';
 import { Bbolt } from './bbolt';
@@ -127,7 +128,9 @@ t.test('a backup during sweeps and compactions restores the same state', async (
     await t.test(`seed ${seed}`, async (t) => {
       const random = new SeededRandom(`backup ${seed}`);
       const commands = new Commands(random);
-      const bench = await Bench.open(undefined, { batchLimits: { keysMax: 3, bytesMax: 400 } });
+      const bench = await Bench.open(undefined, {
+        tuning: tuningWith({ batchLimits: { keysMax: 3, bytesMax: 400 } }),
+      });
       const { store } = bench;
       const { save } = memberOf(t, store);
       await bench.apply(...commands.setUp());

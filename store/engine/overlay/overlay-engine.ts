@@ -13,6 +13,7 @@ import { assert } from '../../../base/assert';
 import { bytesId, copyBytes } from '../../../base/encoding/bytes';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
+import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import {
   batchOf,
   ChangeBatch,
@@ -38,31 +39,18 @@ import { OverlaySnapshot, SharedSnapshot, type Moment } from './overlay-snapshot
 /** What an overlay needs besides its base. */
 export interface OverlayOptions {
   readonly clock: Clock;
+  readonly limits?: StoreTuning['overlay'];
   /** Steps: `overlayBeforeDrain`, `overlayAfterDrain`. */
   readonly faults?: FaultPoint | undefined;
   /** Called on a failed drain, for which no write may be waiting. */
   readonly onFailure?: (error: unknown) => void;
 }
 
-/** The bounds of an overlay. It holds at most two layers, each one batch beyond its limits. */
-export const OVERLAY_LIMITS = {
-  /** A larger batch is worth its own trip to the base's thread. */
-  batchBytes: 1024 * 1024,
-  batchChanges: 512,
-  layerBytes: 1024 * 1024,
-  /** Each iterator scans the layers' keys, so they stay few. */
-  layerKeys: 1024,
-  delayMs: 100,
-  /** Leaves a tenth of the 5 s of S6 for the sync itself, which costs a device about 20 KiB. */
-  syncDelayMs: 4_500,
-  /** Deferred writes do no I/O, so a loop that awaits them would keep heartbeats waiting (R92). */
-  writesPerYield: 4,
-} as const;
-
 /** An engine whose small writes resolve before its base has them. */
 export class OverlayEngine implements KvEngine {
   readonly base: KvEngine;
   readonly #clock: Clock;
+  readonly #limits: StoreTuning['overlay'];
   readonly #faults: FaultPoint;
   readonly #onFailure: OverlayOptions['onFailure'];
   readonly #writer: ChangeWriter;
@@ -80,15 +68,17 @@ export class OverlayEngine implements KvEngine {
   /** Whether the next drain that starts must sync. */
   #isSyncDue = false;
 
-  constructor(base: KvEngine, { clock, faults = noFaults, onFailure }: OverlayOptions) {
+  constructor(base: KvEngine, options: OverlayOptions) {
+    const { clock, limits = DEFAULT_TUNING.overlay, faults = noFaults, onFailure } = options;
     this.base = base;
     this.#clock = clock;
+    this.#limits = limits;
     this.#faults = faults;
     this.#onFailure = onFailure;
     this.#writer = {
-      tryWrite: (batch) => isSmall(batch) && this.#tryDefer(batch),
+      tryWrite: (batch) => isSmall(batch, limits) && this.#tryDefer(batch),
       write: (batch, { sync = false }) =>
-        sync || !isSmall(batch) ? this.#writeThrough(batch, sync) : this.#defer(batch),
+        sync || !isSmall(batch, limits) ? this.#writeThrough(batch, sync) : this.#defer(batch),
     };
   }
 
@@ -139,7 +129,7 @@ export class OverlayEngine implements KvEngine {
   }
 
   syncSoon(): void {
-    this.#cancelSync ??= this.#clock.after(OVERLAY_LIMITS.syncDelayMs, () => void this.#drainAll());
+    this.#cancelSync ??= this.#clock.after(this.#limits.syncDelayMs, () => void this.#drainAll());
   }
 
   snapshot(): EngineSnapshot {
@@ -187,17 +177,17 @@ export class OverlayEngine implements KvEngine {
 
   #tryDefer(batch: Changes): boolean {
     const { bytes, keyCount } = this.#open;
-    if (this.#hasFailed || bytes + batch.bytes >= OVERLAY_LIMITS.layerBytes) return false;
-    if (keyCount + batch.changes.length >= OVERLAY_LIMITS.layerKeys) return false;
+    if (this.#hasFailed || bytes + batch.bytes >= this.#limits.layerBytes) return false;
+    if (keyCount + batch.changes.length >= this.#limits.layerKeys) return false;
     this.#open.add(batch, ++this.#sequence);
-    this.#cancelTimer ??= this.#clock.after(OVERLAY_LIMITS.delayMs, () => void this.#drain());
+    this.#cancelTimer ??= this.#clock.after(this.#limits.delayMs, () => void this.#drain());
     return true;
   }
 
   async #defer(batch: Changes): Promise<void> {
     if (this.#hasFailed) return this.#drained;
     if (this.#tryDefer(batch)) {
-      if (this.#sequence % OVERLAY_LIMITS.writesPerYield === 0) await delay(this.#clock, 0);
+      if (this.#sequence % this.#limits.writesPerYield === 0) await delay(this.#clock, 0);
       return;
     }
     this.#open.add(batch, ++this.#sequence);
@@ -267,8 +257,8 @@ export class OverlayEngine implements KvEngine {
   }
 }
 
-function isSmall({ changes, bytes }: Changes): boolean {
-  return bytes <= OVERLAY_LIMITS.batchBytes && changes.length <= OVERLAY_LIMITS.batchChanges;
+function isSmall({ changes, bytes }: Changes, limits: StoreTuning['overlay']): boolean {
+  return bytes <= limits.batchBytes && changes.length <= limits.batchChanges;
 }
 
 function findChange({ layers, sequence }: Moment, key: Uint8Array): Change | undefined {

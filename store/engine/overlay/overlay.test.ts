@@ -4,11 +4,12 @@ import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { RealClock } from '../../../base/node';
 import type { Clock } from '../../../base/ports/clock';
 import { SeededRandom } from '../../../base/ports/random';
+import { DEFAULT_TUNING } from '../../tuning';
 import { engineConformance } from '../conformance';
 import { readAll, type EngineIterateOptions, type EngineSnapshot, type KvEngine } from '../engine';
 import { MemoryEngine } from '../memory-engine';
 import { MemoryEngineSet } from '../memory-engine-set';
-import { OVERLAY_LIMITS, OverlayEngine } from './overlay-engine';
+import { OverlayEngine } from './overlay-engine';
 import { OverlayEngineSet } from './overlay-engine-set';
 
 const ALL = { start: new Uint8Array(0) };
@@ -81,7 +82,7 @@ t.test('S8 a synced write and a flush make all earlier writes durable', async (t
 });
 
 t.test('S6 a background sync covers deferred and large writes, also at a close', async (t) => {
-  for (const bytes of [1, OVERLAY_LIMITS.batchBytes]) {
+  for (const bytes of [1, DEFAULT_TUNING.overlay.batchBytes]) {
     for (const end of ['timer', 'close']) {
       const { clock, timers, fire } = manualClock();
       const base = new MemoryEngine();
@@ -101,16 +102,16 @@ t.test('S6 a background sync covers deferred and large writes, also at a close',
 t.test('S8 a layer of many small keys drains before its delay', async (t) => {
   const base = new MemoryEngine();
   const engine = new OverlayEngine(base, manualClock());
-  for (let i = 0; i < OVERLAY_LIMITS.layerKeys; i++) await put(engine, String(i), '');
+  for (let i = 0; i < DEFAULT_TUNING.overlay.layerKeys; i++) await put(engine, String(i), '');
   await turn();
-  t.equal((await pairs(base)).length, OVERLAY_LIMITS.layerKeys);
+  t.equal((await pairs(base)).length, DEFAULT_TUNING.overlay.layerKeys);
 });
 
 t.test('S8 writes wait while the base is stuck with two layers full', async (t) => {
   let resume = (): void => undefined;
   const stuck = new Promise<void>((resolve) => (resume = resolve));
   const engine = new OverlayEngine(new MemoryEngine({ gate: () => stuck }), manualClock());
-  const value = 'x'.repeat(OVERLAY_LIMITS.layerBytes / 8);
+  const value = 'x'.repeat(DEFAULT_TUNING.overlay.layerBytes / 8);
   let written = 0;
   const writing = (async () => {
     for (; written < 40; written++) await put(engine, String(written), value);
@@ -126,7 +127,7 @@ t.test('R92 a series of deferred writes lets the event loop turn', async (t) => 
   const engine = new OverlayEngine(new MemoryEngine(), manualClock());
   let hasTurned = false;
   setImmediate(() => (hasTurned = true));
-  for (let i = 0; i < OVERLAY_LIMITS.writesPerYield; i++) await engine.batch().write();
+  for (let i = 0; i < DEFAULT_TUNING.overlay.writesPerYield; i++) await engine.batch().write();
   t.ok(hasTurned);
 });
 
@@ -197,7 +198,7 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
     for (let i = random.below(5); i >= 0; i--) {
       const key = anyKey();
       const value = String(round);
-      const padding = random.below(60) === 0 ? OVERLAY_LIMITS.batchChanges : 0;
+      const padding = random.below(60) === 0 ? DEFAULT_TUNING.overlay.batchChanges : 0;
       for (let j = 0; j < padding; j++) batch.delete(utf8(key));
       const isDeletion = random.below(3) === 0;
       if (isDeletion) batch.delete(utf8(key));

@@ -143,7 +143,7 @@ t.test('S56 a hot range is confirmed, authorized, bounded and evicted', async (t
 /** With so short a log, a member that was away catches up by a snapshot. */
 const SHORT_LOG = {
   retention: { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 2 ** 30 },
-  flushEntries: 10,
+  tuning: { flushEntries: 10 },
   historyKeptMs: 0,
 };
 

@@ -7,6 +7,7 @@ import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import type { KvEngine } from '../../engine';
 import { StateStore } from '../../state';
+import { tuningWith } from '../../tuning';
 import type { ServedStore } from '../../wire';
 import { Applier } from '../applier';
 import { assembleStore } from '../assemble-store';
@@ -57,7 +58,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
   const state = await StateStore.open({
     engine,
     clusterId,
-    flushBytes: FLUSH_BYTES,
+    tuning: tuningWith({ flushBytes: FLUSH_BYTES }),
     onApplied: (outcome) => applier.visible(outcome),
   });
   const applier = new Applier({ current: state });

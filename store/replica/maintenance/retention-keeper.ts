@@ -19,13 +19,8 @@ export interface RetentionKeeperOptions {
 const QUOTA_SHARE = 0.25;
 /** With the state's own data it stays within this share, below where a pass would be forced. */
 const FILLED_SHARE = 0.8;
-/**
- * The share of the disk's free space beyond a reserve. Released records stay in the files until a
- * pass, which first writes a copy of a whole piece, and the WAL must be able to grow meanwhile.
- */
-const FREE = { share: 0.25, reserveBytes: 256 * 1024 * 1024 } as const;
-/** Less than this is not worth a pass over the files. */
-const PASS_BYTES_MIN = 1024 * 1024;
+/** The share of the disk's free space beyond a reserve. */
+const FREE_SHARE = 0.25;
 const LOG_EVERY_MS = 60 * 60_000;
 
 /** Each step also ends a period of the timeline. */
@@ -54,15 +49,15 @@ export class RetentionKeeper implements Job {
     const free = await freeBytes().catch(() => Infinity);
     if (state !== this.#options.state.current) return 0;
     const room = FILLED_SHARE * quotaBytes - (await state.retention.ownBytes());
-    const diskRoom = FREE.share * (free - FREE.reserveBytes);
+    const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);
     const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom);
     return oldestWithin(state.retention.timeline(), state.compactRevision(), bytesMax);
   }
 
-  #gaveWay({ retention }: StateStore): void {
+  #gaveWay({ retention, tuning }: StateStore): void {
     const { clock, logger } = this.#options;
     // Only a pass frees the space. A limit that merely holds the size steady needs none.
-    if (retention.peakBytes >= Math.max(PASS_BYTES_MIN, 2 * retention.bytes)) {
+    if (retention.peakBytes >= Math.max(tuning.retained.passBytesMin, 2 * retention.bytes)) {
       retention.wantedPass ??= { mode: 'reclaim', revision: retention.removableBelow };
     }
     if (clock.monotonicMs() < this.#nextLogMs) return;

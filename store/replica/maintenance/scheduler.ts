@@ -34,6 +34,8 @@ export type Jobs = Partial<Record<JobName, Job>>;
 export interface SchedulerOptions {
   readonly clock: Clock;
   readonly random: Random;
+  /** Multiplies the table's delays. */
+  readonly delayFactor?: number;
   /** Called with the error of a step, which must end the process (R95). Its job is over. */
   readonly fail: (error: unknown) => void;
 }
@@ -93,9 +95,10 @@ export class MaintenanceScheduler {
   }
 
   #delay(slot: Slot): void {
-    const { clock, random } = this.#options;
+    const { clock, random, delayFactor = 1 } = this.#options;
     const { delayMs, jitter } = slot.rule;
-    const ms = (slot.rule[slot.next] ?? delayMs) * (jitter ? 1 + jitter * random.unit() : 1);
+    const leastMs = delayFactor * (slot.rule[slot.next] ?? delayMs);
+    const ms = leastMs * (jitter ? 1 + jitter * random.unit() : 1);
     const onTimer = (): void => {
       slot.phase = { kind: 'ready' };
       this.wake();

@@ -35,7 +35,6 @@ const BLOAT_SHARE = 0.1;
  * touches.
  */
 const REMOVED_SHARE = 0.5;
-const RECLAIM_BYTES_MIN = 64 * 1024 * 1024;
 /**
  * A state that stays over the quota is rewritten in full, since a reader may have pinned what was
  * deleted: soon after a compaction, and then at doubling intervals.
@@ -153,7 +152,8 @@ export class SpaceKeeper {
     const isBloated = bytes > GROWTH * dataBytes && removedBytes > BLOAT_SHARE * bytes;
     // Deletes raise `bytes` by copying their values to the history.
     const heldBytes = Math.min(bytes, this.#bytesAfterReclaim + grownBytes);
-    return bytes > RECLAIM_BYTES_MIN && (isBloated || removedBytes > REMOVED_SHARE * heldBytes);
+    const isLarge = bytes > current.tuning.wasteBytesMin;
+    return isLarge && (isBloated || removedBytes > REMOVED_SHARE * heldBytes);
   }
 
   /** A compaction that is retained has removed nothing, but its changes have left old copies. */

@@ -7,6 +7,7 @@ import type { CommandBody } from '../../command';
 import { storeError } from '../../errors';
 import type { StateStore } from '../../state';
 import { at, Bench, put, remove } from '../../state/test-support';
+import { tuningWith } from '../../tuning';
 import { asCheck, scrubJob } from './check-jobs';
 import { MaintenanceScheduler } from './scheduler';
 import { backlogJob, countIndexJob, idleFlushJob, stateJobs } from './state-jobs';
@@ -20,7 +21,10 @@ async function setUp(t: Test) {
   const scheduler = new MaintenanceScheduler({ clock, random: simulator.random, fail });
   // Slices of 11 keys.
   const batchLimits = { keysMax: 44, bytesMax: 8 * MIB };
-  const bench = await Bench.open(undefined, { batchLimits, onApplied: () => scheduler.wake() });
+  const bench = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits }),
+    onApplied: () => scheduler.wake(),
+  });
   const state = { current: bench.store };
   const scrubs = { whole: 0 };
   const onWhole = () => Promise.resolve(void (scrubs.whole += 1));

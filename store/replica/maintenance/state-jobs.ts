@@ -3,12 +3,6 @@ import { isStoreError, type StoreError } from '../../errors';
 import type { ServedState } from '../replica-state';
 import type { Job, Jobs } from './scheduler';
 
-/**
- * An idle state is flushed only from this many unflushed bytes on. A start checks fewer in a few
- * milliseconds, and each flush makes a file that must be merged later.
- */
-const IDLE_FLUSH_BYTES_MIN = 1024 * 1024;
-
 /** A member has caught up once it applies within `sampleMs` what is committed. */
 const BACKLOG = { sampleMs: 500, samplesMax: 120 } as const;
 
@@ -81,7 +75,7 @@ export function idleFlushJob(state: ServedState, onDamage: (error: StoreError) =
       const { current } = state;
       const isIdle = current.applied().index === before;
       before = current.applied().index;
-      if (!isIdle || current.flusher.unflushedBytes < IDLE_FLUSH_BYTES_MIN) return;
+      if (!isIdle || current.flusher.unflushedBytes < current.tuning.idleFlushBytesMin) return;
       await current.flush().catch((error: unknown) => {
         if (!isStoreError(error) || error.code !== 'STORE_CORRUPT') throw error;
         isCorrupt = true;

@@ -3,6 +3,7 @@ import { hasCode } from '../../../base/error';
 import { nullLogger } from '../../../base/ports/logger';
 import { OverlayEngineSet, type KvEngine } from '../../engine';
 import { corrupt, META_KEYS } from '../../mvcc';
+import { tuningWith } from '../../tuning';
 import type { Parts } from '../join-parts';
 import type { ReplicaOptions } from '../replica-options';
 import { ReplicaState } from '../replica-state';
@@ -35,15 +36,11 @@ export async function openReplicaState(
         clock: options.clock,
         retainsHistory: (config.undeleteKeptMs ?? 0) > 0,
         initialMembers: config.isJoining === true ? [] : config.peers,
-        ...(config.memory !== undefined && { flushBytes: config.memory.flushBytes }),
-        ...(config.flushEntries !== undefined && { flushEntries: config.flushEntries }),
-        ...(config.batchLimits !== undefined && { batchLimits: config.batchLimits }),
+        tuning: tuningWith(config.tuning),
         ...(faults !== undefined && { faults }),
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
       },
-      countedBytesMax: config.countedBytesMax,
       memberId: config.memberId,
-      filesBytesMin: config.filesBytesMin,
       votesOnceCaughtUp: config.votesOnceCaughtUp,
       isRebuilt,
       random: random.fork('snapshots'),
@@ -88,10 +85,11 @@ export async function openReplicaState(
 }
 
 function withOverlay(
-  { engines, clock, faults }: ReplicaOptions,
+  { engines, clock, faults, config }: ReplicaOptions,
   onFailure: (error: unknown) => void,
 ): OverlayEngineSet {
-  return new OverlayEngineSet(engines, { clock, faults, onFailure });
+  const limits = tuningWith(config.tuning).overlay;
+  return new OverlayEngineSet(engines, { clock, limits, faults, onFailure });
 }
 
 /**

@@ -25,7 +25,7 @@ async function withKeys(
   keys = 60,
   config: Partial<ReplicaConfig> = {},
 ): Promise<SimReplicas> {
-  const cluster = new SimReplicas(seed, count, { flushEntries: 20, ...config });
+  const cluster = new SimReplicas(seed, count, { tuning: { flushEntries: 20 }, ...config });
   cluster.mayRebuild = true;
   await cluster.startAll();
   await cluster.leader();
@@ -267,7 +267,7 @@ t.test('a member without peers fails to start, and names the remedy', async (t) 
 
 t.test('an empty state is rebuilt if the log no longer begins at index 1 (S7)', async (t) => {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
-  const config = { retention, flushEntries: 5, walSegmentBytes: 16 * 1024 };
+  const config = { retention, tuning: { flushEntries: 5 }, walSegmentBytes: 16 * 1024 };
   const cluster = await withKeys('emptied late', 3, 40, config);
   const member = await follower(cluster);
   await cluster.stop(member);

@@ -15,7 +15,7 @@ const ALL = { start: new Uint8Array(0), end: undefined };
 /** A log that hardly reaches back. */
 const SHORT = {
   retention: { catchUpEntries: 5, releaseEveryEntries: 10, releaseEveryBytes: 2 ** 30 },
-  flushEntries: 10,
+  tuning: { flushEntries: 10 },
   historyKeptMs: 0,
 };
 

@@ -30,7 +30,10 @@ async function endAt(
     ends.step();
     if (next.engines !== undefined) return new Promise(() => undefined);
   };
-  const member = await SnapshotMember.open(engines, { faults: step, flushBytes: 5_000 });
+  const member = await SnapshotMember.open(engines, {
+    faults: step,
+    tuning: { flushBytes: 5_000 },
+  });
   await member.apply(put('old', 'state'));
   await member.state.current.compactSlice();
   let isSwitched = false;
@@ -59,7 +62,7 @@ t.test('a crash at each step leaves the old state or the new one, whole (R43, R4
 t.test('so does a crash at each step of receiving files (S74, S75)', (t) => crashAtEachStep(t, 0));
 
 async function crashAtEachStep(t: Test, filesBytesMin: number): Promise<void> {
-  const { source } = await snapshotWorld('steps', 300, { filesBytesMin });
+  const { source } = await snapshotWorld('steps', 300, { tuning: { filesBytesMin } });
   const found = new Map<string, number>();
   const random = new SeededRandom('steps');
   const ways = [

@@ -28,7 +28,7 @@ import {
 } from '../../test-support/snapshot-member';
 import { ReplicaState } from '../replica-state';
 
-const FILES = { filesBytesMin: 0 };
+const FILES = { tuning: { filesBytesMin: 0 } };
 const DELETE_ALL: CommandBody = { kind: 'deleteRange', range: ALL, withPrevious: false };
 const noPause = (): Promise<void> => Promise.resolve();
 
@@ -61,7 +61,7 @@ t.test('LevelDB is sent at each step of a sweep and a compaction, which then go 
     const level = new LevelEngineSet({ disk: new RealDisk(directory), root: directory });
     const engines = new OverlayEngineSet(level, { clock: new RealClock() });
     const batchLimits = { keysMax, bytesMax: 1e6 };
-    const member = await SnapshotMember.open(engines, { ...FILES, batchLimits });
+    const member = await SnapshotMember.open(engines, { tuning: { ...FILES.tuning, batchLimits } });
     // The test runs the slices.
     member.assembled.scheduler.stop();
     return member;
@@ -110,7 +110,9 @@ t.test("the receiver keeps no record of the sender's engine", async (t) => {
 });
 
 t.test('a small state, a fallback and a state under a corrupt alarm go as records', async (t) => {
-  const source = await SnapshotMember.open(new MemoryEngineSet(), { filesBytesMin: 5_000 });
+  const source = await SnapshotMember.open(new MemoryEngineSet(), {
+    tuning: { filesBytesMin: 5_000 },
+  });
   t.notOk(await sendsFiles(source));
   await applyAll(source, commands(new SeededRandom('size'), 100));
   t.ok(await sendsFiles(source));
@@ -229,7 +231,8 @@ t.test('a stop ends the wait for the check', async (t) => {
 async function growing(t: Test, more = {}) {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
   const snapshotStream = { chunkBytesMax: 500, chunksInFlight: 1, resumeMs: 2_000 };
-  const config = { ...FILES, retention, snapshotStream, flushEntries: 1, ...more };
+  const tuning = { ...FILES.tuning, flushEntries: 1 };
+  const config = { retention, snapshotStream, tuning, ...more };
   const cluster = new SimReplicas(t.name, 2, config, { initial: 1 });
   const [founder, member] = cluster.members as [SimMember, SimMember];
   const { simulator } = cluster;

@@ -30,7 +30,7 @@ function checkProgress(t: Test, lines: readonly LogFields[]): void {
 t.test('a member logs the bytes that it has received, with an estimate', async (t) => {
   const snapshotStream = { chunkBytesMax: 512 * 1024, chunksInFlight: 1 };
   // The size of files is known from the start.
-  const config = { snapshotStream, filesBytesMin: Infinity };
+  const config = { snapshotStream, tuning: { filesBytesMin: Infinity } };
   const cluster = new SimReplicas('progress', 2, config, { initial: 1 });
   const { simulator, network } = cluster;
   const [founder, member] = cluster.members as [SimMember, SimMember];

@@ -7,14 +7,10 @@ import type { SnapshotMeta, StateSnapshot } from '../../../raft';
 import type { EngineSet } from '../../engine';
 import { FileExport, type SnapshotHeader, type StateStore } from '../../state';
 
-/** Below this, records take under a second, and are verified before they are served. */
-const FILES_BYTES_MIN = 16 * 1024 * 1024;
-
 export interface TakeSnapshotOptions {
   readonly engines: EngineSet;
   readonly random: Random;
   readonly logger?: Logger | undefined;
-  readonly filesBytesMin?: number | undefined;
   readonly isFallback: boolean;
   readonly signal: AbortSignal | undefined;
   /** Gets the failure of a read, and throws it. */
@@ -49,12 +45,13 @@ export async function takeSnapshot(
 /** Undefined if the records must do. */
 async function filesOf(
   state: StateStore,
-  { engines, logger, signal, filesBytesMin = FILES_BYTES_MIN }: TakeSnapshotOptions,
+  { engines, logger, signal }: TakeSnapshotOptions,
 ): Promise<Content | undefined> {
   signal?.throwIfAborted();
   // Records are verified before they replace a state, and carry nothing that was removed.
   const isSuspect = state.alarms().some(({ kind }) => kind === 'corrupt');
   if (isSuspect || state.retention.erasing.aborted) return undefined;
+  const { filesBytesMin } = state.tuning;
   if (filesBytesMin > 0 && (await state.sizeBytes()) < filesBytesMin) return undefined;
   try {
     const source = await FileExport.open(engines, state.fileSource, signal);

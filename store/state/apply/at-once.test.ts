@@ -5,6 +5,7 @@ import { RealClock } from '../../../base/node';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { CommandBody } from '../../command';
 import { MemoryEngine, OverlayEngine } from '../../engine';
+import { tuningWith } from '../../tuning';
 import type { StateStoreOptions } from '../state-options';
 import { StateStore } from '../state-store';
 import { ALL, Bench, CLUSTER, CONF, put, remove } from '../test-support';
@@ -52,7 +53,7 @@ t.test('S6 a sole voter syncs a change of permissions before it responds', async
 });
 
 t.test('only a key that is overwritten often is cached', async (t) => {
-  const { bench, apply } = await open({ cacheBytes: 100_000 });
+  const { bench, apply } = await open({ tuning: tuningWith({ cacheBytes: 100_000 }) });
   const reads = t.capture(bench.engine, 'getSync', bench.engine.getSync.bind(bench.engine));
   const value = 'x'.repeat(9_000);
   for (let round = 0; round < 4; round++) {

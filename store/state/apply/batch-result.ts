@@ -25,12 +25,6 @@ export interface AppliedPosition {
   readonly confState: Configuration;
 }
 
-/** How much of the state one batch takes into memory. What exceeds it is done in slices (S9). */
-export interface BatchLimits {
-  readonly keysMax: number;
-  readonly bytesMax: number;
-}
-
 /** What one batch of entries did. */
 export interface BatchResult {
   readonly entries: readonly StateEntry[];

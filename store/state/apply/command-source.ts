@@ -7,9 +7,9 @@ import type { KvEngine } from '../../engine';
 import { isEmptyRange, isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
 import type { CurrentRecord, StagedState, SweepQueue, TxnSource } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import type { TurnBudget } from '../read/turn-budget';
 import type { RangeReader } from '../read/range-reader';
-import type { BatchLimits } from './batch-result';
 import type { CurrentSource } from './current-source';
 import { requireInEngine } from './engine-lag';
 import type { KeyLookups } from './key-lookups';
@@ -19,7 +19,7 @@ export interface StoredState {
   readonly engine: KvEngine;
   readonly ranges: RangeReader;
   readonly sweeps: SweepQueue;
-  readonly limits: BatchLimits;
+  readonly tuning: StoreTuning;
   readonly budget: TurnBudget;
   readonly source: CurrentSource;
   readonly lookups: KeyLookups;
@@ -62,7 +62,7 @@ export class CommandSource implements TxnSource {
   *prefetch(range: KeyRange): Steps<void> {
     if (isEmptyRange(range) || this.#cached(range, this.revision) !== undefined) return;
     const { engine, sweeps, source } = this.#stored;
-    requireInEngine(this.#state, ({ key }) => isInRange(key, range));
+    requireInEngine(this.#state, this.#stored.tuning, ({ key }) => isInRange(key, range));
     yield () => source.rangeCache.load(engine, sweeps, range);
   }
 
@@ -88,10 +88,11 @@ export class CommandSource implements TxnSource {
   /** The revision at which the engine has the same pairs. */
   #inEngine(revision: Revision, range?: KeyRange): Revision {
     const state = this.#state;
+    const { tuning } = this.#stored;
     if (revision <= state.baseRevision) return revision;
     // A batch does not keep the versions between its first and its last.
-    if (range === undefined || revision < this.revision) requireInEngine(state);
-    else requireInEngine(state, ({ key }) => isInRange(key, range));
+    if (range === undefined || revision < this.revision) requireInEngine(state, tuning);
+    else requireInEngine(state, tuning, ({ key }) => isInRange(key, range));
     return state.baseRevision;
   }
 }

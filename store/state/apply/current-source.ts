@@ -9,8 +9,8 @@ import type {
   StagedState,
   StateSource,
 } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import type { OpenedState } from '../open';
-import type { BatchLimits } from './batch-result';
 import type { KeyLookups } from './key-lookups';
 import { RangeCache } from './range-cache';
 import { RecordCache } from './record-cache';
@@ -26,15 +26,15 @@ export class CurrentSource implements StateSource {
   readonly #lookups: KeyLookups;
   readonly #cache: RecordCache;
 
-  constructor(opened: OpenedState, lookups: KeyLookups, cacheBytes: number, limits: BatchLimits) {
+  constructor(opened: OpenedState, lookups: KeyLookups, tuning: StoreTuning) {
     this.leases = opened.leases;
     this.members = opened.members;
     this.alarms = opened.alarms;
     this.auth = opened.auth;
     this.sessions = opened.sessions;
-    this.rangeCache = new RangeCache(limits);
+    this.rangeCache = new RangeCache(tuning);
     this.#lookups = lookups;
-    this.#cache = new RecordCache(cacheBytes);
+    this.#cache = new RecordCache(tuning.cacheBytes);
   }
 
   current(key: Uint8Array, id: string): CurrentRecord | undefined {

@@ -5,6 +5,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
+import { tuningWith } from '../../tuning';
 import { Commands, expectSame, keyOf, KEYS } from '../sweep/test-support';
 import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
 
@@ -18,7 +19,9 @@ async function runSeed(seed: number): Promise<void> {
   const clock = Object.assign(new ManualClock(), { monotonicMs: () => (nowMs += seed % 3) });
   const together = await Bench.open(undefined, { clock });
   // Its range cache has no room for a record.
-  const alone = await Bench.open(undefined, { batchLimits: { keysMax: 2_000, bytesMax: 256 } });
+  const alone = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits: { keysMax: 2_000, bytesMax: 256 } }),
+  });
   for (const bench of [together, alone]) await bench.apply(...commands.setUp());
   for (let step = 0; step < 25; step++) {
     const bodies = [] as CommandBody[];
@@ -65,7 +68,9 @@ t.test('a cached range follows the batch, until another displaces it', async (t)
 });
 
 t.test('a range that is too large for the cache is not tried again at once', async (t) => {
-  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 2, bytesMax: 1e6 } });
+  const bench = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits: { keysMax: 2, bytesMax: 1e6 } }),
+  });
   await bench.apply(put('a1', ''), put('a2', ''));
   const iterations = t.capture(bench.engine, 'iterate', bench.engine.iterate.bind(bench.engine));
   const options = { revision: at(0), limit: 0, keysOnly: false, countOnly: false };
@@ -78,7 +83,9 @@ t.test('a range that is too large for the cache is not tried again at once', asy
 });
 
 t.test('a sweep empties the cached range', async (t) => {
-  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 1, bytesMax: 1e6 } });
+  const bench = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits: { keysMax: 1, bytesMax: 1e6 } }),
+  });
   await bench.apply(remove('a', 'b'), put('a1', ''), put('b1', ''), remove('a', 'c'));
   t.match(await bench.one(remove('a', 'b')), { deleted: 0 });
 });
@@ -108,7 +115,9 @@ t.test("a user's puts on a lease share a batch, until it has a forbidden key (S5
 });
 
 t.test('a sweep deletes a key that an earlier command has just created (S9)', async (t) => {
-  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 1, bytesMax: 1e6 } });
+  const bench = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits: { keysMax: 1, bytesMax: 1e6 } }),
+  });
   await bench.apply(put('b1', ''), put('b2', ''));
   const success = [DELETE_A, remove('b', 'c')];
   await bench.apply(put('a', ''), { kind: 'txn', txn: { compare: [], success, failure: [] } });

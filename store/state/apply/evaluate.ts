@@ -85,7 +85,7 @@ export function* evaluateCommand(
 function* authorize(
   state: StagedState,
   command: Command,
-  { engine, sweeps }: StoredState,
+  { engine, sweeps, tuning }: StoredState,
 ): Steps<StoreError | undefined> {
   const { auth } = state;
   const leaseIds = new Set<string>();
@@ -98,6 +98,7 @@ function* authorize(
   for (const leaseId of leaseIds) {
     requireInEngine(
       state,
+      tuning,
       (pair) => pair.leaseId === leaseId && rights.writable.rangeOf(pair.key) === undefined,
     );
     const forbidden = yield* waitFor(() =>
@@ -129,7 +130,7 @@ function* applyTxn(
     const again = { kind: 'reevaluate', revision: source.revision } as const;
     return { kind: 'repeat', outcome: isTxn ? again : { kind: 'done', revision } };
   }
-  state.readBytes += txnAnswerBytes(result, stored.limits.bytesMax);
+  state.readBytes += txnAnswerBytes(result, stored.tuning.batchLimits.bytesMax);
   if (isTxn) return { kind: 'txn', result };
   const only = result.results[0] as Extract<OperationResult, { kind: 'put' | 'deleteRange' }>;
   return { ...only, revision };

@@ -11,11 +11,10 @@ import type { CommandBody } from '../../command';
 import type { KvEngine } from '../../engine';
 import type { Operation } from '../../kv';
 import { currentKey, type CurrentRecord, type SweepQueue } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import { readCurrent } from '../read/current-column';
 import type { StateEntry } from './batch-result';
 
-/** A lookup that takes this long counts as slow. One from memory takes a tenth of it. */
-const SLOW_MS = 0.25;
 /** What decompressing, copying and verifying a large value adds, generously. */
 const BYTES_PER_MS = 64 * 1024;
 /** How many fast lookups outweigh a slow one. Many, because prefetched keys are fast too. */
@@ -23,10 +22,6 @@ const SLOW_WEIGHT = 16;
 /** Prefetching starts at three slow lookups: one or two may have met a garbage collection. */
 const COLDNESS_MIN = 3 * SLOW_WEIGHT;
 const COLDNESS_MAX = 128 * SLOW_WEIGHT;
-/** The keys of one prefetch: few enough to be still cached when they are used. */
-const PREFETCHED_KEYS = 256;
-/** A prefetch stops at this size. Large values end their batches early, so they block briefly. */
-const PREFETCHED_BYTES = 8 * 1024 * 1024;
 /** Parallel reads of a prefetch. Each is short, so with four threads a sync waits for only two. */
 const READS_AT_ONCE = 8;
 const STOPPED_CLOCK: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 };
@@ -35,12 +30,19 @@ const STOPPED_CLOCK: Pick<Clock, 'monotonicMs'> = { monotonicMs: () => 0 };
 export class KeyLookups {
   readonly #engine: KvEngine;
   readonly #sweeps: () => SweepQueue;
+  readonly #limits: StoreTuning['prefetch'];
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** Rises with slow lookups, and falls with fast ones. */
   #coldness = 0;
   #prefetchedIndex = 0;
 
-  constructor(engine: KvEngine, sweeps: () => SweepQueue, clock = STOPPED_CLOCK) {
+  constructor(
+    engine: KvEngine,
+    sweeps: () => SweepQueue,
+    limits: StoreTuning['prefetch'],
+    clock = STOPPED_CLOCK,
+  ) {
+    this.#limits = limits;
     this.#engine = engine;
     this.#sweeps = sweeps;
     this.#clock = clock;
@@ -49,7 +51,7 @@ export class KeyLookups {
   read(key: Uint8Array): CurrentRecord | undefined {
     const startMs = this.#clock.monotonicMs();
     const record = readCurrent(this.#engine, this.#sweeps(), key);
-    const limitMs = SLOW_MS + (record?.engineValue.length ?? 0) / BYTES_PER_MS;
+    const limitMs = this.#limits.slowMs + (record?.engineValue.length ?? 0) / BYTES_PER_MS;
     const change = this.#clock.monotonicMs() - startMs >= limitMs ? SLOW_WEIGHT : -1;
     this.#coldness = Math.min(COLDNESS_MAX, Math.max(0, this.#coldness + change));
     return record;
@@ -69,7 +71,7 @@ export class KeyLookups {
   async prefetch(entries: readonly StateEntry[]): Promise<void> {
     const keys = new Map<string, Uint8Array>();
     for (const { index, command } of entries) {
-      if (keys.size >= PREFETCHED_KEYS) break;
+      if (keys.size >= this.#limits.keys) break;
       for (const key of command ? singleKeysOf(command) : []) keys.set(bytesId(key), key);
       this.#prefetchedIndex = index;
     }
@@ -84,7 +86,7 @@ export class KeyLookups {
     let prefetched = 0;
     for (const [i, key] of keys.entries()) {
       if (this.#isCold && i >= prefetched) {
-        prefetched = i + PREFETCHED_KEYS;
+        prefetched = i + this.#limits.keys;
         await this.#prefetch(keys.slice(i, prefetched));
       }
       if (!take(this.read(key))) return false;
@@ -100,7 +102,7 @@ export class KeyLookups {
   async #prefetch(keys: Iterable<Uint8Array>): Promise<void> {
     let bytes = 0;
     await inParallel(keys, READS_AT_ONCE, async (key) => {
-      if (bytes >= PREFETCHED_BYTES) return;
+      if (bytes >= this.#limits.bytes) return;
       const engineKey = this.#sweeps().shadowKeyOf(key) ?? currentKey(key);
       const [value] = await this.#engine.getMany([engineKey]).catch(() => []);
       bytes += value?.length ?? 0;

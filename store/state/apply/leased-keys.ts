@@ -43,7 +43,7 @@ export async function leasedKeys(
 /** Walks the attachments beside the keyspace. A key between two attached ones ends a run. */
 async function runsOf(
   leaseId: string,
-  { engine, sweeps, limits }: StoredState,
+  { engine, sweeps, tuning }: StoredState,
   runsMax: number,
 ): Promise<readonly Run[] | undefined> {
   const neighbours = new KeyFollower((start) =>
@@ -62,7 +62,7 @@ async function runsOf(
         }
         runs.push({ start: key, last: key, count: 1 });
         bytes += 2 * key.length;
-        if (runs.length > runsMax || bytes > limits.bytesMax) return undefined;
+        if (runs.length > runsMax || bytes > tuning.batchLimits.bytesMax) return undefined;
         await neighbours.moveAfter(key);
       }
     }

@@ -11,23 +11,23 @@ import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyRange } from '../../kv';
 import { decodeCurrent, type CurrentRecord, type SweepQueue } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import { iterateCurrent } from '../read/current-column';
-import type { BatchLimits } from './batch-result';
 
 /** Above the `bytesId` of every key. */
 const NO_END = '\u0100';
-/** A range that proves too large was read in vain, so this many later ones are not tried. */
-const LOADS_SKIPPED = 32;
 
 /** Holds one whole range, or nothing. */
 export class RangeCache {
   readonly #keysMax: number;
   readonly #bytesMax: number;
+  readonly #loadsSkipped: number;
   /** The bounds are `bytesId`s, and the records are in key order. */
   #held: { start: string; end: string; records: CurrentRecord[]; bytes: number } | undefined;
   #loadsToSkip = 0;
 
-  constructor({ keysMax, bytesMax }: BatchLimits) {
+  constructor({ batchLimits: { keysMax, bytesMax }, rangeLoadsSkipped }: StoreTuning) {
+    this.#loadsSkipped = rangeLoadsSkipped;
     this.#keysMax = Math.ceil(keysMax / 2);
     this.#bytesMax = bytesMax / 32;
   }
@@ -52,7 +52,7 @@ export class RangeCache {
     for await (const chunk of chunksOf(iterateCurrent(engine, sweeps, range), this.#keysMax + 1)) {
       for (const { key, value } of chunk) bytes += key.length + value.length;
       if (entries.push(...chunk) > this.#keysMax || bytes > this.#bytesMax) {
-        this.#loadsToSkip = LOADS_SKIPPED;
+        this.#loadsToSkip = this.#loadsSkipped;
         return;
       }
     }

@@ -10,7 +10,7 @@ import type { EngineBatch } from '../../engine';
 import { DELETION_SCHEMA_VERSION, LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
 import type { Configuration, Encoders } from '../../mvcc';
 import type { WriteId } from '../../write-id';
-import { isHashKept, type StateHashes } from '../integrity/state-hashes';
+import type { StateHashes } from '../integrity/state-hashes';
 import { putPosition, type StoredPosition } from '../sweep/sweeper';
 import type { BatchResult, StateEntry } from './batch-result';
 import type { StoredState } from './command-source';
@@ -42,7 +42,7 @@ export function* stageBatch(
   configuration: Configuration,
   base: BatchBase,
 ): Steps<StagedBatch> {
-  const { encoders, hashes, limits, lookups } = base;
+  const { encoders, hashes, tuning, lookups } = base;
   const records = base.engine.batch();
   const staged = new StagedState(base, base.source, encoders, records);
   const results: (CommandResult | undefined)[] = [];
@@ -71,10 +71,10 @@ export function* stageBatch(
     results.push(result);
     staged.schema = Math.max(staged.schema, formatOf(entry));
     const hasSweep = staged.sweeps !== base.sweeps;
-    if (hasSweep || isHashKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
+    if (hasSweep || hashes.isKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
     // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
     // lookups of large values end a batch well below the limit.
-    if (hasSweep || staged.readBytes > limits.bytesMax / 8) break;
+    if (hasSweep || staged.readBytes > tuning.batchLimits.bytesMax / 8) break;
   }
   const last = entries[results.length - 1] as StateEntry;
   const isAll = results.length === entries.length;

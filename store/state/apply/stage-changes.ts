@@ -50,12 +50,12 @@ export async function stageLeaseEnds(
   state: StagedState,
   stored: StoredState,
 ): Promise<number> {
-  requireInEngine(state, ({ leaseId }) => leaseIds.has(leaseId));
+  requireInEngine(state, stored.tuning, ({ leaseId }) => leaseIds.has(leaseId));
   const deleted = new DeletedRecords(stored);
   const counts = new Map<string, number>();
   for (const leaseId of leaseIds) counts.set(leaseId, await deleted.addAttached(leaseId));
   deleted.finish(state);
-  let runsLeft = stored.limits.keysMax;
+  let runsLeft = stored.tuning.batchLimits.keysMax;
   let total = 0;
   for (const [leaseId, loaded] of counts) {
     const write = new WriteTxn(state);
@@ -89,7 +89,7 @@ class DeletedRecords {
   }
 
   get fits(): boolean {
-    const { keysMax, bytesMax } = this.#stored.limits;
+    const { keysMax, bytesMax } = this.#stored.tuning.batchLimits;
     return this.#keys <= keysMax && this.#bytes <= bytesMax;
   }
 
@@ -118,7 +118,7 @@ class DeletedRecords {
     if (atHand !== undefined) return;
     const bounds = asRange(range);
     // It may have been counted in the cache, before a later operation displaced it.
-    requireInEngine(state, ({ key }) => isInRange(key, bounds));
+    requireInEngine(state, this.#stored.tuning, ({ key }) => isInRange(key, bounds));
     yield () => this.addRange(bounds, count);
   }
 
@@ -147,7 +147,7 @@ class DeletedRecords {
 
   /** Ends the loading. A sweep finds only the keys that the engine has. */
   finish(state: StagedState): void {
-    if (!this.fits) requireInEngine(state);
+    if (!this.fits) requireInEngine(state, this.#stored.tuning);
     state.readBytes += this.#bytes;
   }
 

@@ -19,6 +19,7 @@ import { MemoryEngine, type EngineSet } from '../../engine';
 import { LevelEngineSet } from '../../engine/level-engine-set';
 import { isStoreError } from '../../errors';
 import type { KeyValue } from '../../kv';
+import { tuningWith } from '../../tuning';
 import { StateImport } from '../snapshot/state-import';
 import { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, LEASE, put, remove } from '../test-support';
@@ -41,7 +42,7 @@ t.teardown(() => rmSync(root, { recursive: true, force: true }));
 const enginesAt = (directory: string, options = {}): EngineSet =>
   new LevelEngineSet({ disk: new RealDisk(directory), root: directory, ...options });
 /** Opens the state as a large one is opened (S72). */
-const UNVERIFIED = { clock: new RealClock(), verifiedFirstBytesMax: 0 };
+const UNVERIFIED = { clock: new RealClock(), tuning: tuningWith({ verifiedFirstBytesMax: 0 }) };
 
 /** Every readable revision as text: key, value, revisions. */
 type Model = ReadonlyMap<number, ReadonlyMap<string, string>>;

@@ -32,7 +32,7 @@ t.test('members keep the same hashes, however they batch the log', async (t) => 
 
 t.test('1,024 hashes are kept', (t) => {
   const position = { applied: emptyApplied(), sweeps: SweepQueue.EMPTY };
-  const hashes = new StateHashes(() => position);
+  const hashes = new StateHashes(() => position, 256);
   for (let i = 1; i <= 1_025; i++) hashes.add(256 * i, position.applied.stateHash, position.sweeps);
   t.equal(hashes.at(256), undefined);
   t.ok(hashes.at(512));

@@ -16,18 +16,13 @@ export interface HashPoint {
   readonly hash: string;
 }
 
-const INTERVAL = 256;
 /** The hashes kept. They cover up to 262,144 entries, by which a member's sweeps may lag. */
 const KEPT = 1024;
-
-/** Whether the hash after this entry is kept. */
-export function isHashKept(index: number): boolean {
-  return index % INTERVAL === 0;
-}
 
 /** The current state hash, and the recent ones that all members keep. */
 export class StateHashes {
   readonly #position: () => SweepPosition;
+  readonly #interval: number;
   /** Oldest first. */
   readonly #kept: HashPoint[] = [];
   /** By index, oldest first: the last sweep before it, and the stored hash plus `#swept`. */
@@ -35,8 +30,14 @@ export class StateHashes {
   /** The sum of all records that sweeps have removed since the start. */
   readonly #swept = emptyHash128();
 
-  constructor(position: () => SweepPosition) {
+  constructor(position: () => SweepPosition, interval: number) {
     this.#position = position;
+    this.#interval = interval;
+  }
+
+  /** Whether the hash after this entry is kept. */
+  isKept(index: number): boolean {
+    return index % this.#interval === 0;
   }
 
   /** Adds the point after an entry, given the stored hash and the sweeps at that moment. */

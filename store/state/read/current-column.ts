@@ -12,6 +12,7 @@ import {
   type SweepQueue,
 } from '../../mvcc';
 import { iterateLookups } from './lookups';
+import type { ReadView } from './read-view';
 
 /** A key's record, from `snapshot` or else the latest state. */
 export function readCurrent(
@@ -75,12 +76,13 @@ export function iterateCurrent(
 /** Like {@link iterateCurrent}, forward and without sweeps, but looks the known keys up. */
 export function iterateKnown(
   engine: KvEngine,
+  view: ReadView,
   range: KeyRange,
   { ids, rest }: KnownKeys,
-  options: EngineIterateOptions & { readonly snapshot: EngineSnapshot },
+  options: EngineIterateOptions,
 ): EngineIterator {
-  const { snapshot } = options;
-  const lookups = iterateLookups(engine, snapshot, ids, (id) => currentKey(bytesOf(id)));
+  const { snapshot } = view;
+  const lookups = iterateLookups(engine, view, ids, (id) => currentKey(bytesOf(id)));
   let scan = rest && engine.iterate(currentBounds(rest), options);
   let done = 0;
   return {

@@ -1,12 +1,11 @@
 /** Walks an engine range with one pair of look-ahead, waiting only when a chunk is used up. */
 import type { EngineEntry, EngineIterator } from '../../engine';
 
-const CHUNK_SIZE = 500;
-
 /** Decoded entries of a range, in order. */
 export class EntryStream<T> {
   readonly #iterator: EngineIterator;
   readonly #decode: (entry: EngineEntry) => T;
+  readonly #fullChunkSize: number;
   #chunkSize: number;
   /** Reading ahead stops when this is used up. */
   #readAheadBytes: number;
@@ -21,13 +20,16 @@ export class EntryStream<T> {
     /** The stream closes it. */
     readonly iterator: EngineIterator;
     readonly decode: (entry: EngineEntry) => T;
+    /** The size of a chunk in a long scan. */
+    readonly fullChunkSize: number;
     readonly chunkSize?: number;
     /** About how much the caller will consume. */
     readonly expectedBytes?: number | undefined;
   }) {
     this.#iterator = options.iterator;
     this.#decode = options.decode;
-    this.#chunkSize = options.chunkSize ?? CHUNK_SIZE;
+    this.#fullChunkSize = options.fullChunkSize;
+    this.#chunkSize = options.chunkSize ?? options.fullChunkSize;
     this.#readAheadBytes =
       options.chunkSize === undefined ? (options.expectedBytes ?? Infinity) : 0;
   }
@@ -81,7 +83,7 @@ export class EntryStream<T> {
     this.#at = 0;
     this.#isAtEnd = this.#chunk.length === 0;
     // A caller that needs another chunk is passing over entries, and may pass many more.
-    if (this.#chunkSize < CHUNK_SIZE / 2) this.#chunkSize *= 2;
+    if (this.#chunkSize < this.#fullChunkSize / 2) this.#chunkSize *= 2;
     this.#fromChunk();
   }
 }

@@ -19,7 +19,6 @@ import {
 } from '../../mvcc';
 import type { SizesPage, SizesRequest } from '../../version-size';
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
-import type { BatchLimits } from '../apply/batch-result';
 import type { Sweeper } from '../sweep/sweeper';
 import { eventSize, EventValues } from './event-values';
 import { hashHistory } from './history-hash';
@@ -51,9 +50,7 @@ export interface EventLimits {
   readonly needs?: PartRequest['needs'];
 }
 
-const SLICE = { bytesMax: 1024 * 1024, eventsMax: 1_000, needs: () => 'previous' as const };
-/** Large values fill a slice within the first chunk. Four more reach `eventsMax` exactly. */
-const CHUNK = { first: 28, records: 243 } as const;
+const NEEDS_ALL = { needs: () => 'previous' as const };
 const LARGE = { kind: 'large' } as const;
 
 /** Reads events with their previous values, concurrently with writes. */
@@ -61,14 +58,11 @@ export class EventReader {
   readonly #engine: KvEngine;
   readonly #views: ViewSource;
   readonly #sweeper: Sweeper;
-  /** A revision beyond these limits is read in parts. */
-  readonly #whole: BatchLimits;
 
-  constructor(engine: KvEngine, views: ViewSource, sweeper: Sweeper, whole: BatchLimits) {
+  constructor(engine: KvEngine, views: ViewSource, sweeper: Sweeper) {
     this.#engine = engine;
     this.#views = views;
     this.#sweeper = sweeper;
-    this.#whole = whole;
   }
 
   /**
@@ -79,7 +73,8 @@ export class EventReader {
     const view = this.#views.acquire();
     try {
       if (fromRevision < view.compactRevision) throw compactedError(fromRevision, view);
-      const slice = await this.#read(view, fromRevision, { ...SLICE, ...limits });
+      const wanted = { ...view.tuning.eventSlice, ...NEEDS_ALL, ...limits };
+      const slice = await this.#read(view, fromRevision, wanted);
       const [first] = slice.changes;
       const isAtCompact = first?.revision === view.compactRevision;
       if (isAtCompact && first.events.some(({ kind }) => kind === 'delete')) {
@@ -101,7 +96,8 @@ export class EventReader {
         end: revisionLogKey(revision + 1, 0),
       };
       const values = new EventValues(this.#engine, view);
-      const recordsMax = Math.min(SLICE.eventsMax, this.#whole.keysMax);
+      const { eventSlice, batchLimits } = view.tuning;
+      const recordsMax = Math.min(eventSlice.eventsMax, batchLimits.keysMax);
       const events: WatchEvent[] = [];
       let bytes = 0;
       for await (const group of this.#groups(view, bounds, values)) {
@@ -111,7 +107,7 @@ export class EventReader {
           bytes += eventSize(event);
         }
         const nextSub = (group.at(-1)?.sub ?? 0) + 1;
-        const isFull = bytes >= SLICE.bytesMax || nextSub - fromSub >= recordsMax;
+        const isFull = bytes >= eventSlice.bytesMax || nextSub - fromSub >= recordsMax;
         if (isFull || isSlow(view)) return { events, nextSub };
       }
       return { events, nextSub: undefined };
@@ -136,12 +132,7 @@ export class EventReader {
   /** A page of the sizes of stored versions. */
   sizes(request: SizesRequest): Promise<SizesPage> {
     return this.#views.use((view) =>
-      readSizes(
-        request,
-        this.#sweeper.sweptView(view),
-        view.compactRevision,
-        this.#engine.location,
-      ),
+      readSizes(request, this.#sweeper.sweptView(view), view, this.#engine.location),
     );
   }
 
@@ -164,6 +155,8 @@ export class EventReader {
     const end = sweep?.main ?? view.revision + 1;
     const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
     const values = new EventValues(this.#engine, view);
+    // A revision beyond these limits is read in parts.
+    const whole = view.tuning.batchLimits;
     let count = 0;
     let bytes = 0;
     let revisionBytes = 0;
@@ -184,7 +177,7 @@ export class EventReader {
           bytes += eventSize(event);
           revisionBytes += eventSize(event);
         }
-        const isLarge = changeCount > this.#whole.keysMax || revisionBytes > this.#whole.bytesMax;
+        const isLarge = changeCount > whole.keysMax || revisionBytes > whole.bytesMax;
         if (isLarge) return main > from ? before(main) : { ...before(main), obstacle: LARGE };
         if (main > from && isSlow(view)) return before(main);
         const isFull = bytes >= bytesMax || count >= eventsMax;
@@ -195,13 +188,13 @@ export class EventReader {
   }
 
   async *#groups(
-    { snapshot }: ReadView,
+    { snapshot, tuning: { eventChunk } }: ReadView,
     bounds: Bounds,
     values: EventValues,
   ): AsyncGenerator<readonly RevisionLogRecord[]> {
     const { location } = this.#engine;
     const iterator = this.#engine.iterate(bounds, { snapshot });
-    for await (const chunk of chunksOf(iterator, CHUNK.records, CHUNK.first)) {
+    for await (const chunk of chunksOf(iterator, eventChunk.records, eventChunk.first)) {
       for (let at = 0; at < chunk.length;) {
         const group = chunk.slice(at, at + values.groupSize);
         at += group.length;

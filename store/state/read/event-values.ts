@@ -21,10 +21,6 @@ import type { ReadView } from './read-view';
 const GROUP_RECORDS = 4;
 /** An engine on this thread yields only in a larger lookup, so its groups grow up to this size. */
 const GROWN_GROUP_RECORDS = 32;
-/** What this thread looks up before the event loop needs a turn. */
-const TURN = { lookups: 160, bytes: 1024 * 1024 } as const;
-/** A put of so few revisions ago is probably still current. */
-const RECENT_REVISIONS = 32;
 
 /** A version that an event needs, and its pair once that is found. */
 interface Wanted {
@@ -42,7 +38,7 @@ export class EventValues {
   readonly #view: ReadView;
   /** Where most puts of the last group were found, and so where the next are looked up first. */
   #isMostlyCurrent: boolean | undefined;
-  /** What is left of {@link TURN}. */
+  /** What this thread may still look up before the event loop needs a turn. */
   #left = { lookups: 0, bytes: 0 };
 
   constructor(engine: KvEngine, view: ReadView) {
@@ -82,7 +78,8 @@ export class EventValues {
   async #find(puts: readonly Wanted[], replaced: readonly Wanted[]): Promise<void> {
     const all = [...puts, ...replaced];
     if (all.length === 0) return;
-    const isRecent = ({ main }: Wanted): boolean => this.#view.revision - main < RECENT_REVISIONS;
+    const { revision, tuning } = this.#view;
+    const isRecent = ({ main }: Wanted): boolean => revision - main < tuning.recentRevisions;
     const isCurrentFirst = this.#isMostlyCurrent ?? puts.every(isRecent);
     if (!isCurrentFirst) await this.#fromHistory(all);
     const currentCount = await this.#fromCurrent(puts.filter(isMissing));
@@ -123,7 +120,7 @@ export class EventValues {
    * thread the others, where it can stop at an exact size.
    */
   async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
-    const { snapshot } = this.#view;
+    const { snapshot, tuning } = this.#view;
     const isSync = allowsSync(this.#engine, snapshot) && snapshot.takesTurns !== true;
     const left = this.#left;
     const values: (Uint8Array | undefined)[] = [];
@@ -137,7 +134,7 @@ export class EventValues {
     if (values.length === keys.length) return values;
     const rest = await this.#engine.getMany(keys.slice(values.length), { snapshot });
     const bytes = rest.reduce((sum, value) => sum + (value?.length ?? 0), 0);
-    this.#left = { lookups: TURN.lookups, bytes: TURN.bytes - bytes };
+    this.#left = { lookups: tuning.eventTurn.lookups, bytes: tuning.eventTurn.bytes - bytes };
     return [...values, ...rest];
   }
 }

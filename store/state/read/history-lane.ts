@@ -25,12 +25,8 @@ export interface ReadTally {
   bytes: number;
 }
 
-/** Costs, in reads of one small record. */
-export const COST = { lookup: 4, seek: 16, perByte: 1 / 2048 } as const;
-/** The limits of one trip, which takes a few milliseconds. */
-export const TRIP = { lanes: 128, records: 1024, bytes: 1024 * 1024 } as const;
-/** The cost from which a run is worth the seeks that pass it, and those of the new lanes. */
-const LONG_RUN = 4 * COST.seek;
+/** The cost, in seeks, from which a run is worth those that pass it, and those of the new lanes. */
+const LONG_RUN_SEEKS = 4;
 /** By how much each chunk is longer than the one before. */
 const GROWTH = 4;
 
@@ -107,7 +103,8 @@ export class HistoryLane {
     if (run === undefined || this.isDone || this.#lastRunVersion()) return [];
     const { key, value } = run.last;
     const length = Math.max(run.passed, olderVersions(run.last, this.#state.view));
-    if (length * (1 + (key.length + value.length) * COST.perByte) < LONG_RUN) return [];
+    const { perByte, seek } = this.#state.view.tuning.pastCost;
+    if (length * (1 + (key.length + value.length) * perByte) < LONG_RUN_SEEKS * seek) return [];
     const rest = plansAfter(this.#plan, key);
     this.#plan = { start: this.#plan.start, end: afterVersions(key), lastKey: key };
     await this.#closeIfDone();
@@ -137,7 +134,7 @@ export class HistoryLane {
     const keys = await iterator.next(count).finally(() => iterator.close());
     const chunk: EngineEntry[] = [];
     for (const { key } of keys) {
-      if (tally.bytes >= TRIP.bytes || !allowsSync(engine, snapshot)) break;
+      if (tally.bytes >= view.tuning.pastTrip.bytes || !allowsSync(engine, snapshot)) break;
       const value = engine.getSync(key, { snapshot });
       if (value === undefined) throw missingVersion(engine);
       chunk.push({ key, value });

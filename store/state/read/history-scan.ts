@@ -14,14 +14,8 @@ import { allowsSync } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
 import { historyBounds } from '../../mvcc';
-import {
-  COST,
-  HistoryLane,
-  TRIP,
-  versionsFrom,
-  type PastState,
-  type ReadTally,
-} from './history-lane';
+import type { StoreTuning } from '../../tuning';
+import { HistoryLane, versionsFrom, type PastState, type ReadTally } from './history-lane';
 import type { LanePlan } from './lane-plans';
 
 /** A range at a revision below that of the view. */
@@ -37,12 +31,10 @@ export interface Window {
   readonly pairs: readonly KeyValue[];
 }
 
-/** How many trips' worth of versions may wait for the first lane. */
-const HELD_TRIPS = 8;
 /** How fast the lanes of a trip multiply. Even a scan of keys makes LevelDB load their values. */
 const WIDTH_GROWTH = 16;
-/** The open lane's first chunk, which shows whether runs are long. */
-const SAMPLE_RECORDS = 2 * COST.seek;
+/** The open lane's first chunk, which shows whether runs are long, costs as much as these seeks. */
+const SAMPLE_SEEKS = 2;
 
 /** Whether a current pair's key had another version at `revision`, and was not deleted since. */
 export function isReplaced({ createRevision, modRevision }: KeyValue, revision: Revision): boolean {
@@ -54,15 +46,20 @@ export class HistoryScan {
   /** The cost so far, with that of the planned seeks, beyond looking the visible versions up. */
   waste = 0;
   readonly #read: PastRange;
+  readonly #cost: StoreTuning['pastCost'];
+  readonly #trip: StoreTuning['pastTrip'];
   /** The lanes of the current window, in key order. The open lane follows them. */
   #lanes: HistoryLane[] = [];
   #open: HistoryLane;
   /** As many as fit into a trip, by the size of the last records. */
-  #recordsMax: number = TRIP.records;
+  #recordsMax: number;
   #widthMax = WIDTH_GROWTH;
 
   constructor(read: PastRange) {
     this.#read = read;
+    this.#cost = read.view.tuning.pastCost;
+    this.#trip = read.view.tuning.pastTrip;
+    this.#recordsMax = this.#trip.records;
     this.#open = this.#openLane(historyBounds(read.range).start);
   }
 
@@ -96,14 +93,17 @@ export class HistoryScan {
     const count = Math.ceil(this.#recordsMax / due.length);
     await inParallel(due, due.length, (lane) => lane.read(count, tally, lane === due[0]));
     if (isSplit) await this.#divide(due);
-    this.#widthMax = Math.min(WIDTH_GROWTH * due.length, TRIP.lanes);
+    this.#widthMax = Math.min(WIDTH_GROWTH * due.length, this.#trip.lanes);
     const { records, visible, bytes } = tally;
     if (records === 0) return;
-    this.#recordsMax = Math.min(Math.ceil((TRIP.bytes * records) / bytes), TRIP.records);
-    const recordCost = 1 + (bytes / records) * COST.perByte;
-    const waste = (records - visible) * recordCost - visible * COST.lookup;
+    this.#recordsMax = Math.min(
+      Math.ceil((this.#trip.bytes * records) / bytes),
+      this.#trip.records,
+    );
+    const recordCost = 1 + (bytes / records) * this.#cost.perByte;
+    const waste = (records - visible) * recordCost - visible * this.#cost.lookup;
     this.waste += waste;
-    if (!isSplit && waste >= COST.seek * Math.max(visible, 1)) await this.#split(window);
+    if (!isSplit && waste >= this.#cost.seek * Math.max(visible, 1)) await this.#split(window);
   }
 
   async close(): Promise<void> {
@@ -112,10 +112,10 @@ export class HistoryScan {
 
   /** Only the first lane's versions can be taken, so the others wait once they hold much. */
   #dueLanes(): readonly HistoryLane[] {
-    const held = this.#lanes.reduce((sum, { found }) => sum + tripsOf(found), 0);
+    const held = this.#lanes.reduce((sum, { found }) => sum + tripsOf(found, this.#trip), 0);
     const { engine, view } = this.#read;
     // The other lanes read their values on this thread.
-    const isAlone = held >= HELD_TRIPS || !allowsSync(engine, view.snapshot);
+    const isAlone = held >= this.#trip.heldMax || !allowsSync(engine, view.snapshot);
     const width = isAlone ? 1 : Math.min(this.#widthMax, this.#recordsMax);
     return this.#lanes.filter((lane) => !lane.isDone).slice(0, width);
   }
@@ -130,7 +130,7 @@ export class HistoryScan {
   }
 
   #lanesOf(plans: readonly LanePlan[]): HistoryLane[] {
-    this.waste += plans.length * COST.seek;
+    this.waste += plans.length * this.#cost.seek;
     return plans.map((plan) => new HistoryLane(this.#read, plan, 1));
   }
 
@@ -150,7 +150,7 @@ export class HistoryScan {
 
   #openLane(start: Uint8Array): HistoryLane {
     const { end } = historyBounds(this.#read.range);
-    return new HistoryLane(this.#read, { start, end }, SAMPLE_RECORDS);
+    return new HistoryLane(this.#read, { start, end }, SAMPLE_SEEKS * this.#cost.seek);
   }
 }
 
@@ -163,7 +163,7 @@ function planLanes(read: PastRange, window: Window, position: Uint8Array): LaneP
   for (const pair of window.pairs) {
     const { key, modRevision, version } = pair;
     // Where compaction has removed the history, each seek would step over the same tombstones.
-    const hasLongRun = version > COST.seek && modRevision > view.retainedRevision;
+    const hasLongRun = version > view.tuning.pastCost.seek && modRevision > view.retainedRevision;
     if (!isReplaced(pair, revision) && !hasLongRun) continue;
     const part = { start: from, end: keyAfter(key) };
     const { end } = historyBounds(part);
@@ -182,9 +182,9 @@ function planLanes(read: PastRange, window: Window, position: Uint8Array): LaneP
 }
 
 /** How many trips these versions would fill. */
-function tripsOf(versions: readonly KeyValue[]): number {
+function tripsOf(versions: readonly KeyValue[], trip: StoreTuning['pastTrip']): number {
   const bytes = versions.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-  return Math.max(versions.length / TRIP.records, bytes / TRIP.bytes);
+  return Math.max(versions.length / trip.records, bytes / trip.bytes);
 }
 
 function later(a: Uint8Array, b: Uint8Array): Uint8Array {

@@ -24,17 +24,14 @@ import {
   type Sweep,
   type SweepQueue,
 } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
 import { walkRange, type Walk } from './range-walk';
 import type { ReadView } from './read-view';
 
-/** Keys of one slice: an apply may have to wait for about two milliseconds. */
-const SLICE_KEYS = 1024;
-/** Large values or unverified tables make a scan slow. It then ends after an earlier chunk. */
-const SLICE = { firstKeys: 64, growth: 3, ms: 4 } as const;
-/** What a count assumes for the keys that the index has not counted. */
-const EDGE_KEYS = 32;
+/** By how much each chunk of a timed slice is longer than all before it. */
+const CHUNK_GROWTH = 3;
 const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
 
 /** How to count a range at a revision. */
@@ -52,6 +49,7 @@ export interface KeyCounterOptions {
   readonly serial: Serial;
   readonly sweeps: () => SweepQueue;
   readonly revision: Revision;
+  readonly tuning: StoreTuning;
   /** Without it, every slice has its full size. */
   readonly clock: Pick<Clock, 'monotonicMs'> | undefined;
 }
@@ -63,10 +61,12 @@ export class KeyCounter {
   readonly #sweeps: () => SweepQueue;
   readonly #index: CountIndex;
   readonly #clock: KeyCounterOptions['clock'];
+  readonly #slice: StoreTuning['countSlice'];
   #isBuilt = false;
 
-  constructor({ engine, serial, sweeps, revision, clock }: KeyCounterOptions) {
-    this.#index = new CountIndex(revision);
+  constructor({ engine, serial, sweeps, revision, tuning, clock }: KeyCounterOptions) {
+    this.#index = new CountIndex(revision, tuning);
+    this.#slice = tuning.countSlice;
     this.#clock = clock;
     this.#sweeps = sweeps;
     this.#engine = engine;
@@ -137,7 +137,10 @@ export class KeyCounter {
   async count(read: Walk, { same, changed }: PastCountPlan): Promise<number> {
     let count = await this.#countNow(same, read.view);
     if (changed.length === 0) return count;
-    const keys = changed.reduce((sum, { counted }) => sum + counted, EDGE_KEYS);
+    const keys = changed.reduce(
+      (sum, { counted }) => sum + counted,
+      read.view.tuning.countEdgeKeys,
+    );
     const growth = await this.#growth(read, keys);
     if (growth !== undefined) return count + (await this.#countNow(changed, read.view)) - growth;
     for (const { range } of changed) {
@@ -176,16 +179,17 @@ export class KeyCounter {
     count,
   }: DueBlock): Promise<{ readonly ids: readonly string[]; readonly isWhole: boolean }> {
     const iterator = iterateCurrent(this.#engine, this.#sweeps(), range, { keysOnly: true });
+    const { keys, firstKeys, ms } = this.#slice;
     const ids: string[] = [];
     const clock = count === undefined ? this.#clock : undefined;
-    const endMs = (clock?.monotonicMs() ?? Infinity) + SLICE.ms;
+    const endMs = (clock?.monotonicMs() ?? Infinity) + ms;
     try {
-      while (ids.length < SLICE_KEYS) {
-        const wanted = clock ? Math.max(SLICE.firstKeys, SLICE.growth * ids.length) : SLICE_KEYS;
-        const chunk = await iterator.next(Math.min(wanted, SLICE_KEYS - ids.length));
+      while (ids.length < keys) {
+        const wanted = clock ? Math.max(firstKeys, CHUNK_GROWTH * ids.length) : keys;
+        const chunk = await iterator.next(Math.min(wanted, keys - ids.length));
         if (chunk.length === 0) return { ids, isWhole: true };
         for (const { key } of chunk) ids.push(bytesId(keyOfCurrent(key)));
-        if (ids.length >= SLICE.firstKeys && (clock?.monotonicMs() ?? 0) > endMs) break;
+        if (ids.length >= firstKeys && (clock?.monotonicMs() ?? 0) > endMs) break;
       }
       return { ids, isWhole: false };
     } finally {
@@ -226,6 +230,7 @@ export class KeyCounter {
     const bounds = revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1);
     const records = new EntryStream({
       iterator: this.#engine.iterate(bounds, { snapshot: view.snapshot }),
+      fullChunkSize: view.tuning.scanChunk.records,
       decode: ({ key, value }) => decodeRevisionLog(location, key, value),
     });
     let growth = 0;

@@ -8,11 +8,9 @@ import { chunksOf, type Chunks } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyValue, Revision } from '../../kv';
 import { decodeRevisionLog, historyKey, NAMESPACE, revisionBounds } from '../../mvcc';
-import { COST, type PastState } from './history-lane';
+import type { PastState } from './history-lane';
 import type { PastRange } from './history-scan';
 
-/** Bounds the memory of the keys from the log. */
-export const LOG_COST_MAX = 16_384;
 const CHUNK = { first: 16, max: 1024 } as const;
 
 /** The sorted engine keys of the visible versions, or else the expected cost of finding them. */
@@ -21,7 +19,8 @@ export type LogResult = { readonly keys: readonly Uint8Array[] } | { readonly co
 /** Reads the log to its end, since any of its records may be the only change of a deleted key. */
 export async function readWholeLog(read: PastRange, budget: number): Promise<LogResult> {
   const { engine, view, range, revision } = read;
-  assert(budget <= 2 * LOG_COST_MAX, 'the keys from the log are bounded', { budget });
+  const { logMax, perByte } = view.tuning.pastCost;
+  assert(budget <= 2 * logMax, 'the keys from the log are bounded', { budget });
   const keys: Uint8Array[] = [];
   let cost = 0;
   let revisionsLeft = view.revision - revision;
@@ -33,7 +32,7 @@ export async function readWholeLog(read: PastRange, budget: number): Promise<Log
       const changeCount = head?.changeCount ?? 0;
       if (head !== undefined) revisionsLeft -= 1;
       changesLeft += changeCount - 1;
-      cost += changeCount + key.length * COST.perByte;
+      cost += changeCount + key.length * perByte;
       const expected = cost + (cost / (change.main - revision)) * revisionsLeft;
       if (expected > budget) return { cost: expected };
       if (previousMain !== 0 && previousMain <= revision && isInRange(key, range)) {
@@ -51,6 +50,7 @@ export async function readLogUntil(
   pairs: readonly KeyValue[],
   budget: number,
 ): Promise<LogResult> {
+  const { perByte } = state.view.tuning.pastCost;
   const missing = new Set(pairs.map(({ key }) => bytesId(key)));
   const keys: Uint8Array[] = [];
   let cost = 0;
@@ -62,7 +62,7 @@ export async function readLogUntil(
         keys.push(historyKey(key, previousMain, previousSub));
       }
       if (missing.size === 0) return sorted(keys);
-      cost += 1 + key.length * COST.perByte;
+      cost += 1 + key.length * perByte;
       if (cost > budget) return { cost: Infinity };
     }
   }

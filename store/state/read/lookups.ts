@@ -1,23 +1,13 @@
 /** Reads recently written records whose keys are known, in chunks of bounded size (S9). */
 import { assert } from '../../../base/assert';
-import {
-  allowsSync,
-  type EngineEntry,
-  type EngineIterator,
-  type EngineSnapshot,
-  type KvEngine,
-} from '../../engine';
+import { allowsSync, type EngineEntry, type EngineIterator, type KvEngine } from '../../engine';
 import { corrupt, describeKey } from '../../mvcc';
-
-/** So many lookups take about a millisecond. */
-const LOOKUPS_PER_TURN = 128;
-/** A chunk's `leading` records are read on the engine's threads. */
-const CHUNK = { leading: 4, records: LOOKUPS_PER_TURN, bytes: 1024 * 1024 } as const;
+import type { ReadView } from './read-view';
 
 /** Iterates over the records of `items`. A missing one is corruption. */
 export function iterateLookups<Item>(
   engine: KvEngine,
-  snapshot: EngineSnapshot,
+  { snapshot, tuning: { lookupChunk: limits } }: ReadView,
   items: readonly Item[],
   keyOf: (item: Item) => Uint8Array,
 ): EngineIterator {
@@ -28,14 +18,14 @@ export function iterateLookups<Item>(
   };
   return {
     async next(count) {
-      const end = Math.min(done + count, done + CHUNK.records, items.length);
-      const keys = items.slice(done, Math.min(done + CHUNK.leading, end)).map(keyOf);
+      const end = Math.min(done + count, done + limits.records, items.length);
+      const keys = items.slice(done, Math.min(done + limits.leading, end)).map(keyOf);
       const values = await engine.getMany(keys, { snapshot });
       assert(values.length === keys.length, 'each lookup has a result');
       const entries = keys.map((key, at) => entryOf(key, values[at]));
       done += keys.length;
       // That gave the event loop a turn. Lookups on this thread can stop at an exact size.
-      for (let bytes = 0; done < end && bytes < CHUNK.bytes && allowsSync(engine, snapshot);) {
+      for (let bytes = 0; done < end && bytes < limits.bytes && allowsSync(engine, snapshot);) {
         const key = keyOf(items[done++] as Item);
         const entry = entryOf(key, engine.getSync(key, { snapshot }));
         entries.push(entry);

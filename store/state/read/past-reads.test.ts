@@ -9,6 +9,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
 import type { Operation } from '../../kv';
+import { tuningWith } from '../../tuning';
 import { StateStore } from '../state-store';
 import { expectSame } from '../sweep/test-support';
 import { ALL, at, Bench, CLUSTER, put, remove } from '../test-support';
@@ -29,7 +30,10 @@ const NUMBERED = { start: utf8('0'), end: utf8('1') };
 
 async function open(engine: TripCounter): Promise<Bench<TripCounter>> {
   const batchLimits = { keysMax: 400, bytesMax: 1e7 };
-  return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER, batchLimits }));
+  return new Bench(
+    engine,
+    await StateStore.open({ engine, clusterId: CLUSTER, tuning: tuningWith({ batchLimits }) }),
+  );
 }
 
 async function readIndex({ counter }: StateStore): Promise<void> {

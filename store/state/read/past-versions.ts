@@ -14,10 +14,8 @@ import { chunksOf } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyValue } from '../../kv';
 import { decodeHistory, historyBounds } from '../../mvcc';
-import { COST } from './history-lane';
 import { HistoryScan, isReplaced, type PastRange, type Window } from './history-scan';
 import {
-  LOG_COST_MAX,
   readLogUntil,
   readWholeLog,
   revisionsUntilChanged,
@@ -67,13 +65,14 @@ export class PastVersions {
     const read = this.#read;
     const scan = this.#scan;
     const { end } = historyBounds(window.range);
-    const seeksCost = COST.seek * window.pairs.length;
+    const { seek, logMax } = read.view.tuning.pastCost;
+    const seeksCost = seek * window.pairs.length;
     await scan.skipTo(window);
     for (let pairsLog: LogResult = { cost: pairsCost }; ;) {
       yield scan.take(window);
       if (compareBytes(scan.position, end) >= 0) return;
       const wholeLog = this.#wholeLog;
-      const budget = Math.min(COST.seek + scan.waste, LOG_COST_MAX);
+      const budget = Math.min(seek + scan.waste, logMax);
       if ('keys' in wholeLog) return yield* this.#lookUp(wholeLog.keys, end);
       if ('keys' in pairsLog) return yield* this.#lookUp(pairsLog.keys, end);
       if (pairsLog.cost < wholeLog.cost && pairsLog.cost <= Math.min(budget, seeksCost)) {
@@ -88,7 +87,7 @@ export class PastVersions {
     const { engine, view } = this.#read;
     const from = countBelow(logged, this.#scan.position, same);
     const keys = logged.slice(from, countBelow(logged, end, same));
-    for await (const chunk of chunksOf(iterateLookups(engine, view.snapshot, keys, same))) {
+    for await (const chunk of chunksOf(iterateLookups(engine, view, keys, same))) {
       yield chunk.map(({ key, value }) => decodeHistory(engine.location, key, value).keyValue);
     }
   }

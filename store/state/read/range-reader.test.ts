@@ -15,6 +15,7 @@ import { MemoryEngine, type KvEngine } from '../../engine';
 import { openLevelEngine } from '../../engine/level-engine';
 import type { Operation } from '../../kv';
 import { currentKey, historyKey, revisionLogKey } from '../../mvcc';
+import { tuningWith } from '../../tuning';
 import { StateStore } from '../state-store';
 import { expectSame } from '../sweep/test-support';
 import { ALL, at, Bench, CLUSTER, put, ReadCounter, remove } from '../test-support';
@@ -77,7 +78,11 @@ async function compare(store: StateStore, model: Model, random: SeededRandom): P
 
 async function runModel(engine: KvEngine, seed: string): Promise<void> {
   const batchLimits = { keysMax: 6, bytesMax: 1e6 };
-  const store = await StateStore.open({ engine, clusterId: CLUSTER, batchLimits });
+  const store = await StateStore.open({
+    engine,
+    clusterId: CLUSTER,
+    tuning: tuningWith({ batchLimits }),
+  });
   const bench = new Bench(engine, store);
   const random = new SeededRandom(seed);
   const model: Model = [[], []];
@@ -246,7 +251,9 @@ t.test('a lost record within a revision of the log hides no deleted key', async 
 
 t.test('the log is not read while it lacks the records of a pending sweep', async (t) => {
   const engine = new ReadCounter();
-  const bench = await Bench.open(engine, { batchLimits: { keysMax: 6, bytesMax: 1e6 } });
+  const bench = await Bench.open(engine, {
+    tuning: tuningWith({ batchLimits: { keysMax: 6, bytesMax: 1e6 } }),
+  });
   await bench.apply(...times(KEYS, (i) => put(keyOf(i), '')), remove(keyOf(0), '~'));
   const { ranges, sweeper } = bench.store;
   const iterate = t.capture(engine, 'iterate', engine.iterate.bind(engine));
@@ -272,7 +279,11 @@ t.test('a failed read ahead fails the stream that needs it, and nothing else', a
   const chunks = [[entry]];
   const next = () => (chunks.length > 0 ? Promise.resolve(chunks.pop()!) : Promise.reject(failure));
   const iterator = { next, close: () => Promise.resolve() };
-  const stream = new EntryStream({ iterator, decode: (each) => each });
+  const stream = new EntryStream({
+    fullChunkSize: 500,
+    iterator,
+    decode: (each) => each,
+  });
   await stream.fill();
   // A rejection without a handler would end the process in this turn.
   await nextTurn();

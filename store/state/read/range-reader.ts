@@ -22,6 +22,7 @@ import {
   pairPicker,
   type WantedPairs,
 } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import { fetchCurrent, readCurrent } from './current-column';
 import { versionsFrom } from './history-lane';
 import type { KeyCounter } from './key-counter';
@@ -42,12 +43,15 @@ const LATEST = 0 as Revision;
 
 /** Reads from point-in-time views of the state. */
 export class RangeReader {
+  /** How much a caller handles between two calls of {@link pause}. */
+  readonly turnBytes: number;
   readonly #engine: KvEngine;
   readonly #views: ViewSource;
   readonly #counter: KeyCounter;
   #lastLargeRead: Promise<unknown> = Promise.resolve();
 
-  constructor(engine: KvEngine, views: ViewSource, counter: KeyCounter) {
+  constructor(engine: KvEngine, views: ViewSource, counter: KeyCounter, tuning: StoreTuning) {
+    this.turnBytes = tuning.turnBytes;
     this.#engine = engine;
     this.#views = views;
     this.#counter = counter;

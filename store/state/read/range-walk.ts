@@ -43,9 +43,6 @@ export function canReverse({ view, revision }: Walk): boolean {
   );
 }
 
-/** Caps `chunkSize`. Enough for a page of 500 and the extra pair that determines `more`. */
-const CHUNK_SIZE_MAX = 1_000;
-
 /** Takes a pair. False stops the walk. */
 type Take = (keyValue: KeyValue) => boolean;
 
@@ -139,14 +136,16 @@ function isBefore(pair: KeyValue | undefined, other: KeyValue): boolean {
 function currentStream(walk: Walk): EntryStream<KeyValue> {
   const { engine, view, range, revision, known, chunkSize, expectedBytes, reverse = false } = walk;
   const { location } = engine;
+  const { records, recordsMax } = view.tuning.scanChunk;
   const options = { snapshot: view.snapshot, expectsTextKeys: true, reverse };
   const mustScan = reverse || view.sweeps.sweeps.length > 0 || !known || known.rest === range;
   return new EntryStream({
     iterator: mustScan
       ? iterateCurrent(engine, view.sweeps.asOf(revision), range, options)
-      : iterateKnown(engine, range, known, options),
+      : iterateKnown(engine, view, range, known, options),
     expectedBytes,
-    ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, CHUNK_SIZE_MAX) }),
+    fullChunkSize: records,
+    ...(chunkSize !== undefined && { chunkSize: Math.min(chunkSize, recordsMax) }),
     decode: ({ key, value }) => decodeCurrent(location, key, value).keyValue,
   });
 }

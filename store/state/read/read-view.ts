@@ -8,6 +8,7 @@ import { assert } from '../../../base/assert';
 import type { EngineSnapshot, KvEngine } from '../../engine';
 import type { Revision } from '../../kv';
 import type { SweepQueue } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 
 /** A point-in-time view of the state. The reader must call `release`. */
 export interface ReadView {
@@ -17,6 +18,8 @@ export interface ReadView {
   /** At most `compactRevision`. Only `keelson undelete` may read between the two (S71). */
   readonly retainedRevision: Revision;
   readonly sweeps: SweepQueue;
+  /** The thresholds of its readers. */
+  readonly tuning: StoreTuning;
   release(): void;
 }
 
@@ -26,6 +29,7 @@ export interface VisibleState {
   readonly compactRevision: Revision;
   readonly retainedRevision: Revision;
   readonly sweeps: SweepQueue;
+  readonly tuning: StoreTuning;
 }
 
 class SharedView implements VisibleState {
@@ -34,6 +38,7 @@ class SharedView implements VisibleState {
   readonly compactRevision: Revision;
   readonly retainedRevision: Revision;
   readonly sweeps: SweepQueue;
+  readonly tuning: StoreTuning;
   readonly #onClose: () => void;
   #users = 0;
 
@@ -44,18 +49,19 @@ class SharedView implements VisibleState {
     this.compactRevision = visible.compactRevision;
     this.retainedRevision = visible.retainedRevision;
     this.sweeps = visible.sweeps;
+    this.tuning = visible.tuning;
   }
 
   acquire(): ReadView {
     this.#users += 1;
-    const { snapshot, revision, compactRevision, retainedRevision, sweeps } = this;
+    const { snapshot, revision, compactRevision, retainedRevision, sweeps, tuning } = this;
     let isReleased = false;
     const release = (): void => {
       if (isReleased) return;
       isReleased = true;
       this.drop();
     };
-    return { snapshot, revision, compactRevision, retainedRevision, sweeps, release };
+    return { snapshot, revision, compactRevision, retainedRevision, sweeps, tuning, release };
   }
 
   /** Drops one reference. The last one closes the snapshot. */

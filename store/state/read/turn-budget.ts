@@ -3,17 +3,17 @@ import { pairBytes } from '../../answer-size';
 import type { KeyValue, Revision } from '../../kv';
 import type { RangeReader } from './range-reader';
 
-/** A few milliseconds of reading and checking. */
-const BYTES_PER_TURN = 1024 * 1024;
-
 /** Counts the values that were handled since the last pause. */
 export class TurnBudget {
   /** Gives the event loop a turn. */
   readonly pause: () => Promise<void>;
-  readonly #ranges: Pick<RangeReader, 'get'>;
+  readonly #ranges: Pick<RangeReader, 'get' | 'turnBytes'>;
   #bytes = 0;
 
-  constructor(ranges: Pick<RangeReader, 'get' | 'pause'>, pause = () => ranges.pause()) {
+  constructor(
+    ranges: Pick<RangeReader, 'get' | 'pause' | 'turnBytes'>,
+    pause = () => ranges.pause(),
+  ) {
     this.#ranges = ranges;
     this.pause = pause;
   }
@@ -21,7 +21,7 @@ export class TurnBudget {
   /** Counts a pair. True if the caller must now pause. */
   isDueAfter(keyValue: KeyValue | undefined): boolean {
     this.#bytes += pairBytes(keyValue);
-    if (this.#bytes < BYTES_PER_TURN) return false;
+    if (this.#bytes < this.#ranges.turnBytes) return false;
     this.#bytes = 0;
     return true;
   }

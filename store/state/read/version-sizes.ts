@@ -4,19 +4,17 @@ import { decodeCurrent, decodeHistory } from '../../mvcc';
 import { isCompacted, sizeOf } from '../../version-size';
 import type { SizesPage, SizesRequest, VersionSize } from '../../version-size';
 import type { SweptView } from '../sweep/swept-view';
-
-/** A page ends at the first of these. Its response is encoded in one turn of the event loop. */
-const PAGE = { records: 2_000, keyBytes: 256 * 1024, valueBytes: 8 * 1024 * 1024 };
+import type { ReadView } from './read-view';
 
 /** The event loop has a turn between two chunks of the page. */
 export async function readSizes(
   { range, isHistory, startRevision }: SizesRequest,
   swept: SweptView,
-  compactRevision: number,
+  { compactRevision, tuning }: ReadView,
   location: string,
 ): Promise<SizesPage> {
   const versions: VersionSize[] = [];
-  const left = { ...PAGE };
+  const left = { ...tuning.sizesPage };
   const chunks = isHistory ? swept.history(range, startRevision) : swept.current(range);
   for await (const chunk of chunks) {
     for (const entry of chunk) {

@@ -5,8 +5,8 @@ import type { ListResult, Revision, WatchEvent } from '../../kv';
 import { futureError } from '../../mvcc';
 import type { RetainedEventsPage, RetainedEventsRequest } from '../../retained';
 import type { RetainedListRequest } from '../../retained';
+import type { StoreTuning } from '../../tuning';
 import type { PartRequest } from '../../watch';
-import type { BatchLimits } from '../apply/batch-result';
 import { EventReader } from '../read/event-reader';
 import type { KeyCounter } from '../read/key-counter';
 import { RangeReader } from '../read/range-reader';
@@ -20,11 +20,8 @@ export interface RetainedReaderOptions {
   readonly views: ViewSource;
   readonly counter: KeyCounter;
   readonly sweeper: Sweeper;
-  readonly limits: BatchLimits;
+  readonly tuning: StoreTuning;
 }
-
-/** The most changes that one page passes, whether or not they are in its range. */
-const PAGE_CHANGES_MAX = 20_000;
 
 /** Fails with `STORE_COMPACTED` below what is retained, and names that revision. */
 export class RetainedReader {
@@ -32,11 +29,11 @@ export class RetainedReader {
   readonly #events: EventReader;
   readonly #views: ViewSource;
 
-  constructor({ engine, views, counter, sweeper, limits }: RetainedReaderOptions) {
+  constructor({ engine, views, counter, sweeper, tuning }: RetainedReaderOptions) {
     const atRetained = compactedAt(views, (view) => view.retainedRevision);
     this.#views = views;
-    this.#ranges = new RangeReader(engine, atRetained, counter);
-    this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper, limits);
+    this.#ranges = new RangeReader(engine, atRetained, counter, tuning);
+    this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper);
   }
 
   list({ range, revision, limit }: RetainedListRequest): Promise<ListResult> {
@@ -50,7 +47,8 @@ export class RetainedReader {
     if (revision > view.revision) throw futureError(revision, view);
     const needs: PartRequest['needs'] = (kind, key) =>
       !(noPuts && kind === 'put') && isInRange(key, range) ? 'previous' : 'nothing';
-    const slice = await this.#events.read(revision, { needs, eventsMax: PAGE_CHANGES_MAX });
+    const eventsMax = view.tuning.retainedPageChanges;
+    const slice = await this.#events.read(revision, { needs, eventsMax });
     if (slice.obstacle?.kind === 'sweep') {
       if (!slice.obstacle.touches(range)) return endingAt(revision, []);
       await slice.obstacle.finish();

@@ -9,6 +9,7 @@ import { isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, WatchEvent } from '../../kv';
 import { META_KEYS } from '../../mvcc';
 import { appliedBy, thinned, withPeriod, type Timeline } from '../../timeline';
+import { tuningWith } from '../../tuning';
 import { SnapshotCheck } from '../snapshot/snapshot-check';
 import { withoutPauses } from '../snapshot/without-compacted';
 import type { StateStore } from '../state-store';
@@ -16,7 +17,10 @@ import { Commands, expectSame, exported } from '../sweep/test-support';
 import { ALL, at, Bench, put, remove } from '../test-support';
 
 const SEEDS = isLongRun ? 300 : 12;
-const RETAINS = { retainsHistory: true, batchLimits: { keysMax: 4, bytesMax: 1e6 } };
+const RETAINS = {
+  retainsHistory: true,
+  tuning: tuningWith({ batchLimits: { keysMax: 4, bytesMax: 1e6 } }),
+};
 const compact = (revision: number) => ({ kind: 'compact', revision: at(revision) }) as const;
 const outcome = (read: Promise<unknown>) => read.catch((error: unknown) => error);
 
@@ -154,7 +158,7 @@ t.test('history that a process without retention has touched is not offered', as
     (await Bench.open(from.fork(), RETAINS)).store.retention.retainedRevision;
   t.equal(await reach(engine), 1);
   // As an older release does, it drops the swept values, and leaves the record alone.
-  const older = await Bench.open(pending, { batchLimits: RETAINS.batchLimits });
+  const older = await Bench.open(pending, { tuning: RETAINS.tuning });
   await older.store.sweeper.step();
   t.equal(await reach(older.engine), 9, 'it has only swept');
   await older.store.sweeper.finish();
@@ -184,7 +188,7 @@ t.test('a kill after any slice of a sweep loses nothing that is retained', async
 t.test('a slice after one of an older release does not vouch for it', async (t) => {
   let bench = await deleted();
   await bench.store.sweeper.step();
-  for (const options of [{ batchLimits: RETAINS.batchLimits }, RETAINS, RETAINS]) {
+  for (const options of [{ tuning: RETAINS.tuning }, RETAINS, RETAINS]) {
     bench = await Bench.open(bench.engine.fork(), options);
     t.equal(bench.store.retention.retainedRevision, 9);
     await bench.store.sweeper.step();
@@ -196,7 +200,7 @@ t.test('a delete that was swept while retention was off is not offered later', a
   const on = await Bench.open(undefined, { ...RETAINS, clock });
   await on.apply(...'abcdef'.split('').map((key) => put(key, 'value')));
   await on.store.retention.saveLast();
-  const off = await Bench.open(on.engine.fork(), { batchLimits: RETAINS.batchLimits, clock });
+  const off = await Bench.open(on.engine.fork(), { tuning: RETAINS.tuning, clock });
   await off.apply(remove('a', 'z'), put('z', '1'), compact(9));
   await off.store.sweeper.finish();
   t.equal((await Bench.open(off.engine.fork(), RETAINS)).store.retention.retainedRevision, 9);

@@ -14,6 +14,7 @@ import type { RecordSink, SweepQueue } from '../../mvcc';
 import type { Reach } from '../../retained';
 import { appliedBy, bytesBetween, notAfter, shifted, startingAfter, thinned } from '../../timeline';
 import { withBytes, withPeriod, type Period, type Timeline } from '../../timeline';
+import type { StoreTuning } from '../../tuning';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
 import type { ReclaimMode } from '../reclaimer';
@@ -25,6 +26,7 @@ export interface RetentionOptions {
   readonly serial: Serial;
   readonly views: ReadViews;
   readonly flusher: Flusher;
+  readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
   /** Without it, the timeline is not stored. */
@@ -41,8 +43,6 @@ export interface WantedPass {
 
 /** The bytes of a change's log record and history record, beside its key and the old value. */
 const CHANGE_OVERHEAD_BYTES = 64;
-/** The timeline is stored this often. After a crash, the newest revisions get a later time. */
-const SAVE_EVERY_MS = 10_000;
 /** From this much, a difference between the wall clock and the monotonic clock is a step. */
 const STEP_MS_MIN = 2_000;
 
@@ -152,8 +152,9 @@ export class Retention {
 
   /** Allows the removal of the changes up to `revision`, and stores the timeline if that is due. */
   async release(revision: number): Promise<void> {
+    const { saveEveryMs } = this.#options.tuning.retained;
     const isNewer = this.#last.revision > this.#savedRevision;
-    const isDue = isNewer && Math.abs(this.#nowMs - this.#savedMs) >= SAVE_EVERY_MS;
+    const isDue = isNewer && Math.abs(this.#nowMs - this.#savedMs) >= saveEveryMs;
     // What is not compacted yet can be released with the next timeline.
     const isUrgent = revision > this.retainedRevision && this.#retainsAny;
     if (isDue || isUrgent) await this.#saveInTurn(revision);

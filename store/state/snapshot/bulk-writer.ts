@@ -3,18 +3,18 @@
  * before the end. A flush adds a key above all others, which makes LevelDB merge every new table.
  */
 import type { EngineBatch, KvEngine } from '../../engine';
-
-/** A batch is written once it has so many bytes. */
-const BATCH_BYTES = 1024 * 1024;
+import { DEFAULT_TUNING } from '../../tuning';
 
 /** Writes many records. One call at a time. */
 export class BulkWriter {
   readonly #engine: KvEngine;
+  readonly #batchBytesMax: number;
   #batch: EngineBatch;
   #batchBytes = 0;
   #writing = Promise.resolve();
 
-  constructor(engine: KvEngine) {
+  constructor(engine: KvEngine, { bulkBatchBytes } = DEFAULT_TUNING) {
+    this.#batchBytesMax = bulkBatchBytes;
     this.#engine = engine;
     this.#batch = engine.batch();
   }
@@ -33,7 +33,7 @@ export class BulkWriter {
 
   /** Whether the batch is full. */
   get isDue(): boolean {
-    return this.#batchBytes >= BATCH_BYTES;
+    return this.#batchBytes >= this.#batchBytesMax;
   }
 
   /** Writes what was added. */

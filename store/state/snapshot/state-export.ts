@@ -22,9 +22,8 @@ import { isBelow, withoutPauses } from './without-compacted';
 /** `whole` is for members of the cluster. A `backup` lacks the sessions and compacted history. */
 export type ExportContent = 'whole' | 'backup';
 
-const ESTIMATE_INTERVAL_BYTES = 16 * 1024 * 1024;
-/** A backup shows progress whenever it has skipped this much. A record costs as much as 256 B. */
-const SKIPPED = { bytesMax: 32 * 1024 * 1024, perRecord: 256 } as const;
+/** Skipping a record costs as much as this many bytes. */
+const SKIPPED_RECORD_BYTES = 256;
 
 /** A single-use stream of one state. One call at a time. */
 export class StateExport {
@@ -140,6 +139,7 @@ export class StateExport {
     let bytes = records.reduce((sum, record) => sum + encodedBytes(record), 0);
     let skipped = 0;
     const { location } = this.#engine;
+    const { exportEstimateBytes, exportSkippedBytes } = this.view.tuning;
     for (const [part, iterator] of this.#parts) {
       if (part.namespace === NAMESPACE.session && 'omittedSessions' in this.#layout) continue;
       this.#checkOpen();
@@ -149,13 +149,13 @@ export class StateExport {
           checkedBody(location, entry.key, entry.value);
           const size = encodedBytes(entry);
           if (this.#skipsCompacted && isBelow(this.view.compactRevision, location, entry)) {
-            skipped += size + SKIPPED.perRecord;
+            skipped += size + SKIPPED_RECORD_BYTES;
             continue;
           }
           count += 1;
           if (bytes + size > this.#pieceBytes) {
             this.#streamedBytes += bytes;
-            const isDue = this.#streamedBytes - this.#estimatedAtBytes >= ESTIMATE_INTERVAL_BYTES;
+            const isDue = this.#streamedBytes - this.#estimatedAtBytes >= exportEstimateBytes;
             if (isDue) await this.#estimate(entry.key);
             yield encodeRecords(records.splice(0));
             bytes = 0;
@@ -163,7 +163,7 @@ export class StateExport {
           records.push(entry);
           bytes += size;
         }
-        if (skipped < SKIPPED.bytesMax) continue;
+        if (skipped < exportSkippedBytes) continue;
         // Without a record, this is the empty piece that `withoutPauses` replaces.
         yield encodeRecords(records.splice(0));
         this.#streamedBytes += bytes;

@@ -31,6 +31,7 @@ import {
   type AppliedRecord,
   type PeerAddress,
 } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import type { AppliedPosition } from '../apply/batch-result';
 import { BulkWriter } from './bulk-writer';
 import { exceedsOldLimits } from './snapshot-format';
@@ -50,6 +51,7 @@ export interface StateRestoreOptions {
   readonly members: readonly PeerAddress[];
   /** Above the revision of the snapshot, or equal to it to keep the history. */
   readonly revision: Revision;
+  readonly tuning?: StoreTuning | undefined;
 }
 
 /** Writes the state that every member of the new cluster begins with. */
@@ -73,7 +75,7 @@ export class StateRestore {
         `Cannot restore a snapshot of ${found}: it is not a backup`,
       );
     }
-    this.#writer = new BulkWriter(options.engine);
+    this.#writer = new BulkWriter(options.engine, options.tuning);
   }
 
   /** Writes the next piece. Pieces may be split anywhere. One call at a time. */

@@ -30,7 +30,7 @@ import {
   type Sweep,
   type SweepCursor,
 } from '../../mvcc';
-import type { BatchLimits } from '../apply/batch-result';
+import type { BatchLimits } from '../../tuning';
 import { readCurrent } from '../read/current-column';
 
 /** What a slice changes beside the records. */

@@ -13,6 +13,7 @@ import type { CommandBody } from '../../command';
 import { MemoryEngine, readAll } from '../../engine';
 import type { Operation, Revision, WatchEvent } from '../../kv';
 import { decodeMetaCounter, META_KEYS, NAMESPACE, SENTINEL_KEYS } from '../../mvcc';
+import { tuningWith } from '../../tuning';
 import type { StateEntry } from '../apply/batch-result';
 import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
@@ -91,7 +92,8 @@ async function runSeed(seed: number, isGuarded: boolean): Promise<void> {
     onApplied: ({ results: own, appliedIndex }) =>
       own.forEach((result, i) => results.set(appliedIndex - own.length + 1 + i, result)),
   };
-  const options = { batchLimits, flushBytes: random.pick([2_000, 1e9]), ...onApplied };
+  const tuning = tuningWith({ batchLimits, flushBytes: random.pick([2_000, 1e9]) });
+  const options = { tuning, ...onApplied };
   const whole = await Bench.open();
   let sliced = await Bench.open(new MemoryEngine(), options);
   const log: StateEntry[] = [];
@@ -177,7 +179,9 @@ async function filled(leaseOf: (i: number) => string = () => NO_ID) {
   const written = { changesMax: 0 };
   const onWrite = ({ length }: { length: number }) =>
     void (written.changesMax = Math.max(written.changesMax, length));
-  const bench = await Bench.open(new MemoryEngine({ onWrite }), { batchLimits: LIMITS });
+  const bench = await Bench.open(new MemoryEngine({ onWrite }), {
+    tuning: tuningWith({ batchLimits: LIMITS }),
+  });
   await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 });
   for (let i = 100; i < 200; i++) await bench.apply(put(`k${i}`, 'v'.repeat(1_000), leaseOf(i)));
   written.changesMax = 0;
@@ -252,7 +256,10 @@ t.test('a crash during that sweep is followed by its rest, before any read (S9)'
   const faults = (step: string): void => {
     if (step === 'sweepBeforeBatch' && ++slices === 5) throw new Error('crash');
   };
-  const doomed = await Bench.open(bench.engine.fork(), { batchLimits: LIMITS, faults });
+  const doomed = await Bench.open(bench.engine.fork(), {
+    tuning: tuningWith({ batchLimits: LIMITS }),
+    faults,
+  });
   await t.rejects(doomed.apply({ kind: 'leaseRevoke', leaseId: LEASE }), /crash/);
   const { store } = await Bench.open(doomed.engine.fork());
   t.equal((await store.ranges.count(ALL)).count, 50);
@@ -272,7 +279,7 @@ t.test('a state is in the latest layout only while it sweeps (S9)', async (t) =>
 });
 
 t.test('hashes, compaction and scrubs advance although a sweep is always due (S9)', async (t) => {
-  const bench = await Bench.open(undefined, { batchLimits: LIMITS });
+  const bench = await Bench.open(undefined, { tuning: tuningWith({ batchLimits: LIMITS }) });
   const whole = await Bench.open();
   const { store } = bench;
   const fill = txnOf(Array.from({ length: 20 }, (_, i) => put(`k${i}`, 'v')));
@@ -292,7 +299,9 @@ t.test('hashes, compaction and scrubs advance although a sweep is always due (S9
 });
 
 t.test('in a large state, a sweep reclaims larger pieces, and its rest (S9)', async (t) => {
-  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 44, bytesMax: 1 << 23 } });
+  const bench = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits: { keysMax: 44, bytesMax: 1 << 23 } }),
+  });
   const { engine, store } = bench;
   const value = new Uint8Array(1 << 20);
   for (let i = 0; i < 70; i++) await bench.apply({ ...put(`k${i}`, ''), value } as CommandBody);
@@ -309,7 +318,9 @@ t.test('in a large state, a sweep reclaims larger pieces, and its rest (S9)', as
 });
 
 t.test('a slice takes as many small ranges as fit (S9)', async (t) => {
-  const bench = await Bench.open(undefined, { batchLimits: { keysMax: 200, bytesMax: 1e6 } });
+  const bench = await Bench.open(undefined, {
+    tuning: tuningWith({ batchLimits: { keysMax: 200, bytesMax: 1e6 } }),
+  });
   const names = Array.from({ length: 1_000 }, (_, i) => `k${i}`);
   await bench.apply(...names.map((name) => put(name, 'v')));
   const success = names.map((name): Operation => ({

@@ -29,7 +29,8 @@ import {
   type RecordSink,
   type Sweep,
 } from '../../mvcc';
-import type { BatchLimits, BatchResult } from '../apply/batch-result';
+import type { BatchLimits, StoreTuning } from '../../tuning';
+import type { BatchResult } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
@@ -54,7 +55,7 @@ export interface SweeperOptions {
   readonly flusher: Flusher;
   readonly reclaimer: Reclaimer;
   readonly faults: FaultPoint;
-  readonly limits: BatchLimits;
+  readonly tuning: StoreTuning;
   readonly hashes: StateHashes;
   readonly retention: Retention;
   /** The position that reads see. */
@@ -70,8 +71,6 @@ const SLICES_PER_BATCH = 4;
  * and that sweep's log CRC.
  */
 const RECORDS_PER_CHANGE = 4;
-/** The smallest swept range, in removed bytes, that is worth reclaiming. */
-const PIECE_BYTES_MIN = 32 * 1024 * 1024;
 /** The most ranges whose size is estimated. Each estimate is a trip to the engine's threads. */
 const ESTIMATED_RANGES_MAX = 256;
 
@@ -160,9 +159,9 @@ export class Sweeper {
 
   /** Sweeps an unpublished position until it may be read. The caller holds the state's queue. */
   async makeReadable(unpublished: StoredPosition): Promise<StoredPosition> {
-    const { flusher, position } = this.#options;
+    const { flusher, position, tuning } = this.#options;
     let current = unpublished;
-    while (current.sweeps.blocksReads) {
+    while (current.sweeps.blocksReads(tuning.sweep)) {
       current = await this.#write(current, false);
       await flusher.beginIfDue(position().applied);
     }
@@ -218,7 +217,8 @@ export class Sweeper {
       end: isLast ? sweep.ranges.at(-1)?.end : cursor.key,
       bytes: bytes + sweptBytes,
     };
-    const isLarge = passed !== undefined && passed.bytes >= PIECE_BYTES_MIN;
+    const isLarge =
+      passed !== undefined && passed.bytes >= this.#options.tuning.sweep.pieceBytesMin;
     const isPiece = isLarge && (isLast || passed.bytes >= (await slice.engine.pieceBytes()));
     if (isPiece) this.#pieces.push(passed);
     this.#passed = isPiece || isLast ? undefined : passed;
@@ -248,7 +248,7 @@ export class Sweeper {
   }
 
   #nextLimits(): BatchLimits {
-    const { keysMax, bytesMax } = this.#options.limits;
+    const { keysMax, bytesMax } = this.#options.tuning.batchLimits;
     const owed = RECORDS_PER_CHANGE * this.#changesSinceSlice;
     const keys = Math.max(Math.ceil(keysMax / SLICES_PER_BATCH), owed);
     this.#changesSinceSlice = 0;

@@ -13,21 +13,17 @@ import { decodeCurrent, decodeRevisionLog, historyBounds, historyKey } from '../
 import { NAMESPACE, putLogCrc, putSweptChange, putSweptVersion, RecordWriter } from '../../mvcc';
 import { checkedBody, removeFromStateHash, revisionLogKey, revisionOfKey } from '../../mvcc';
 import type { RecordSink, Sweep, SweptKey } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import { liveAttachments } from '../apply/attached-keys';
 import { iterateCurrent } from '../read/current-column';
 import type { ReadView } from '../read/read-view';
 import { LogCrcUpdater } from './log-crc-slice';
 
-/**
- * A busy member reads only one chunk in each turn of its event loop. But entries that are held
- * during a long pause move to the old generation, and stay until a full garbage collection.
- */
-const CHUNK = { bytes: 256 * 1024, bytesMin: 16 * 1024, recordsMax: 4_000 } as const;
-
 /** Reads one view. The caller releases it. */
 export class SweptView {
   readonly #engine: KvEngine;
   readonly #view: ReadView;
+  readonly #chunk: StoreTuning['exportChunk'];
   readonly #checkOpen: () => void;
   readonly #writer = new RecordWriter();
   /** The final log CRCs of the revisions whose stored ones are provisional. */
@@ -37,6 +33,7 @@ export class SweptView {
   constructor(engine: KvEngine, view: ReadView, checkOpen: () => void) {
     this.#engine = engine;
     this.#view = view;
+    this.#chunk = view.tuning.exportChunk;
     this.#checkOpen = checkOpen;
   }
 
@@ -70,7 +67,7 @@ export class SweptView {
   ): AsyncGenerator<readonly EngineEntry[]> {
     const engine = this.#engine;
     const { sweeps, snapshot, revision } = this.#view;
-    const stored = this.#chunks(iterator, Math.max(pieceBytes, CHUNK.bytes));
+    const stored = this.#chunks(iterator, Math.max(pieceBytes, this.#chunk.bytes));
     if (sweeps.staleCrcs === undefined) yield* stored;
     else if (namespace === NAMESPACE.current) {
       yield* this.current({ start: EMPTY_BYTES, end: undefined });
@@ -121,7 +118,7 @@ export class SweptView {
   async *#sweptChanges(through: Revision, stateHash?: Hash128): Chunks {
     for (const sweep of this.#view.sweeps.asOf(through).sweeps) {
       const ranges = sweep.ranges.toSorted((a, b) => a.firstSub - b.firstSub);
-      yield* this.#derived(sweep, ranges, CHUNK.bytes, (sink, swept) => {
+      yield* this.#derived(sweep, ranges, this.#chunk.bytes, (sink, swept) => {
         if (stateHash !== undefined) removeFromStateHash(stateHash, swept.previous);
         putSweptChange(this.#writer, sink, swept);
       });
@@ -130,7 +127,10 @@ export class SweptView {
 
   #sweptVersions(sweep: Sweep, ranges = sweep.ranges): Chunks {
     // The merge holds a chunk of every sweep.
-    const bytes = Math.max(CHUNK.bytes / this.#view.sweeps.sweeps.length, CHUNK.bytesMin);
+    const bytes = Math.max(
+      this.#chunk.bytes / this.#view.sweeps.sweeps.length,
+      this.#chunk.bytesMin,
+    );
     return this.#derived(sweep, ranges, bytes, (sink, swept) =>
       putSweptVersion(this.#writer, sink, swept, this.#view.compactRevision),
     );
@@ -169,14 +169,14 @@ export class SweptView {
     return rewritten([entry], (sink) => putLogCrc(this.#writer, sink, record, logCrc))[0] ?? entry;
   }
 
-  async *#chunks(iterator: EngineIterator, chunkBytes: number = CHUNK.bytes): Chunks {
+  async *#chunks(iterator: EngineIterator, chunkBytes = this.#chunk.bytes): Chunks {
     try {
       for (let count = 1; ;) {
         const chunk = await iterator.next(count);
         this.#checkOpen();
         if (chunk.length === 0) return;
         const bytes = chunk.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-        count = Math.min(Math.ceil((chunk.length * chunkBytes) / bytes), CHUNK.recordsMax);
+        count = Math.min(Math.ceil((chunk.length * chunkBytes) / bytes), this.#chunk.recordsMax);
         yield chunk;
       }
     } finally {

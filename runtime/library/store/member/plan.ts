@@ -54,7 +54,7 @@ export const SOLE_ADDRESS = 'localhost:0';
 const SOLE_CONFIG = {
   // On a full disk, the spare segment must free more than the floor of `level-headroom.ts`.
   smallWal: { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 },
-  countedBytesMax: 0,
+  tuning: { countedBytesMax: 0 },
 };
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */

@@ -1,0 +1,139 @@
+/**
+ * Draws a store's thresholds for one seed. Each lies between a tiny value and its default, evenly
+ * on a logarithmic scale, and most are near the tiny end. Any combination must give right results.
+ */
+import type { Random } from '../../../base/ports/random';
+import { DEFAULT_TUNING, type StoreTuning } from '../../../store/tuning';
+
+type Range = readonly [least: number, most: number];
+type Ranges<T> = { readonly [Name in keyof T]: T[Name] extends number ? Range : Ranges<T[Name]> };
+
+const KIB = 1024;
+const FEW: Range = [1, 16];
+const SOME: Range = [1, 64];
+const BYTES: Range = [1, 64 * KIB];
+
+/** The low values of each threshold. A new threshold does not compile without a row here. */
+const LOW: Ranges<StoreTuning> = {
+  verifiedFirstBytesMax: [1, KIB],
+  spareBytes: BYTES,
+  level: {
+    blockBytes: [KIB, 4 * KIB],
+    cacheBytes: BYTES,
+    iteratorBytes: BYTES,
+    unsyncedBytesMax: [16 * KIB, 256 * KIB],
+    compactionsMax: [1, 3],
+  },
+  // LevelDB makes no table smaller than 1 MiB while it merges.
+  tables: {
+    atQuota: [2_048, 2_048],
+    bytesMin: [1024 * KIB, 1024 * KIB],
+    bytesMax: [1024 * KIB, 2048 * KIB],
+  },
+  write: { largeChangeBytes: [1, KIB], atOnceBytesMax: BYTES, turnBytes: [64, 64 * KIB] },
+  pace: { slowedTables: [1, 4], stepBytes: [256, 16 * KIB] },
+  // Less would not cover the rounding of a file system.
+  headroom: {
+    floorBytes: [64 * KIB, 128 * KIB],
+    lowBytes: [256 * KIB, 512 * KIB],
+    resumeBytes: [512 * KIB, 1024 * KIB],
+  },
+  reclaim: {
+    largePieceBytes: BYTES,
+    piecesMax: SOME,
+    backlogMib: [0, 2],
+    backlogWaitMsMax: [100, 400],
+  },
+  guard: { mergedIntervalBytes: BYTES, spansMax: FEW },
+  overlay: {
+    batchBytes: [256, 64 * KIB],
+    batchChanges: [4, 128],
+    layerBytes: [256, 64 * KIB],
+    layerKeys: [4, 256],
+    delayMs: [1, 100],
+    syncDelayMs: [100, 4_500],
+    writesPerYield: [1, 4],
+  },
+  batchLimits: { keysMax: [1, 24], bytesMax: [64, 256 * KIB] },
+  flushBytes: [8 * KIB, 512 * KIB],
+  flushEntries: [8, 512],
+  sameIndexFlushBytesMin: [KIB, 16 * KIB],
+  journalTrimRecords: FEW,
+  cacheBytes: BYTES,
+  searchedKeysMax: FEW,
+  rangeLoadsSkipped: [0, 4],
+  prefetch: { slowMs: [0, 1], keys: FEW, bytes: BYTES },
+  turnBytes: [64, 64 * KIB],
+  sweep: { sweepsMax: [1, 8], rangesMax: FEW, pieceBytesMin: BYTES },
+  compactionSlice: { changesMin: FEW, changesMax: SOME },
+  countedBytesMax: [0, 4 * KIB],
+  countBlocks: { keysMax: [2, 24], newKeys: FEW, mergedKeysMax: FEW },
+  hotBlocks: { stalePerKey: [0, 2], staleMin: FEW, halfLife: [8, 1_024], keyBytesMax: [4, 64] },
+  countSlice: { keys: [1, 32], firstKeys: [1, 8], ms: [0, 2] },
+  countEdgeKeys: [0, 32],
+  scanChunk: { records: SOME, recordsMax: SOME },
+  lookupChunk: { leading: [1, 4], records: FEW, bytes: BYTES },
+  pastCost: { lookup: [0, 4], seek: [1, 4], perByte: [0, 1], logMax: [1, 256] },
+  pastTrip: { lanes: FEW, records: SOME, bytes: BYTES, heldMax: [1, 8] },
+  eventSlice: { bytesMax: BYTES, eventsMax: SOME },
+  eventChunk: { first: FEW, records: SOME },
+  eventTurn: { lookups: FEW, bytes: BYTES },
+  recentRevisions: [0, 32],
+  retainedPageChanges: SOME,
+  sizesPage: { records: SOME, keyBytes: [1, KIB], valueBytes: BYTES },
+  exportChunk: { bytes: [64, 64 * KIB], bytesMin: [1, KIB], recordsMax: [2, 256] },
+  exportEstimateBytes: [KIB, 64 * KIB],
+  exportSkippedBytes: [256, 64 * KIB],
+  filesBytesMin: [0, 16 * KIB],
+  bulkBatchBytes: [256, 64 * KIB],
+  wasteBytesMin: BYTES,
+  idleFlushBytesMin: [KIB, 64 * KIB],
+  retained: { reserveBytes: BYTES, passBytesMin: BYTES, saveEveryMs: [1, 10_000] },
+  hashInterval: SOME,
+  jobDelayFactor: [1, 1],
+  undeleteBatch: { keys: FEW, bytes: BYTES },
+};
+
+/** How often a threshold has a low value, and how often any value up to its default. */
+const SHARES = { low: 0.75, between: 0.15 } as const;
+
+/** Thresholds for one store. Each has its own stream, so a new one leaves the others of a seed. */
+export function drawTuning(random: Random): StoreTuning {
+  const tuning = drawGroup(LOW, DEFAULT_TUNING, random) as StoreTuning;
+  const { headroom, countBlocks } = tuning;
+  return {
+    ...tuning,
+    // A member that is above one level of free space must be above the lower ones.
+    headroom: {
+      floorBytes: headroom.floorBytes,
+      lowBytes: headroom.lowBytes,
+      resumeBytes: Math.max(headroom.resumeBytes, 2 * headroom.lowBytes),
+    },
+    // A new or a merged block must not be due to be split.
+    countBlocks: {
+      keysMax: countBlocks.keysMax,
+      newKeys: Math.min(countBlocks.newKeys, Math.floor(countBlocks.keysMax / 2)),
+      mergedKeysMax: Math.min(countBlocks.mergedKeysMax, countBlocks.keysMax),
+    },
+    jobDelayFactor: random.fork('jobs').pick([1, 0.3, 0.1]),
+  };
+}
+
+function drawGroup(ranges: object, defaults: object, random: Random): object {
+  const entries = Object.entries(ranges).map(([name, range]: [string, Range | object]) => {
+    const usual = Reflect.get(defaults, name) as number | object;
+    const own = random.fork(name);
+    const value =
+      typeof usual === 'number' ? draw(range as Range, usual, own) : drawGroup(range, usual, own);
+    return [name, value] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+function draw([least, most]: Range, usual: number, random: Random): number {
+  const kind = random.unit();
+  if (kind >= SHARES.low + SHARES.between) return usual;
+  const end = kind < SHARES.low ? most : Math.max(most, Math.floor(usual));
+  // Shifted by one, since the scale has no zero.
+  return Math.floor((least + 1) * ((end + 2) / (least + 1)) ** random.unit()) - 1;
+}
