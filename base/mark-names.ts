@@ -5,7 +5,66 @@
  * excused there with a reason.
  */
 
-/** Every name, by area. */
+/**
+ * The rare paths of the storage stack. Most lie behind a threshold of `store/tuning.ts` or need
+ * LevelDB, so the runs of `cluster-test/storage` must reach them, and the simulator need not.
+ */
+export const STORAGE_MARK_NAMES = [
+  // store/engine
+  'start before verification',
+  'unverified table merged',
+  'table verified on this thread',
+  'damage found after the start',
+  'merged table of an earlier run verified',
+  'table verified after its merge',
+  'read noted for its namespace',
+  'snapshot became an iterator',
+  'chunk checked for skipped tables',
+  'scan fell back from text keys',
+  'batch copied in turns',
+  'writes slowed for merges',
+  'free space low',
+  'flush waits for space',
+  'state reopened after a failed write',
+  'reclaim waits for merges',
+  'piece reclaimed',
+  'overlay layer full',
+  // store/state: counts and reads
+  'count blocks merged',
+  'count slice ended within a block',
+  'keys of a hot block looked up',
+  'count slice ended by the clock',
+  'past count from the revision log',
+  'past count by a scan',
+  'past versions from the revision log',
+  'revision log read in part',
+  'history split into lanes',
+  'lane divided',
+  'seek past a long run',
+  'past read moved to a newer view',
+  'events read in parts',
+  'events wait for a sweep',
+  // store/state: writes and background work
+  'keys prefetched',
+  'command moved to the next batch',
+  'sweep queued',
+  'sweep finished',
+  'apply waits for a sweep',
+  'swept range reclaimed',
+  'shadow record moved',
+  'scattered lease swept',
+  'export derived from a pending sweep',
+  'retained history released',
+  'backup skipped much history',
+  // store/replica/maintenance
+  'retained history gave way',
+  'state rewritten for erasure',
+  'pass over the files',
+  'scrub gave way',
+  'idle state flushed',
+] as const;
+
+/** Every other name, by area. */
 export const MARK_NAMES = [
   // raft/core: elections and terms
   'campaign on the wish of the leader',
@@ -128,8 +187,6 @@ export const MARK_NAMES = [
   'silent member left',
   'state hash differs',
   'state rebuilt from a peer',
-  'sweep queued',
-  'sweep finished',
   'watch at compactRevision with tombstone',
   'watcher unsynced and synced again',
   'write of an expired session rejected',
@@ -138,4 +195,4 @@ export const MARK_NAMES = [
   'wall-clock jump ignored',
 ] as const;
 
-export type MarkName = (typeof MARK_NAMES)[number];
+export type MarkName = (typeof MARK_NAMES | typeof STORAGE_MARK_NAMES)[number];

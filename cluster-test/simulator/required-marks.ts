@@ -37,8 +37,6 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'forwarded configuration change became an empty entry': NOT_FORWARDED,
   'compacted notice delayed': RARE_WATCH,
   'old leader revoke ignored': OLD_LEADER,
-  'sweep queued': NO_SUCH_LOAD,
-  'sweep finished': NO_SUCH_LOAD,
   'progress refused': RARE_WATCH,
   'quota raised and cleared': NO_SUCH_LOAD,
   'state hash differs':

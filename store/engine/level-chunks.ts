@@ -4,6 +4,7 @@
  * chunk is returned, the iterator seeks to the end of its range, and later back.
  */
 import { compareBytes } from '../../base/encoding/bytes';
+import { mark } from '../../base/mark';
 import type { EngineRange } from './engine';
 import { END_KEY } from './level-keys';
 
@@ -76,6 +77,7 @@ export class WholeChunks<Item> {
     const lastKey = this.#keyOf(last);
     iterator.seek(this.#nearEnd(lastKey), AS_BYTES);
     while ((await iterator.nextv(count + 1)).length > 0);
+    mark('chunk checked for skipped tables');
     this.#resumeAt = lastKey;
     return items;
   }

@@ -7,6 +7,7 @@
  *   original. Tables are kept open, so that the original can still be verified afterwards.
  */
 import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shares';
+import { mark } from '../../base/mark';
 import type { DiskFile } from '../../base/ports/disk';
 import type { StoreTuning } from '../tuning';
 import { codeOf, fileName, type LevelFiles } from './level-files';
@@ -80,6 +81,7 @@ export class LevelGuard {
     for (const [number, { table, file }] of this.#open) {
       if (live.has(number)) continue;
       this.#open.delete(number);
+      mark('table verified after its merge');
       bytes += await this.#checkTable(table, () => pause(0), file);
       await this.#keepOpen(table, this.#pinned);
     }

@@ -8,6 +8,7 @@
  * So the writes that were committed before the disk filled can usually still be applied, which
  * linearizable reads depend on.
  */
+import { mark } from '../../base/mark';
 import { delay, type Cancel } from '../../base/ports/clock';
 import type { StoreTuning } from '../tuning';
 import type { ShortageHandler } from './engine-set';
@@ -90,6 +91,7 @@ export class Headroom {
     const { handler, unflushedBytes, limits } = this.#options;
     const { clock, signal } = handler;
     const resumeBytes = (): number => Math.max(waitingBytes, unflushedBytes()) + limits.resumeBytes;
+    mark('free space low');
     const end = handler.begin(`${freeBytes} bytes are free, and ${resumeBytes()} are required`);
     for (let free = 0; free < resumeBytes() && !signal.aborted;) {
       await delay(clock, POLL_MS, signal);

@@ -1,5 +1,6 @@
 /** LevelDB's iterators as {@link EngineIterator}s. */
 import { bytesId, EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
+import { mark } from '../../base/mark';
 import type { EngineIterator, EngineRange } from './engine';
 import { WholeChunks, type LevelIterator, type ScanOptions } from './level-chunks';
 
@@ -71,6 +72,7 @@ export function iterateTextKeyed(
       if (isClosed) return [];
       if (pairs.some(([key]) => key.includes(REPLACEMENT_CHARACTER))) {
         const rest = { start: lastKey === undefined ? start : keyAfter(lastKey), end };
+        mark('scan fell back from text keys');
         fallback = asBytes(rest);
         return fallback.next(count);
       }

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { bytesId, utf8 } from '../../base/encoding/bytes';
 import { linkAll, replaceFileSync } from '../../base/files/durable';
 import { SyncReader } from '../../base/files/sync-reader';
+import { mark } from '../../base/mark';
 import { codeOf, fileName, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { RECORDS_READ_BYTES } from './level-records';
@@ -47,6 +48,7 @@ export class OriginalTables {
     for (const name of await this.#links.names()) {
       const number = Number(/^(\d+)\.ldb$/.exec(name)?.[1]);
       if (Number.isNaN(number) || live.has(number)) continue;
+      mark('merged table of an earlier run verified');
       await this.#links.checkTable({ number, size: await this.#links.sizeOf(name) }, noPause);
     }
     const starts = await this.#links.readFile(STARTS_FILE);

@@ -3,6 +3,7 @@
  * writes until it has merged the deeper levels, which takes many seconds. Its own slowdown is 1 ms
  * for each write, whatever the size, and so does nothing for large batches.
  */
+import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { StoreTuning } from '../tuning';
 
@@ -32,6 +33,7 @@ export class WritePace {
     this.#unpacedBytes = 0;
     const excess = this.#countLevel0() - this.#limits.slowedTables;
     if (excess < 0) return undefined;
+    mark('writes slowed for merges');
     return delay(this.#clock, Math.min(PAUSE_MS_MAX, (paced * 2 ** excess) / BYTES_PER_MS));
   }
 }

@@ -12,6 +12,7 @@ import { Serial } from '../../base/async/serial';
 import { assert } from '../../base/assert';
 import { backoff } from '../../base/backoff';
 import { equalBytes } from '../../base/encoding/bytes';
+import { mark } from '../../base/mark';
 import { delay } from '../../base/ports/clock';
 import { describeWithCauses } from '../../base/thrown';
 import type { StoreTuning } from '../tuning';
@@ -240,6 +241,7 @@ export class PatientEngine implements KvEngine {
   ): Promise<void> {
     const { headroom } = patience;
     if (!(await headroom.fitsFlush())) {
+      mark('flush waits for space');
       onRoom?.();
       await this.#postpone(headroom.waitUntil(() => headroom.fitsFlush()));
     }
@@ -299,6 +301,7 @@ export class PatientEngine implements KvEngine {
     } finally {
       end();
     }
+    mark('state reopened after a failed write');
     this.#failed.set(failed, undefined);
     this.#hold(failed)();
   }

@@ -5,6 +5,7 @@
  * Each piece also rewrites all of level 1, and has priority over the merges that drain that level.
  * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
  */
+import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { StoreTuning } from '../tuning';
 import type { EngineRange, ReclaimOptions } from './engine';
@@ -42,6 +43,7 @@ export async function reclaimInPieces(
   for (const piece of splitAtTables(range, await level.tables(), bytes)) {
     for (let ms = 0; level.clock && ms < backlogWaitMsMax; ms += BACKLOG_POLL_MS) {
       if (isCanceled() || !hasMergeBacklog(level)) break;
+      mark('reclaim waits for merges');
       await delay(level.clock, BACKLOG_POLL_MS);
     }
     if (isCanceled()) return;
@@ -51,6 +53,7 @@ export async function reclaimInPieces(
       async (onRoom) => void ({ compacted } = await level.flush(piece, onRoom)),
       piece,
     );
+    mark('piece reclaimed');
     await compacted;
   }
 }

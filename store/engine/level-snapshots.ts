@@ -8,6 +8,7 @@
  */
 import type { Level } from 'level';
 import { assert } from '../../base/assert';
+import { mark } from '../../base/mark';
 import type { EngineIterateOptions, EngineIterator, EngineRange, EngineSnapshot } from './engine';
 import { LevelCursor } from './level-cursor';
 import { iterateEntries, iterateKeys, iterateTextKeyed } from './level-iterators';
@@ -72,6 +73,7 @@ export class LevelSnapshot implements EngineSnapshot {
   /** Resolves when LevelDB has forgotten the snapshot. */
   convertToIterator(): Promise<void> {
     if (!this.#isClosed) {
+      mark('snapshot became an iterator');
       this.#cursor ??= new LevelCursor(
         this.#database,
         this.#iteratorOptions(),

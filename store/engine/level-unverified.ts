@@ -10,6 +10,7 @@
 import { deferred } from '../../base/async/deferred';
 import { isAborted } from '../../base/async/is-aborted';
 import { hasCode } from '../../base/error';
+import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { describeWithCauses } from '../../base/thrown';
@@ -68,6 +69,7 @@ export class UnverifiedTables {
   /** Starts the background work. LevelDB must be open. */
   async start(): Promise<void> {
     await this.#options.originals.followManifest();
+    mark('start before verification');
     this.#background = this.#checkAll();
   }
 
@@ -81,6 +83,7 @@ export class UnverifiedTables {
     for (const table of this.#neededBy(spans)) {
       const damage = this.#damaged.get(table);
       if (damage !== undefined) throw damage;
+      mark('table verified on this thread');
       try {
         this.#options.originals.checkSync(table);
       } catch (error) {
@@ -154,7 +157,11 @@ export class UnverifiedTables {
     const live = this.#options.originals.changedTables();
     if (live === undefined) return;
     const isInPlace = ({ number, level }: LevelTable): boolean => live.get(number)?.level === level;
-    for (const table of this.#pending) if (!isInPlace(table)) this.#displaced.add(table);
+    for (const table of this.#pending) {
+      if (isInPlace(table)) continue;
+      mark('unverified table merged');
+      this.#displaced.add(table);
+    }
     this.#levels = this.#levels.map((level) => level.filter(isInPlace));
   }
 
@@ -193,6 +200,7 @@ export class UnverifiedTables {
 
   #noteDamage(error: Error): void {
     if (this.#firstDamage !== undefined) return;
+    mark('damage found after the start');
     this.#firstDamage = error;
     this.#options.originals.markDamaged();
     this.#outcome.reject(error);

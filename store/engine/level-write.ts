@@ -5,6 +5,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Level } from 'level';
+import { mark } from '../../base/mark';
 import type { StoreTuning } from '../tuning';
 import type { Changes } from './change-batch';
 import type { NativeGarbage } from './native-garbage';
@@ -23,6 +24,7 @@ export function writeChanges(
 ): Promise<void> {
   const { sync, garbage, limits } = options;
   if (bytes > limits.atOnceBytesMax) {
+    mark('batch copied in turns');
     return writeInTurns(database, changes, options).finally(() => garbage.add(bytes));
   }
   if (bytes >= changes.length * limits.largeChangeBytes) {

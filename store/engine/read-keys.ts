@@ -1,5 +1,6 @@
 /** The key ranges that were read, in bounded memory. It may cover more than that, never less. */
 import { bytesId } from '../../base/encoding/bytes';
+import { mark } from '../../base/mark';
 import type { LevelTable } from './level-manifest';
 
 /** Inclusive bounds as {@link bytesId} strings; no `last` means unbounded. */
@@ -28,6 +29,7 @@ export class ReadKeys {
       this.#spans.push({ first: id, last: last === first ? id : last && bytesId(last) });
       return;
     }
+    mark('read noted for its namespace');
     const lastByte = last === undefined ? BYTE_MAX : (last[0] ?? 0);
     for (let byte = first[0] ?? 0; byte <= lastByte; byte++) this.#firstBytes[byte] = 1;
   }

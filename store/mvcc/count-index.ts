@@ -21,6 +21,7 @@
  */
 import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
+import { mark } from '../../base/mark';
 import type { KeyRange } from '../kv';
 import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 
@@ -211,6 +212,7 @@ export class CountIndex {
         const rest = block.start > from ? { ...range, start: bytesOf(block.start) } : range;
         return { ids, rest };
       }
+      mark('keys of a hot block looked up');
       ids.push(...idsBetween(block, from, to));
     }
     return { ids, rest: undefined };
@@ -248,6 +250,7 @@ export class CountIndex {
       blocks.push(block);
     }
     if (!isWhole) {
+      mark('count slice ended within a block');
       const left = count === undefined ? undefined : count - ids.length;
       const restStart = `${ids.at(-1) as string}\0`;
       const rest = { ...old, start: restStart, count: left, stale: 0, ids: undefined };
@@ -311,6 +314,7 @@ export class CountIndex {
     const right = this.#blocks[at + 1];
     if (left?.count === undefined || right?.count === undefined) return;
     if (left.count + right.count > this.#sizes.mergedKeysMax) return;
+    mark('count blocks merged');
     left.count += right.count;
     left.stale += right.stale;
     inheritRevisions(left, right);

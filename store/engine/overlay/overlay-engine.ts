@@ -11,6 +11,7 @@
  */
 import { assert } from '../../../base/assert';
 import { bytesId, copyBytes } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
@@ -191,6 +192,7 @@ export class OverlayEngine implements KvEngine {
       return;
     }
     this.#open.add(batch, ++this.#sequence);
+    mark('overlay layer full');
     // Waiting for the previous drain bounds the memory.
     const previous = this.#drained;
     void this.#drain();

@@ -1,4 +1,5 @@
 /** Releases retained history when it is old enough, or when its space is needed (S71). */
+import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
@@ -56,6 +57,7 @@ export class RetentionKeeper implements Job {
 
   #gaveWay({ retention, tuning }: StateStore): void {
     const { clock, logger } = this.#options;
+    mark('retained history gave way');
     // Only a pass frees the space. A limit that merely holds the size steady needs none.
     if (retention.peakBytes >= Math.max(tuning.retained.passBytesMin, 2 * retention.bytes)) {
       retention.wantedPass ??= { mode: 'reclaim', revision: retention.removableBelow };

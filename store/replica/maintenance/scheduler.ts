@@ -5,6 +5,7 @@
  *   idle ──due──> delayed ──timer──> ready ──nothing to wait for──> running ──> idle
  */
 import { hasCode } from '../../../base/error';
+import { mark } from '../../../base/mark';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
 import { storeError } from '../../errors';
@@ -110,6 +111,7 @@ export class MaintenanceScheduler {
     for (const name of aborts) {
       const other = this.#slots.get(name);
       if (other?.phase.kind !== 'running' || other.job?.pinsRemoved?.() !== true) continue;
+      mark('scrub gave way');
       if (hurriesRetry && other.next === 'retryMs') other.phase.isHurried = true;
       else other.phase.abort.abort();
     }

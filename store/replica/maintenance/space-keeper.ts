@@ -175,7 +175,9 @@ export class SpaceKeeper {
     if (isWanted) retention.wantedPass = undefined;
     const isWhole = await reclaimer.pass(mode);
     retention.reclaimed();
+    mark('pass over the files');
     if (isWanted && isWhole && mode === 'rewrite') {
+      mark('state rewritten for erasure');
       logger.info('defragmented', { revision: compactDone });
     }
     this.#pass = 'ended';

@@ -1,4 +1,5 @@
 /** The jobs that keep a state compact and quick to read. Each step takes the current state. */
+import { mark } from '../../../base/mark';
 import { isStoreError, type StoreError } from '../../errors';
 import type { ServedState } from '../replica-state';
 import type { Job, Jobs } from './scheduler';
@@ -76,6 +77,7 @@ export function idleFlushJob(state: ServedState, onDamage: (error: StoreError) =
       const isIdle = current.applied().index === before;
       before = current.applied().index;
       if (!isIdle || current.flusher.unflushedBytes < current.tuning.idleFlushBytesMin) return;
+      mark('idle state flushed');
       await current.flush().catch((error: unknown) => {
         if (!isStoreError(error) || error.code !== 'STORE_CORRUPT') throw error;
         isCorrupt = true;

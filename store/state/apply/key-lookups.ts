@@ -6,6 +6,7 @@
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import { bytesId } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { CommandBody } from '../../command';
 import type { KvEngine } from '../../engine';
@@ -100,6 +101,7 @@ export class KeyLookups {
 
   /** A read that fails is left for the lookup to report. */
   async #prefetch(keys: Iterable<Uint8Array>): Promise<void> {
+    mark('keys prefetched');
     let bytes = 0;
     await inParallel(keys, READS_AT_ONCE, async (key) => {
       if (bytes >= this.#limits.bytes) return;

@@ -64,6 +64,7 @@ export function* stageBatch(
       } catch (error) {
         if (error !== NEEDS_NEXT_BATCH) throw error;
         assert(records.length === length, 'an abandoned command has staged nothing');
+        mark('command moved to the next batch');
         break;
       }
       if (command.writeId) sessions.record(command.writeId, outcomeOf(result, revision), index);

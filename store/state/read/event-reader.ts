@@ -97,6 +97,7 @@ export class EventReader {
       };
       const values = new EventValues(this.#engine, view);
       const { eventSlice, batchLimits } = view.tuning;
+      mark('events read in parts');
       const recordsMax = Math.min(eventSlice.eventsMax, batchLimits.keysMax);
       const events: WatchEvent[] = [];
       let bytes = 0;
@@ -148,6 +149,7 @@ export class EventReader {
     });
     const sweep = view.sweeps.sweeps.find(({ main }) => main >= from);
     if (sweep?.main === from) {
+      mark('events wait for a sweep');
       const touches = (range: KeyRange): boolean => sweepTouches(sweep, range);
       const finish = (): Promise<void> => this.#sweeper.finish(from);
       return { ...before(from), obstacle: { kind: 'sweep', touches, finish } };

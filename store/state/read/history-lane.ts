@@ -5,6 +5,7 @@
  * its last run. It ends early with any long run, and leaves the rest to lanes that run beside it.
  */
 import { compareBytes, equalBytes, keyAfter } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import { allowsSync, type EngineEntry, type EngineIterator, type KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
 import { corrupt, decodeHistory, historyKey, type HistoryRecord } from '../../mvcc';
@@ -170,6 +171,7 @@ export class HistoryLane {
     const { revision } = this.#state;
     const last = this.#lastRunVersion();
     if (last === undefined) return undefined;
+    mark('seek past a long run');
     this.position = versionsFrom(last.key, revision);
     this.#count = 1;
     await this.close();

@@ -10,6 +10,7 @@
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import { compareBytes, keyAfter } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import { allowsSync } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
@@ -124,6 +125,7 @@ export class HistoryScan {
     const rests = await Promise.all(due.map((lane) => lane.divide()));
     for (const [at, plans] of rests.entries()) {
       if (plans.length === 0) continue;
+      mark('lane divided');
       const after = this.#lanes.indexOf(due[at] as HistoryLane) + 1;
       this.#lanes.splice(after, 0, ...this.#lanesOf(plans));
     }
@@ -138,6 +140,7 @@ export class HistoryScan {
     const { end } = historyBounds(window.range);
     const open = this.#open;
     if (open.hasReached(end)) return;
+    mark('history split into lanes');
     this.#lanes = this.#lanesOf(planLanes(this.#read, window, open.position));
     await this.#reopenAt(end);
     (this.#lanes[0] ?? this.#open).found.push(...open.found);

@@ -6,6 +6,7 @@
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Serial } from '../../../base/async/serial';
 import { hasCode } from '../../../base/error';
+import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import { chunksOf, type KvEngine } from '../../engine';
 import { isInRange, subtractRanges } from '../../key-range';
@@ -189,7 +190,10 @@ export class KeyCounter {
         const chunk = await iterator.next(Math.min(wanted, keys - ids.length));
         if (chunk.length === 0) return { ids, isWhole: true };
         for (const { key } of chunk) ids.push(bytesId(keyOfCurrent(key)));
-        if (ids.length >= firstKeys && (clock?.monotonicMs() ?? 0) > endMs) break;
+        if (ids.length >= firstKeys && (clock?.monotonicMs() ?? 0) > endMs) {
+          mark('count slice ended by the clock');
+          break;
+        }
       }
       return { ids, isWhole: false };
     } finally {
@@ -199,6 +203,7 @@ export class KeyCounter {
 
   /** Counts by scanning the range, which is cheaper for few keys with a long history since. */
   async #countPairs(read: Walk): Promise<number> {
+    mark('past count by a scan');
     // Without a deletion, the current pairs tell which keys existed.
     const revision = read.mayHaveDeleted(read.range) ? read.revision : read.view.revision;
     let count = 0;
@@ -239,7 +244,10 @@ export class KeyCounter {
         const wait = records.fill();
         if (wait !== undefined) await wait;
         const record = records.head;
-        if (record === undefined) return growth;
+        if (record === undefined) {
+          mark('past count from the revision log');
+          return growth;
+        }
         if (isInRange(record.key, range)) {
           if (record.type === 'delete') growth -= 1;
           else if (record.previousMain === 0) growth += 1;

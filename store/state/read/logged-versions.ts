@@ -4,6 +4,7 @@
  */
 import { assert } from '../../../base/assert';
 import { bytesId } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import { chunksOf, type Chunks } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyValue, Revision } from '../../kv';
@@ -61,7 +62,10 @@ export async function readLogUntil(
       if (previousMain !== 0 && previousMain <= state.revision && missing.delete(bytesId(key))) {
         keys.push(historyKey(key, previousMain, previousSub));
       }
-      if (missing.size === 0) return sorted(keys);
+      if (missing.size === 0) {
+        mark('revision log read in part');
+        return sorted(keys);
+      }
       cost += 1 + key.length * perByte;
       if (cost > budget) return { cost: Infinity };
     }

@@ -10,6 +10,7 @@
  * expected to cost, which for a recent revision is at once.
  */
 import { compareBytes, keyAfter } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import { chunksOf } from '../../engine';
 import { countBelow } from '../../key-range';
 import type { KeyValue } from '../../kv';
@@ -85,6 +86,7 @@ export class PastVersions {
   /** The versions from the scan's position up to `end`, which like `logged` is an engine key. */
   async *#lookUp(logged: readonly Uint8Array[], end: Uint8Array): Versions {
     const { engine, view } = this.#read;
+    mark('past versions from the revision log');
     const from = countBelow(logged, this.#scan.position, same);
     const keys = logged.slice(from, countBelow(logged, end, same));
     for await (const chunk of chunksOf(iterateLookups(engine, view, keys, same))) {

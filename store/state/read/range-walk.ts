@@ -4,6 +4,7 @@
  * at r, superseded above r): a key's state at r is in exactly one of the two.
  */
 import { compareBytes, equalBytes, keyAfter } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import type { KvEngine } from '../../engine';
 import { isEmptyRange } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
@@ -72,6 +73,7 @@ export async function walkRange(walk: Walk, take: Take): Promise<boolean> {
 async function walkPast(walk: Walk, take: Take): Promise<boolean> {
   let result = await mergePast(walk, take, true);
   while (typeof result !== 'boolean') {
+    mark('past read moved to a newer view');
     const newer = walk.newerView();
     const rest = { ...walk, view: newer ?? walk.view, range: result, known: undefined };
     result = await mergePast(rest, take, newer !== undefined).finally(() => newer?.release());

@@ -6,6 +6,7 @@
  *   removed ─┤ retainedRevision ── retained ──┤ compactRevision ── readable by all ──┤ revision
  */
 import type { Serial } from '../../../base/async/serial';
+import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { EngineWriteOptions, KvEngine } from '../../engine';
 import type { Revision, WatchEvent } from '../../kv';
@@ -157,6 +158,7 @@ export class Retention {
     const isDue = isNewer && Math.abs(this.#nowMs - this.#savedMs) >= saveEveryMs;
     // What is not compacted yet can be released with the next timeline.
     const isUrgent = revision > this.retainedRevision && this.#retainsAny;
+    if (isUrgent) mark('retained history released');
     if (isDue || isUrgent) await this.#saveInTurn(revision);
     this.#peakBytes = Math.max(this.#peakBytes, this.bytes);
   }

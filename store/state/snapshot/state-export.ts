@@ -4,6 +4,7 @@
  */
 import { assert } from '../../../base/assert';
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
 import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import {
@@ -164,6 +165,7 @@ export class StateExport {
           bytes += size;
         }
         if (skipped < exportSkippedBytes) continue;
+        mark('backup skipped much history');
         // Without a record, this is the empty piece that `withoutPauses` replaces.
         yield encodeRecords(records.splice(0));
         this.#streamedBytes += bytes;

@@ -4,6 +4,7 @@
  */
 import { EMPTY_BYTES, equalBytes, keyAfter } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { mark } from '../../../base/mark';
 import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
@@ -150,6 +151,7 @@ async function sweepRange(
   for (const { key, value } of shadows.entries) {
     const engineKey = currentKeyOfShadow(key);
     if (!isInRange(keyOfCurrent(engineKey), passed)) break;
+    mark('shadow record moved');
     sink.delete(key);
     sink.put(engineKey, value);
   }
@@ -169,6 +171,7 @@ function endOf(
 
 async function sweepLease(sweep: Sweep, slice: Sweeping): Promise<SweepCursor | undefined> {
   const { engine, sweeps, limits } = slice;
+  mark('scattered lease swept');
   let { key, done } = sweeps.cursor;
   const { end } = leaseAttachmentBounds(sweep.leaseId);
   const { entries } = await take(slice, { start: leaseAttachmentKey(sweep.leaseId, key), end });

@@ -162,6 +162,7 @@ export class Sweeper {
     const { flusher, position, tuning } = this.#options;
     let current = unpublished;
     while (current.sweeps.blocksReads(tuning.sweep)) {
+      mark('apply waits for a sweep');
       current = await this.#write(current, false);
       await flusher.beginIfDue(position().applied);
     }
@@ -199,8 +200,10 @@ export class Sweeper {
   /** Reclaims a swept range, or LevelDB would make each list skip all the records swept so far. */
   async reclaimPiece(): Promise<void> {
     const piece = this.#pieces.shift();
+    if (piece === undefined) return;
+    mark('swept range reclaimed');
     // The engine cuts it only if there is much live data between its ranges.
-    if (piece) await this.#options.reclaimer.run(currentBounds(piece), 'reclaim', 2 * piece.bytes);
+    await this.#options.reclaimer.run(currentBounds(piece), 'reclaim', 2 * piece.bytes);
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {

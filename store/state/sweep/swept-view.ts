@@ -5,6 +5,7 @@
  */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { Hash128 } from '../../../base/encoding/hash128';
+import { mark } from '../../../base/mark';
 import { mergeChunks } from '../../engine';
 import type { Chunks, EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { isInRange, overlapping } from '../../key-range';
@@ -44,6 +45,7 @@ export class SweptView {
   async logCrcThrough(revision: Revision, stateHash?: Hash128): Promise<number | undefined> {
     const { staleCrcs } = this.#view.sweeps;
     if (staleCrcs === undefined || staleCrcs.main > revision) return undefined;
+    mark('export derived from a pending sweep');
     const updater = await LogCrcUpdater.open(this.#engine, staleCrcs, this.#view.snapshot);
     const start = revisionLogKey(staleCrcs.main, staleCrcs.sub);
     const bounds = { start, end: revisionLogKey(revision + 1, 0) };
