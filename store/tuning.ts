@@ -35,7 +35,7 @@ const ENGINE = {
     /** The most compactions at once. Each holds a libuv thread, of which there may be only four. */
     compactionsMax: 3,
   },
-  /** Tables grow with the quota, within these sizes. LevelDB's least is 1 MiB, and level 1 has 10. */
+  /** Tables grow with the quota. LevelDB's least is 1 MiB, and its level 1 holds 10. */
   tables: { atQuota: 2_048, bytesMin: MIB, bytesMax: 8 * MIB },
   write: {
     /** From this average size of a change, garbage collections cost more than an array does. */
@@ -60,7 +60,7 @@ const ENGINE = {
     resumeBytes: 14 * MIB,
   },
   reclaim: {
-    /** The least size where pieces may have to wait: in a whole pass, and while merges are behind. */
+    /** The least size where pieces may wait: in a whole pass, and while merges are behind. */
     largePieceBytes: 128 * MIB,
     /** The most pieces of a reclaim. Each also rewrites the tables at its ends. */
     piecesMax: 64,
@@ -89,7 +89,7 @@ const ENGINE = {
     delayMs: 100,
     /** Leaves a tenth of the 5 s of S6 for the sync itself, which costs a device about 20 KiB. */
     syncDelayMs: 4_500,
-    /** Deferred writes do no I/O, so a loop that awaits them would keep heartbeats waiting (R92). */
+    /** Deferred writes do no I/O, so a loop that awaits them would delay heartbeats (R92). */
     writesPerYield: 4,
   },
 };
@@ -115,7 +115,7 @@ const WRITES = {
     slowMs: 0.25,
     /** The keys of one prefetch: few enough to be still cached when they are used. */
     keys: 256,
-    /** A prefetch stops at this size. Large values end their batches early, so they block briefly. */
+    /** A prefetch stops at this size. Large values end their batches early, and block briefly. */
     bytes: 8 * MIB,
   },
   /** The values handled between two pauses: a few milliseconds of reading and checking. */
@@ -140,7 +140,7 @@ const COUNTS = {
     keysMax: 512,
     /** The size of a new block, which leaves room to grow. */
     newKeys: 256,
-    /** Neighbours with at most this many keys in total are merged, so that empty blocks disappear. */
+    /** Neighbours with at most this many keys in all are merged, so empty blocks disappear. */
     mergedKeysMax: 128,
   },
   /**

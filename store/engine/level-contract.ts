@@ -5,7 +5,7 @@ import type { PrepareOptions } from './level-prepare';
 
 /** The directory and tuning of a LevelDB engine. */
 export interface LevelEngineOptions extends PrepareOptions {
-  /** Its owner's too. */
+  /** The thresholds, which its owner must share. */
   readonly tuning?: StoreTuning | undefined;
   /** Memory for what is not flushed yet. Default: twice the owner's flush interval. */
   readonly writeBufferBytes?: number;

@@ -15,7 +15,7 @@ export interface StateStoreOptions {
   readonly initialMembers?: readonly PeerAddress[];
   /** For a cluster with a single voter (S6). May be changed later. */
   readonly syncEveryBatch?: boolean;
-  /** The same as the engine's. */
+  /** The thresholds, which the engine must share. */
   readonly tuning?: StoreTuning;
   /** Whether compacted history stays until `retention` releases it (S71). */
   readonly retainsHistory?: boolean;

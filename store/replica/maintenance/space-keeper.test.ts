@@ -9,6 +9,7 @@ import { ManualClock } from '../../../base/test-support/manual-clock';
 import { Reclaimer } from '../../state/reclaimer';
 import { Removal } from '../../state/removal';
 import { SimReplicas } from '../../test-support/sim-replicas';
+import { DEFAULT_TUNING } from '../../tuning';
 import type { AlarmKeeper } from './alarm-keeper';
 import { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
@@ -68,6 +69,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   const state = {
     current: {
       grownBytes: 0,
+      tuning: DEFAULT_TUNING,
       removal: { removedBytes: () => removedBytes },
       retention: { bytes: 0, hiddenBytes: () => Promise.resolve(0), reclaimed: () => undefined },
       revision: () => 1,
