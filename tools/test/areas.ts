@@ -59,6 +59,7 @@ export const ROWS: readonly Row[] = [
   ['store/', 'store', 'etcd', 'library', 'apiserver', 'testing', 'commands'],
   ['runtime/replica/', 'store', 'etcd', 'library', 'testing', 'commands'],
   ['cluster-test/fault-injection/', 'store', 'raft', 'library', 'commands'],
+  ['cluster-test/storage/', 'store'],
   ['cluster-test/end-to-end/failover/', 'store'],
   ['cluster-test/end-to-end/full-store/', 'store'],
   ['cluster-test/end-to-end/large-data/', 'store'],

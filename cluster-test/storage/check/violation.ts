@@ -1,0 +1,36 @@
+/** How a check fails. */
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { toPlain } from '../model/plain';
+
+/** A response that is not the model's. Damage under a running member may explain it. */
+export class WrongResult extends Error {}
+
+export function expect(holds: boolean, otherwise: string): asserts holds {
+  if (!holds) throw new WrongResult(otherwise);
+}
+
+/** Compares the store's response with the model's, and names the first field that differs. */
+export function expectSame(what: string, found: unknown, wanted: unknown): void {
+  const difference = firstDifference(toPlain(found), toPlain(wanted), '');
+  if (difference !== undefined) throw new WrongResult(`${what} differs${difference}`);
+}
+
+function firstDifference(found: unknown, wanted: unknown, path: string): string | undefined {
+  if (isDeepStrictEqual(found, wanted)) return undefined;
+  if (!isObject(found) || !isObject(wanted)) {
+    return `${path && ` at ${path}`}: the store has ${show(found)}, and the model ${show(wanted)}`;
+  }
+  for (const name of new Set([...Object.keys(found), ...Object.keys(wanted)])) {
+    const difference = firstDifference(found[name], wanted[name], `${path}.${name}`);
+    if (difference !== undefined) return difference;
+  }
+  return ' in its type';
+}
+
+function isObject(item: unknown): item is Record<string, unknown> {
+  return typeof item === 'object' && item !== null;
+}
+
+export function show(item: unknown): string {
+  return inspect(item, { depth: 4, maxStringLength: 12, maxArrayLength: 6, breakLength: Infinity });
+}

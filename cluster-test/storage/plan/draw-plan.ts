@@ -1,0 +1,135 @@
+/**
+ * Draws the plan of a seed. Each seed leaves some kinds of step out and makes others common, since
+ * an even mix seldom goes deep: compactions would keep every history short, for example.
+ */
+import { SeededRandom, type Random } from '../../../base/ports/random';
+import { NO_LEASE, type Command } from '../model/plain';
+import { choose, LEASES, Requests, type Shape } from './draw-requests';
+import type { Copy, Flip, Plan, Settings, Step } from './plan';
+
+const KIB = 1024;
+const MINUTE_MS = 60_000;
+/** Values of this size fill several of LevelDB's tables, which have at least 1 MiB. */
+const LARGE_VALUE_BYTES = 40 * KIB;
+
+type Choice = readonly [weight: number, draw: () => Step];
+
+export function drawPlan(seed: string): Plan {
+  const random = new SeededRandom(`storage ${seed}`);
+  const shape: Shape = {
+    keyCount: random.pick([12, 40, 120, 240]),
+    valueBytesMax: random.pick([8, 100, 100, KIB, 4 * KIB, LARGE_VALUE_BYTES]),
+    hasBinaryKeys: random.below(2) === 0,
+  };
+  const requests = new Requests(random.fork('requests'), shape);
+  const hasFaults = random.below(2) === 0;
+  const choices = [
+    ...requestChoices(random, requests),
+    ...swarmed(random, choreChoices(random, requests)),
+    ...swarmed(random, hasFaults ? faultChoices(random) : []),
+  ];
+  const commands = [
+    ...LEASES.map((leaseId): Command => ({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 })),
+    ...Array.from({ length: 8 }, () => requests.fill(NO_LEASE)),
+  ];
+  const length = shape.valueBytesMax === LARGE_VALUE_BYTES ? 50 : 100;
+  const steps = Array.from({ length }, () => choose(random, choices));
+  return {
+    seed,
+    settings: drawSettings(random.fork('settings'), shape),
+    steps: [{ kind: 'write', commands, isAwaited: true }, ...steps],
+  };
+}
+
+function drawSettings(random: Random, { keyCount, valueBytesMax }: Shape): Settings {
+  const dataBytes = keyCount * (100 + valueBytesMax);
+  return {
+    isSoleVoter: random.below(2) === 0,
+    undeleteKeptMs: random.pick([0, 3_000, 30 * MINUTE_MS, 30 * MINUTE_MS]),
+    ...(random.below(4) === 0 && { quotaBytes: dataBytes * random.pick([3, 6, 12]) }),
+    stallShare: random.pick([0, 0.05, 0.3]),
+    verifyMsMax: random.pick([0, 300, 3_000]),
+    clockStepMsMax: random.pick([0, 0.3, 2]),
+  };
+}
+
+function swarmed(random: Random, choices: readonly Choice[]): Choice[] {
+  return choices.map(([weight, draw]) => [weight * random.pick([0, 1, 1, 3]), draw]);
+}
+
+function requestChoices(random: Random, requests: Requests): Choice[] {
+  const isAwaited = (): boolean => random.below(3) > 0;
+  const some = <T>(make: () => T): T[] => Array.from({ length: 1 + random.below(6) }, make);
+  const write = (commands: Command[]): Step => ({
+    kind: 'write',
+    commands,
+    isAwaited: isAwaited(),
+  });
+  return [
+    [30, () => write(some(() => requests.command()))],
+    [30, () => ({ kind: 'read', reads: some(() => requests.read()), isAwaited: isAwaited() })],
+    [3, () => ({ kind: 'watch', watch: requests.watch() })],
+    ...swarmed(random, [
+      [2, () => write(requests.churn())],
+      [3, () => write([requests.compaction()])],
+    ]),
+  ];
+}
+
+function choreChoices(random: Random, requests: Requests): Choice[] {
+  const isSo = (): boolean => random.below(2) === 0;
+  const copy = (): Copy => ({
+    pieceBytes: random.pick([700, 8 * KIB, 256 * KIB]),
+    writes: Array.from({ length: random.below(8) }, () =>
+      random.below(8) === 0 ? requests.compaction() : requests.command(),
+    ),
+  });
+  const restart = (isKilled: boolean): Step => ({
+    kind: 'restart',
+    isKilled,
+    ...(isSo() && { tuningSeed: String(random.below(1e6)) }),
+  });
+  const transfer = (asFiles: boolean): Step => ({
+    kind: 'transfer',
+    asFiles,
+    isReceiverNew: isSo(),
+    isReceiverTight: random.below(8) === 0,
+    ...copy(),
+  });
+  return [
+    [3, () => ({ kind: 'flush', isAwaited: isSo() })],
+    [3, () => ({ kind: 'wait', ms: random.pick([100, 1_000, 5_000, 20 * MINUTE_MS]) })],
+    [2, () => ({ kind: 'rest' })],
+    [1, () => ({ kind: 'erase', isAwaited: isSo() })],
+    [1.5, () => restart(false)],
+    [1.5, () => restart(true)],
+    [0.8, () => transfer(true)],
+    [0.5, () => transfer(false)],
+    [0.5, () => ({ kind: 'backup', ...copy() })],
+    [0.4, () => ({ kind: 'backup', bump: random.pick([0, 0, 1, 50]), ...copy() })],
+  ];
+}
+
+function faultChoices(random: Random): Choice[] {
+  const isSo = (): boolean => random.below(2) === 0;
+  const ms = (): number => random.pick([200, 1_000, 2_000]);
+  const flip = (): Flip => ({
+    tableShare: random.unit(),
+    offsetShare: random.unit(),
+    bit: random.below(8),
+  });
+  return [
+    [1.5, () => ({ kind: 'restart', isKilled: isSo(), flip: flip() })],
+    [1, () => ({ kind: 'flip', flip: flip() })],
+    [
+      2,
+      () => ({
+        kind: 'fullDisk',
+        freeBytes: random.pick([0, 100, 400, 3_000]) * KIB,
+        isSudden: isSo(),
+        ms: ms(),
+      }),
+    ],
+    [2, () => ({ kind: 'fewDescriptors', spare: random.below(4), ms: ms() })],
+  ];
+}

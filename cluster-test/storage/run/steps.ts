@@ -1,0 +1,87 @@
+/** Runs one step of a plan. */
+import { assertNever } from '../../../base/assert';
+import { checkErased } from '../check/retained';
+import type { Step } from '../plan/plan';
+import { takeDescriptors } from '../subject/shortages';
+import { read, unlessExplained, watch, write } from './client-steps';
+import { backUp, transfer } from './copies';
+import { restart } from './restart';
+import type { World } from './world';
+
+export async function runStep(world: World, step: Step): Promise<void> {
+  const { member } = world;
+  const start = async (work: Promise<unknown>, isAwaited: boolean): Promise<void> => {
+    member.spawn(work);
+    // A step that is not awaited still gets a turn of the event loop.
+    await world.wait(isAwaited ? work : new Promise(setImmediate), `a ${step.kind}`);
+  };
+  switch (step.kind) {
+    case 'write':
+      return start(write(world, step.commands), step.isAwaited);
+    case 'read':
+      return start(read(world, member, step.reads), step.isAwaited);
+    case 'watch':
+      return void world.watches.push(watch(world, member, step.watch));
+    case 'flush':
+      return start(member.state.flush().catch(member.exit), step.isAwaited);
+    case 'wait':
+      world.clock.advance(step.ms);
+      return start(Promise.resolve(), false);
+    case 'rest':
+      return rest(world);
+    case 'erase':
+      return erase(world, step.isAwaited);
+    case 'restart':
+      return restart(world, step);
+    case 'transfer':
+      return transfer(world, step);
+    case 'backup':
+      return backUp(world, step);
+    case 'flip':
+      world.liftFault();
+      return world.flip(member.home.root, step.flip, 'whileRunning');
+    case 'fullDisk':
+      member.home.keptFrom = undefined;
+      return world.injectFor(step.ms, () => {
+        member.disk.limit(step.freeBytes, step.isSudden);
+        return () => member.disk.lift();
+      });
+    case 'fewDescriptors':
+      member.hasLackedDescriptors = true;
+      return world.injectFor(step.ms, () => takeDescriptors(step.spare));
+    default:
+      return assertNever(step);
+  }
+}
+
+/** All background work must come to an end, and each watch must catch up. */
+export async function rest(world: World): Promise<void> {
+  const { member } = world;
+  await world.wait(member.idle(), 'the running requests');
+  const isDone = (): boolean => {
+    const { sweeper, removal, counter } = member.state;
+    return !sweeper.isDue && !sweeper.hasPiece && !removal.isHistoryDue && !counter.isDue;
+  };
+  await world.until(() => member.hasFoundDamage || isDone(), 'the background work');
+  const areCaughtUp = (): boolean => world.watches.every((each) => each.isCaughtUp);
+  await world.until(() => member.hasFoundDamage || areCaughtUp(), 'the watches');
+}
+
+/** If it `isAwaited`, nothing else runs, and the files are searched afterwards. */
+async function erase(world: World, isAwaited: boolean): Promise<void> {
+  const { member } = world;
+  if (isAwaited) {
+    world.liftFault();
+    await rest(world);
+  }
+  const { compactRevision } = member.position;
+  member.defragmentedRevision = undefined;
+  const erasing = member.store.retained.erase().then(() => true);
+  if ((await world.wait(unlessExplained(world, member, erasing), 'an erasure')) !== true) return;
+  member.home.erasedBelow = compactRevision;
+  member.home.keptFrom &&= Math.max(member.home.keptFrom, member.position.compactRevision);
+  if (!isAwaited || world.damage !== undefined) return;
+  const revision = (): number => member.defragmentedRevision ?? -1;
+  await world.until(() => revision() >= compactRevision, '"defragmented"');
+  checkErased(member, revision());
+}
