@@ -249,7 +249,7 @@ export class CountIndex {
       block.ids = this.#isHot(block) ? ids.slice(first, first + size) : undefined;
       blocks.push(block);
     }
-    if (!isWhole) {
+    if (!isWhole && !fillsBlock(range, ids)) {
       mark('count slice ended within a block');
       const left = count === undefined ? undefined : count - ids.length;
       const restStart = `${ids.at(-1) as string}\0`;
@@ -322,6 +322,11 @@ export class CountIndex {
     this.#due.delete(right);
     this.#blocks.splice(at + 1, 1);
   }
+}
+
+/** Whether no key can follow the last of `ids` in a block. Its remainder would have no range. */
+export function fillsBlock({ end }: KeyRange, ids: readonly string[]): boolean {
+  return end !== undefined && ids.length > 0 && bytesId(end) === `${ids.at(-1) as string}\0`;
 }
 
 function unknownBlock(start: string, revision: number): Block {

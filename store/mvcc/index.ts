@@ -10,7 +10,13 @@ export {
   type RecordSink,
 } from './checked-record';
 export { dueRevisions, supersededKey } from './compaction-plan';
-export { CountIndex, type CountPlan, type DueBlock, type KnownKeys } from './count-index';
+export {
+  CountIndex,
+  fillsBlock,
+  type CountPlan,
+  type DueBlock,
+  type KnownKeys,
+} from './count-index';
 export {
   addToStateHash,
   CurrentRecordMaker,

@@ -10,7 +10,7 @@ import { SeededRandom, type Random } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
 import { MemoryEngine } from '../../engine';
 import type { KeyRange, Operation } from '../../kv';
-import { currentKey } from '../../mvcc';
+import { CountIndex, currentKey } from '../../mvcc';
 import { StateImport } from '../snapshot/state-import';
 import type { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, put, ReadCounter, remove } from '../test-support';
@@ -162,6 +162,17 @@ t.test('a large count, alone or with a list, reads only the edge blocks', async 
   await bench.apply(remove('1000', '1010'), put('9999', ''));
   const before = await costOf(() => ranges.count(ALL, at(KEYS + 1)));
   t.same(before, [KEYS, 11], 'at an older revision what has changed since');
+});
+
+t.test('a slice that ends on the last key of its block does not end the member', (t) => {
+  const index = new CountIndex(1);
+  index.learn(index.next()!, ['a1', 'a2'], false);
+  index.learn(index.next()!, ['b1'], true);
+  index.forget({ start: utf8('0'), end: utf8('1') }, 2);
+  index.learn(index.next()!, ['a1', 'a2'], false);
+  t.notOk(index.isDue, 'no block is left that has no range');
+  t.equal(index.total, 3);
+  t.end();
 });
 
 t.test(

@@ -15,6 +15,7 @@ import {
   corrupt,
   CountIndex,
   decodeRevisionLog,
+  fillsBlock,
   keyOfCurrent,
   NAMESPACE,
   revisionBounds,
@@ -195,7 +196,7 @@ export class KeyCounter {
           break;
         }
       }
-      return { ids, isWhole: false };
+      return { ids, isWhole: fillsBlock(range, ids) };
     } finally {
       await iterator.close();
     }
