@@ -54,7 +54,7 @@ const LOW: Ranges<StoreTuning> = {
     syncDelayMs: [100, 4_500],
     writesPerYield: [1, 4],
   },
-  batchLimits: { keysMax: [1, 24], bytesMax: [64, 256 * KIB] },
+  batchLimits: { keysMax: [1, 48], bytesMax: [512, 1024 * KIB] },
   flushBytes: [8 * KIB, 512 * KIB],
   flushEntries: [8, 512],
   sameIndexFlushBytesMin: [KIB, 16 * KIB],
@@ -94,12 +94,32 @@ const LOW: Ranges<StoreTuning> = {
   undeleteBatch: { keys: FEW, bytes: BYTES },
 };
 
-/** How often a threshold has a low value, and how often any value up to its default. */
-const SHARES = { low: 0.75, between: 0.15 } as const;
+/**
+ * The sizes of chunks and slices. A low one multiplies a run's trips to LevelDB, and the lowest of
+ * several limits decides. So these are low less often, or nearly every chunk would have one record.
+ */
+const COSTLY = new Set([
+  'iteratorBytes',
+  'unsyncedBytesMax',
+  'journalTrimRecords',
+  'compactionSlice',
+  'scanChunk',
+  'lookupChunk',
+  'pastTrip',
+  'eventSlice',
+  'eventChunk',
+  'eventTurn',
+  'retainedPageChanges',
+  'sizesPage',
+  'exportChunk',
+]);
+
+/** How often a threshold has a low value. Half of the others have their default. */
+const LOW_SHARE = { usual: 0.8, costly: 0.15 } as const;
 
 /** Thresholds for one store. Each has its own stream, so a new one leaves the others of a seed. */
 export function drawTuning(random: Random): StoreTuning {
-  const tuning = drawGroup(LOW, DEFAULT_TUNING, random) as StoreTuning;
+  const tuning = drawGroup(LOW, DEFAULT_TUNING, random, LOW_SHARE.usual) as StoreTuning;
   const { headroom, countBlocks } = tuning;
   return {
     ...tuning,
@@ -119,21 +139,26 @@ export function drawTuning(random: Random): StoreTuning {
   };
 }
 
-function drawGroup(ranges: object, defaults: object, random: Random): object {
+function drawGroup(ranges: object, defaults: object, random: Random, lowShare: number): object {
   const entries = Object.entries(ranges).map(([name, range]: [string, Range | object]) => {
     const usual = Reflect.get(defaults, name) as number | object;
     const own = random.fork(name);
+    const share = COSTLY.has(name) ? LOW_SHARE.costly : lowShare;
     const value =
-      typeof usual === 'number' ? draw(range as Range, usual, own) : drawGroup(range, usual, own);
+      typeof usual === 'number'
+        ? draw(range as Range, usual, own, share)
+        : drawGroup(range, usual, own, share);
     return [name, value] as const;
   });
   return Object.fromEntries(entries);
 }
 
-function draw([least, most]: Range, usual: number, random: Random): number {
-  const kind = random.unit();
-  if (kind >= SHARES.low + SHARES.between) return usual;
-  const end = kind < SHARES.low ? most : Math.max(most, Math.floor(usual));
-  // Shifted by one, since the scale has no zero.
-  return Math.floor((least + 1) * ((end + 2) / (least + 1)) ** random.unit()) - 1;
+function draw([least, most]: Range, usual: number, random: Random, lowShare: number): number {
+  if (random.unit() < lowShare) return between(least, most, random);
+  return usual > most && random.below(2) === 0 ? between(most, usual, random) : usual;
+}
+
+/** An integer. The scale is shifted by one, since it has no zero. */
+function between(least: number, most: number, random: Random): number {
+  return Math.floor((least + 1) * ((most + 2) / (least + 1)) ** random.unit()) - 1;
 }
