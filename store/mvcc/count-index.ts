@@ -238,15 +238,14 @@ export class CountIndex {
     const old = this.#blocks[at] as Block;
     assert(old.start === start && old.count === count, 'the block is as it was when it was due');
     const pieces = Math.max(1, Math.round(ids.length / this.#sizes.newKeys));
-    const size = Math.ceil(ids.length / pieces);
     const blocks: Block[] = [];
     const stale = ids.some((id) => this.#isLong(id)) ? 0 : old.stale / pieces;
     for (let i = 0; i < pieces; i++) {
-      const first = i * size;
-      const pieceCount = Math.min(size, ids.length - first);
+      const first = Math.floor((i * ids.length) / pieces);
+      const own = ids.slice(first, Math.floor(((i + 1) * ids.length) / pieces));
       const pieceStart = i === 0 ? start : (ids[first] as string);
-      const block: Block = { ...old, start: pieceStart, count: pieceCount, isWanted: false, stale };
-      block.ids = this.#isHot(block) ? ids.slice(first, first + size) : undefined;
+      const block: Block = { ...old, start: pieceStart, count: own.length, isWanted: false, stale };
+      block.ids = this.#isHot(block) ? own : undefined;
       blocks.push(block);
     }
     if (!isWhole && !fillsBlock(range, ids)) {
