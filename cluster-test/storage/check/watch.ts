@@ -36,6 +36,10 @@ export class WatchCheck {
     return this.#hasEnded || this.#owed.length === 0;
   }
 
+  close(): void {
+    this.#stream.close();
+  }
+
   /** Resolves when the watch ends as the model allows. */
   async run(): Promise<void> {
     const what = `The watch ${show(this.#watch)}`;

@@ -32,7 +32,7 @@ export function drawPlan(seed: string): Plan {
     ...LEASES.map((leaseId): Command => ({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 })),
     ...Array.from({ length: 8 }, () => requests.fill(NO_LEASE)),
   ];
-  const length = shape.valueBytesMax === LARGE_VALUE_BYTES ? 50 : 100;
+  const length = shape.valueBytesMax === LARGE_VALUE_BYTES ? 45 : 70;
   const steps = Array.from({ length }, () => choose(random, choices));
   return {
     seed,

@@ -86,7 +86,7 @@ async function recover(world: World, failure: unknown): Promise<void> {
   }
   if (damage === undefined) throw failure;
   if (isCorruption(cause)) {
-    if (settings.isSoleVoter && failure instanceof Exit && !failure.isInApply) throw failure;
+    if (settings.isSoleVoter && failure instanceof Exit && !failure.isForWrite) throw failure;
   } else if (damage === 'atRest') throw failure;
   else if (failure instanceof WrongResult) await awaitReport(world, failure);
   else if (!(failure instanceof Exit)) throw failure;

@@ -8,6 +8,9 @@ import { backUp, transfer } from './copies';
 import { restart } from './restart';
 import type { World } from './world';
 
+/** A further watch ends the oldest. */
+const WATCHES_MAX = 3;
+
 export async function runStep(world: World, step: Step): Promise<void> {
   const { member } = world;
   const start = async (work: Promise<unknown>, isAwaited: boolean): Promise<void> => {
@@ -21,6 +24,7 @@ export async function runStep(world: World, step: Step): Promise<void> {
     case 'read':
       return start(read(world, member, step.reads), step.isAwaited);
     case 'watch':
+      if (world.watches.length === WATCHES_MAX) world.watches.shift()?.close();
       return void world.watches.push(watch(world, member, step.watch));
     case 'flush':
       return start(member.state.flush().catch(member.exit), step.isAwaited);

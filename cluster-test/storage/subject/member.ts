@@ -42,11 +42,12 @@ export interface MemberOptions {
 
 /** The member's process would have exited. */
 export class Exit extends Error {
-  readonly isInApply: boolean;
+  /** Whether it was applying an entry that cannot be evaluated without reading keys. */
+  readonly isForWrite: boolean;
 
-  constructor(cause: unknown, isInApply = false) {
-    super(`The member exits ${isInApply ? 'in an apply' : 'by its background work'}`, { cause });
-    this.isInApply = isInApply;
+  constructor(cause: unknown, isForWrite: boolean) {
+    super(`The member exits, ${isForWrite ? 'in' : 'outside'} the apply of a write`, { cause });
+    this.isForWrite = isForWrite;
   }
 }
 
@@ -67,6 +68,7 @@ export class Member {
   readonly #stop = new AbortController();
   readonly #tasks = new Set<Promise<void>>();
   #stack!: Stack;
+  #batch: readonly LogEntry[] = [];
   #applying = Promise.resolve();
 
   static async open(options: MemberOptions): Promise<Member> {
@@ -113,9 +115,9 @@ export class Member {
 
   readonly fail = (error: unknown): void => this.#failure.reject(error);
 
-  readonly exit = (error: unknown, isInApply = false): void => {
+  readonly exit = (error: unknown, isForWrite = false): void => {
     this.hasExited = true;
-    this.fail(new Exit(error, isInApply));
+    this.fail(new Exit(error, isForWrite));
   };
 
   /** Resolves when all tasks have ended, and the member has applied the whole log. */
@@ -134,7 +136,7 @@ export class Member {
       .then(() => this.#applyAll())
       .catch((error: unknown) => {
         this.isFollowing = false;
-        this.exit(error, true);
+        this.exit(error, this.#batch.some(readsKeys));
         return this.failure;
       });
     this.#applying.catch(() => undefined);
@@ -196,7 +198,7 @@ export class Member {
   async #applyAll(): Promise<void> {
     while (this.isFollowing) {
       const { index, confState } = this.state.applied();
-      const entries = this.log.entriesAfter(index).slice(0, BATCH_ENTRIES_MAX);
+      const entries = (this.#batch = this.log.entriesAfter(index).slice(0, BATCH_ENTRIES_MAX));
       if (entries.length === 0) return;
       await this.#stack.applier.apply(entries.map(encode), confState as ConfState);
     }
@@ -211,6 +213,11 @@ export class Member {
       this.fail(error);
     }
   }
+}
+
+function readsKeys({ command, result }: LogEntry): boolean {
+  const isUnderAlarm = result.kind === 'failed' && result.error === 'STORE_CORRUPT';
+  return !isUnderAlarm && !['alarm', 'compact', 'leaseGrant'].includes(command.kind);
 }
 
 function encode({ index, command }: LogEntry): Entry {
