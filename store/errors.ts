@@ -63,6 +63,11 @@ export function damagedState(location: string, what: string, cause?: unknown): S
   );
 }
 
+/** Whether `error` has the code `STORE_CORRUPT`. */
+export function isCorruption(error: unknown): error is StoreError {
+  return isStoreError(error) && error.code === 'STORE_CORRUPT';
+}
+
 /** Whether `error` has one of the codes in {@link STORE_ERRORS}. */
 export function isStoreError(error: unknown): error is StoreError {
   return error instanceof KeelsonError && Object.hasOwn(STORE_ERRORS, String(error.code));

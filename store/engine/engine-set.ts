@@ -17,6 +17,8 @@ export type BetweenApplies = (capture: () => Promise<void>) => Promise<void>;
 export interface OpenOptions {
   /** First find out whether reading it crashes a process. If so, fail with `STORE_CORRUPT`. */
   readonly isSuspect?: boolean;
+  /** There is no other copy, so open it despite a damaged table if possible. See `KvEngine.damage`. */
+  readonly isOnlyCopy?: boolean;
 }
 
 /** The owner of an engine that lacks disk space or descriptors (S66). */

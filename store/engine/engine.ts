@@ -7,6 +7,7 @@
  * crash (S3, S4), so only the newest unsynced ones can be lost; that iterators and snapshots see a
  * fixed point in time; and that keys are ordered bytewise.
  */
+import type { StoreError } from '../errors';
 
 /** Keys from `start` (inclusive) to `end` (exclusive), or to the last key. */
 export interface EngineRange {
@@ -102,6 +103,11 @@ export interface KvEngine {
   readonly flushBlocker?: Promise<void> | undefined;
   /** Set after a start, while a read may have to verify whole files (S72). See `allowsSync`. */
   readonly isVerifying?: boolean | undefined;
+  /**
+   * Corruption that the engine has found by itself. Reads of other data still work. Writes may stay
+   * in memory, even synced ones, and every flush then fails.
+   */
+  readonly damage?: StoreError | undefined;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
   /** Values in the order of the keys. */

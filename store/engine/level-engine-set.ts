@@ -53,7 +53,7 @@ export interface LevelEngineSetOptions extends Omit<
 
 type OpenChecks = Pick<
   LevelEngineOptions,
-  'probe' | 'loggedSequence' | 'verifiedFirstBytesMax' | 'isVerified'
+  'probe' | 'loggedSequence' | 'verifiedFirstBytesMax' | 'isVerified' | 'isOnlyCopy'
 >;
 
 /** Directories of LevelDB, and a pointer file. */
@@ -83,7 +83,7 @@ export class LevelEngineSet implements EngineSet {
     this.location = join(root, directory);
   }
 
-  async open({ isSuspect = false }: OpenOptions = {}): Promise<KvEngine> {
+  async open({ isSuspect = false, isOnlyCopy = false }: OpenOptions = {}): Promise<KvEngine> {
     assert(this.#pointer === 0, 'an engine set is opened once');
     await this.#disk.makeDirectory(this.#directory);
     this.#pointer = (await this.#readPointer()) ?? (await this.#begin());
@@ -97,7 +97,7 @@ export class LevelEngineSet implements EngineSet {
     }
     const { probe } = this.#options;
     const { verifiedFirstBytesMax } = this.#tuning;
-    return this.#open(this.#pointer, isSuspect ? { probe } : { verifiedFirstBytesMax });
+    return this.#open(this.#pointer, isSuspect ? { probe } : { verifiedFirstBytesMax, isOnlyCopy });
   }
 
   async replaceDamaged(): Promise<KvEngine> {

@@ -30,7 +30,7 @@ import { shareChecksumAddon } from './level-checksum';
 import { CacheCoverage, cacheTables } from './level-cache';
 import type { LevelEngineOptions, OpenedLevel } from './level-contract';
 import { LevelCursor } from './level-cursor';
-import { noNewLog, openError, readError } from './level-errors';
+import { noNewLog, openError, readError, writeError } from './level-errors';
 import { LevelGuard } from './level-guard';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './level-keys';
 import { pollLogs } from './level-logs';
@@ -181,6 +181,10 @@ class LevelEngine implements OpenedLevel {
     return this.#unverified?.isPending === true;
   }
 
+  get damage(): KvEngine['damage'] {
+    return this.#unverified?.damage;
+  }
+
   async verified(): Promise<void> {
     await this.#unverified?.verified;
   }
@@ -244,7 +248,7 @@ class LevelEngine implements OpenedLevel {
       if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
       if (sync) await this.#syncSwitchedLogs();
     } catch (error) {
-      throw this.#explain(error);
+      throw writeError(this.location, this.#explain(error));
     } finally {
       done?.();
       this.#writesInFlight -= 1;
@@ -292,7 +296,7 @@ class LevelEngine implements OpenedLevel {
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     const synced = this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
     await synced.catch((error: unknown) => {
-      throw this.#explain(error);
+      throw writeError(this.location, this.#explain(error));
     });
     this.#coverage.update();
     this.sequence += 1;

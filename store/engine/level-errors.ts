@@ -52,6 +52,12 @@ function damaged(directory: string, reason: string, error: unknown): StoreError 
   return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
 }
 
+/** Once a merge has met a block that it cannot parse, LevelDB fails every write with that error. */
+export function writeError(directory: string, error: unknown): unknown {
+  const isDamage = error instanceof Error && 'code' in error && error.code === 'LEVEL_CORRUPTION';
+  return isDamage ? damaged(directory, error.message, error) : error;
+}
+
 /**
  * Maps corruption that LevelDB detects itself, such as a block that does not decompress, to
  * `STORE_CORRUPT`. A long read may also outlast its member's shutdown: that is `STORE_STOPPED`.

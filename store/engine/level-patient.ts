@@ -118,6 +118,10 @@ export class PatientEngine implements KvEngine {
     return this.#current.engine.isVerifying;
   }
 
+  get damage(): KvEngine['damage'] {
+    return this.#current.engine.damage;
+  }
+
   verified(): Promise<void> {
     return this.#current.engine.verified();
   }

@@ -3,7 +3,7 @@ import { Level } from 'level';
 import type { Clock } from '../../base/ports/clock';
 import type { PinnedPath } from '../../base/ports/disk';
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { damagedState, storeError } from '../errors';
+import { damagedState, isCorruption, storeError } from '../errors';
 import { openError } from './level-errors';
 import { codeOf, type LevelFiles } from './level-files';
 import type { LevelTable } from './level-manifest';
@@ -37,6 +37,8 @@ export interface PrepareOptions {
   readonly verifiedFirstBytesMax?: number | undefined;
   /** This process has just verified every table, as it received them (S74). */
   readonly isVerified?: boolean;
+  /** With it and a `clock`, a damaged table below level 0 fails only the reads that use it. */
+  readonly isOnlyCopy?: boolean;
 }
 
 /** What is left to do once LevelDB is open. */
@@ -72,9 +74,12 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
   return prepared;
 }
 
-/** Verifies all tables, or only those of level 0, which every read uses. Returns the others. */
+/**
+ * Verifies all tables, or only those of level 0, which every read uses. Returns the others. With
+ * `isOnlyCopy` it also returns them if one of them is damaged.
+ */
 async function verifyTables(
-  { clock, logger = nullLogger, verifiedFirstBytesMax = Infinity }: PrepareOptions,
+  { clock, logger = nullLogger, verifiedFirstBytesMax = Infinity, isOnlyCopy }: PrepareOptions,
   files: LevelFiles,
   originals: OriginalTables,
   live: ReadonlyMap<number, LevelTable>,
@@ -84,10 +89,17 @@ async function verifyTables(
   const tables = all.filter(({ level }) => level > 0);
   const isLarge = tables.reduce((sum, { size }) => sum + size, 0) > verifiedFirstBytesMax;
   const isDeferred = mayDefer && isLarge && clock !== undefined && (await originals.link(tables));
-  const first = isDeferred ? all.filter(({ level }) => level === 0) : all;
+  const newest = all.filter(({ level }) => level === 0);
+  const first = isDeferred ? newest : [...newest, ...tables];
   const onChecked = logVerification(first, { clock, logger });
   for (const table of first) {
-    await files.checkTable(table, () => Promise.resolve());
+    try {
+      await files.checkTable(table, () => Promise.resolve());
+    } catch (error) {
+      const mayServe = isOnlyCopy === true && table.level > 0 && clock !== undefined;
+      if (!isCorruption(error) || !mayServe || !(await originals.link(tables))) throw error;
+      return new UnverifiedTables({ tables, originals, clock, logger, damage: error });
+    }
     onChecked(table);
   }
   if (isDeferred) return new UnverifiedTables({ tables, originals, clock, logger });

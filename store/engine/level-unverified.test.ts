@@ -167,6 +167,19 @@ t.test('damage that no read meets is reported, and the next start fails', async 
   await t.rejects(open(t, directory), CORRUPT, 'and so does each later one');
 });
 
+t.test('the only copy opens again despite a damaged table, and serves the others', async (t) => {
+  const directory = await copy('e');
+  const location = { directory: join(root, directory), files: filesOf(directory) };
+  for (let start = 0; start < 5; start++) {
+    const engine = await openLevelEngine({ ...location, clock: new RealClock(), isOnlyCopy: true });
+    t.match(engine.damage, CORRUPT);
+    t.same(engine.getSync(utf8('c3')), Buffer.from(valueOf('c3')));
+    t.throws(() => engine.getSync(utf8('e0')), CORRUPT);
+    await engine.close();
+  }
+  await t.rejects(open(t, directory), CORRUPT, 'a member with peers still rejects it');
+});
+
 t.test('a merge of a damaged table fails every read, also after a crash (S72)', async (t) => {
   const directory = await copy('e');
   const { engine } = await open(t, directory);

@@ -9,12 +9,11 @@
  */
 import { deferred } from '../../base/async/deferred';
 import { isAborted } from '../../base/async/is-aborted';
-import { hasCode } from '../../base/error';
 import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { describeWithCauses } from '../../base/thrown';
-import { storeError } from '../errors';
+import { isCorruption, storeError, type StoreError } from '../errors';
 import type { LevelTable } from './level-manifest';
 import type { OriginalTables } from './level-originals';
 import { logVerification } from './level-progress';
@@ -29,6 +28,8 @@ export interface UnverifiedOptions {
   readonly originals: OriginalTables;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** What the start has already found in one of them. */
+  readonly damage?: StoreError;
 }
 
 /** Knows which tables of a database may be trusted. */
@@ -43,7 +44,7 @@ export class UnverifiedTables {
   readonly #damaged = new Map<LevelTable, Error>();
   readonly #outcome = deferred();
   readonly #stop = new AbortController();
-  #firstDamage: Error | undefined;
+  #firstDamage: StoreError | undefined;
   /** Set once merges are followed. */
   #background: Promise<void> | undefined;
   #cleanup = Promise.resolve();
@@ -55,6 +56,12 @@ export class UnverifiedTables {
     this.#pending = new Set(options.tables);
     this.#levels = inLevels(options.tables);
     this.#outcome.promise.catch(() => undefined);
+    if (options.damage !== undefined) this.#noteDamage(options.damage);
+  }
+
+  /** The first damage that was found. */
+  get damage(): StoreError | undefined {
+    return this.#firstDamage;
   }
 
   get isPending(): boolean {
@@ -127,8 +134,8 @@ export class UnverifiedTables {
           await this.admit([]);
           await this.#check(table);
         } catch (error) {
-          if (hasCode(error, 'STORE_CORRUPT')) this.#noteDamage(error);
-          if (isAborted(signal) || hasCode(error, 'STORE_CORRUPT')) return;
+          if (isCorruption(error)) this.#noteDamage(error);
+          if (isAborted(signal) || isCorruption(error)) return;
           logger.warn('cannot verify table files', { cause: describeWithCauses(error) });
           await delay(clock, RETRY_MS, signal);
         }
@@ -192,13 +199,13 @@ export class UnverifiedTables {
   }
 
   #fail(table: LevelTable, error: unknown): never {
-    if (!hasCode(error, 'STORE_CORRUPT')) throw error;
+    if (!isCorruption(error)) throw error;
     this.#damaged.set(table, error);
     this.#noteDamage(error);
     throw error;
   }
 
-  #noteDamage(error: Error): void {
+  #noteDamage(error: StoreError): void {
     if (this.#firstDamage !== undefined) return;
     mark('damage found after the start');
     this.#firstDamage = error;

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
-import { isStoreError, storeError, type StoreError } from '../errors';
+import { isCorruption, isStoreError, storeError, type StoreError } from '../errors';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
 import { sweepTouches } from '../mvcc';
 import type { BatchResult, EventReader, SweepObstacle } from '../state';
@@ -32,7 +32,9 @@ export interface WatchFeedOptions {
   readonly progressMs: number;
   /** The limits of one history read. */
   readonly slice?: StoreTuning['eventSlice'];
-  /** Called when reading history fails. The process must then exit (R95). */
+  /** Told of corruption in the history. If it returns true, only the watches that need it end. */
+  readonly outlives?: (error: StoreError) => boolean;
+  /** Called when reading history fails otherwise. The process must then exit (R95). */
   readonly fail: (error: unknown) => void;
 }
 
@@ -217,6 +219,9 @@ export class WatchFeed implements WatchSource {
         // An in-memory engine does no I/O, so a long catch-up would block the event loop.
         if ((await this.#readSlice(next)) === 'muchLeft') await delay(this.#options.clock, 0);
       } catch (error) {
+        const isReader = ({ state, cursor }: Watcher): boolean =>
+          state === 'catchingUp' && cursor === next.fromRevision;
+        if (this.#endIfDamaged([...this.#sinks.keys()].filter(isReader), error)) continue;
         // A compaction overtook the read. The hub ends the watchers that are too far behind.
         if (!isStoreError(error) || error.code !== 'STORE_COMPACTED') throw error;
         this.#compactRevision = this.#state.compactRevision();
@@ -258,9 +263,25 @@ export class WatchFeed implements WatchSource {
         this.#readLater();
       },
       (error: unknown) => {
-        if (!this.#isStopped) this.#options.fail(error);
+        if (this.#isStopped) return;
+        if (!this.#endIfDamaged(this.#postponed.get(revision) ?? [], error))
+          this.#options.fail(error);
+        this.#postponed.delete(revision);
       },
     );
+  }
+
+  /** Ends these watches with `error`, if that is corruption which the member outlives (S7). */
+  #endIfDamaged(watchers: Iterable<Watcher>, error: unknown): boolean {
+    if (this.#isStopped || !isCorruption(error)) return false;
+    if (this.#options.outlives?.(error) !== true) return false;
+    for (const watcher of watchers) {
+      const sink = this.#sinks.get(watcher);
+      this.#sinks.delete(watcher);
+      this.#hub.cancel(watcher);
+      sink?.end(error);
+    }
+    return true;
   }
 }
 

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import { LinearizableRead, type LeaderLog, type Proposer } from '../../raft/service';
 import type { CommandBody, CommandResult } from '../command';
-import type { StoreError } from '../errors';
+import { isCorruption, type StoreError } from '../errors';
 import { WatchFeed } from '../feed';
 import type { MemberStatus, TransferResult } from '../kv';
 import type { RequestLimits } from '../limits';
@@ -83,8 +83,6 @@ export interface AssemblyOptions {
   readonly onChanges?: (changes: readonly RevisionEvents[]) => void;
   /** Called with an error that must end the process (R95). */
   readonly fail: (error: unknown) => void;
-  /** Called when a read finds corruption (S7). By default only the read fails. */
-  readonly onDamage?: (error: StoreError) => void;
 }
 
 /** A store's current load, and its count of failed proposals. */
@@ -121,7 +119,10 @@ export function requestDeadlineMs(electionTimeoutMs: number): number {
 
 /** Creates and connects the store's parts, and starts its background work. */
 export function assembleStore(options: AssemblyOptions): AssembledStore {
-  const { state, applier, proposer, clock, random, logger, fail } = options;
+  const { state, applier, proposer, clock, random, logger } = options;
+  const onDamage = (error: StoreError): void => void state.damage?.report(error);
+  const fail = (error: unknown): void =>
+    isCorruption(error) && state.damage ? onDamage(error) : options.fail(error);
   const { memberId, incarnation, electionTimeoutMs, historyKeptMs, historyKeptRevisions } = options;
   const { tuning } = state.current;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
@@ -156,6 +157,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     random: random.fork('progress'),
     slice: tuning.eventSlice,
     progressMs: options.watchProgressMs ?? WATCH_PROGRESS_MS,
+    outlives: (error) => state.damage?.report(error) === 'alarm',
     fail,
   });
   // No caller waits for these commands, so they identify no request.
@@ -186,7 +188,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       return received.isUnchecked ? received.finish(signal) : undefined;
     },
     holdLog: () => options.holdLog?.(state.current.applied().index),
-    onDamage: (error) => options.onDamage?.(error),
+    onDamage,
   });
   const limits = requestLimitsOf(options.limits);
   const turns = new MemberTurns(clock, limits.operationsPerTxnMax);
@@ -200,7 +202,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     leases,
     random: random.fork('leases'),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
-    onDamage: (error) => options.onDamage?.(error),
+    onDamage,
     askLeader: (ask) => options.askLeader(ask),
     status: () => options.status(),
     transfer: (targetId) => options.transfer(targetId),
@@ -214,6 +216,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     clock,
     random: random.fork('maintenance'),
     delayFactor: tuning.jobDelayFactor,
+    isDamaged: () => state.damage?.found !== undefined,
     fail,
   });
 

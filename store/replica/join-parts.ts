@@ -235,9 +235,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       memberPeers.update();
       jobs.comparison.applied();
     },
-    // Corruption that background work has met is recorded, so that the next start rebuilds (S7).
-    fail: (error) => void state.markIfCorrupt(error).then(() => fail(error)),
-    onDamage: (error) => jobs.damaged(error),
+    fail,
   });
 
   const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
@@ -267,11 +265,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     submit: (body) => assembled.submit(body),
     send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
     onWhole: () => forgetStarts(options.disk),
-    // Clients move on to another member, if there is one.
-    onDamage: (error) => {
-      const { voters, learners } = state.current.applied().confState;
-      if (config.peers.length > 1 || voters.length > 1 || learners.includes(memberId)) fail(error);
-    },
     fail,
   });
 

@@ -13,7 +13,7 @@ import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import type { SnapshotMeta, SnapshotSink, StateSnapshot } from '../../raft';
 import type { EngineSet, KvEngine } from '../engine';
-import { isStoreError, storeError, type StoreError } from '../errors';
+import { isCorruption, storeError, type StoreError } from '../errors';
 import {
   StateStore,
   type BatchResult,
@@ -21,12 +21,15 @@ import {
   type StateEntry,
   type StateStoreOptions,
 } from '../state';
+import { DamagePolicy, reactionToDamage } from './damage-policy';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 import { takeSnapshot } from './snapshots/take-snapshot';
 
 /** A state that a snapshot may replace. Read `current` again after every wait. */
 export interface ServedState {
   readonly current: StateStore;
+  /** Absent in a store that is no member. Background work that meets corruption then ends it. */
+  readonly damage?: DamagePolicy;
 }
 
 /** For a reader that waits between its reads: each goes to the state that is current then. */
@@ -52,7 +55,7 @@ export interface ReplicaStateOptions {
   /** The engine set's active engine. */
   readonly engine: KvEngine;
   /** Options for this state and each one that replaces it. */
-  readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch'>;
+  readonly store: Omit<StateStoreOptions, 'engine' | 'syncEveryBatch' | 'onFlushDamage'>;
   /** Without it, a state with one voter counts as that voter's. */
   readonly memberId?: string;
   /** See `ReplicaConfig`. */
@@ -61,12 +64,13 @@ export interface ReplicaStateOptions {
   readonly isRebuilt?: boolean;
   readonly random: Random;
   readonly logger?: Logger;
-  /** Called when a snapshot export finds corruption. This member must stop serving (S7). */
+  /** Called when corruption must end this member, after it was recorded (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
 
 /** The active state, along with snapshots being received and states being retired. */
 export class ReplicaState implements ServedState {
+  readonly damage: DamagePolicy;
   readonly #options: ReplicaStateOptions;
   #current: StateStore;
   /** Replaced, and not dropped yet. */
@@ -75,17 +79,28 @@ export class ReplicaState implements ServedState {
   /** Completely received, and not installed yet. */
   #received: SnapshotReceiver[] = [];
   #wasOfferedSnapshot = false;
-  /** A sole voter goes on after it has found corruption. */
-  #hasFoundDamage = false;
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
-    return new ReplicaState(options, await openStore(options, options.engine));
+    const { store, engine, memberId } = options;
+    const onFlushDamage = (error: StoreError): void => void opened.state?.damage.report(error);
+    const opened: { state?: ReplicaState } = {};
+    const current = await StateStore.open({ ...store, engine, onFlushDamage });
+    const state = (opened.state = new ReplicaState(options, current));
+    await countIfSmall(current, engine).catch((error: unknown) => {
+      const reaction = reactionToDamage(current.applied().confState, memberId);
+      // A start that fails rebuilds the state at once.
+      if (!isCorruption(error) || reaction === 'rebuild') throw error;
+      state.damage.report(error);
+    });
+    return state;
   }
 
   private constructor(options: ReplicaStateOptions, current: StateStore) {
+    const { memberId, logger, store, onDamage: end } = options;
     this.#options = options;
     this.#current = current;
+    this.damage = new DamagePolicy({ state: this, memberId, clock: store.clock, logger, end });
     current.syncEveryBatch = isAlone(current.applied().confState);
   }
 
@@ -111,23 +126,9 @@ export class ReplicaState implements ServedState {
     const outcome = this.#current.apply(entries, confState);
     if (!(outcome instanceof Promise)) return outcome;
     return outcome.catch(async (error: unknown) => {
-      await this.markIfCorrupt(error);
+      await this.damage.record(error);
       throw error;
     });
-  }
-
-  /**
-   * Records corruption, so that the next start does not trust this state (S7). A sole voter has no
-   * peer to rebuild from, so it skips that and serves what is still readable. Never rejects: if the
-   * record cannot be written, the next start fails anyway or finds the corruption again.
-   */
-  async markIfCorrupt(error: unknown): Promise<void> {
-    const isDamage = isStoreError(error) && error.code === 'STORE_CORRUPT';
-    const { confState } = this.#current.applied();
-    const { memberId = '' } = this.#options;
-    this.#hasFoundDamage ||= isDamage;
-    if (!isDamage || (isAlone(confState) && !confState.learners.includes(memberId))) return;
-    await this.#current.checks.markCorrupt(error).catch(() => undefined);
   }
 
   /** The snapshot that the state was installed from, while the log may lack its mark (R44). */
@@ -139,7 +140,7 @@ export class ReplicaState implements ServedState {
   /** With `isFallback`, it consists of records whatever the state's size. */
   async snapshot(signal?: AbortSignal, isFallback = false): Promise<StateSnapshot> {
     const onError = (error: unknown): never => this.#rethrow(error);
-    const sendsRecords = isFallback || this.#hasFoundDamage;
+    const sendsRecords = isFallback || this.damage.found !== undefined;
     const options = { ...this.#options, signal, isFallback: sendsRecords, onError };
     return takeSnapshot(this.#current, options).catch(onError);
   }
@@ -179,7 +180,9 @@ export class ReplicaState implements ServedState {
     const engine = receiver.take();
     this.#received = this.#received.filter((each) => each !== receiver);
     const { engines, store } = this.#options;
-    const next = await openStore(this.#options, engine);
+    const onFlushDamage = (error: StoreError): void => void this.damage.report(error);
+    const next = await StateStore.open({ ...store, engine, onFlushDamage });
+    await countIfSmall(next, engine);
     this.#checkForward(next);
     next.syncEveryBatch = isAlone(next.applied().confState);
     const { faults = noFaults } = store;
@@ -238,17 +241,15 @@ export class ReplicaState implements ServedState {
   }
 
   #rethrow(error: unknown): never {
-    if (isStoreError(error) && error.code === 'STORE_CORRUPT') this.#options.onDamage(error);
+    if (isCorruption(error)) this.damage.report(error);
     throw error;
   }
 }
 
-/** Opens a state. A small one has its keys counted at once, for its status and its peers. */
-async function openStore({ store }: ReplicaStateOptions, engine: KvEngine): Promise<StateStore> {
-  const state = await StateStore.open({ ...store, engine });
-  if ((await engine.sizeBytes()) > state.tuning.countedBytesMax) return state;
+/** Counts the keys of a small state at once, for its status and its peers. */
+async function countIfSmall(state: StateStore, engine: KvEngine): Promise<void> {
+  if ((await engine.sizeBytes()) > state.tuning.countedBytesMax) return;
   while (state.counter.isDue) if (!(await state.counter.readSlice())) break;
-  return state;
 }
 
 /** Whether the receiver's header is of this very snapshot. */

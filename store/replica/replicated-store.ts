@@ -80,7 +80,7 @@ export interface ReplicatedStoreOptions {
   readonly random: Random;
   /** The minimum TTL, which must outlast an election (S41). */
   readonly leaseTtlSecondsMin: number;
-  /** Called when a read finds corruption. This member must stop serving (S7). */
+  /** Called when a read finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
   /** Runs a call on the leader, here or elsewhere, and retries it if the leader changes. */
   readonly askLeader: AskLeader;

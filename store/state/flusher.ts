@@ -4,9 +4,9 @@
  * check at open starts at `meta.flushed`, so the journal is kept from the previous flush on.
  */
 import { assert } from '../../base/assert';
-import type { Serial } from '../../base/async/serial';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Flush, KvEngine } from '../engine';
+import { isCorruption, type StoreError } from '../errors';
 import {
   journalKey,
   putFlushed,
@@ -15,16 +15,19 @@ import {
   type FlushedRecord,
 } from '../mvcc';
 import type { StoreTuning } from '../tuning';
+import type { ChoreQueue } from './chore-queue';
 
 /** The parts of a state that its flusher works on. */
 export interface FlusherOptions {
   readonly engine: KvEngine;
   /** Serializes work with the state's applies. */
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly faults: FaultPoint;
   readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
+  /** See `StateStoreOptions.onFlushDamage`. */
+  readonly onDamage?: ((error: StoreError) => void) | undefined;
 }
 
 /** Runs flushes. Each starts between two applies, and finishes concurrently with later ones. */
@@ -38,6 +41,8 @@ export class Flusher {
   #trimmedFrom = journalKey(0);
   #begun: Pick<AppliedRecord, 'index' | 'logCrc'>;
   #ending: Promise<void> = Promise.resolve();
+  /** A flush has met corruption, which the owner knows. Every later one would fail with it. */
+  #isDamaged = false;
 
   constructor(options: FlusherOptions, flushed: FlushedRecord) {
     this.#options = options;
@@ -63,7 +68,8 @@ export class Flusher {
     const { flushBytes, flushEntries } = this.#options.tuning;
     const entries = applied.index - this.#begun.index;
     const isDue = this.#engine.unflushedBytes >= flushBytes || entries >= flushEntries;
-    return isDue && this.#engine.flushBlocker === undefined ? this.begin(applied) : undefined;
+    if (!isDue || this.#isDamaged || this.#engine.flushBlocker !== undefined) return undefined;
+    return this.begin(applied).catch(this.#unlessDamaged);
   }
 
   /** Resolves when background work may write without making {@link begin} wait for long. */
@@ -111,14 +117,35 @@ export class Flusher {
     await new Promise<void>((resolve, reject) => {
       const flushing = flush ? flush(resolve) : engine.flush(resolve);
       this.#ending = flushing.then(() => this.#finish(applied));
-      this.#ending.catch(reject);
+      this.#ending.catch((error: unknown) => {
+        this.#noteDamage(error);
+        reject(error as Error);
+      });
     });
   }
 
   /** Resolves when the running flush, if any, has finished. */
   async idle(): Promise<void> {
-    await this.#ending;
+    await this.#ending.catch(this.#unlessDamaged);
   }
+
+  /** Flushes what a closed state has applied. */
+  async last(): Promise<void> {
+    const { serial, applied } = this.#options;
+    await serial.run(() => this.begin(applied()).catch(this.#unlessDamaged));
+    await this.idle();
+  }
+
+  #noteDamage(error: unknown): void {
+    const { onDamage } = this.#options;
+    if (onDamage === undefined || !isCorruption(error)) return;
+    this.#isDamaged = true;
+    onDamage(error);
+  }
+
+  readonly #unlessDamaged = (error: unknown): void => {
+    if (!this.#isDamaged) throw error;
+  };
 
   async #finish(applied: AppliedRecord): Promise<void> {
     await this.#options.faults('flushBeforeMeta');

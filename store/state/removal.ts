@@ -1,7 +1,7 @@
 /** Runs a state's sweeps and the removal of its compacted history, in slices between applies. */
-import type { Serial } from '../../base/async/serial';
 import type { Revision } from '../kv';
 import type { AppliedRecord } from '../mvcc';
+import type { ChoreQueue } from './chore-queue';
 import type { Compactor } from './compactor';
 import type { Flusher } from './flusher';
 import type { Retention } from './retention/retention';
@@ -9,7 +9,7 @@ import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */
 export interface RemovalOptions {
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly flusher: Flusher;
   readonly compactor: Compactor;
   readonly sweeper: Sweeper;

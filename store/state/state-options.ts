@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
+import type { StoreError } from '../errors';
 import type { PeerAddress } from '../mvcc';
 import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { BatchResult } from './apply/batch-result';
@@ -31,6 +32,8 @@ export interface StateStoreOptions {
    * Watch events queued here cannot be overtaken by a response.
    */
   readonly onApplied?: (outcome: BatchResult) => void;
+  /** Called when a flush meets corruption. Applies then go on unflushed; without it, they fail. */
+  readonly onFlushDamage?: ((error: StoreError) => void) | undefined;
 }
 
 /** The defaults of {@link StateStoreOptions}. */
@@ -42,4 +45,5 @@ export const STATE_DEFAULTS = {
   clock: undefined,
   faults: noFaults,
   onApplied: (): void => undefined,
+  onFlushDamage: undefined,
 } as const;

@@ -26,6 +26,7 @@ import {
 import type { StoreTuning } from '../tuning';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
+import { choreQueue } from './chore-queue';
 import { Compactor } from './compactor';
 import { CurrentSource } from './apply/current-source';
 import { KeyLookups } from './apply/key-lookups';
@@ -105,7 +106,14 @@ export class StateStore {
 
   private constructor(options: StateStoreOptions, opened: OpenedState, retained: RetentionRecord) {
     this.#options = { ...STATE_DEFAULTS, ...options };
-    const { engine, tuning, faults, clock, retainsHistory } = this.#options;
+    const {
+      engine,
+      tuning,
+      faults,
+      clock,
+      retainsHistory,
+      onFlushDamage: onDamage,
+    } = this.#options;
     this.#engine = engine;
     this.tuning = tuning;
     this.hashes = new StateHashes(() => this.#position, tuning.hashInterval);
@@ -126,9 +134,9 @@ export class StateStore {
     });
     const applied = () => this.#applied;
     const isClosed = () => this.#isClosed;
-    const serial = this.#serial;
+    const serial = choreQueue(this.#serial);
     const common = { engine, serial, views: this.#views, tuning, faults, applied, isClosed };
-    const flusher = (this.flusher = new Flusher(common, opened.flushed));
+    const flusher = (this.flusher = new Flusher({ ...common, onDamage }, opened.flushed));
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
     this.retention = new Retention({ ...common, flusher, clock, isOn: retainsHistory }, retained);
     const { retention, compactor } = this;
@@ -264,9 +272,8 @@ export class StateStore {
   }
 
   /** The size that clients are told: without retained history. */
-  async visibleBytes(): Promise<number> {
-    const [bytes, hidden] = await Promise.all([this.sizeBytes(), this.retention.hiddenBytes()]);
-    return Math.max(0, bytes - hidden);
+  visibleBytes(): Promise<number> {
+    return this.retention.visibleBytes();
   }
 
   /**
@@ -313,8 +320,7 @@ export class StateStore {
     this.#isClosed = true;
     this.#exports.closeAll();
     await this.#serial.run(() => this.retention.saveLast());
-    await this.#serial.run(() => this.flusher.begin(this.#applied));
-    await this.flusher.idle();
+    await this.flusher.last();
     this.#views.close();
   }
 

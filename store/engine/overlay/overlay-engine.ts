@@ -8,12 +8,16 @@
  * Layers reach the base whole and in order, and a synced or large batch waits for them. A crash
  * therefore loses a suffix of the unsynced batches, as `engine.ts` allows, and Raft applies those
  * entries again. After a failed drain its layer stays readable and every write fails.
+ *
+ * A base that is corrupt may take no more writes. They then stay here and only flushes fail, so the
+ * WAL keeps them, and the member can still apply its alarm (S7).
  */
 import { assert } from '../../../base/assert';
 import { bytesId, copyBytes } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
+import { isCorruption, type StoreError } from '../../errors';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import {
   batchOf,
@@ -60,6 +64,8 @@ export class OverlayEngine implements KvEngine {
   /** The last drain. Once it has failed, so do all later ones. */
   #drained: Promise<void> = Promise.resolve();
   #hasFailed = false;
+  /** Why the base takes no writes, if that is corruption. */
+  #refusal: StoreError | undefined;
   #sequence = 0;
   /** Serves all snapshots until the base changes. */
   #baseSnapshot: SharedSnapshot | undefined;
@@ -97,6 +103,10 @@ export class OverlayEngine implements KvEngine {
 
   get isVerifying(): boolean | undefined {
     return this.base.isVerifying;
+  }
+
+  get damage(): StoreError | undefined {
+    return this.base.damage ?? this.#refusal;
   }
 
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
@@ -139,7 +149,7 @@ export class OverlayEngine implements KvEngine {
   }
 
   async flush(onRoom?: () => void): Promise<void> {
-    await this.#drainAll();
+    await this.#drainForFlush();
     await this.base.flush(onRoom);
   }
 
@@ -148,7 +158,7 @@ export class OverlayEngine implements KvEngine {
     return this.base.reclaim(range, {
       ...options,
       runFlush: (flush, piece) =>
-        runFlush((onRoom) => this.#drainAll().then(() => flush(onRoom)), piece),
+        runFlush((onRoom) => this.#drainForFlush().then(() => flush(onRoom)), piece),
     });
   }
 
@@ -199,10 +209,28 @@ export class OverlayEngine implements KvEngine {
     await previous;
   }
 
-  async #writeThrough({ changes }: Changes, sync: boolean): Promise<void> {
+  async #writeThrough(batch: Changes, sync: boolean): Promise<void> {
     await this.#drain();
-    await batchOf(this.base, changes).write({ sync });
-    this.#releaseBaseSnapshot();
+    if (await this.#writeToBase(batch.changes, sync)) this.#releaseBaseSnapshot();
+    else this.#open.add(batch, ++this.#sequence);
+  }
+
+  /** Resolves with false if the base is corrupt, and has not taken the changes. */
+  async #writeToBase(changes: Iterable<Change>, sync: boolean): Promise<boolean> {
+    if (this.#refusal !== undefined) return false;
+    try {
+      await batchOf(this.base, changes).write({ sync });
+      return true;
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      this.#refusal = error;
+      return false;
+    }
+  }
+
+  async #drainForFlush(): Promise<void> {
+    await this.#drainAll();
+    if (this.#refusal !== undefined) throw this.#refusal;
   }
 
   /** Drains, with the sync that `syncSoon` has asked for. No timer writes to the base after it. */
@@ -229,12 +257,12 @@ export class OverlayEngine implements KvEngine {
   async #drainOpenLayer(): Promise<void> {
     const layer = this.#open;
     const sync = this.#isSyncDue;
-    if (layer.isEmpty && !sync) return;
+    if ((layer.isEmpty && !sync) || this.#refusal !== undefined) return;
     this.#isSyncDue = false;
     this.#draining = layer;
     this.#open = new Layer();
     await this.#faults('overlayBeforeDrain');
-    await batchOf(this.base, layer.lastChanges()).write({ sync });
+    if (!(await this.#writeToBase(layer.lastChanges(), sync))) return;
     await this.#faults('overlayAfterDrain');
     // In one turn: a snapshot needs either the layer or a base snapshot that includes it.
     this.#draining = undefined;

@@ -80,7 +80,12 @@ export class LeaseExpirer {
 
   /** Expires the leading leases of `due`, and removes them from it. */
   async #step(due: string[], dueMs: number): Promise<void> {
-    const { lessor, signal, mayExpire, expire, onError } = this.#options;
+    const { lessor, state, signal, mayExpire, expire, onError } = this.#options;
+    // An expiry that needs a damaged record would end the member, and each of its later starts.
+    if (state.damage?.found !== undefined) {
+      due.splice(0);
+      return;
+    }
     try {
       const step = due.slice(0, await this.#countFitting(due));
       assert(step.length > 0 || signal.aborted, 'a step takes a lease, so that its round ends');

@@ -14,7 +14,7 @@ export interface CheckOptions {
   readonly logger: Logger;
   /** Called after a full scrub has found no corruption. */
   readonly onWhole: () => Promise<void>;
-  /** Called on corruption, after which this member must stop serving. */
+  /** Called on corruption. */
   readonly onCorruption: (error: StoreError) => void;
 }
 
@@ -101,23 +101,6 @@ export function receivedCheckJob(options: CheckOptions): Job {
   };
 }
 
-/** Lets a job that only reads report corruption as a check does, instead of ending the process. */
-export function asCheck(job: Job, options: CheckOptions): Job {
-  let isCorrupt = false;
-  return {
-    isDue: () => !isCorrupt && job.isDue?.() !== false,
-    step: async (context) => {
-      try {
-        await job.step(context);
-      } catch (error) {
-        if (!hasCode(error, 'STORE_CORRUPT')) throw error;
-        isCorrupt = true;
-        reportCorruption(error, options);
-      }
-    },
-  };
-}
-
 function endScrub(error: unknown, options: CheckOptions): void {
   if (isShortage(error, 'descriptors')) {
     const cause = describeWithCauses(error);
@@ -129,8 +112,7 @@ function endScrub(error: unknown, options: CheckOptions): void {
 }
 
 /** Leaves any other error to the scheduler. */
-function reportCorruption(error: unknown, { logger, onCorruption }: CheckOptions): void {
+function reportCorruption(error: unknown, { onCorruption }: CheckOptions): void {
   if (!isStoreError(error) || hasCode(error, 'STORE_STOPPED')) throw error;
-  logger.error('the state is corrupt', { reason: error.message });
   onCorruption(error);
 }

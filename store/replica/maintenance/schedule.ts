@@ -34,6 +34,8 @@ export interface JobRule {
   readonly aborts?: readonly JobName[];
   /** Lets a retry of an `aborts` job finish without pauses instead, or it might never finish. */
   readonly hurriesRetry?: true;
+  /** No other job starts in a corrupt state: a merge would spread the damage, and hide it (S7). */
+  readonly runsWhenDamaged?: true;
 }
 
 const SECOND_MS = 1_000;
@@ -45,7 +47,7 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   // These three wait for nothing, or a full or corrupt store would go on accepting writes.
   quota: { delayMs: SECOND_MS },
   alarmCompaction: { delayMs: SECOND_MS },
-  comparison: { delayMs: SECOND_MS },
+  comparison: { delayMs: SECOND_MS, runsWhenDamaged: true },
   retention: { delayMs: SECOND_MS },
   quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: SCRUBS },
   sweepReclaim: { delayMs: 0, aborts: SCRUBS, hurriesRetry: true },

@@ -37,7 +37,9 @@ export interface SchedulerOptions {
   readonly random: Random;
   /** Multiplies the table's delays. */
   readonly delayFactor?: number;
-  /** Called with the error of a step, which must end the process (R95). Its job is over. */
+  /** Whether the state is known to be corrupt. */
+  readonly isDamaged?: () => boolean;
+  /** Called with the error of a step. Its job is over. Any but corruption ends the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
@@ -80,6 +82,7 @@ export class MaintenanceScheduler {
       if (job === undefined || this.#isStopped) continue;
       if (slot.phase.kind === 'idle' && job.isDue?.() !== false) this.#delay(slot);
       if (slot.phase.kind !== 'ready') continue;
+      if (rule.runsWhenDamaged !== true && this.#options.isDamaged?.() === true) continue;
       if (rule.waitsFor?.some((name) => this.#slots.get(name)?.phase.kind === 'running')) continue;
       this.#makeWay(rule);
       void this.#run(slot, job);

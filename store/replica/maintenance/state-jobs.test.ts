@@ -8,16 +8,16 @@ import { storeError } from '../../errors';
 import type { StateStore } from '../../state';
 import { at, Bench, put, remove } from '../../state/test-support';
 import { tuningWith } from '../../tuning';
-import { asCheck, scrubJob } from './check-jobs';
+import { scrubJob } from './check-jobs';
 import { MaintenanceScheduler } from './scheduler';
-import { backlogJob, countIndexJob, idleFlushJob, stateJobs } from './state-jobs';
+import { backlogJob, idleFlushJob, stateJobs } from './state-jobs';
 
 const MIB = 1024 * 1024;
 
-async function setUp(t: Test) {
+async function setUp(t: Test, onFailure?: (error: unknown) => void) {
   const simulator = new Simulator(t.name);
   const { clock } = simulator.process('a');
-  const fail = (error: unknown): void => void t.fail(String(error));
+  const fail = onFailure ?? ((error: unknown): void => void t.fail(String(error)));
   const scheduler = new MaintenanceScheduler({ clock, random: simulator.random, fail });
   // Slices of 11 keys.
   const batchLimits = { keysMax: 44, bytesMax: 8 * MIB };
@@ -157,10 +157,10 @@ t.test('a scrub pauses longer for expensive data, down to a minimum rate', async
 });
 
 t.test('an idle state is flushed if that saves work at the next start', async (t) => {
-  const { simulator, scheduler, bench, state } = await setUp(t);
-  const { engine, store } = bench;
   const onDamage = t.captureFn(() => undefined);
-  scheduler.add({ idleFlush: idleFlushJob(state, onDamage) });
+  const { simulator, scheduler, bench, state } = await setUp(t, onDamage);
+  const { engine, store } = bench;
+  scheduler.add({ idleFlush: idleFlushJob(state) });
   const write = async (times: number, bytes: number): Promise<void> => {
     for (let i = 0; i < times; i++) {
       await bench.apply(put(`k${store.revision()}`, 'v'.repeat(bytes)));
@@ -201,22 +201,6 @@ t.test('a start counts its keys without pauses, in slices that end early if slow
   await simulator.runFor(100);
   t.equal(counter.total, 3_000);
   t.notOk(counter.isWanted);
-});
-
-t.test("a member's count of keys reports corruption once, and ends no process", async (t) => {
-  const { simulator, clock, scheduler, state } = await setUp(t);
-  const corrupt = storeError('STORE_CORRUPT', 'checksum mismatch');
-  const counter = { isDue: true, readSlice: () => Promise.reject(corrupt) };
-  const damaged = {
-    current: Object.create(state.current, { counter: { value: counter } }) as StateStore,
-  };
-  const reported: unknown[] = [];
-  const onCorruption = (error: unknown): void => void reported.push(error);
-  const options = { state, clock, logger: nullLogger, onWhole: () => Promise.resolve() };
-  scheduler.add({ countIndex: countIndexJob(damaged) });
-  scheduler.add({ countIndex: asCheck(countIndexJob(damaged), { ...options, onCorruption }) });
-  await simulator.runFor(10_000);
-  t.same(reported, [corrupt]);
 });
 
 t.test('after a snapshot, the check waits for the backlog, but not for long (S65)', async (t) => {

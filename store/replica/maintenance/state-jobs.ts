@@ -1,6 +1,5 @@
 /** The jobs that keep a state compact and quick to read. Each step takes the current state. */
 import { mark } from '../../../base/mark';
-import { isStoreError, type StoreError } from '../../errors';
 import type { ServedState } from '../replica-state';
 import type { Job, Jobs } from './scheduler';
 
@@ -67,22 +66,16 @@ export function countIndexJob(state: ServedState): Job {
  * Flushes if nothing was applied since its last step. A start checks everything written since the
  * last flush (S7), and with 16 MiB of that, three members on two CPUs take a second longer.
  */
-export function idleFlushJob(state: ServedState, onDamage: (error: StoreError) => void): Job {
+export function idleFlushJob(state: ServedState): Job {
   let before = 0;
-  let isCorrupt = false;
   return {
-    isDue: () => !isCorrupt,
     step: async () => {
       const { current } = state;
       const isIdle = current.applied().index === before;
       before = current.applied().index;
       if (!isIdle || current.flusher.unflushedBytes < current.tuning.idleFlushBytesMin) return;
       mark('idle state flushed');
-      await current.flush().catch((error: unknown) => {
-        if (!isStoreError(error) || error.code !== 'STORE_CORRUPT') throw error;
-        isCorrupt = true;
-        onDamage(error);
-      });
+      await current.flush();
     },
   };
 }

@@ -45,13 +45,13 @@ export async function openReplicaState(
       isRebuilt,
       random: random.fork('snapshots'),
       logger,
-      onDamage: (error) => opened.parts?.jobs.damaged(error),
+      onDamage: (error) => opened.parts?.fail(error),
     });
   // A single member has no peer to rebuild from, so crashes are not counted.
   const isSuspect = hasPeers(config) && (await countStart(disk));
   try {
     if (isSuspect) logger.warn('checking the whole state after repeated crashes at startup');
-    const engine = await engines.open({ isSuspect });
+    const engine = await engines.open({ isSuspect, isOnlyCopy: !hasPeers(config) });
     // Checked first, because opening records `config.peers` as the founding members.
     const hasFounders = engine.getSync(META_KEYS.schema) !== undefined;
     if (!hasFounders) await checkReplay(options, engine, hasFounders);

@@ -301,7 +301,7 @@ t.test('a rebuilt member takes no files, and a damaged sole voter sends none (S7
   const files = await source.applier.snapshot();
   await t.rejects(rebuilt.receive(files.id, files.meta, files.header), /last state was corrupt/);
   files.close();
-  await source.state.markIfCorrupt(storeError('STORE_CORRUPT', 'found by a read'));
+  source.state.damage.report(storeError('STORE_CORRUPT', 'found by a read'));
   t.notOk(await sendsFiles(source));
 });
 

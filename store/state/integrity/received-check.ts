@@ -2,19 +2,19 @@
  * Runs the checks of a received snapshot over a state that came as files, while it is in use (S75).
  * `meta.unchecked` stays in the state until they have passed, so a restart begins them again.
  */
-import type { Serial } from '../../../base/async/serial';
 import { abortable } from '../../../base/async/abortable';
 import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';
 import type { KvEngine } from '../../engine';
 import { META_KEYS } from '../../mvcc';
+import type { ChoreQueue } from '../chore-queue';
 
 type Pause = (bytes: number) => Promise<void>;
 
 /** The parts of a state that it works on. */
 export interface ReceivedCheckOptions {
   readonly engine: KvEngine;
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly isClosed: () => boolean;
   /** Verifies all records. */
   readonly check: (pause: Pause) => Promise<unknown>;

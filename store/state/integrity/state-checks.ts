@@ -1,8 +1,8 @@
 /** Looks for corruption in a state that is in use, and records it (S7). */
-import type { Serial } from '../../../base/async/serial';
 import type { KvEngine } from '../../engine';
 import { storeError, type StoreError } from '../../errors';
 import { putDamaged, RecordWriter, type AppliedRecord } from '../../mvcc';
+import type { ChoreQueue } from '../chore-queue';
 import type { StateExport } from '../snapshot/state-export';
 import { ReceivedCheck } from './received-check';
 import { scrubState } from './scrub';
@@ -12,7 +12,7 @@ type Pause = (bytes: number) => Promise<void>;
 /** The parts of a state that it works on. */
 export interface StateChecksOptions {
   readonly engine: KvEngine;
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly applied: () => AppliedRecord;
   readonly retainedRevision: () => number;
   readonly isClosed: () => boolean;
@@ -36,6 +36,11 @@ export class StateChecks {
       ...options,
       check: (pause) => check(pause).finally(() => this.#throwIfReplaced()),
     });
+  }
+
+  /** See `KvEngine.damage`. */
+  get engineDamage(): StoreError | undefined {
+    return this.#options.engine.damage;
   }
 
   /** Whether a scrub is reading an earlier state. */

@@ -4,7 +4,6 @@
  * rebuilds it slice by slice.
  */
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
-import type { Serial } from '../../../base/async/serial';
 import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
@@ -27,6 +26,7 @@ import {
   type SweepQueue,
 } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
+import type { ChoreQueue } from '../chore-queue';
 import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
 import { walkRange, type Walk } from './range-walk';
@@ -48,7 +48,7 @@ export interface PastCountPlan {
 export interface KeyCounterOptions {
   readonly engine: KvEngine;
   /** The queue that serializes the state's applies. */
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly sweeps: () => SweepQueue;
   readonly revision: Revision;
   readonly tuning: StoreTuning;
@@ -59,7 +59,7 @@ export interface KeyCounterOptions {
 /** Counts the keys of one state. */
 export class KeyCounter {
   readonly #engine: KvEngine;
-  readonly #serial: Serial;
+  readonly #serial: ChoreQueue;
   readonly #sweeps: () => SweepQueue;
   readonly #index: CountIndex;
   readonly #clock: KeyCounterOptions['clock'];

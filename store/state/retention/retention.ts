@@ -5,10 +5,10 @@
  *
  *   removed ─┤ retainedRevision ── retained ──┤ compactRevision ── readable by all ──┤ revision
  */
-import type { Serial } from '../../../base/async/serial';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { EngineWriteOptions, KvEngine } from '../../engine';
+import { isCorruption } from '../../errors';
 import type { Revision, WatchEvent } from '../../kv';
 import { putRetention, RecordWriter, type AppliedRecord, type RetentionRecord } from '../../mvcc';
 import type { RecordSink, SweepQueue } from '../../mvcc';
@@ -16,6 +16,7 @@ import type { Reach } from '../../retained';
 import { appliedBy, bytesBetween, notAfter, shifted, startingAfter, thinned } from '../../timeline';
 import { withBytes, withPeriod, type Period, type Timeline } from '../../timeline';
 import type { StoreTuning } from '../../tuning';
+import type { ChoreQueue } from '../chore-queue';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
 import type { ReclaimMode } from '../reclaimer';
@@ -24,7 +25,7 @@ import { PAST_BOUNDS, sweepMarkOf, wholeMs } from './open-retention';
 /** The parts of a state that it works on. */
 export interface RetentionOptions {
   readonly engine: KvEngine;
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly views: ReadViews;
   readonly flusher: Flusher;
   readonly tuning: StoreTuning;
@@ -205,6 +206,17 @@ export class Retention {
     // The files are compressed, so they are divided in proportion.
     const share = bytes === 0 ? 0 : (onDisk * bytes) / (bytes + visible);
     return Math.floor(Math.min(bytesMax, Math.max(share, onDisk - visible)));
+  }
+
+  /** The size that clients are told. A damaged table must not fail the status that shows it. */
+  async visibleBytes(): Promise<number> {
+    const { views, engine } = this.#options;
+    const hiding = this.hiddenBytes().catch((error: unknown) => {
+      if (!isCorruption(error)) throw error;
+      return 0;
+    });
+    const [bytes, hidden] = await Promise.all([views.use(() => engine.sizeBytes()), hiding]);
+    return Math.max(0, bytes - hidden);
   }
 
   /** What the state needs for itself, without any compacted history. */

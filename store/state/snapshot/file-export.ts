@@ -1,8 +1,8 @@
 /** Streams a state as its engine's files, while applies continue (S74). */
-import type { Serial } from '../../../base/async/serial';
 import { FileStreamReader, type EngineSet, type KvEngine, type PinnedFiles } from '../../engine';
 import { storeError } from '../../errors';
 import { corrupt, decodeClusterId, decodeMetaCounter, META_KEYS } from '../../mvcc';
+import type { ChoreQueue } from '../chore-queue';
 import type { Retention } from '../retention/retention';
 import {
   decodeFilesHeader,
@@ -14,7 +14,7 @@ import {
 /** The parts of a state that an export of files works on. */
 export interface FileSource {
   readonly engine: KvEngine;
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   /** Files that hold erased data must not be kept or sent on. */
   readonly retention: Pick<Retention, 'erasing'>;
 }

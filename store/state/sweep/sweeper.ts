@@ -9,12 +9,11 @@
  * Until it is idle the state is stored in the latest layout, because older releases would serve the
  * deleted keys. Afterwards its records are those that small deletes would have left.
  */
-import type { Serial } from '../../../base/async/serial';
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import type { KvEngine } from '../../engine';
-import { storeError } from '../../errors';
+import { isCorruption, storeError } from '../../errors';
 import type { KeyRange, Revision } from '../../kv';
 import {
   currentBounds,
@@ -30,6 +29,7 @@ import {
   type Sweep,
 } from '../../mvcc';
 import type { BatchLimits, StoreTuning } from '../../tuning';
+import type { ChoreQueue } from '../chore-queue';
 import type { BatchResult } from '../apply/batch-result';
 import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
@@ -50,7 +50,7 @@ export interface StoredPosition extends SweepPosition {
 export interface SweeperOptions {
   readonly engine: KvEngine;
   /** Serializes work with the state's applies. */
-  readonly serial: Serial;
+  readonly serial: ChoreQueue;
   readonly views: ReadViews;
   readonly flusher: Flusher;
   readonly reclaimer: Reclaimer;
@@ -143,7 +143,12 @@ export class Sweeper {
       const isFlushed = before.sweeps === recomputed;
       if (!this.isDue || (before.sweeps === this.#recomputed && !isFlushed)) return;
       views.beginWrite();
-      publish(await this.#write(before, isFlushed));
+      const after = await this.#write(before, isFlushed).catch((error: unknown) => {
+        // Nothing was written, and applies go on.
+        if (isCorruption(error)) views.endWrite();
+        throw error;
+      });
+      publish(after);
       views.endWrite();
       await flusher.beginIfDue(position().applied);
     });
