@@ -91,6 +91,10 @@ export class SnapshotInstaller implements SnapshotReceiver {
     return stateMachine.receive(offer.id, offer.meta, offer.header);
   }
 
+  failed({ from, meta }: SnapshotOffer, cause: string): void {
+    this.#options.logger.warn('rejected a snapshot', { peer: from, index: meta.index, cause });
+  }
+
   complete(offer: SnapshotOffer, sink: SnapshotSink): void {
     if (this.#isStopped) return;
     assert(this.#received === undefined, 'one snapshot is received at a time (R46)');

@@ -42,6 +42,10 @@ class End {
   /** By default `writeMs`. */
   finishMs: number | undefined;
   writeFailure: Error | undefined;
+  /** How long deleting a partial snapshot takes. */
+  abortMs = 0;
+  /** Why its sinks have failed. */
+  readonly failed: string[] = [];
   unwrittenMax = 0;
   openMax = 0;
 
@@ -80,6 +84,7 @@ class End {
       snapshots: {
         judge: () => Promise.resolve(this.verdict),
         open: (offer) => Promise.resolve(this.#open(offer)),
+        failed: (_, reason) => this.failed.push(reason),
         complete: (offer) => this.complete.push(offer),
       },
     });
@@ -109,9 +114,10 @@ class End {
         );
         kept.state = 'finished';
       },
-      abort: () => {
+      abort: async () => {
+        if (this.abortMs > 0)
+          await new Promise<void>((done) => this.process.schedule(this.abortMs, done));
         if (kept.state === 'open') kept.state = 'aborted';
-        return Promise.resolve();
       },
     };
   }

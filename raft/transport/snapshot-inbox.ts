@@ -5,7 +5,7 @@
  *
  * If the link breaks, the sink stays open for `resumeMs` so that the transfer can resume. A newer
  * wanted snapshot replaces it. A protocol violation throws a `RangeError` and closes the link
- * (R93), but keeps what was written.
+ * (R93), but keeps what was written. A sink that fails ends the transfer, and its source learns why.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { copyBytes } from '../../base/encoding/bytes';
@@ -57,6 +57,9 @@ export class SnapshotInbox {
   #current: Incoming | undefined;
   /** The last completed snapshot, in case its source missed the end frame. */
   #completeId: string | undefined;
+  /** The last transfer whose sink has failed. Its chunks are still on their way. */
+  #failed:
+    { readonly id: string; readonly reason: string; readonly link?: Link | undefined } | undefined;
   /** Offers are handled one at a time, so there are never two sinks. */
   #offers: Promise<void> = Promise.resolve();
   #isClosed = false;
@@ -69,6 +72,8 @@ export class SnapshotInbox {
 
   /** Handles a frame from member `from`; throws a `RangeError` on a protocol violation. */
   onFrame(link: Link, from: MemberId, frame: SnapshotFrame): void {
+    // Closing the link over such a chunk could lose the refusal.
+    if (frame.kind !== 'header' && this.#failed?.link === link) return;
     if (frame.kind === 'header') this.#onHeader(link, from, frame);
     else if (frame.kind === 'chunk') this.#onChunk(this.#incomingOf(link), frame);
     else if (frame.kind === 'trailer') {
@@ -119,6 +124,10 @@ export class SnapshotInbox {
     if (this.#isClosed) return;
     if (this.#completeId === offer.id) {
       this.#endLink(link, 'complete');
+      return;
+    }
+    if (this.#failed?.id === offer.id) {
+      this.#endLink(link, 'refused', this.#failed.reason);
       return;
     }
     const current = this.#current;
@@ -229,12 +238,27 @@ export class SnapshotInbox {
       try {
         await job();
       } catch (error) {
-        mark('snapshot sink failed');
-        const { link } = incoming;
-        await this.#abandon(incoming);
-        if (link !== undefined) this.#endLink(link, 'refused', String(error));
+        await this.#refuse(incoming, String(error));
       }
     });
+  }
+
+  /**
+   * Tells the source why the sink has failed, now or when it reconnects. Without that it would take
+   * the failure for a lost link, and send the same snapshot again and again.
+   */
+  async #refuse(incoming: Incoming, reason: string): Promise<void> {
+    mark('snapshot sink failed');
+    const { offer, link, isOver } = incoming;
+    if (!isOver) {
+      this.#failed = { id: offer.id, reason, link };
+      this.#receiver.failed?.(offer, reason);
+    }
+    if (link !== undefined) this.#endLink(link, 'refused', reason);
+    const deleted = this.#abandon(incoming);
+    // The next snapshot may need the space.
+    this.#offers = this.#offers.then(() => deleted);
+    await deleted;
   }
 
   /**

@@ -55,6 +55,27 @@ t.test('no chunk is sent for an unwanted snapshot', async (t) => {
   t.equal(b.kept[0]!.state, 'aborted');
 });
 
+t.test('a rejected snapshot is blamed, and not taken for a lost one (S74)', async (t) => {
+  for (const isLinkLost of [false, true]) {
+    const net = new Net('rejected');
+    const { a, b } = await net.start();
+    Object.assign(net.network.conditions, { delayMinMs: 5, delayMaxMs: 5 });
+    b.abortMs = 300;
+    const result = net.send(a, net.snapshot(new Uint8Array(50_000)));
+    await net.simulator.runFor(200);
+    b.writeFailure = new Error('bad block');
+    while (b.failed.length === 0 && net.simulator.nowMs < 300) await net.simulator.runFor(0.1);
+    if (isLinkLost) net.link?.close(4_999, 'it broke');
+    const ended = await net.simulator.runUntilSettled(result);
+    t.match(ended, { kind: 'failed', reason: /bad block/, blamesSnapshot: true });
+    t.same(b.failed, ['Error: bad block']);
+    b.writeFailure = undefined;
+    const next = net.send(a, net.snapshot(new Uint8Array(500), 11));
+    t.same(await net.simulator.runUntilSettled(next), { kind: 'delivered' });
+    t.equal(b.openMax, 1, 'the next begins after the deletion');
+  }
+});
+
 t.test('a stream resumes after lost frames and broken links (N11, R45)', async (t) => {
   const resumes: string[] = [];
   const before = observeMarks((name) => resumes.push(name));

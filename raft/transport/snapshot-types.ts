@@ -99,6 +99,8 @@ export interface SnapshotReceiver {
   open(offer: SnapshotOffer): Promise<SnapshotSink>;
   /** Called after each write to the sink. `estimatedBytes` is the sender's, or 0 without one. */
   progress?(bytes: number, estimatedBytes: number): void;
+  /** Called when the sink has rejected the snapshot. The source gets the same reason. */
+  failed?(offer: SnapshotOffer, reason: string): void;
   /** Called when the snapshot is fully received and its sink has finished. */
   complete(offer: SnapshotOffer, sink: SnapshotSink): void;
 }

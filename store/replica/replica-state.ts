@@ -79,6 +79,8 @@ export class ReplicaState implements ServedState {
   /** Completely received, and not installed yet. */
   #received: SnapshotReceiver[] = [];
   #wasOfferedSnapshot = false;
+  /** What an export of the records has met. Each further one would read up to it in vain. */
+  #unreadable: StoreError | undefined;
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
@@ -139,8 +141,13 @@ export class ReplicaState implements ServedState {
 
   /** With `isFallback`, it consists of records whatever the state's size. */
   async snapshot(signal?: AbortSignal, isFallback = false): Promise<StateSnapshot> {
-    const onError = (error: unknown): never => this.#rethrow(error);
+    if (this.#unreadable !== undefined) throw this.#unreadable;
     const sendsRecords = isFallback || this.damage.found !== undefined;
+    const onError = (error: unknown): never => {
+      const stays = isCorruption(error) && this.damage.report(error) === 'alarm';
+      if (stays && sendsRecords) this.#unreadable = error;
+      throw error;
+    };
     const options = { ...this.#options, signal, isFallback: sendsRecords, onError };
     return takeSnapshot(this.#current, options).catch(onError);
   }
@@ -238,11 +245,6 @@ export class ReplicaState implements ServedState {
       revision: next.revision(),
       fromRevision: current.revision(),
     });
-  }
-
-  #rethrow(error: unknown): never {
-    if (isCorruption(error)) this.damage.report(error);
-    throw error;
   }
 }
 

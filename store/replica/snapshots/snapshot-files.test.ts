@@ -279,6 +279,22 @@ t.test('after a bad block, the next try sends the records (S74)', async (t) => {
   t.notOk(member.engines.current.getSync(META_KEYS.unchecked));
 });
 
+t.test('a sole voter with a damaged record stops sending, and both name the block', async (t) => {
+  const { cluster, simulator, founder, member, lines } = await growing(t);
+  const causes: string[] = [];
+  founder.onWarn = member.onWarn = (message, fields) =>
+    void causes.push(`${message}: ${String(fields?.['cause'])}`);
+  await simulator.runFor(500);
+  founder.engines.current.corrupt(currentKey(utf8('key 30')), utf8('damaged'));
+  founder.engines.current.hasBadBlock = true;
+  await cluster.start(member);
+  await simulator.runFor(8_000);
+  t.match(causes[0], /^rejected a snapshot: .*checksum mismatch/);
+  t.match(causes.at(-1), /^failed to send a snapshot: .*is corrupt/);
+  t.equal(lines.filter((line) => line === 'sending a snapshot').length, 2);
+  t.same(cluster.failures, []);
+});
+
 t.test('a learner that becomes the second voter takes no files (S75)', async (t) => {
   const { cluster, member, lines, until } = await growing(t, { votesOnceCaughtUp: true });
   await cluster.start(member);

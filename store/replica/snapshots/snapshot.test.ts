@@ -270,6 +270,8 @@ t.test('corruption at the source is reported there, so that it stops serving (S7
   engine.corrupt(entry!.key, Uint8Array.of(9, 9, 9, 9, 9, 9));
   await source.apply(put('a', 'a view of its own'));
   await t.rejects(source.send(away), { code: 'STORE_CORRUPT' });
+  // It first records the damage for its next start.
+  await new Promise(setImmediate);
   t.match(source.failures, [{ code: 'STORE_CORRUPT' }]);
   t.same(away.failures, []);
 });
