@@ -5,7 +5,8 @@
  * blocks.
  */
 import fs from 'node:fs';
-import { copyFile, link, open, rename, rm, type FileHandle } from 'node:fs/promises';
+import { copyFile, link, mkdir, open, realpath, rename, rm, stat } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
@@ -35,17 +36,18 @@ export function syncDirectorySync(path: string): void {
 
 /**
  * Creates a directory and its parents. An existing one is synced too, with its entries and parents:
- * a script or a killed process may have left them only in the page cache.
+ * a script or a killed process may have left them only in the page cache. It makes one call at a
+ * time, so a volume that hangs holds a single one of libuv's threads.
  */
 export async function makeDirectory(path: string): Promise<void> {
-  createWithParents(path);
-  for (const each of withParents(path)) await syncDirectory(each);
+  await createWithParents(path);
+  for (const each of await withParents(path)) await syncDirectory(each);
 }
 
 /** See {@link makeDirectory}. */
 export function makeDirectorySync(path: string): void {
-  createWithParents(path);
-  for (const each of withParents(path)) syncDirectorySync(each);
+  createWithParentsSync(path);
+  for (const each of withParentsSync(path)) syncDirectorySync(each);
 }
 
 /** Replaces `path` atomically with what `write` puts into the file `temporary` beside it. */
@@ -125,23 +127,37 @@ export async function copyToScratch(from: string, to: string, linked?: RegExp): 
       await copyToScratch(resolve(from, name), resolve(to, name), linked);
     return;
   }
-  createWithParents(dirname(to));
+  createWithParentsSync(dirname(to));
   if (linked?.test(from) === true) return fs.promises.symlink(from, to);
   const source = fs.createReadStream(from, { highWaterMark: 1024 * 1024 });
   await pipeline(source, fs.createWriteStream(to, { mode: FILE_MODE }));
 }
 
 /** Node's recursive `mkdir` never returns below a directory that is deleted but still open. */
-function createWithParents(path: string, mayLackParent = true): void {
+async function createWithParents(path: string, mayLackParent = true): Promise<void> {
+  try {
+    await mkdir(path, DIRECTORY_MODE);
+  } catch (error) {
+    if (mayLackParent && lacksParent(path, error)) {
+      await createWithParents(dirname(path));
+      await createWithParents(path, false);
+    } else if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) throw error;
+  }
+}
+
+function createWithParentsSync(path: string, mayLackParent = true): void {
   try {
     fs.mkdirSync(path, DIRECTORY_MODE);
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' && mayLackParent && dirname(path) !== path) {
-      createWithParents(dirname(path));
-      createWithParents(path, false);
+    if (mayLackParent && lacksParent(path, error)) {
+      createWithParentsSync(dirname(path));
+      createWithParentsSync(path, false);
     } else if (fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw error;
   }
+}
+
+function lacksParent(path: string, error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code === 'ENOENT' && dirname(path) !== path;
 }
 
 /** `file.sync()`, which throws under Yarn Plug'n'Play because that replaces `FileHandle`. */
@@ -159,7 +175,21 @@ function parentsOf(...paths: readonly string[]): ReadonlySet<string> {
 }
 
 /** A directory and those above it, up to the root of its file system. */
-function withParents(path: string): readonly string[] {
+async function withParents(path: string): Promise<readonly string[]> {
+  const found = [path];
+  try {
+    const { dev } = await stat(path);
+    for (let at = await realpath(path); at !== dirname(at); at = dirname(at)) {
+      if ((await stat(dirname(at))).dev !== dev) break;
+      found.push(dirname(at));
+    }
+  } catch (error) {
+    ignoreUnsyncable(error);
+  }
+  return found;
+}
+
+function withParentsSync(path: string): readonly string[] {
   const found = [path];
   try {
     const { dev } = fs.statSync(path);

@@ -1,6 +1,6 @@
 /** Scheduled backups on real files and a manual clock. `cluster-test/end-to-end/commands` has a real cluster. */
 import { EventEmitter, once } from 'node:events';
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import fs, { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -297,6 +297,35 @@ t.test('an empty member finds the backups of its cluster (S68)', async (t) => {
   t.equal(await earlierBackupFinder(link, settings)(), undefined);
   symlinkSync('unmounted', link);
   await t.rejects(earlierBackupFinder(link, settings)(), /link whose target is missing/);
+});
+
+t.test('a backup directory that hangs cannot freeze the member: no call blocks', async (t) => {
+  const bench = setUp(t, 1);
+  const link = join(t.testdirName, 'link');
+  symlinkSync('.', link);
+  const blocking: string[] = [];
+  const observe = (owner: object, name: string): void => {
+    const calls = owner as Record<string, (...all: unknown[]) => unknown>;
+    const original = calls[name]!;
+    const observed = (...all: unknown[]): unknown => {
+      if (String(all[0]).startsWith(t.testdirName)) blocking.push(name);
+      return original(...all);
+    };
+    calls[name] = Object.assign(observed, original);
+    t.teardown(() => void (calls[name] = original));
+  };
+  observe(fs.realpathSync, 'native');
+  for (const [name, value] of Object.entries(fs)) {
+    if (name.endsWith('Sync') && typeof value === 'function') observe(fs, name);
+  }
+  await bench.start();
+  await bench.pass(HOUR);
+  await bench.stop();
+  for (const directory of [bench.directory, link]) {
+    await earlierBackupFinder(directory, { clusterId: CLUSTER, name: 'm1', members: [] })();
+  }
+  t.same(blocking, []);
+  t.same(bench.names(), [named('130000')]);
 });
 
 t.test('an unusable directory is reported until it is repaired', async (t) => {

@@ -1,6 +1,5 @@
 /** Finds the backups that show a member without data that its cluster has run (S68). */
-import { existsSync } from 'node:fs';
-import { lstat } from 'node:fs/promises';
+import { lstat, stat } from 'node:fs/promises';
 import { CommandError } from '../../../base/failure';
 import { systemCode } from '../../../base/node';
 import { sharesHost } from '../../../base/peer-address';
@@ -38,7 +37,7 @@ export function earlierBackupFinder(
 /** A missing target is probably a volume that is not mounted yet. */
 async function rejectBrokenLink(directory: string): Promise<void> {
   const isLink = (await lstat(directory).catch(() => undefined))?.isSymbolicLink() === true;
-  if (!isLink || existsSync(directory)) return;
+  if (!isLink || (await stat(directory).catch(() => undefined)) !== undefined) return;
   throw new CommandError(`${directory} is a link whose target is missing`);
 }
 
