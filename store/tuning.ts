@@ -71,6 +71,12 @@ const ENGINE = {
     backlogMib: 30,
     /** Under a load that keeps the merges behind, space is still freed. */
     backlogWaitMsMax: 30_000,
+    /** The free space that a piece leaves to clients' writes: two WAL segments. */
+    spareBytes: 16 * MIB,
+    /** A piece that does not fit waits for two table checks, which release the merged tables. */
+    spaceWaitMsMax: 12_000,
+    /** The pause after a pass that was refused or cut short. */
+    retryMs: 60_000,
   },
   guard: {
     /** A check of a large store takes minutes, and returns to the merged tables this often. */

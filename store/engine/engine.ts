@@ -92,7 +92,7 @@ export interface ReclaimOptions {
 
 /** An ordered map of byte strings. It has a single writer, and reads may run concurrently. */
 export interface KvEngine {
-  /** For messages: the directory, or a name. */
+  /** The directory, or a name. It changes when the files are reopened after a failed write. */
   readonly location: string;
   /**
    * The approximate memory used by writes since the last {@link KvEngine.flush}. The owner flushes
@@ -129,9 +129,12 @@ export interface KvEngine {
   flush(onRoom?: () => void): Promise<void>;
   /**
    * Frees the space of deleted and overwritten data in a range, except what snapshots pin. Takes as
-   * long as rewriting the range. Other flushes may run between those of its pieces.
+   * long as rewriting the range. Other flushes may run between those of its pieces. Fails with
+   * `STORE_NO_SPACE` in place of a piece that could fill the disk.
    */
   reclaim(range: EngineRange, options?: ReclaimOptions): Promise<void>;
+  /** Fails with `STORE_NO_SPACE` if a reclaim of everything would, as far as that is known now. */
+  checkRoomToRewrite?(): Promise<void>;
   /** The least size of a range that is worth a {@link KvEngine.reclaim} now. */
   pieceBytes(): Promise<number>;
   /**

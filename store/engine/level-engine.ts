@@ -40,6 +40,7 @@ import { mustCreate, prepareLevelFiles } from './level-prepare';
 import { LevelReads } from './level-reads';
 import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
+import { rewriteRefusal } from './level-space';
 import { repairSplitKeys } from './level-split-keys';
 import type { UnverifiedTables } from './level-unverified';
 import { writeChanges } from './level-write';
@@ -159,6 +160,14 @@ class LevelEngine implements OpenedLevel {
       stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
       sizeBytes: () => this.sizeBytes(),
       tables: async () => (await files?.tables())?.values() ?? [],
+      space:
+        files &&
+        (async () => ({
+          tables: [...(await files.tables()).values()],
+          tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
+          freeBytes: await files.freeBytes(),
+          reservedBytes: this.loggedBytes + tuning.reclaim.spareBytes,
+        })),
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };
   }
@@ -280,6 +289,12 @@ class LevelEngine implements OpenedLevel {
     // The links of unverified tables would keep their space, and an erased value.
     if (this.#unverified) await this.verified();
     await reclaimInPieces(this.#reclaimed, range, options);
+  }
+
+  async checkRoomToRewrite(): Promise<void> {
+    const space = await this.#reclaimed.space?.();
+    const refusal = space && rewriteRefusal(space);
+    if (refusal !== undefined) throw refusal;
   }
 
   pieceBytes(): Promise<number> {

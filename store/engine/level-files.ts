@@ -205,6 +205,10 @@ export class LevelFiles {
     return this.#options.disk.list(this.#options.directory);
   }
 
+  freeBytes(): Promise<number> {
+    return this.#options.disk.freeBytes(this.#options.directory);
+  }
+
   async hasTables(): Promise<boolean> {
     return (await this.names()).some((name) => name.endsWith('.ldb'));
   }

@@ -201,6 +201,10 @@ export class PatientEngine implements KvEngine {
     if (rest && database !== this.#current && !isCanceled()) await this.reclaim(rest, options);
   }
 
+  checkRoomToRewrite(): Promise<void> {
+    return this.#use(async (engine) => engine.checkRoomToRewrite?.());
+  }
+
   pieceBytes(): Promise<number> {
     return this.#use((engine) => engine.pieceBytes());
   }

@@ -1,10 +1,10 @@
 /** Goal: reclaiming gives way to LevelDB's own merges, but neither forever nor at a stop. */
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { utf8 } from '../../base/encoding/bytes';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { DEFAULT_TUNING } from '../tuning';
-import { pieceBytesOf, reclaimInPieces } from './level-reclaim';
+import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
 
 const MIB = 1024 * 1024;
 const BEHIND = ['  0        1       16   0 0 0', '  1       20       41   0 0 0'];
@@ -73,6 +73,53 @@ t.test('a stop ends the wait', async (t) => {
   await advance(1);
   await pass;
   t.equal(level.pieces, 0);
+});
+
+/** 100 tables of 1 MiB in level 2, on a disk that gets no space back by itself. */
+function onTightDisk(freeMib: number) {
+  const key = (i: number): string => `k${100 + i}`;
+  const tables = Array.from({ length: 100 }, (_, i) => {
+    return { number: i, level: 2, size: MIB, smallest: key(i), largest: `${key(i)}z` };
+  });
+  const disk = { freeBytes: freeMib * MIB, leastBytes: Infinity, merged: [] as string[] };
+  const level: ReclaimedLevel & { clock: ManualClock } = {
+    ...levelWith([]),
+    tables: () => Promise.resolve(tables),
+    space: () => Promise.resolve({ ...disk, tables, tableBytes: MIB, reservedBytes: 16 * MIB }),
+    flush: ({ start, end = utf8('z') }) => {
+      const inside = tables.filter(
+        (it) => it.largest > fromUtf8(start) && it.smallest < fromUtf8(end),
+      );
+      disk.merged.push(...inside.map(({ smallest }) => smallest));
+      disk.freeBytes -= inside.length * MIB;
+      disk.leastBytes = Math.min(disk.leastBytes, disk.freeBytes);
+      return Promise.resolve({ compacted: Promise.resolve() });
+    },
+  };
+  return { level, disk, keys: tables.map(({ smallest }) => smallest) };
+}
+
+t.test('a reclaim does not fill a tight disk, but works in pieces that fit (S66)', async (t) => {
+  const { level, disk, keys } = onTightDisk(60);
+  const pass = reclaimInPieces(level, { start: utf8('a') }, {});
+  for (let checks = 0; checks < 20; checks++) {
+    await setImmediate();
+    // The table check releases the merged tables.
+    disk.freeBytes = 60 * MIB;
+    level.clock.advance(5_000);
+  }
+  await pass;
+  t.same(disk.merged, keys);
+  t.ok(disk.leastBytes >= 16 * MIB);
+});
+
+t.test('a reclaim of which no piece fits is refused with the cause (S66)', async (t) => {
+  const { level, disk } = onTightDisk(30);
+  await t.rejects(reclaimInPieces({ ...level, clock: undefined }, { start: utf8('a') }, {}), {
+    code: 'STORE_NO_SPACE',
+    message: `needs ${39 * MIB} free bytes, and the disk has ${30 * MIB}`,
+  });
+  t.same(disk.merged, []);
 });
 
 t.test('pieces are larger while level 1 is behind, and in a large store', async (t) => {

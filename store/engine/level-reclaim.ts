@@ -4,14 +4,18 @@
  *
  * Each piece also rewrites all of level 1, and has priority over the merges that drain that level.
  * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
+ *
+ * On a tight disk the pieces are smaller. If none fits, the reclaim fails with `STORE_NO_SPACE`.
  */
 import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { StoreTuning } from '../tuning';
 import type { EngineRange, ReclaimOptions } from './engine';
 import { splitAtTables, type LevelTable } from './level-manifest';
+import { fittingPart, type LevelSpace } from './level-space';
 
 const BACKLOG_POLL_MS = 100;
+const SPACE_POLL_MS = 500;
 
 /** The parts of a database that reclaiming works on. */
 export interface ReclaimedLevel {
@@ -22,6 +26,8 @@ export interface ReclaimedLevel {
   stats(): string;
   sizeBytes(): Promise<number>;
   tables(): Promise<Iterable<LevelTable>>;
+  /** Without it, every piece fits. */
+  readonly space?: (() => Promise<LevelSpace>) | undefined;
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   flush(range: EngineRange, onRoom?: () => void): Promise<{ readonly compacted: Promise<void> }>;
 }
@@ -40,13 +46,17 @@ export async function reclaimInPieces(
 ): Promise<void> {
   const { largePieceBytes, backlogWaitMsMax } = level.limits;
   const bytes = pieceBytes ?? Math.max(largePieceBytes, await pieceBytesOf(level));
-  for (const piece of splitAtTables(range, await level.tables(), bytes)) {
+  const pieces = splitAtTables(range, await level.tables(), bytes);
+  for (let next = pieces.shift(); next !== undefined; next = pieces.shift()) {
     for (let ms = 0; level.clock && ms < backlogWaitMsMax; ms += BACKLOG_POLL_MS) {
       if (isCanceled() || !hasMergeBacklog(level)) break;
       mark('reclaim waits for merges');
       await delay(level.clock, BACKLOG_POLL_MS);
     }
-    if (isCanceled()) return;
+    const piece = await awaitFittingPart(level, next, isCanceled);
+    if (piece === undefined) return;
+    if (piece.end !== undefined && piece.end !== next.end)
+      pieces.unshift({ ...next, start: piece.end });
     // Later flushes, and so applies, do not wait for its merges, which can take many seconds.
     let compacted = Promise.resolve();
     await runFlush(
@@ -56,6 +66,21 @@ export async function reclaimInPieces(
     mark('piece reclaimed');
     await compacted;
   }
+}
+
+/** Undefined once the reclaim is canceled. */
+async function awaitFittingPart(
+  { space, clock, limits }: ReclaimedLevel,
+  piece: EngineRange,
+  isCanceled: () => boolean,
+): Promise<EngineRange | undefined> {
+  for (let ms = 0; !isCanceled(); ms += SPACE_POLL_MS) {
+    const part = space === undefined ? piece : fittingPart(await space(), piece);
+    if (!(part instanceof Error)) return isCanceled() ? undefined : part;
+    if (clock === undefined || ms >= limits.spaceWaitMsMax) throw part;
+    await delay(clock, SPACE_POLL_MS);
+  }
+  return undefined;
 }
 
 function hasMergeBacklog(level: ReclaimedLevel): boolean {

@@ -53,6 +53,7 @@ import type {
 import type { RetainedHistory } from '../retained';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
+import { defragment } from './defragment';
 import type { FormatGate } from './format-gate';
 import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
@@ -316,7 +317,7 @@ export class ReplicatedStore implements ServedStore {
       reach: () => this.#read({}, ({ retention }) => Promise.resolve(retention.reach())),
       list: (request) => this.#read({}, ({ retained }) => retained.list(request)),
       events: (request) => this.#read({}, ({ retained }) => retained.events(request)),
-      erase: () => this.#options.state.current.retention.erase(),
+      erase: () => defragment(this.#options.state),
     };
   }
 

@@ -41,10 +41,23 @@ export class Reclaimer {
     this.#options.flusher.request(this.#flushUnpinned).catch(() => undefined);
   }
 
-  /** Reclaims all values and their history. Resolves with false if the state closes first. */
+  /** See `KvEngine.checkRoomToRewrite`. */
+  async checkRoom(): Promise<void> {
+    await this.#options.engine.checkRoomToRewrite?.();
+  }
+
+  /**
+   * Reclaims all values and their history. Resolves with false if the state closes first, or if a
+   * merge of a `rewrite` has failed. Fails with `STORE_NO_SPACE` at a piece that does not fit.
+   */
   async pass(mode: ReclaimMode): Promise<boolean> {
+    const { engine, flusher, isClosed } = this.#options;
+    const { location } = engine;
     for (const namespace of RECLAIMED) await this.run(namespaceBounds(namespace), mode);
-    return !this.#options.isClosed();
+    if (mode === 'reclaim') return !isClosed();
+    // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
+    await flusher.request(this.#flushUnpinned);
+    return !isClosed() && engine.location === location;
   }
 
   async run(range: EngineRange, mode: ReclaimMode, pieceBytes?: number): Promise<void> {

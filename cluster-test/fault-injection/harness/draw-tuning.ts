@@ -43,6 +43,9 @@ const LOW: Ranges<StoreTuning> = {
     piecesMax: SOME,
     backlogMib: [0, 2],
     backlogWaitMsMax: [100, 400],
+    spareBytes: [512 * KIB, 1024 * KIB],
+    spaceWaitMsMax: [100, 400],
+    retryMs: [100, 1_000],
   },
   guard: { mergedIntervalBytes: BYTES, spansMax: FEW },
   overlay: {

@@ -162,6 +162,10 @@ export class OverlayEngine implements KvEngine {
     });
   }
 
+  async checkRoomToRewrite(): Promise<void> {
+    await this.base.checkRoomToRewrite?.();
+  }
+
   pieceBytes(): Promise<number> {
     return this.base.pieceBytes();
   }

@@ -6,6 +6,8 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
+import type { KvEngine } from '../../engine';
+import { storeError } from '../../errors';
 import { Reclaimer } from '../../state/reclaimer';
 import { Removal } from '../../state/removal';
 import { SimReplicas } from '../../test-support/sim-replicas';
@@ -68,6 +70,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   let passes = 0;
   const state = {
     current: {
+      tuning: DEFAULT_TUNING,
       grownBytes: 0,
       tuning: DEFAULT_TUNING,
       removal: { removedBytes: () => removedBytes },
@@ -134,4 +137,38 @@ t.test('space that an earlier run did not reclaim is found by the first scrub', 
   t.equal(passes().length, 1);
   await compactAndRun(20_000);
   t.equal(passes().length, 0, 'once');
+});
+
+t.test('a defrag that does not fit is refused, and one cut short is not logged', async (t) => {
+  const noSpace = storeError('STORE_NO_SPACE', 'it does not fit');
+  const mishaps: Record<string, (engine: KvEngine) => Promise<void>> = {
+    'it does not fit': () => Promise.reject(noSpace),
+    'a merge has run out': (engine) =>
+      Promise.resolve(void Object.assign(engine, { location: `${engine.location} reopened` })),
+  };
+  for (const [cause, mishap] of Object.entries(mishaps)) {
+    const cluster = new SimReplicas('tight', 1);
+    const { simulator } = cluster;
+    await cluster.startAll();
+    const member = cluster.members[0]!;
+    const lines: string[] = [];
+    member.onWarn = (_, fields) => void lines.push(String(fields?.['cause']));
+    member.onInfo = (message) => void (message === 'defragmented' && lines.push(message));
+    const engine: KvEngine = member.engines.current;
+    const defragment = () => simulator.runUntilSettled(member.replica!.kv.retained.erase());
+    engine.checkRoomToRewrite = () => Promise.reject(noSpace);
+    await t.rejects(defragment(), noSpace);
+    await simulator.runFor(3_000);
+    t.same(lines, []);
+
+    delete engine.checkRoomToRewrite;
+    const reclaim = engine.reclaim.bind(engine);
+    engine.reclaim = () => mishap(engine);
+    await defragment();
+    await simulator.runFor(3_000);
+    t.match(lines.splice(0).join(), new RegExp(`^${cause}[^,]*$`));
+    engine.reclaim = reclaim;
+    await simulator.runFor(62_000);
+    t.same([lines, cluster.failures], [['defragmented'], []], 'it is repeated');
+  }
 });

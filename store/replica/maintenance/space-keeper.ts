@@ -4,6 +4,7 @@
  * when it rewrites their files, so this triggers a rewrite when it is worthwhile.
  */
 import { backoff } from '../../../base/backoff';
+import { hasCode } from '../../../base/error';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { mark } from '../../../base/mark';
@@ -69,6 +70,8 @@ export class SpaceKeeper {
   #retainedBytes = 0;
   #rewriteAtMs: number;
   #furtherRewrites = 0;
+  /** Set after a pass that has not finished: when it is tried again. */
+  #retry: { readonly mode: ReclaimMode; readonly atMs: number } | undefined;
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
@@ -78,7 +81,7 @@ export class SpaceKeeper {
   jobs(): Jobs {
     const passJob = (isUrgent: boolean): Job => ({
       isDue: () => typeof this.#pass === 'object' && this.#pass.isUrgent === isUrgent,
-      step: () => this.#run(this.#pass as Pass),
+      step: ({ signal }) => this.#run(this.#pass as Pass, signal),
     });
     const quota: Job = { step: ({ signal }) => this.#look(signal) };
     return { quota, quotaReclaim: passJob(true), wasteReclaim: passJob(false) };
@@ -134,6 +137,8 @@ export class SpaceKeeper {
   ): ReclaimMode | undefined {
     const { state, clock, quotaBytes } = this.#options;
     const wanted = wantedPassOf(state.current);
+    const retry = this.#retry;
+    if (retry) return clock.monotonicMs() < retry.atMs ? undefined : (wanted ?? retry.mode);
     if (wanted !== undefined) return wanted;
     const { compactor } = state.current;
     const isCompacted = compactor.compactDone > this.#compactDone || this.#newlyRetainedBytes > 0;
@@ -161,7 +166,7 @@ export class SpaceKeeper {
     return Math.max(0, this.#options.state.current.retention.bytes - this.#retainedBytes);
   }
 
-  async #run({ mode }: Pass): Promise<void> {
+  async #run({ mode }: Pass, signal: AbortSignal): Promise<void> {
     const { state, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { compactDone } = state.current.compactor;
@@ -169,23 +174,42 @@ export class SpaceKeeper {
     this.#compactDone = compactDone;
     this.#removedBytes = state.current.removal.removedBytes();
     this.#grownBytes = state.current.grownBytes;
-    const { retention, reclaimer } = state.current;
+    const { retention, reclaimer, tuning } = state.current;
     this.#retainedBytes = retention.bytes;
-    const isWanted = wantedPassOf(state.current) === mode;
-    if (isWanted) retention.wantedPass = undefined;
-    const isWhole = await reclaimer.pass(mode);
+    const wanted = wantedPassOf(state.current) === mode ? retention.wantedPass : undefined;
+    if (wanted) retention.wantedPass = undefined;
+    const obstacle = await obstacleOf(reclaimer.pass(mode));
+    this.#pass = 'ended';
+    // A member that stops skips the pieces that would have to wait.
+    if (signal.aborted || reclaimer !== state.current.reclaimer) return;
+    if (obstacle !== undefined) {
+      if (wanted && retention.wantedPass?.mode !== 'rewrite') retention.wantedPass = wanted;
+      if (!this.#retry) logger.warn('postponed the rewrite of the tables', { cause: obstacle });
+      this.#retry = { mode, atMs: clock.monotonicMs() + tuning.reclaim.retryMs };
+      return;
+    }
+    this.#retry = undefined;
     retention.reclaimed();
     mark('pass over the files');
-    if (isWanted && isWhole && mode === 'rewrite') {
+    if (wanted?.mode === 'rewrite') {
       mark('state rewritten for erasure');
       logger.info('defragmented', { revision: compactDone });
     }
-    this.#pass = 'ended';
     const endMs = clock.monotonicMs();
     this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
     const intervalMs = backoff(REWRITE_INTERVAL_MS, this.#furtherRewrites);
     const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
     this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
+  }
+}
+
+/** Why a pass has not finished; undefined if it has. */
+async function obstacleOf(pass: Promise<boolean>): Promise<string | undefined> {
+  try {
+    return (await pass) ? undefined : 'a merge has run out of disk space or file descriptors';
+  } catch (error) {
+    if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
+    return error.message;
   }
 }
 

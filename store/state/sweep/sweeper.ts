@@ -10,6 +10,7 @@
  * deleted keys. Afterwards its records are those that small deletes would have left.
  */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import type { KvEngine } from '../../engine';
@@ -208,7 +209,12 @@ export class Sweeper {
     if (piece === undefined) return;
     mark('swept range reclaimed');
     // The engine cuts it only if there is much live data between its ranges.
-    await this.#options.reclaimer.run(currentBounds(piece), 'reclaim', 2 * piece.bytes);
+    await this.#options.reclaimer
+      .run(currentBounds(piece), 'reclaim', 2 * piece.bytes)
+      .catch((error: unknown) => {
+        // On a tight disk, the range is left to LevelDB's own merges or a later pass.
+        if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
+      });
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {
