@@ -7,7 +7,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { simpleConfState, type MemberId } from '../../raft';
-import type { KvEngine, MemoryEngine } from '../engine';
+import type { KvEngine } from '../engine';
 import { storeError } from '../errors';
 import type { Revision, Txn } from '../kv';
 import { currentKey, NAMESPACE } from '../mvcc';
@@ -47,7 +47,7 @@ async function setUp(name: string, count: number, config: Partial<ReplicaConfig>
 
 type World = Awaited<ReturnType<typeof setUp>>;
 
-function failScans(engine: MemoryEngine, namespace: number): void {
+function failScans(engine: KvEngine, namespace: number): void {
   const iterate = engine.iterate.bind(engine);
   engine.iterate = (range, options) =>
     range.start[0] === namespace
@@ -186,7 +186,7 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
   const open = member.engines.open.bind(member.engines);
   member.engines.open = async () => {
     const engine = await open();
-    failScans(engine as MemoryEngine, NAMESPACE.current);
+    failScans(engine, NAMESPACE.current);
     return engine;
   };
   await cluster.start(member);
@@ -196,8 +196,22 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
   t.match(await run(kv.get(utf8('a'), { serializable: true })), { keyValue: { version: 1 } });
 });
 
+t.test("a single member's alarm outlasts a restart, until a scrub has passed (S7)", async (t) => {
+  const { cluster, member, engine, own, run, put } = await setUp('earlier alarm', 1);
+  failScans(engine, NAMESPACE.current);
+  await run(own.list(KEYS));
+  await cluster.simulator.runFor(1_000);
+  await cluster.stop(member);
+  await cluster.start(member);
+  await cluster.simulator.runFor(5_000);
+  t.match(await put('b'), CORRUPT);
+  await cluster.simulator.runFor(12_000);
+  t.match(await put('b'), { succeeded: true });
+});
+
 t.test('only the sole voter itself raises an alarm', (t) => {
-  const [a, b] = ['a', 'b'] as [MemberId, MemberId];
+  const a = 'a' as MemberId;
+  const b = 'b' as MemberId;
   t.equal(reactionToDamage(simpleConfState([a]), a), 'alarm');
   t.equal(reactionToDamage({ ...simpleConfState([a]), learners: [b] }, a), 'alarm');
   t.equal(reactionToDamage(simpleConfState([a]), b), 'rebuild');

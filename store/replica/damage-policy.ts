@@ -10,6 +10,7 @@
  */
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
+import { hasAlarm } from '../alarm';
 import { isCorruption, type StoreError } from '../errors';
 import type { Configuration, StateStore } from '../state';
 
@@ -46,6 +47,7 @@ export class DamagePolicy {
   readonly #options: DamagePolicyOptions;
   #reported: StoreError | undefined;
   #isEnding = false;
+  #hasPassedScrub = false;
 
   constructor(options: DamagePolicyOptions) {
     this.#options = options;
@@ -54,6 +56,22 @@ export class DamagePolicy {
   /** The first damage that is known. */
   get found(): StoreError | undefined {
     return this.#reported ?? this.#options.state.current.checks.engineDamage;
+  }
+
+  /**
+   * Whether damage is known, or a sole voter has the alarm of an earlier run and has not read its
+   * whole state since. An entry that needed the damaged record would end it for good.
+   */
+  get isSuspected(): boolean {
+    const { state, memberId } = this.#options;
+    if (this.found !== undefined) return true;
+    if (this.#hasPassedScrub || this.#reaction !== 'alarm') return false;
+    return hasAlarm(state.current.alarms(), 'corrupt', memberId);
+  }
+
+  /** Notes that a scrub has found no corruption. */
+  passedScrub(): void {
+    this.#hasPassedScrub = true;
   }
 
   /** Reacts to corruption. Any part may call it, and more than once. */

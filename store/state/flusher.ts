@@ -27,7 +27,7 @@ export interface FlusherOptions {
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
   /** See `StateStoreOptions.onFlushDamage`. */
-  readonly onDamage?: ((error: StoreError) => void) | undefined;
+  readonly onFlushDamage?: ((error: StoreError) => void) | undefined;
 }
 
 /** Runs flushes. Each starts between two applies, and finishes concurrently with later ones. */
@@ -119,7 +119,7 @@ export class Flusher {
       this.#ending = flushing.then(() => this.#finish(applied));
       this.#ending.catch((error: unknown) => {
         this.#noteDamage(error);
-        reject(error as Error);
+        reject(error);
       });
     });
   }
@@ -137,10 +137,10 @@ export class Flusher {
   }
 
   #noteDamage(error: unknown): void {
-    const { onDamage } = this.#options;
-    if (onDamage === undefined || !isCorruption(error)) return;
+    const { onFlushDamage } = this.#options;
+    if (onFlushDamage === undefined || !isCorruption(error)) return;
     this.#isDamaged = true;
-    onDamage(error);
+    onFlushDamage(error);
   }
 
   readonly #unlessDamaged = (error: unknown): void => {

@@ -106,14 +106,7 @@ export class StateStore {
 
   private constructor(options: StateStoreOptions, opened: OpenedState, retained: RetentionRecord) {
     this.#options = { ...STATE_DEFAULTS, ...options };
-    const {
-      engine,
-      tuning,
-      faults,
-      clock,
-      retainsHistory,
-      onFlushDamage: onDamage,
-    } = this.#options;
+    const { engine, tuning, faults, clock, retainsHistory, onFlushDamage } = this.#options;
     this.#engine = engine;
     this.tuning = tuning;
     this.hashes = new StateHashes(() => this.#position, tuning.hashInterval);
@@ -136,7 +129,7 @@ export class StateStore {
     const isClosed = () => this.#isClosed;
     const serial = choreQueue(this.#serial);
     const common = { engine, serial, views: this.#views, tuning, faults, applied, isClosed };
-    const flusher = (this.flusher = new Flusher({ ...common, onDamage }, opened.flushed));
+    const flusher = (this.flusher = new Flusher({ ...common, onFlushDamage }, opened.flushed));
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
     this.retention = new Retention({ ...common, flusher, clock, isOn: retainsHistory }, retained);
     const { retention, compactor } = this;

@@ -82,8 +82,8 @@ export class LeaseExpirer {
   async #step(due: string[], dueMs: number): Promise<void> {
     const { lessor, state, signal, mayExpire, expire, onError } = this.#options;
     // An expiry that needs a damaged record would end the member, and each of its later starts.
-    if (state.damage?.found !== undefined) {
-      due.splice(0);
+    if (state.damage?.isSuspected === true) {
+      this.#retry(due.splice(0), RETRY_AFTER_ERROR_MS);
       return;
     }
     try {

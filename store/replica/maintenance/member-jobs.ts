@@ -47,6 +47,10 @@ export function addMemberJobs(
   const { location, state } = options;
   const { damage } = state;
   const onCorruption = (error: StoreError): void => void damage.report(error);
+  const onWhole = (): Promise<void> => {
+    damage.passedScrub();
+    return options.onWhole();
+  };
   // A manual alarm is never cleared here, and costs no history.
   const automatic = (): Alarms =>
     automaticAlarms(state.current.alarms(), state.current.members().members);
@@ -59,13 +63,14 @@ export function addMemberJobs(
   scheduler.add({
     ...new SpaceKeeper({ ...options, alarms }).jobs(),
     alarmCompaction: new AlarmCompactor({ ...options, alarms: automatic }),
-    comparison: { step: () => (damage.found === undefined ? comparison.step() : damage.review()) },
+    // A comparison that a sole voter makes with itself would clear its alarm.
+    comparison: { step: () => (damage.isSuspected ? damage.review() : comparison.step()) },
     retention: new RetentionKeeper(options),
     idleFlush: idleFlushJob(state),
     backlog: backlogJob(state, options.commitIndex),
     tableCheck: tableCheckJob({ ...options, onCorruption }),
     receivedCheck: receivedCheckJob({ ...options, onCorruption }),
-    scrub: scrubJob({ ...options, onCorruption }),
+    scrub: scrubJob({ ...options, onCorruption, onWhole }),
   });
   return { comparison };
 }

@@ -153,7 +153,9 @@ t.test('a defrag that does not fit is refused, and one cut short is not logged',
     const member = cluster.members[0]!;
     const lines: string[] = [];
     member.onWarn = (_, fields) => void lines.push(String(fields?.['cause']));
-    member.onInfo = (message) => void (message === 'defragmented' && lines.push(message));
+    member.onInfo = (message) => {
+      if (message === 'defragmented') lines.push(message);
+    };
     const engine: KvEngine = member.engines.current;
     const defragment = () => simulator.runUntilSettled(member.replica!.kv.retained.erase());
     engine.checkRoomToRewrite = () => Promise.reject(noSpace);
