@@ -12,7 +12,7 @@ export const OVERLAY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file,
-        old: `    await this.#drainAll();\n    await this.base.flush(onRoom);`,
+        old: `    await this.#drainForFlush();\n    await this.base.flush(onRoom);`,
         new: `    await this.base.flush(onRoom);`,
       },
     ],
@@ -24,8 +24,8 @@ export const OVERLAY_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file,
-        old: `    await this.#drain();\n    await batchOf(this.base, changes)`,
-        new: `    await batchOf(this.base, changes)`,
+        old: `    await this.#drain();\n    if (await this.#writeToBase(`,
+        new: `    if (await this.#writeToBase(`,
       },
     ],
     killers: [OVERLAY],

@@ -116,13 +116,13 @@ export const FILE_MUTANTS: readonly Mutant[] = [
     `return received.isUnchecked && signal.aborted ? received`,
   ]),
   mutant('S75, S7', "files: a sole voter's learner does not record its corruption", STATE, [
-    'store/replica/replica-state.ts',
-    `!confState.learners.includes(memberId)`,
-    `!confState.voters.includes(memberId)`,
+    'store/replica/damage-policy.ts',
+    `|| this.#reaction === 'alarm') return;`,
+    `|| state.current.applied().confState.voters.length === 1) return;`,
   ]),
   mutant('S75, S7', "files: a sole voter's corrupt learner keeps serving", STATE, [
-    'store/replica/join-parts.ts',
-    `learners.includes(memberId)) fail(error);`,
-    `learners.length > 9) fail(error);`,
+    'store/replica/damage-policy.ts',
+    `voters[0] === memberId);`,
+    `voters[0] !== '');`,
   ]),
 ];

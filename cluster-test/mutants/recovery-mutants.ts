@@ -58,7 +58,10 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     name: 'the parents of a new directory are not synced',
     rule: 'S61',
-    patches: [{ file: 'base/files/durable.ts', old: `      found.push(dirname(at));\n`, new: '' }],
+    patches: [
+      { file: 'base/files/durable.ts', old: `of await withParents(path))`, new: `of [path])` },
+      { file: 'base/files/durable.ts', old: `of withParentsSync(path))`, new: `of [path])` },
+    ],
     killers: [test('base/files/durable')],
   },
   {
