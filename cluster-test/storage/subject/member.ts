@@ -59,7 +59,6 @@ export class Member {
   isFollowing = false;
   isStopped = false;
   hasExited = false;
-  hasFoundDamage = false;
   hasLackedDescriptors = false;
   /** The revision of its last `defragmented` line. */
   defragmentedRevision: number | undefined;
@@ -95,6 +94,10 @@ export class Member {
 
   get state(): StateStore {
     return this.#stack.state.current;
+  }
+
+  get hasFoundDamage(): boolean {
+    return this.#stack.state.damage.found !== undefined;
   }
 
   /** The model after the last entry that this member has applied. */
@@ -160,7 +163,7 @@ export class Member {
   }
 
   async #open(): Promise<void> {
-    const { home, settings, clock } = this.#options;
+    const { home, clock } = this.#options;
     const info = (message: string, fields?: LogFields): void => {
       if (message === 'defragmented') this.defragmentedRevision = Number(fields?.['revision']);
     };
@@ -173,10 +176,6 @@ export class Member {
       signal: this.#stop.signal,
       submit: (body) => this.#submit(body),
       onApplied: (outcome) => this.#compare(outcome),
-      onDamage: (error) => {
-        this.hasFoundDamage = true;
-        if (!settings.isSoleVoter) this.exit(error);
-      },
       fail: this.exit,
     });
     const cancel = this.disk.waitForDescriptors({ clock, logger: nullLogger });

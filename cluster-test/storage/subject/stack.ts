@@ -9,7 +9,6 @@ import { openFilesLimit } from '../../../base/node';
 import type { CommandBody } from '../../../store/command';
 import { OverlayEngineSet } from '../../../store/engine';
 import { LevelEngineSet } from '../../../store/engine/level-engine-set';
-import type { StoreError } from '../../../store/errors';
 import { Applier, QUOTA_BYTES } from '../../../store/replica';
 import { assembleStore, type AssembledStore } from '../../../store/replica/assemble-store';
 import { localMembership } from '../../../store/replica/local/local-membership';
@@ -50,8 +49,6 @@ export interface StackOptions {
   /** Gets the commands of the member's own jobs. */
   readonly submit: (body: CommandBody) => Promise<unknown>;
   readonly onApplied: (outcome: BatchResult) => void;
-  /** The member has found and recorded corruption. */
-  readonly onDamage: (error: StoreError) => void;
   /** The member's process would exit. */
   readonly fail: (error: unknown) => void;
 }
@@ -73,7 +70,7 @@ export async function openStack(options: StackOptions): Promise<Stack> {
     const state = await ReplicaState.open({
       ...options,
       engines,
-      engine: await engines.open(),
+      engine: await engines.open({ isOnlyCopy: settings.isSoleVoter }),
       memberId: MEMBER_ID,
       store: {
         clusterId: CLUSTER_ID,
@@ -87,7 +84,7 @@ export async function openStack(options: StackOptions): Promise<Stack> {
           options.onApplied(outcome);
         },
       },
-      onDamage: (error) => opened.parts?.damaged(error),
+      onDamage: fail,
     });
     await state.installed();
     opened.parts = startParts(state, options);
@@ -99,10 +96,10 @@ export async function openStack(options: StackOptions): Promise<Stack> {
   }
 }
 
-type Parts = Pick<Stack, 'applier' | 'assembled'> & { readonly damaged: StackOptions['onDamage'] };
+type Parts = Pick<Stack, 'applier' | 'assembled'>;
 
 function startParts(state: ReplicaState, options: StackOptions): Parts {
-  const { settings, root, disk, fail } = options;
+  const { settings, root, disk } = options;
   const applier = new Applier(state);
   const withoutRaft = (): Promise<never> => Promise.reject(new Error('This member has no Raft'));
   const assembled = assembleStore({
@@ -122,10 +119,8 @@ function startParts(state: ReplicaState, options: StackOptions): Parts {
     transfer: withoutRaft,
     membership: () => localMembership(MEMBER_ID, () => 0),
     onApplied: () => undefined,
-    onDamage: (error) => jobs.damaged(error),
-    fail: (error) => void state.markIfCorrupt(error).then(() => fail(error)),
   });
-  const jobs = addMemberJobs(assembled.scheduler, {
+  addMemberJobs(assembled.scheduler, {
     ...options,
     state,
     memberId: MEMBER_ID,
@@ -138,5 +133,5 @@ function startParts(state: ReplicaState, options: StackOptions): Parts {
     send: () => undefined,
     onWhole: () => Promise.resolve(),
   });
-  return { applier, assembled, damaged: jobs.damaged };
+  return { applier, assembled };
 }
