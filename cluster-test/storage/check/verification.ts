@@ -9,16 +9,23 @@ import { pathsIn } from '../subject/files';
 
 const LINK = /unverified\/(\d+)\.ldb$/;
 
-/** Follows one start of one member. */
+/** Follows one start of one member, while no other runs. */
 export class VerificationCheck {
+  readonly #root: string;
   /** The tables that the start has left for later: their paths, by their numbers. */
   readonly #deferred = new Map<number, string>();
   readonly #verified = new Set<number>();
   /** For each read, those that were gone when LevelDB had its values. */
   readonly #merged = new WeakMap<object, readonly number[]>();
 
-  /** Call it when the member has started. */
-  started(root: string): void {
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** Before the first table is verified, all links still exist. */
+  beforeVerifying(): void {
+    const root = this.#root;
+    if (this.#deferred.size > 0) return;
     for (const path of pathsIn(root)) {
       const number = LINK.exec(path)?.[1];
       if (number !== undefined)

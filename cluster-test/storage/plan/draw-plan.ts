@@ -23,22 +23,24 @@ export function drawPlan(seed: string): Plan {
   };
   const requests = new Requests(random.fork('requests'), shape);
   const hasFaults = random.below(2) === 0;
-  const choices = [
-    ...requestChoices(random, requests),
+  const chores = [
     ...swarmed(random, choreChoices(random, requests)),
     ...swarmed(random, hasFaults ? faultChoices(random) : []),
   ];
+  const all = [...requestChoices(random, requests), ...chores];
   const commands = [
     ...LEASES.map((leaseId): Command => ({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 })),
     ...Array.from({ length: 8 }, () => requests.fill(NO_LEASE)),
   ];
   const length = shape.valueBytesMax === LARGE_VALUE_BYTES ? 45 : 70;
-  const steps = Array.from({ length }, () => choose(random, choices));
-  return {
-    seed,
-    settings: drawSettings(random.fork('settings'), shape),
-    steps: [{ kind: 'write', commands, isAwaited: true }, ...steps],
-  };
+  const steps: Step[] = [{ kind: 'write', commands, isAwaited: true }];
+  while (steps.length <= length) {
+    const { kind } = steps.at(-1) as Step;
+    // A chore or fault often meets the next one, before its effects have passed.
+    const isPaired = !['write', 'read', 'watch'].includes(kind) && random.below(3) === 0;
+    steps.push(choose(random, isPaired ? chores : all));
+  }
+  return { seed, settings: drawSettings(random.fork('settings'), shape), steps };
 }
 
 function drawSettings(random: Random, { keyCount, valueBytesMax }: Shape): Settings {

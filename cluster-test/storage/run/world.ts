@@ -1,6 +1,7 @@
 /** What lasts through a run: the clock, the log, the member in service, and the injected faults. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { deferred } from '../../../base/async/deferred';
 import { delay, type Cancel } from '../../../base/ports/clock';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import { SeededRandom, type Random } from '../../../base/ports/random';
@@ -36,8 +37,10 @@ export class World {
   readonly #removeTaps: () => void;
   readonly #running = new Set<Member>();
   readonly #waiters = new Set<() => void>();
+  readonly #breach = deferred<never>();
   #member: Member | undefined;
-  #verification = new VerificationCheck();
+  /** Absent where the taps could not tell two databases apart. */
+  #verification: VerificationCheck | undefined;
   #liftFault: Cancel | undefined;
   #paths = 0;
 
@@ -71,11 +74,10 @@ export class World {
   /** Starts a member, which applies nothing yet. */
   async open(home: Home): Promise<Member> {
     const { log, settings, clock } = this;
-    const verification = (this.#verification = new VerificationCheck());
+    this.#verification = this.#running.size > 0 ? undefined : new VerificationCheck(home.root);
     const options = { home, log, settings, clock, random: this.#random, faults: this.#faults };
     const member = await Member.open(options);
     this.#running.add(member);
-    verification.started(home.root);
     return member;
   }
 
@@ -114,10 +116,11 @@ export class World {
 
   /** Awaits `work`. Rejects if a member fails first, or if it hangs. */
   async wait<T>(work: Promise<T>, what: string, members = [...this.#running]): Promise<T> {
+    const failures = members.map(({ failure }) => failure);
     let isDone = false;
     const timeout = this.#poll(() => isDone, what).then(() => work);
     try {
-      return await Promise.race([...members.map(({ failure }) => failure), work, timeout]);
+      return await Promise.race([this.#breach.promise, ...failures, work, timeout]);
     } finally {
       isDone = true;
     }
@@ -138,6 +141,8 @@ export class World {
   /** Starts a shortage in place of any earlier one. `begin` returns how to end it. */
   injectFor(ms: number, begin: () => Cancel): void {
     this.liftFault();
+    // The member may move to a new database.
+    this.#verification = undefined;
     const lift = begin();
     const cancel = this.clock.after(ms, () => this.liftFault());
     this.#liftFault = () => {
@@ -189,14 +194,17 @@ export class World {
       },
       afterLookup: async (read) => {
         await this.#stall();
-        this.#verification.afterLookup(read);
+        this.#verification?.afterLookup(read);
       },
       afterRead: (read) => {
-        const breach = this.#verification.afterRead(read);
-        if (breach !== undefined) this.#member?.fail(breach);
+        const breach = this.#verification?.afterRead(read);
+        if (breach !== undefined) this.#breach.reject(breach);
       },
-      beforeVerifying: () => delay(this.clock, this.#random.unit() * this.settings.verifyMsMax),
-      verified: (number) => this.#verification.verified(number),
+      beforeVerifying: () => {
+        this.#verification?.beforeVerifying();
+        return delay(this.clock, this.#random.unit() * this.settings.verifyMsMax);
+      },
+      verified: (number) => this.#verification?.verified(number),
     });
   }
 }

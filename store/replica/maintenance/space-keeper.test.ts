@@ -72,7 +72,6 @@ t.test('a state that was filled since its start is rewritten only for waste', as
     current: {
       tuning: DEFAULT_TUNING,
       grownBytes: 0,
-      tuning: DEFAULT_TUNING,
       removal: { removedBytes: () => removedBytes },
       retention: { bytes: 0, hiddenBytes: () => Promise.resolve(0), reclaimed: () => undefined },
       revision: () => 1,
