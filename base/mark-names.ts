@@ -59,6 +59,7 @@ export const STORAGE_MARK_NAMES = [
   // store/replica/maintenance
   'retained history gave way',
   'state rewritten for erasure',
+  'erasure waits for a reader',
   'pass over the files',
   'scrub gave way',
   'idle state flushed',

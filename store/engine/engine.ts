@@ -135,6 +135,8 @@ export interface KvEngine {
   reclaim(range: EngineRange, options?: ReclaimOptions): Promise<void>;
   /** Fails with `STORE_NO_SPACE` if a reclaim of everything would, as far as that is known now. */
   checkRoomToRewrite?(): Promise<void>;
+  /** The paths that are on disk without being part of the data, as while a reader pins them. */
+  replacedFiles?(): Promise<readonly string[]>;
   /** The least size of a range that is worth a {@link KvEngine.reclaim} now. */
   pieceBytes(): Promise<number>;
   /**

@@ -297,6 +297,10 @@ class LevelEngine implements OpenedLevel {
     if (refusal !== undefined) throw refusal;
   }
 
+  async replacedFiles(): Promise<readonly string[]> {
+    return (await this.#options.files?.deadTables()) ?? [];
+  }
+
   pieceBytes(): Promise<number> {
     return pieceBytesOf(this.#reclaimed);
   }

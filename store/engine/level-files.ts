@@ -113,6 +113,13 @@ export class LevelFiles {
     return manifest.tables;
   }
 
+  /** The paths of the other tables: those that were merged, and those of a running merge. */
+  async deadTables(): Promise<string[]> {
+    const live = new Set([...(await this.tables()).values()].map(nameOf));
+    const dead = (await this.names()).filter((name) => name.endsWith('.ldb') && !live.has(name));
+    return dead.map((name) => this.#path(name));
+  }
+
   /** The name of the manifest in use; undefined before the database is created. */
   async current(): Promise<string | undefined> {
     const current = await this.readFile('CURRENT');

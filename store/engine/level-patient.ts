@@ -205,6 +205,11 @@ export class PatientEngine implements KvEngine {
     return this.#use(async (engine) => engine.checkRoomToRewrite?.());
   }
 
+  async replacedFiles(): Promise<readonly string[]> {
+    const tables = await this.#use(async (engine) => engine.replacedFiles?.());
+    return [...(tables ?? []), ...[...this.#failed.keys()].map(({ engine }) => engine.location)];
+  }
+
   pieceBytes(): Promise<number> {
     return this.#use((engine) => engine.pieceBytes());
   }

@@ -38,7 +38,17 @@ export class Reclaimer {
    */
   freeUnpinned(): void {
     // A failure stays in the queue or the flusher, and so fails a later apply.
-    this.#options.flusher.request(this.#flushUnpinned).catch(() => undefined);
+    this.deleteUnpinned().catch(() => undefined);
+  }
+
+  /** Like {@link freeUnpinned}, and resolves after that flush. */
+  deleteUnpinned(): Promise<void> {
+    return this.#options.flusher.request(this.#flushUnpinned);
+  }
+
+  /** See `KvEngine.replacedFiles`. */
+  async replacedFiles(): Promise<readonly string[]> {
+    return (await this.#options.engine.replacedFiles?.()) ?? [];
   }
 
   /** See `KvEngine.checkRoomToRewrite`. */
@@ -51,12 +61,12 @@ export class Reclaimer {
    * merge of a `rewrite` has failed. Fails with `STORE_NO_SPACE` at a piece that does not fit.
    */
   async pass(mode: ReclaimMode): Promise<boolean> {
-    const { engine, flusher, isClosed } = this.#options;
+    const { engine, isClosed } = this.#options;
     const { location } = engine;
     for (const namespace of RECLAIMED) await this.run(namespaceBounds(namespace), mode);
     if (mode === 'reclaim') return !isClosed();
     // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
-    await flusher.request(this.#flushUnpinned);
+    await this.deleteUnpinned();
     return !isClosed() && engine.location === location;
   }
 

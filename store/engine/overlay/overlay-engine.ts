@@ -166,6 +166,10 @@ export class OverlayEngine implements KvEngine {
     await this.base.checkRoomToRewrite?.();
   }
 
+  async replacedFiles(): Promise<readonly string[]> {
+    return (await this.base.replacedFiles?.()) ?? [];
+  }
+
   pieceBytes(): Promise<number> {
     return this.base.pieceBytes();
   }

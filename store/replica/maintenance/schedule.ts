@@ -11,6 +11,7 @@ export type JobName =
   | 'sweep'
   | 'compaction'
   | 'wasteReclaim'
+  | 'erasure'
   | 'backlog'
   | 'countIndex'
   | 'idleFlush'
@@ -57,6 +58,7 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   // since watches can sweep faster than that follows.
   compaction: { delayMs: 0, waitsFor: ['sweep'] },
   wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
+  erasure: { delayMs: 0, aborts: SCRUBS },
   // Reading the whole state would slow the entries that follow a snapshot.
   backlog: { delayMs: 0 },
   // A slice takes about two milliseconds: a fiftieth of the time at most.

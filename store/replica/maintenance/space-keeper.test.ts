@@ -173,3 +173,23 @@ t.test('a defrag that does not fit is refused, and one cut short is not logged',
     t.same([lines, cluster.failures], [['defragmented'], []], 'it is repeated');
   }
 });
+
+t.test('"defragmented" is not logged while a reader keeps a replaced table on disk', async (t) => {
+  const cluster = new SimReplicas('pinned', 1);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const member = cluster.members[0]!;
+  const lines: string[] = [];
+  member.onInfo = (message) => void (/defragmented|erased/.test(message) && lines.push(message));
+  const engine: KvEngine = member.engines.current;
+  let files = ['5.ldb', '6.ldb'];
+  engine.replacedFiles = () => Promise.resolve(files);
+  await simulator.runUntilSettled(member.replica!.kv.retained.erase());
+  await simulator.runFor(30_000);
+  files = ['6.ldb'];
+  await simulator.runFor(60_000);
+  t.same(lines.splice(0), ['erased data stays until a backup or scan ends']);
+  files = ['9.ldb'];
+  await simulator.runFor(61_000);
+  t.same(lines, ['defragmented'], 'a table of a later merge has nothing that was erased');
+});

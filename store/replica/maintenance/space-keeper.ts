@@ -13,6 +13,7 @@ import type { ReclaimMode, StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { CountedSize, type SizeSample } from './counted-size';
+import { ErasureJob } from './erasure-job';
 import type { Job, Jobs } from './scheduler';
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
@@ -55,6 +56,7 @@ interface Pass {
 /** Checks the state's size, also while a pass runs. */
 export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
+  readonly #erasure: ErasureJob;
   /** With the state that it counts, which a snapshot may replace. */
   #counted: { readonly size: CountedSize; readonly of: StateStore } | undefined;
   #pass: Pass | 'none' | 'ended' = 'none';
@@ -75,6 +77,7 @@ export class SpaceKeeper {
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
+    this.#erasure = new ErasureJob(options.state, options.logger);
     this.#rewriteAtMs = options.clock.monotonicMs() + REWRITE_SOON_MS;
   }
 
@@ -84,7 +87,8 @@ export class SpaceKeeper {
       step: ({ signal }) => this.#run(this.#pass as Pass, signal),
     });
     const quota: Job = { step: ({ signal }) => this.#look(signal) };
-    return { quota, quotaReclaim: passJob(true), wasteReclaim: passJob(false) };
+    const erasure = this.#erasure;
+    return { quota, quotaReclaim: passJob(true), wasteReclaim: passJob(false), erasure };
   }
 
   async #look(signal: AbortSignal): Promise<void> {
@@ -191,10 +195,7 @@ export class SpaceKeeper {
     this.#retry = undefined;
     retention.reclaimed();
     mark('pass over the files');
-    if (wanted?.mode === 'rewrite') {
-      mark('state rewritten for erasure');
-      logger.info('defragmented', { revision: compactDone });
-    }
+    if (wanted?.mode === 'rewrite') this.#erasure.rewritten(compactDone);
     const endMs = clock.monotonicMs();
     this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
     const intervalMs = backoff(REWRITE_INTERVAL_MS, this.#furtherRewrites);
