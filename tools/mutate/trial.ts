@@ -84,6 +84,7 @@ function environmentOf({ tests, mutant }: Trial): NodeJS.ProcessEnv {
     TAP: '1',
     TAP_BAIL: '1',
     TAP_TIMEOUT: '0',
+    KEELSON_SHRINK_SECONDS: '0',
     TAP_GREP: names && `/^(${names.join('|')})$/`,
     KEELSON_MUTANT: mutant?.toString(),
   };

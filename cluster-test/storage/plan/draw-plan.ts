@@ -16,13 +16,16 @@ type Choice = readonly [weight: number, draw: () => Step];
 
 export function drawPlan(seed: string): Plan {
   const random = new SeededRandom(`storage ${seed}`);
+  const hasFaults = random.below(2) === 0;
+  // A start reads all tables of a small state, and so leaves no damage for later.
+  const largeShare = hasFaults ? 0.4 : 0.1;
   const shape: Shape = {
     keyCount: random.pick([12, 40, 120, 240]),
-    valueBytesMax: random.pick([8, 100, 100, KIB, 4 * KIB, LARGE_VALUE_BYTES]),
+    valueBytesMax:
+      random.unit() < largeShare ? LARGE_VALUE_BYTES : random.pick([8, 100, 100, KIB, 4 * KIB]),
     hasBinaryKeys: random.below(2) === 0,
   };
   const requests = new Requests(random.fork('requests'), shape);
-  const hasFaults = random.below(2) === 0;
   const chores = [
     ...swarmed(random, choreChoices(random, requests)),
     ...swarmed(random, hasFaults ? faultChoices(random) : []),
@@ -117,18 +120,19 @@ function faultChoices(random: Random): Choice[] {
   const ms = (): number => random.pick([200, 1_000, 2_000]);
   const flip = (): Flip => ({
     tableShare: random.unit(),
+    isBySize: random.below(3) > 0,
     offsetShare: random.unit(),
     bit: random.below(8),
   });
   return [
-    [1.5, () => ({ kind: 'restart', isKilled: isSo(), flip: flip() })],
+    [2.5, () => ({ kind: 'restart', isKilled: isSo(), flip: flip() })],
     [1, () => ({ kind: 'flip', flip: flip() })],
     [
       2,
       () => ({
         kind: 'fullDisk',
-        freeBytes: random.pick([0, 100, 400, 3_000]) * KIB,
-        isSudden: isSo(),
+        roomBytes: random.pick([-1_000, -1_000, 2, 16, 200, 3_000]) * KIB,
+        isSudden: random.below(3) === 0,
         ms: ms(),
       }),
     ],

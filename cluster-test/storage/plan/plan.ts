@@ -51,6 +51,8 @@ export interface Watch {
 /** A flipped bit. Both shares are below 1. */
 export interface Flip {
   readonly tableShare: number;
+  /** Whether a table's chance grows with its size. */
+  readonly isBySize: boolean;
   readonly offsetShare: number;
   readonly bit: number;
 }
@@ -90,10 +92,10 @@ export type Step =
   /** With a `bump`, a new cluster is restored from it, and takes over. */
   | ({ readonly kind: 'backup'; readonly bump?: number } & Copy)
   | { readonly kind: 'flip'; readonly flip: Flip }
-  /** If it `isSudden`, the member learns of it by a failed write. */
+  /** `roomBytes` are left beyond the member's floor. If it `isSudden`, a failed write tells it. */
   | {
       readonly kind: 'fullDisk';
-      readonly freeBytes: number;
+      readonly roomBytes: number;
       readonly isSudden: boolean;
       readonly ms: number;
     }

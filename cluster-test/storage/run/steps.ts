@@ -1,5 +1,6 @@
 /** Runs one step of a plan. */
 import { assertNever } from '../../../base/assert';
+import { hasCode } from '../../../base/error';
 import { checkErased } from '../check/retained';
 import type { Step } from '../plan/plan';
 import { takeDescriptors } from '../subject/shortages';
@@ -47,7 +48,8 @@ export async function runStep(world: World, step: Step): Promise<void> {
     case 'fullDisk':
       member.home.keptFrom = undefined;
       return world.injectFor(step.ms, () => {
-        member.disk.limit(step.freeBytes, step.isSudden);
+        const { floorBytes } = member.home.tuning.headroom;
+        member.disk.limit(floorBytes + step.roomBytes, step.isSudden);
         return () => member.disk.lift();
       });
     case 'fewDescriptors':
@@ -71,16 +73,19 @@ export async function rest(world: World): Promise<void> {
   await world.until(() => member.hasFoundDamage || areCaughtUp(), 'the watches');
 }
 
-/** If it `isAwaited`, nothing else runs, and the files are searched afterwards. */
+/** If it `isAwaited`, the files are searched once the member says that it has finished. */
 async function erase(world: World, isAwaited: boolean): Promise<void> {
   const { member } = world;
-  if (isAwaited) {
-    world.liftFault();
-    await rest(world);
-  }
+  if (isAwaited) world.liftFault();
   const { compactRevision } = member.position;
   member.defragmentedRevision = undefined;
-  const erasing = member.store.retained.erase().then(() => true);
+  const mayBeRefused = member.disk.isLimited;
+  const erasing = member.store.retained.erase().then(
+    () => true,
+    (error: unknown) => {
+      if (!mayBeRefused || !hasCode(error, 'STORE_NO_SPACE')) throw error;
+    },
+  );
   if ((await world.wait(unlessExplained(world, member, erasing), 'an erasure')) !== true) return;
   member.home.erasedBelow = compactRevision;
   member.home.keptFrom &&= Math.max(member.home.keptFrom, member.position.compactRevision);

@@ -53,17 +53,19 @@ export function copyAsKilled(from: string, to: string): void {
 }
 
 /** Flips a bit in one of the tables. Returns false if there is none. */
-export function flipBit(directory: string, { tableShare, offsetShare, bit }: Flip): boolean {
+export function flipBit(directory: string, flip: Flip): boolean {
   const tables = [...sizesIn(directory)].filter(
     ([name, size]) => name.endsWith('.ldb') && size > 0,
   );
-  const [name, size = 0] = tables[Math.floor(tableShare * tables.length)] ?? [];
+  const weightOf = ([, size]: [string, number]): number => (flip.isBySize ? size : 1);
+  let left = flip.tableShare * tables.reduce((sum, table) => sum + weightOf(table), 0);
+  const [name, size = 0] = tables.find((table) => (left -= weightOf(table)) < 0) ?? [];
   const file = name === undefined ? name : unlessGone(() => openSync(join(directory, name), 'r+'));
   if (file === undefined) return false;
   const byte = Buffer.alloc(1);
-  const offset = Math.floor(offsetShare * size);
+  const offset = Math.floor(flip.offsetShare * size);
   readSync(file, byte, 0, 1, offset);
-  byte.writeUInt8(byte.readUInt8() ^ (1 << bit));
+  byte.writeUInt8(byte.readUInt8() ^ (1 << flip.bit));
   writeSync(file, byte, 0, 1, offset);
   closeSync(file);
   return true;

@@ -21,6 +21,10 @@ export class SmallDisk extends RealDisk {
     this.#root = root;
   }
 
+  get isLimited(): boolean {
+    return this.#capacityBytes !== undefined;
+  }
+
   /** With `isHidden`, it reports free space until a write has failed. */
   limit(freeBytes: number, isHidden: boolean): void {
     this.#capacityBytes = bytesIn(this.#root) + freeBytes;
