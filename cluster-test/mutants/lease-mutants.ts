@@ -92,8 +92,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     'a lease whose expiry was rejected is forgotten',
     'S67',
     'leases/lease-expirer',
-    `this.#retry(due.splice(0), RETRY_AFTER_ERROR_MS);`,
-    `due.splice(0, Infinity * RETRY_AFTER_ERROR_MS);`,
+    `this.#retry(due.splice(0), RETRY_AFTER_ERROR_MS);\n      if (`,
+    `due.splice(0, Infinity * RETRY_AFTER_ERROR_MS);\n      if (`,
   ),
   bug(
     'a lease renewal is authorized without the keys that are not applied',

@@ -5,7 +5,7 @@
  *
  * If the link breaks, the sink stays open for `resumeMs` so that the transfer can resume. A newer
  * wanted snapshot replaces it. A protocol violation throws a `RangeError` and closes the link
- * (R93), but keeps what was written. A sink that fails ends the transfer, and its source learns why.
+ * (R93), but keeps what was written. A sink that fails ends the transfer, with its reason.
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { copyBytes } from '../../base/encoding/bytes';

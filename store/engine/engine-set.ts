@@ -17,7 +17,7 @@ export type BetweenApplies = (capture: () => Promise<void>) => Promise<void>;
 export interface OpenOptions {
   /** First find out whether reading it crashes a process. If so, fail with `STORE_CORRUPT`. */
   readonly isSuspect?: boolean;
-  /** There is no other copy, so open it despite a damaged table if possible. See `KvEngine.damage`. */
+  /** No peer has a copy, so open it despite a damaged table if possible. See `KvEngine.damage`. */
   readonly isOnlyCopy?: boolean;
 }
 

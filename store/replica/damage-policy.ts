@@ -1,5 +1,5 @@
 /**
- * Decides what a member does about corruption in its state, whoever has found it (S7).
+ * Decides what a member does about corruption in its state, whichever part has found it (S7).
  *
  *   a request, a job, a watch, a flush, the engine ──report──► sole voter? ─yes─► alarm
  *                                                                   └────────no─► rebuild

@@ -117,10 +117,8 @@ export class Flusher {
     await new Promise<void>((resolve, reject) => {
       const flushing = flush ? flush(resolve) : engine.flush(resolve);
       this.#ending = flushing.then(() => this.#finish(applied));
-      this.#ending.catch((error: unknown) => {
-        this.#noteDamage(error);
-        reject(error);
-      });
+      this.#ending.catch((error: unknown) => this.#noteDamage(error));
+      this.#ending.catch(reject);
     });
   }
 

@@ -39,7 +39,7 @@ export interface SchedulerOptions {
   readonly delayFactor?: number;
   /** Whether the state is known to be corrupt. */
   readonly isDamaged?: () => boolean;
-  /** Called with the error of a step. Its job is over. Any but corruption ends the process (R95). */
+  /** Gets the error of a step, whose job is over. Any but corruption ends the process (R95). */
   readonly fail: (error: unknown) => void;
 }
 
