@@ -19,6 +19,7 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     sweep: { ms: 0, waitsFor: 'sweepReclaim' },
     compaction: { ms: 0, waitsFor: 'sweep' },
     wasteReclaim: { ms: 0, waitsFor: 'quotaReclaim' },
+    erasure: { ms: 0 },
     backlog: { ms: 0 },
     countIndex: { ms: 100, waitsFor: 'backlog' },
     idleFlush: { ms: 1_000 },
@@ -109,7 +110,7 @@ for (const name of NAMES) {
       t.equal(job.steps, other === waitsFor ? 0 : 1, `beside ${other}`);
       const aborts =
         (other === 'scrub' || other === 'receivedCheck') &&
-        (name === 'quotaReclaim' || name === 'sweepReclaim');
+        (name === 'quotaReclaim' || name === 'sweepReclaim' || name === 'erasure');
       t.equal(running.control.signal.aborted, aborts);
       running.isWanted = false;
       await running.end();
@@ -182,6 +183,6 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
   t.equal(nextMs(), Infinity);
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    ['quotaReclaim', 'sweepReclaim', 'compaction', 'backlog'],
+    ['quotaReclaim', 'sweepReclaim', 'compaction', 'erasure', 'backlog'],
   );
 });
