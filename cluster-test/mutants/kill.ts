@@ -24,7 +24,7 @@ export async function run(place: string, killer: Killer, limitSeconds: number): 
   const child = spawn(process.execPath, [join(place, 'dist', script), ...flags], {
     cwd: place,
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, TAP_BAIL: '1', TAP_TIMEOUT: '0' },
+    env: { ...process.env, TAP_BAIL: '1', TAP_TIMEOUT: '0', KEELSON_SHRINK_SECONDS: '0' },
   });
   let text = '';
   const take = (part: string): void => {

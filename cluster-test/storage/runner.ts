@@ -16,7 +16,7 @@ const ABORTS: readonly unknown[] = ['SIGABRT', 'SIGSEGV', 'SIGBUS'];
 /** For a loop that never yields. A run detects other hangs itself. */
 const TIMEOUT_MS = 300_000;
 /** Counted like a mark. */
-export const ABORTED = 'process aborted by a damaged table';
+const ABORTED = 'process aborted by a damaged table';
 
 export class Runner {
   #child: ChildProcess | undefined;

@@ -27,6 +27,7 @@ export const ALWAYS: readonly string[] = ['tools/tidy/', 'cluster-test/mutants/m
 /** Basic tests of main features. Like those of `promises.ts`, they are quick whatever they took. */
 export const BASIC: readonly string[] = [
   'apiserver/controllers/garbage-collection/',
+  'cluster-test/storage/storage.test.ts',
   'testing/start-keelson.test.ts',
   'workloads/kubelet/kubelet.test.ts',
 ];
