@@ -14,7 +14,7 @@ import type { Order, Report } from './worker';
 const OPEN_FILES_LIMIT = 512;
 const ABORTS: readonly unknown[] = ['SIGABRT', 'SIGSEGV', 'SIGBUS'];
 /** For a loop that never yields. A run detects other hangs itself. */
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 180_000;
 /** Counted like a mark. */
 const ABORTED = 'process aborted by a damaged table';
 

@@ -64,7 +64,7 @@ export async function checkRetainedEvents(
   const { revision: last } = member.position;
   const request = { range: toBytes<KeyRange>(read.range), noPuts: read.noPuts };
   let place: EventPosition = { revision: revisionAt(member, oldest(), read.age), sub: 0 };
-  while (place.revision <= last) {
+  while (place.revision <= last && !member.isStopped) {
     const from: EventPosition = place;
     const isOffered = from.revision >= oldest();
     const page = await member.state.retained

@@ -22,6 +22,11 @@ export class VerificationCheck {
     this.#root = root;
   }
 
+  /** Whether a table still awaits its check. */
+  get isPending(): boolean {
+    return [...this.#deferred.keys()].some((number) => !this.#verified.has(number));
+  }
+
   /** Before the first table is verified, all links still exist. */
   beforeVerifying(): void {
     const root = this.#root;

@@ -185,6 +185,10 @@ export class World {
     return delay(this.clock, random.below(20) === 0 ? random.below(STALL_MS_MAX) : 0);
   }
 
+  #slowDisk(): Promise<void> {
+    return delay(this.clock, this.#random.unit() * this.settings.verifyMsMax);
+  }
+
   #tap(): () => void {
     return installTaps({
       beforeWrite: () => {
@@ -192,8 +196,10 @@ export class World {
         const error = new Error('IO error: 000001.log: No space left on device');
         throw Object.assign(error, { code: 'LEVEL_IO_ERROR' });
       },
+      mergesAll: () => this.#random.below(this.#verification?.isPending === true ? 2 : 40) === 0,
       afterLookup: async (read) => {
-        await this.#stall();
+        // Lookups and checks share the threads and the disk, so each is as slow as the other.
+        await (this.#verification?.isPending === true ? this.#slowDisk() : this.#stall());
         this.#verification?.afterLookup(read);
       },
       afterRead: (read) => {
@@ -202,7 +208,7 @@ export class World {
       },
       beforeVerifying: () => {
         this.#verification?.beforeVerifying();
-        return delay(this.clock, this.#random.unit() * this.settings.verifyMsMax);
+        return this.#slowDisk();
       },
       verified: (number) => this.#verification?.verified(number),
     });

@@ -2,6 +2,7 @@
  * Wraps the calls with which the engine enters LevelDB or verifies a table, in this process. They
  * have no injected port, and a run must be able to delay them, fail them and see their order.
  */
+import { Level } from 'level';
 import { OriginalTables } from '../../../store/engine/level-originals';
 import { LevelReads } from '../../../store/engine/level-reads';
 import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level-snapshots';
@@ -10,6 +11,8 @@ import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level-snaps
 export interface Taps {
   /** May throw, as LevelDB's write would. */
   beforeWrite(): void;
+  /** Whether LevelDB merges all tables after this flush, as it may at any time. */
+  mergesAll(): boolean;
   /** LevelDB has the values, and its thread is about to say so. */
   afterLookup(read: object): Promise<void>;
   /** The engine hands out the values. */
@@ -19,16 +22,29 @@ export interface Taps {
 }
 
 type Method = (...given: never[]) => unknown;
+/** Calls the original method, by default with the caller's arguments. */
+type Call<Original extends Method> = (
+  changed?: Readonly<Parameters<Original>>,
+) => ReturnType<Original>;
+
+/** What `level` has on Node.js, beyond its declared type. */
+interface Compacting {
+  compactRange: (start: Uint8Array, end: Uint8Array) => Promise<void>;
+}
+
+const ALL_KEYS = [Uint8Array.of(0), Uint8Array.of(0xff, 0xff)] as const;
 
 /** Replaces a method by one that gets the original call as a function. Returns how to undo that. */
 function wrap<Name extends string, Owner extends Record<Name, Method>>(
   owner: Owner,
   name: Name,
-  around: (call: () => ReturnType<Owner[Name]>, ...given: Parameters<Owner[Name]>) => unknown,
+  around: (call: Call<Owner[Name]>, ...given: Parameters<Owner[Name]>) => unknown,
 ): () => void {
   const original = owner[name];
   Reflect.set(owner, name, function (this: Owner, ...given: Parameters<Owner[Name]>) {
-    return around(() => original.apply(this, given) as ReturnType<Owner[Name]>, ...given);
+    const call: Call<Owner[Name]> = (changed = given) =>
+      original.apply(this, [...changed]) as ReturnType<Owner[Name]>;
+    return around(call, ...given);
   });
   return () => void Reflect.set(owner, name, original);
 }
@@ -40,6 +56,9 @@ export function installTaps(taps: Taps): () => void {
       taps.beforeWrite();
       await call();
     }),
+    wrap(Level.prototype as unknown as Compacting, 'compactRange', (call) =>
+      call(taps.mergesAll() ? ALL_KEYS : undefined),
+    ),
     wrap(LevelSnapshot.prototype, 'getMany', async (call, keys) => {
       const values = await call();
       await taps.afterLookup(keys);
