@@ -32,5 +32,6 @@ function isObject(item: unknown): item is Record<string, unknown> {
 }
 
 export function show(item: unknown): string {
-  return inspect(item, { depth: 4, maxStringLength: 12, maxArrayLength: 6, breakLength: Infinity });
+  const limits = { depth: 6, maxStringLength: 16, maxArrayLength: 4 };
+  return inspect(item, { ...limits, compact: true, breakLength: Infinity });
 }
