@@ -14,7 +14,8 @@ export interface Verdict {
 /** A killer's name in the report. */
 export function nameOf(killer: Killer): string {
   if (killer.kind === 'test') return killer.file;
-  return killer.kind === 'sim' ? `sim, ${killer.seeds} seeds` : `cluster-test, ${killer.faults}`;
+  if (killer.kind === 'cluster') return `cluster-test, ${killer.faults}`;
+  return `${killer.kind}, ${killer.seeds} seeds`;
 }
 
 /** Runs one killer on a copy. A failing exit or a timeout counts as a kill. */
@@ -24,7 +25,7 @@ export async function run(place: string, killer: Killer, limitSeconds: number): 
   const child = spawn(process.execPath, [join(place, 'dist', script), ...flags], {
     cwd: place,
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, TAP_BAIL: '1', TAP_TIMEOUT: '0', KEELSON_SHRINK_SECONDS: '0' },
+    env: { ...process.env, TAP_BAIL: '1', TAP_TIMEOUT: '0' },
   });
   let text = '';
   const take = (part: string): void => {
@@ -47,12 +48,16 @@ function commandOf(killer: Killer): readonly [script: string, ...flags: string[]
     const flags = ['--seed=mutant.', '--jobs=1', '--bail', `--seeds=${killer.seeds}`];
     return ['cluster-test/simulator/main.js', ...flags];
   }
+  if (killer.kind === 'storage') {
+    const flags = ['--seed=0', '--shrink-seconds=0', `--seeds=${killer.seeds}`];
+    return ['cluster-test/storage/main.js', ...flags];
+  }
   const faults = ['--scenario', killer.faults, '--seed', 'mutant'];
   return ['bin/keelson.js', 'cluster-test', '--minutes', '1', '--directory', 'report', ...faults];
 }
 
 function firstFailure(text: string): string {
-  const broken = /^BROKEN: (.*)$/m.exec(text)?.[1];
+  const broken = /^(?:BROKEN| *\[cause\]): (.*)$/m.exec(text)?.[1];
   if (broken !== undefined) return broken.slice(0, 110);
   const failed = /^ *not ok \d+ - (?!.*\{$)(.*?)(?: # time.*)?$/m.exec(text)?.[1];
   const seed = /^FAILED (seed \S+).*\n *(.*?)[:{]/m.exec(text);

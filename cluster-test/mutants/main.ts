@@ -9,7 +9,7 @@ import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
 import { integerFrom } from '../fault-injection/harness/number-flags';
 import { kill } from './kill-all';
-import type { Mutant } from './mutant';
+import type { Killer, Mutant } from './mutant';
 import { MUTANTS } from './mutants';
 
 const {
@@ -26,6 +26,7 @@ const {
 
 /** What decides the verdict of a killer that is a run of the simulator or of real processes. */
 const CHECKERS = ['cluster-test/simulator/', 'cluster-test/fault-injection/check/'];
+const STORAGE_TEST = 'cluster-test/storage/';
 
 function changedFiles(commit: string): readonly string[] {
   const args = ['diff', '--name-only', '--no-renames', '--end-of-options', commit, '--'];
@@ -34,11 +35,13 @@ function changedFiles(commit: string): readonly string[] {
 
 const changed = since === undefined ? undefined : changedFiles(since);
 
+function pathsOf(killer: Killer): readonly string[] {
+  if (killer.kind === 'test') return [killer.file];
+  return killer.kind === 'storage' ? [STORAGE_TEST] : CHECKERS;
+}
+
 function isAffected({ patches, killers }: Mutant): boolean {
-  const paths = [
-    ...patches.map(({ file }) => file),
-    ...killers.flatMap((killer) => (killer.kind === 'test' ? killer.file : CHECKERS)),
-  ];
+  const paths = [...patches.map(({ file }) => file), ...killers.flatMap(pathsOf)];
   return changed?.some((file) => paths.some((path) => file.startsWith(path))) ?? true;
 }
 

@@ -6,6 +6,8 @@ export type Killer =
   | { readonly kind: 'test'; readonly file: string }
   /** A run of `seeds` simulator seeds, which stops at the first failure. */
   | { readonly kind: 'sim'; readonly seeds: number }
+  /** The first `seeds` seeds of the storage test, up to the first failure. */
+  | { readonly kind: 'storage'; readonly seeds: number }
   /** A minute of `keelson cluster-test` with only these faults. */
   | { readonly kind: 'cluster'; readonly faults: string };
 
@@ -36,6 +38,11 @@ export function test(file: string): Killer {
 /** Seeds of the simulator as a killer. */
 export function sim(seeds = 60): Killer {
   return { kind: 'sim', seeds };
+}
+
+/** Seeds of the storage test as a killer. */
+export function storage(seeds = 20): Killer {
+  return { kind: 'storage', seeds };
 }
 
 /** `keelson cluster-test` as a killer; `faults` are comma-separated names from the catalogue. */

@@ -1,5 +1,5 @@
 /** Bugs in linearizable reads, and in reads of the past. */
-import { cluster, sim, test, type Mutant } from './mutant';
+import { cluster, sim, storage, test, type Mutant } from './mutant';
 
 const READS = test('raft/core/read-index');
 const SCRIPTS = test('raft/core/scripts');
@@ -157,7 +157,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'a lane ends when a full trip leaves its values unread',
     rule: 'S30',
     patches: [{ file: HISTORY_LANE, old: 'keys.length > 0 ?', new: 'keys.length < 0 ?' }],
-    killers: [PAST_READS],
+    killers: [PAST_READS, storage()],
   },
   {
     name: 'a key that a batch deletes and creates again counts as never deleted',
@@ -181,6 +181,14 @@ export const READ_MUTANTS: readonly Mutant[] = [
         new: `unknownBlock('', 0 * revision)`,
       },
     ],
-    killers: [PAST_READS, test('store/state/read/key-counter')],
+    killers: [storage()],
+  },
+  {
+    name: 'merged blocks of the count index forget that keys were deleted',
+    rule: 'S30',
+    patches: [
+      { file: 'store/mvcc/count-index.ts', old: 'inheritRevisions(left, right);', new: '' },
+    ],
+    killers: [storage()],
   },
 ];

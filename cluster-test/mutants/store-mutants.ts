@@ -1,5 +1,5 @@
 /** Bugs in the store's state machine. */
-import { cluster, sim, test, type Mutant } from './mutant';
+import { cluster, sim, storage, test, type Mutant } from './mutant';
 
 const STATE = test('store/state/state-store');
 const LAYOUT = test('store/state/layout');
@@ -280,7 +280,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         new: `this.change(id, 0);`,
       },
     ],
-    killers: [COUNTS],
+    killers: [COUNTS, storage()],
   },
   {
     name: 'a count of the past leaves out what was deleted since',
@@ -292,7 +292,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         new: `if (record.type === 'delete') growth -= 0;`,
       },
     ],
-    killers: [COUNTS],
+    killers: [COUNTS, storage()],
   },
   {
     name: 'without the strict checks, an unstarted learner is promoted',

@@ -1,11 +1,10 @@
 /**
- * Goal: reads of many keys at an older revision are right, and take few trips through the event
- * loop, each of which is long on a busy member. Method: an engine whose concurrent calls end in the
- * same turn, and which can flush in any turn. Random reads are compared with a model.
+ * Goal: reads of many keys at an older revision take few trips through the event loop, each of
+ * which is long on a busy member. Method: an engine whose concurrent calls end in the same turn,
+ * and which can flush in any turn. `cluster-test/storage` compares random reads with a model.
  */
 import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
-import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
 import type { Operation } from '../../kv';
@@ -40,103 +39,7 @@ async function readIndex({ counter }: StateStore): Promise<void> {
   while (counter.isDue) await counter.readSlice();
 }
 
-const KEYS = 1_200;
 const LEASE = '0000000000000001';
-
-/** Each key's changes, oldest first. A put has its revision as its value. */
-class Model {
-  revision = 1;
-  readonly #changes = times(KEYS, () => [] as { revision: number; exists: boolean }[]);
-
-  put(keys: readonly number[]): CommandBody {
-    const revision = ++this.revision;
-    for (const key of keys) this.#changes[key]!.push({ revision, exists: true });
-    return txn(keys.map((key) => put(keyOf(key), String(revision))));
-  }
-
-  remove(from: number, to: number): CommandBody {
-    const present = this.#changes.slice(from, to).filter((each) => each.at(-1)?.exists);
-    if (present.length > 0) this.revision += 1;
-    for (const each of present) each.push({ revision: this.revision, exists: false });
-    return remove(keyOf(from), keyOf(to));
-  }
-
-  pairs(from: number, to: number, revision: number): string[] {
-    return this.#changes.slice(from, to).flatMap((changes, i) => {
-      const last = changes.findLast((each) => each.revision <= revision);
-      return last?.exists ? `${keyOf(from + i)}=${last.revision}` : [];
-    });
-  }
-}
-
-/** One batch. Few change the set of keys, and some of those leave its size alone. */
-function drawBatch(random: SeededRandom, model: Model): CommandBody[] {
-  const from = 100 * random.below(KEYS / 100 - 3);
-  const key = random.below(KEYS);
-  const stride = random.pick([1, 3, 10]);
-  switch (random.below(12)) {
-    case 0:
-      return [model.remove(key, key + random.pick([1, 20, 500]))];
-    case 1:
-      return [model.remove(key, key + 1), model.put([key])];
-    case 2:
-      return [model.put([key]), model.remove(key, key + 1)];
-    case 3:
-      return [
-        ...times(70, () => model.put(times(12, (i) => from + 95 + i * stride))),
-        model.remove(from + 95, from + 95 + random.pick([5, 120])),
-      ];
-    default:
-      return times(random.pick([1, 2, 20]), () => model.put(times(30, (i) => from + i * stride)));
-  }
-}
-
-async function compare(
-  { engine, store }: Bench<TripCounter>,
-  model: Model,
-  random: SeededRandom,
-): Promise<void> {
-  const back = random.below(random.pick([3, 30, 1000]));
-  const revision = at(Math.max(model.revision - back, store.compactRevision(), 1));
-  const from = random.pick([0, random.below(KEYS)]);
-  const to = from + random.pick([30, 300, KEYS]);
-  const limit = random.pick([0, 0, 7, 200]);
-  const range = { start: utf8(keyOf(from)), end: to < KEYS ? utf8(keyOf(to)) : undefined };
-  const pairs = model.pairs(from, to, revision);
-  engine.flushTrip = engine.trips + random.below(20);
-  const { keyValues, count } = await store.ranges.list(range, { revision, limit, withCount: true });
-  expectSame(
-    `the keys from ${from} at ${revision} of ${model.revision}`,
-    [keyValues.map(({ key, value }) => `${bytesId(key)}=${bytesId(value)}`), count],
-    [pairs.slice(0, limit || undefined), pairs.length],
-  );
-}
-
-async function runModel(seed: number): Promise<number> {
-  const random = new SeededRandom(`past reads ${seed}`);
-  const model = new Model();
-  let bench = await open(new TripCounter());
-  await bench.apply(...times(KEYS / 100, (n) => model.put(times(100, (i) => 100 * n + i))));
-  for (let step = 0; step < 60; step++) {
-    const { engine, store } = bench;
-    await bench.apply(...drawBatch(random, model));
-    if (random.below(3) > 0) await readIndex(store);
-    for (let i = 0; i < 4; i++) await compare(bench, model, random);
-    if (random.below(3) === 0) await store.sweeper.finish(store.revision());
-    if (step === 40) await bench.apply({ kind: 'compact', revision: at(model.revision >> 2) });
-    if (step > 40) await store.compactSlice();
-    if (step !== 30) continue;
-    await store.flush();
-    bench = await open(engine);
-  }
-  return bench.engine.openSnapshots;
-}
-
-t.test('lists and counts of many keys match a model, through flushes and a restart', async (t) => {
-  for (let seed = 0; seed < (isLongRun ? 100 : 1); seed++) {
-    t.ok((await runModel(seed)) <= 2, 'only the cached views stay open');
-  }
-});
 
 t.test('a key that exists only within a batch is listed and counted there', async (t) => {
   const batches = [

@@ -1,24 +1,17 @@
 /**
- * Goal: a read is right at every revision, and costs about as many records as its result has.
- * Method: compare random reads with a model that keeps every revision, and count the records that
- * the same reads take from a short and from a ten times longer history.
+ * Goal: a read costs about as many records as its result has, and notices a lost one. Method: count
+ * the records that the same reads take from a short and from a ten times longer history.
+ * `cluster-test/storage` compares random reads with a model.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
-import { SeededRandom } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
-import { MemoryEngine, type KvEngine } from '../../engine';
-import { openLevelEngine } from '../../engine/level-engine';
 import type { Operation } from '../../kv';
 import { currentKey, historyKey, revisionLogKey } from '../../mvcc';
 import { tuningWith } from '../../tuning';
-import { StateStore } from '../state-store';
-import { expectSame } from '../sweep/test-support';
-import { ALL, at, Bench, CLUSTER, put, ReadCounter, remove } from '../test-support';
+import type { StateStore } from '../state-store';
+import { ALL, at, Bench, put, ReadCounter, remove } from '../test-support';
 import { EntryStream } from './entry-stream';
 
 const KEYS = 20;
@@ -39,80 +32,6 @@ async function readIndex({ ranges, counter }: StateStore): Promise<void> {
   await ranges.count({ start: utf8('0'), end: undefined });
   await counter.readSlice();
 }
-
-/** The values of the keys by number, for each revision. */
-type Model = (string | undefined)[][];
-
-/** Low keys change often, so runs of versions have all lengths. */
-function drawChange(random: SeededRandom, model: Model): CommandBody {
-  const values = [...(model.at(-1) ?? [])];
-  const from = random.below(1 + random.below(1 + random.below(KEYS)));
-  model.push(values);
-  if (values[from] !== undefined && random.below(12) === 0) {
-    const to = from + random.pick([1, 1, 1, 12]);
-    values.fill(undefined, from, to);
-    return remove(keyOf(from), keyOf(to));
-  }
-  const value = String(model.length).padEnd(random.pick([0, 0, 0, 3000]));
-  return txn(times(1 + random.below(4), (i) => put(keyOf(from + i), (values[from + i] = value))));
-}
-
-async function compare(store: StateStore, model: Model, random: SeededRandom): Promise<void> {
-  const back = random.below(random.pick([2, 10, 100, 1000]));
-  const revision = at(Math.max(store.revision() - back, store.compactRevision(), 1));
-  const from = random.below(4);
-  const to = random.below(2 * KEYS);
-  const range = { start: utf8(keyOf(from)), end: utf8(keyOf(to)) };
-  const limit = random.pick([1, 5, 99]);
-  const keysOnly = random.below(4) === 0;
-  const pairs = (model[revision] ?? []).flatMap((value, i) =>
-    value === undefined || i < from || i >= to ? [] : [[keyOf(i), keysOnly ? '' : value.trim()]],
-  );
-  const list = await store.ranges.list(range, { revision, limit, keysOnly, withCount: true });
-  expectSame(
-    `the list at ${revision}`,
-    [list.keyValues.map(({ key, value }) => [key, bytesId(value).trim()]), list.more, list.count],
-    [pairs.slice(0, limit), pairs.length > limit, pairs.length],
-  );
-}
-
-async function runModel(engine: KvEngine, seed: string): Promise<void> {
-  const batchLimits = { keysMax: 6, bytesMax: 1e6 };
-  const store = await StateStore.open({
-    engine,
-    clusterId: CLUSTER,
-    tuning: tuningWith({ batchLimits }),
-  });
-  const bench = new Bench(engine, store);
-  const random = new SeededRandom(seed);
-  const model: Model = [[], []];
-  for (let step = 0; step < 30; step++) {
-    const reads = times(8, () => compare(store, model, random));
-    const write = bench.apply(drawChange(random, model));
-    await Promise.all([...reads, write.then(() => (step % 6 === 5 ? store.flush() : undefined))]);
-    await bench.apply(...times(30, () => drawChange(random, model)));
-    if (step === 20) await bench.apply({ kind: 'compact', revision: at(200) });
-    if (random.below(2) === 0) await store.sweeper.finish(store.revision());
-    else await store.removal.historySlice();
-    // The second half reads a hot block.
-    if (step >= 15) times(500, () => store.counter.change(keyOf(0), 0));
-    await readIndex(store);
-  }
-}
-
-class IteratorBacked extends MemoryEngine {
-  override snapshot(): ReturnType<KvEngine['snapshot']> {
-    return Object.defineProperty(super.snapshot(), 'isIteratorBacked', { value: true });
-  }
-}
-
-t.test('lists, pages and counts match a model, through sweeps and compaction', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-reads-'));
-  const level = await openLevelEngine({ directory });
-  t.teardown(() => level.close().then(() => rmSync(directory, { recursive: true })));
-  await t.resolves(runModel(level, 'level'));
-  await t.resolves(runModel(new IteratorBacked(), 'iterator'));
-});
 
 /** A store after these commands and a put to its first key, and the cost of a read from it. */
 async function counted(commands: readonly CommandBody[]) {
@@ -178,20 +97,13 @@ t.test('keys that were deleted before a recent revision cost nothing', async (t)
   t.equal(await listCost(store.revision() - 1), KEYS + 2);
 });
 
-t.test('the keys of a hot block are looked up, and follow every change', async (t) => {
+t.test('the keys of a hot block are looked up until it cools', async (t) => {
   const { engine, bench, store, listCost } = await counted(times(600, (i) => put(keyOf(i), '')));
   await readIndex(store);
   times(12_000, () => store.counter.change(keyOf(0), 0));
   await readIndex(store);
   await listCost(0);
   t.same([engine.lookups, engine.entries], [300, 300], 'the cold block is scanned');
-  const random = new SeededRandom('hot');
-  const model: Model = [];
-  model[store.revision()] = times(600, (i) => (i === 0 ? 'last' : ''));
-  await bench.apply({ kind: 'compact', revision: store.revision() });
-  for (let step = 0; step < 100; step++) {
-    await Promise.all([compare(store, model, random), bench.apply(drawChange(random, model))]);
-  }
   times(65_536, () => store.counter.change(keyOf(599), 0));
   await listCost(0);
   t.equal(engine.lookups, 0, 'changes elsewhere cool the block');
