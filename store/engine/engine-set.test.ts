@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
-import { HeldDirectory, RealDisk } from '../../base/node';
+import { HeldDirectory, RealClock, RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { engineSetConformance } from './engine-set-conformance';
 import { LevelEngineSet, POINTER_FILE } from './level-engine-set';
+import { LevelSnapshots } from './level-snapshots';
 import { MemoryEngineSet } from './memory-engine-set';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-engines-'));
@@ -102,6 +103,33 @@ t.test('an engine set whose pointer names a missing directory fails to open', as
     code: 'STORE_CORRUPT',
     message: /directory 2 is missing/,
   });
+});
+
+t.test('a failed write beside a damaged table does not end the engine (S7, S66)', async (t) => {
+  const directory = join(root, `${++places}`);
+  const clock = new RealClock();
+  const engines = new LevelEngineSet({ disk: new RealDisk(directory), root: directory, clock });
+  const engine = await engines.open();
+  t.teardown(() => engines.close());
+  const put = async (key: string): Promise<void> => {
+    const batch = engine.batch();
+    batch.put(utf8(key), new SeededRandom(key).bytes(1_000));
+    await batch.write();
+  };
+  await put('a');
+  await engine.flush();
+  const table = (await readdir(engine.location)).find((name) => name.endsWith('.ldb'))!;
+  const bytes = await readFile(join(engine.location, table));
+  bytes[500] = bytes[500]! ^ 1;
+  await writeFile(join(engine.location, table), bytes);
+  engines.waitOnShortage({ clock, signal: new AbortController().signal, begin: () => () => null });
+  const full = t.capture(LevelSnapshots.prototype, 'write', () => {
+    full.restore();
+    return Promise.reject(new Error('IO error: 000003.log: No space left on device'));
+  });
+  await put('b');
+  t.match(engine.damage, { code: 'STORE_CORRUPT' });
+  t.throws(() => engine.getSync(utf8('a')), { code: 'STORE_CORRUPT' });
 });
 
 t.test('a pre-release layout is rejected with a clear message', async (t) => {

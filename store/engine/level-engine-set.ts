@@ -244,7 +244,8 @@ export class LevelEngineSet implements EngineSet {
     const opened = await linkLevelFiles(this.#options, this.#path(from), this.#path(to))
       // The new generation lacks the originals of the tables that were merged.
       .then(() => failed.verifyMerged())
-      .then(() => this.#openLevel(to, { loggedSequence }))
+      // The next check reports a damaged table, as it would have without the failed write (S7).
+      .then(() => this.#openLevel(to, { loggedSequence, isOnlyCopy: true }))
       .catch(async (error: unknown) => {
         await this.#remove(to);
         throw error;

@@ -86,7 +86,9 @@ async function recover(world: World, failure: unknown): Promise<void> {
   }
   if (damage === undefined) throw failure;
   if (isCorruption(cause)) {
-    if (settings.isSoleVoter && failure instanceof Exit && !failure.isForWrite) throw failure;
+    // After a failed write it opens LevelDB again, which can fail as a start does.
+    const mayExit = !settings.isSoleVoter || member.disk.hasRejectedWrite;
+    if (failure instanceof Exit && !failure.isForWrite && !mayExit) throw failure;
   } else if (damage === 'atRest') throw failure;
   else if (failure instanceof WrongResult) await awaitReport(world, failure);
   else if (!(failure instanceof Exit)) throw failure;

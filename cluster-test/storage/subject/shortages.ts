@@ -12,6 +12,7 @@ const PLENTY_BYTES = 2 ** 40;
  * its free space, and `taps.ts` fails LevelDB's writes while it is full. No write is torn.
  */
 export class SmallDisk extends RealDisk {
+  hasRejectedWrite = false;
   readonly #root: string;
   #capacityBytes: number | undefined;
   #isHidden = false;
@@ -39,6 +40,7 @@ export class SmallDisk extends RealDisk {
   rejectsWrite(): boolean {
     const isFull = this.#freeBytes === 0;
     if (isFull) this.#isHidden = false;
+    this.hasRejectedWrite ||= isFull;
     return isFull;
   }
 
