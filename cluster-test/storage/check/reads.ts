@@ -25,7 +25,8 @@ export async function checkRead(member: Member, planned: Read): Promise<void> {
     case 'get':
     case 'count':
     case 'list':
-      return void (await checkKeys(member, read));
+      await checkKeys(member, read);
+      return;
     case 'pages':
       return checkPages(member, read);
     case 'readTxn':

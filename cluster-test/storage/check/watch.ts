@@ -15,7 +15,7 @@ export class WatchCheck {
   /** The events that it is owed, as far as the revisions below `#nextRevision` have them. */
   readonly #owed: Event[] = [];
   #nextRevision: number;
-  /** It has all events below this revision. */
+  /** The watcher has all events below this revision. */
   #cursor: number;
   #hasEnded = false;
 

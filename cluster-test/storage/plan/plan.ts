@@ -129,7 +129,8 @@ export function valueToken(name: number, length: number): string {
 
 /**
  * Fills in the values and revisions of a part of a plan. A revision of 0 stays. -1 is the next one,
- * -2 the current one, and so on. A positive number picks one from just below the compact revision on.
+ * -2 the current one, and so on. A positive number picks one from just below the compact
+ * revision on.
  */
 export function resolve<T>(planned: T, { revision, compactRevision }: Position): T {
   return mapLeaves(planned, (leaf, name) => {

@@ -26,7 +26,8 @@ export async function runStep(world: World, step: Step): Promise<void> {
       return start(read(world, member, step.reads), step.isAwaited);
     case 'watch':
       if (world.watches.length === WATCHES_MAX) world.watches.shift()?.close();
-      return void world.watches.push(watch(world, member, step.watch));
+      world.watches.push(watch(world, member, step.watch));
+      return;
     case 'flush':
       return start(member.state.flush().catch(member.exit), step.isAwaited);
     case 'wait':
@@ -44,17 +45,20 @@ export async function runStep(world: World, step: Step): Promise<void> {
       return backUp(world, step);
     case 'flip':
       world.liftFault();
-      return world.flip(member.home.root, step.flip, 'whileRunning');
+      world.flip(member.home.root, step.flip, 'whileRunning');
+      return;
     case 'fullDisk':
       member.home.keptFrom = undefined;
-      return world.injectFor(step.ms, () => {
+      world.injectFor(step.ms, () => {
         const { floorBytes } = member.home.tuning.headroom;
         member.disk.limit(floorBytes + step.roomBytes, step.isSudden);
         return () => member.disk.lift();
       });
+      return;
     case 'fewDescriptors':
       member.hasLackedDescriptors = true;
-      return world.injectFor(step.ms, () => takeDescriptors(step.spare));
+      world.injectFor(step.ms, () => takeDescriptors(step.spare));
+      return;
     default:
       return assertNever(step);
   }

@@ -25,9 +25,9 @@ const REQUEST_ID = { memberId: '00000000000000ff', incarnation: 1, counter: 0 };
 export interface Home {
   readonly root: string;
   readonly tuning: StoreTuning;
-  /** It must retain all history above this revision, unless that is old or space is short. */
+  /** All history above this revision must be retained, unless it is old or space is short. */
   keptFrom: number | undefined;
-  /** It must offer no history below this revision. */
+  /** No history below this revision may be offered. */
   erasedBelow: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Logs `defragmented` once an erasure is complete. After the rewrite, a backup, a check or any other
- * reader may still pin the tables that it has replaced, and so keep an erased value on disk.
+ * Logs `defragmented` once an erasure is complete. After the rewrite, a backup, a check or any
+ * other reader may still pin the tables that it has replaced, and keep an erased value on disk.
  */
 import { backoff } from '../../../base/backoff';
 import { mark } from '../../../base/mark';

@@ -180,7 +180,9 @@ t.test('"defragmented" is not logged while a reader keeps a replaced table on di
   await cluster.startAll();
   const member = cluster.members[0]!;
   const lines: string[] = [];
-  member.onInfo = (message) => void (/defragmented|erased/.test(message) && lines.push(message));
+  member.onInfo = (message) => {
+    if (/defragmented|erased/.test(message)) lines.push(message);
+  };
   const engine: KvEngine = member.engines.current;
   let files = ['5.ldb', '6.ldb'];
   engine.replacedFiles = () => Promise.resolve(files);
