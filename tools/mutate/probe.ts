@@ -3,14 +3,16 @@
  * mutation is logged with each top-level test in which it makes a difference: no other test can
  * find it.
  */
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, openSync } from 'node:fs';
 import type { Test } from 'tap';
 
 /** A line of the log. The name is empty outside a test, and in another thread or process. */
 export type Hit = readonly [id: number, test: string];
 
 const ACTIVE = Number(process.env['KEELSON_MUTANT'] ?? NaN);
-const LOG = process.env['KEELSON_MUTANT_LOG'];
+const LOG_PATH = process.env['KEELSON_MUTANT_LOG'];
+/** Opened now, since a test may take all descriptors. */
+const LOG = LOG_PATH === undefined ? undefined : openSync(LOG_PATH, 'a');
 const TAP = require.resolve('tap');
 const lastLogged = new Map<number, string>();
 let root: Test | undefined;
