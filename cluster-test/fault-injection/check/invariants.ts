@@ -100,6 +100,11 @@ export const INVARIANTS = {
   'two foundings never merge': 15,
   'two foundings are reported': 15,
   "two disks under a founder's name never serve in one founding": 15,
+  // 16: progress
+  'no chore stops a healthy quorum': 16,
+  'no transfer repeats without progress': 16,
+  'a single member raises an alarm instead of exiting': 16,
+  'a damaged single member serves what it can read': 16,
 } as const;
 
 /** The name of an invariant. */

@@ -44,6 +44,13 @@ const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
     'Two leaders would do the same work, or undo the work of each other.',
   'final states': 'After recovery, all servers and caches hold the same state.',
   'a healed majority responds': 'The cluster recovers by itself once its faults are healed.',
+  'no chore stops a healthy quorum':
+    'Administrators run chores on a serving cluster. One that cannot be done must fail or wait ' +
+    'by itself.',
+  'no transfer repeats without progress':
+    'A member that never gets its state leaves the cluster without a spare.',
+  'a single member raises an alarm instead of exiting':
+    'It has the only copy of the data, which can be salvaged only while it runs.',
 };
 
 /** Explanations by rule. Self-explanatory rules have none. */
