@@ -19,3 +19,8 @@ export async function waitFor(
     }
   }
 }
+
+/** Resolves when a condition holds; fails as {@link waitFor} does. */
+export function waitUntil(what: string, holds: () => boolean): Promise<void> {
+  return waitFor(what, () => (holds() ? Promise.resolve() : Promise.reject(new Error('not yet'))));
+}

@@ -10,7 +10,10 @@ const OFFSETS = {
   segment: 20,
   trap: 32,
   trapAfter: 36,
-  trapFrom: 40,
+  isHanging: 40,
+  hungCalls: 44,
+  releasedCalls: 48,
+  trapFrom: 52,
   current: 256,
 } as const;
 const FILE_BYTES = 4096;
@@ -68,6 +71,21 @@ export class ControlFile {
   limitSpace(freeBytes: number | undefined): void {
     this.#write(OFFSETS.freeBlocks, Uint32Array.of((freeBytes ?? 0) / BLOCK_BYTES));
     this.#write(OFFSETS.isLimited, Uint32Array.of(Number(freeBytes !== undefined)));
+  }
+
+  /** Makes every change, sync, `open` and `stat` on the disk wait, or lets them go on. */
+  hang(isHanging: boolean): void {
+    this.#write(OFFSETS.isHanging, Uint32Array.of(Number(isHanging)));
+  }
+
+  /** How many calls have had to wait for that. */
+  get hungCalls(): number {
+    return readFileSync(this.#path).readUInt32LE(OFFSETS.hungCalls);
+  }
+
+  /** Lets the first so many of them go on. */
+  release(calls: number): void {
+    this.#write(OFFSETS.releasedCalls, Uint32Array.of(calls));
   }
 
   arm({ from, after }: Trap): void {

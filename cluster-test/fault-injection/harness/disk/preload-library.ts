@@ -1,7 +1,7 @@
 /**
  * The C library that is preloaded into each process on a `VolatileDisk`. It journals every change
  * and sync below one directory, from Node.js and LevelDB alike. On demand it delays or fails
- * syncs, runs out of space, or kills the process at a chosen operation.
+ * syncs, runs out of space, hangs, or kills the process at a chosen operation.
  *
  * An operation and its record happen under one lock, which all processes on the disk share. So at
  * most one operation lacks its record after a SIGKILL, and the control file names it.
@@ -42,7 +42,8 @@ enum { TRAP_OFF, TRAP_WAITING, TRAP_COUNTING, TRAP_SPRUNG };
 static struct control {
   volatile uint32_t delay_ms, is_failing, is_limited, free_blocks;
   volatile uint32_t lock, segment, segment_bytes, operations, trap, trap_after;
-  char trap_from[216], current[3840];
+  volatile uint32_t is_hanging, hung_calls, released_calls;
+  char trap_from[204], current[3840];
 } *control;
 static const char *root, *records, *troubled;
 static FILE *streams[STREAMS_MAX];
@@ -99,7 +100,31 @@ static void describe(const char *kind, const char *path, const char *to) {
   snprintf(control->current, sizeof control->current, "%s\t%s\t%s", kind, path, to);
 }
 
+/* Like a hard mount whose server is down, a disk that hangs returns no error. */
+
+static void hang(void) {
+  uint32_t number = control->is_hanging ? __sync_add_and_fetch(&control->hung_calls, 1) : 0;
+  while (control->is_hanging && control->released_calls < number) usleep(1000);
+}
+
+static void hang_at(int at, const char *name) {
+  char buffer[PATH_MAX];
+  if (control && control->is_hanging && name && by_name(at, name, buffer)) hang();
+}
+
+/* libuv has no other way to statx, which serves every stat of Node.js. */
+long syscall(long number, ...) {
+  long arg[6];
+  va_list rest;
+  va_start(rest, number);
+  for (int i = 0; i < 6; i++) arg[i] = va_arg(rest, long);
+  va_end(rest);
+  if (number == SYS_statx) hang_at(arg[0], (const char *)arg[1]);
+  return REAL(syscall)(number, arg[0], arg[1], arg[2], arg[3], arg[4], arg[5]);
+}
+
 static void begin(const char *kind, const char *path, const char *to) {
+  hang();
   while (__sync_lock_test_and_set(&control->lock, 1)) usleep(50);
   describe(kind, path, to);
 }
@@ -270,6 +295,7 @@ int open(const char *name, int flags, ...) {
   va_start(rest, flags);
   mode_t mode = va_arg(rest, mode_t);
   va_end(rest);
+  hang_at(AT_FDCWD, name);
   const char *path = flags & (O_CREAT | O_TRUNC | O_DSYNC) ? by_name(AT_FDCWD, name, buffer) : NULL;
   if (!path) return REAL(open)(name, flags, mode);
   if (flags & O_DSYNC) fail("model O_SYNC or O_DSYNC");

@@ -42,6 +42,11 @@ export class ReplicaDisks {
     return disk.environment;
   }
 
+  /** A further disk at `root`, which only the caller controls. */
+  another(root: string): VolatileDisk {
+    return new VolatileDisk({ root, records: `${root}.journal`, library: this.#library });
+  }
+
   /** Delays or fails a replica's LevelDB syncs. */
   trouble(replica: string, trouble: SyncTrouble): void {
     this.#disks.get(replica)?.control.trouble(trouble);

@@ -1,10 +1,12 @@
 /** Tests the preloaded library and the rewriting of files, on small programs. */
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../../../base/ports/random';
+import { waitUntil } from '../processes';
 import { TOTAL_LOSS } from './file-model';
 import { compileLibrary } from './preload-library';
 import { readTree } from './real-tree';
@@ -144,4 +146,25 @@ t.test('injected sync faults affect only the state', options, (t) => {
   loseAll();
   t.strictSame(files(), { state: '', wal: '1' });
   t.end();
+});
+
+t.test('a disk that hangs holds each call until it is released', options, async (t) => {
+  const { root, disk } = setUp();
+  const { control } = disk;
+  writeFileSync(join(root, 'old'), '');
+  control.hang(true);
+  const code = `fs.statSync('${root}/old'); fs.openSync('${root}/old'); fs.mkdirSync('${root}/new')`;
+  const env = { ...process.env, ...disk.environment };
+  const child = spawn(process.execPath, ['-e', code], { env, stdio: 'ignore' });
+  t.teardown(() => child.kill('SIGKILL'));
+  const exited = once(child, 'exit');
+  for (const calls of [1, 2, 3]) {
+    control.release(calls - 1);
+    await waitUntil(`call ${calls} hangs`, () => control.hungCalls >= calls);
+    t.equal(control.hungCalls, calls);
+  }
+  t.notOk(existsSync(join(root, 'new')));
+  control.hang(false);
+  t.same(await exited, [0, null]);
+  t.ok(existsSync(join(root, 'new')));
 });
