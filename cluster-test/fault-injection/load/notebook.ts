@@ -2,6 +2,7 @@
 import type { Acknowledged } from '../check/wal-check';
 import type { HistoryWriter } from '../history/history-file';
 import type { HistoryRecord, WriteRecord } from '../history/record';
+import { valueBytes } from './stored-text';
 
 /** More changes than a WAL holds at the workloads' rate. */
 const ACKNOWLEDGED_KEPT = 100_000;
@@ -22,6 +23,8 @@ export class Notebook {
   /** The latest acknowledged changes whose revision is known. */
   readonly acknowledged: Acknowledged[] = [];
   operations = 0;
+  /** The keys and values of all writes, whatever their outcome. */
+  writtenBytes = 0;
   readonly #writer: HistoryWriter;
 
   constructor(writer: HistoryWriter) {
@@ -44,6 +47,7 @@ export class Notebook {
   }
 
   #remember({ outcome, revision, changes }: WriteRecord): void {
+    for (const [key, value] of changes) this.writtenBytes += key.length + valueBytes(key, value);
     if (outcome !== 'done' || revision === 0) return;
     const { acknowledged } = this;
     for (const [key, value] of changes) acknowledged.push({ revision, key, value });

@@ -20,6 +20,8 @@ export interface WorkloadsOptions {
 export interface RunningWorkloads {
   /** The number of requests completed so far, including failed ones. */
   readonly operations: number;
+  /** The size of the keys and values that were written so far. */
+  readonly writtenBytes: number;
   /** The failed requests so far, counted by error. */
   readonly errors: ReadonlyMap<string, number>;
   /** The latest acknowledged changes. */

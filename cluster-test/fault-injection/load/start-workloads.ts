@@ -1,4 +1,7 @@
 /** Starts all workloads on a cluster, keeps them running through every fault, and stops them. */
+import { setMaxListeners } from 'node:events';
+import { RealClock } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
 import { HistoryWriter } from '../history/history-file';
 import { bank, openAccounts } from './bank';
 import { controllers } from './controllers';
@@ -6,7 +9,7 @@ import { elections } from './elections';
 import { etcdObservers } from './etcd-observers';
 import { LeaseLoad } from './lease-load';
 import { leases } from './leases';
-import { Notebook, pause } from './notebook';
+import { Notebook } from './notebook';
 import { objectLocks } from './object-locks';
 import { objectLists, objectReadsAtRevisions, objects } from './objects';
 import { observers } from './observers';
@@ -49,23 +52,26 @@ export async function startWorkloads(options: WorkloadsOptions): Promise<Running
   const place = new Place(cluster, random, notebook);
   await place.prepare();
   await openAccounts(place.store('bank-0'));
-  let isRunning = true;
+  const clock = new RealClock();
+  // At a low load a pause can last a minute, for which the end of the run must not wait.
+  const stop = new AbortController();
+  setMaxListeners(0, stop.signal);
   const work = async ({ next, pauseMs }: Worker): Promise<void> => {
     const own = random.fork('pauses');
-    while (isRunning) {
+    while (!stop.signal.aborted) {
       await next();
-      await pause(2 * pauseMs * own.unit() * (100 / load));
+      await delay(clock, 2 * pauseMs * own.unit() * (100 / load), stop.signal);
     }
   };
   const leaseLoad = options.workload === 'leases' ? new LeaseLoad(options, notebook) : undefined;
   const workers = (leaseLoad === undefined ? WORKLOADS : BESIDE_LEASES).flatMap((of) => of(place));
   const lanes = Promise.all([...workers, ...(leaseLoad?.workers ?? [])].map(work));
   // A client that throws is a bug, which `finish` reports.
-  lanes.catch(() => (isRunning = false));
+  lanes.catch(() => stop.abort());
   const overload = new Overload(cluster, notebook);
   let isOpen = true;
   const close = (): void => {
-    isRunning = false;
+    stop.abort();
     if (!isOpen) return;
     isOpen = false;
     // The writer first: an end of the reference watch would mark the history as complete.
@@ -77,11 +83,14 @@ export async function startWorkloads(options: WorkloadsOptions): Promise<Running
     get operations() {
       return notebook.operations;
     },
+    get writtenBytes() {
+      return notebook.writtenBytes;
+    },
     errors: notebook.errors,
     acknowledged: notebook.acknowledged,
     overload: (own) => overload.start(own),
     finish: async () => {
-      isRunning = false;
+      stop.abort();
       await lanes;
       await place.finish();
       close();

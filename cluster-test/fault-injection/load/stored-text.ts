@@ -23,13 +23,21 @@ export function valueOf(key: string, text: string): Uint8Array {
   return utf8(isLong(key) ? longText(key, text) : text);
 }
 
+/** About how many those are. */
+export function valueBytes(key: string, text: string): number {
+  return isLong(key) ? charactersOf(key) : text.length;
+}
+
+function charactersOf(longKey: string): number {
+  return longKey.startsWith(HEAVY) ? HEAVY_CHARACTERS : LONG_CHARACTERS;
+}
+
 function isLong(key: string): boolean {
   return key.startsWith(LONG) || key.startsWith(HEAVY);
 }
 
 function longText(key: string, word: string): string {
-  const characters = key.startsWith(HEAVY) ? HEAVY_CHARACTERS : LONG_CHARACTERS;
-  return `${word} `.repeat(characters / (word.length + 1));
+  return `${word} `.repeat(charactersOf(key) / (word.length + 1));
 }
 
 /** A value that does not repeat one word is returned whole, and so matches no write. */
