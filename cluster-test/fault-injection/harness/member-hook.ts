@@ -1,10 +1,13 @@
 /**
  * Preloaded into each cluster process (`node --require`), without keelson's knowledge. It offsets
  * the wall clock, pauses threads, and delays or fails syncs of the log, as the process's conditions
- * file currently says (`conditions.ts`). It needs neither root nor a compiler.
+ * file currently says (`conditions.ts`). It also gives a replica its thresholds, and records the
+ * marks that it reaches. It needs neither root nor a compiler.
  */
 import fs from 'node:fs';
 import threads, { type WorkerOptions } from 'node:worker_threads';
+import type { Harness } from '../../../runtime/replica/harness';
+import type { StoreTuning } from '../../../store/tuning';
 import type { Conditions } from './conditions';
 import { installPauses } from './preemption/script-pauses';
 
@@ -76,8 +79,24 @@ function hookThreads(): void {
   Object.assign(threads, { Worker: HookedWorker });
 }
 
+/** The file is opened now, because the process may run out of descriptors. */
+function hookStore(): void {
+  const { KEELSON_TUNING: tuning, KEELSON_MARKS: marks } = process.env;
+  if (tuning === undefined || marks === undefined) return;
+  const file = fs.openSync(marks, 'a');
+  const reached = new Set<string>();
+  const onMark = (name: string): void => {
+    if (reached.has(name)) return;
+    reached.add(name);
+    fs.writeSync(file, `${name}\n`);
+  };
+  const harness: Harness = { tuning: JSON.parse(tuning) as Partial<StoreTuning>, onMark };
+  Reflect.set(globalThis, Symbol.for('keelson.harness'), harness);
+}
+
 installPauses(() => conditions().pauseSeed);
 if (threads.isMainThread) {
   hookClock();
   hookThreads();
+  hookStore();
 } else hookLog();

@@ -26,9 +26,11 @@ import type {
   RunningChild,
 } from '../../../runtime/cluster/supervisor/child-process';
 import type { SupervisedChild } from '../../../runtime/cluster/supervisor/supervised-child';
+import type { StoreTuning } from '../../../store/tuning';
 import { createKvClient, type AbortableKvClient } from '../../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
 import { ReplicaDisks } from './disk/replica-disks';
+import { StoreHook } from './store-hook';
 import { withOpenFilesMax } from './open-files-max';
 import { NativePauses } from './preemption/native-pauses';
 import type { AdminIdentity, ApiServerPlace, RunningCluster, TlsEndpoint } from './running-cluster';
@@ -48,6 +50,8 @@ export interface TestClusterOptions {
   readonly hasNativePauses?: boolean;
   /** The limit on descriptors with which each process starts. */
   readonly openFilesMax?: number | undefined;
+  /** The replicas' thresholds, if not those of production. */
+  readonly tuning?: StoreTuning | undefined;
   /** Removes the directory when the cluster ends, even after a crash. */
   readonly isTemporary?: boolean;
 }
@@ -61,6 +65,7 @@ export interface OwnEnd {
 }
 
 const LOOK_MS = 50;
+const HOOK = 'cluster-test/fault-injection/harness/member-hook.ts';
 /** A constant delay, so that a replica is back soon after its disk is repaired. */
 const BACKOFF = { firstMs: 300, maxMs: 300 };
 /** The checker must know every write to the PodDisruptionBudgets that a workload uses. */
@@ -86,6 +91,8 @@ export class TestCluster implements RunningCluster {
   /** Called when a replica joins them, before it can start again. */
   onCleanStop: ((replica: string) => void) | undefined;
   isPreempted = false;
+  readonly storeHook: StoreHook;
+  readonly tuning: StoreTuning | undefined;
   readonly #nativePauses: NativePauses | undefined;
   readonly #openFilesMax: number | undefined;
   readonly #cluster: Cluster;
@@ -115,6 +122,8 @@ export class TestCluster implements RunningCluster {
     this.#lastReplica = options.replicas;
     if (options.isTemporary === true) this.#guard.temporary(root);
     makePrivateDirectory(join(root, 'conditions'));
+    this.storeHook = new StoreHook(join(root, 'conditions'));
+    this.tuning = options.tuning;
     if (options.hasDisks === true) this.disks = new ReplicaDisks(join(root, 'conditions'));
     if (options.hasNativePauses === true) {
       this.#nativePauses = new NativePauses(join(root, 'conditions'));
@@ -127,10 +136,9 @@ export class TestCluster implements RunningCluster {
     installNativeCrc32();
     const { dataDir, replicas, apiServers: apiservers, profile } = options;
     const settings = { ...LOCAL_DEFAULTS, dataDir, replicas, apiservers, controllers: CONTROLLERS };
-    const hook = builtPath('cluster-test/fault-injection/harness/member-hook.ts');
     const prepared = await prepareCluster(settings, {
       profile,
-      nodeArgs: ['--enable-source-maps', '--require', hook, ...routedNodeArgs()],
+      nodeArgs: ['--enable-source-maps', '--require', builtPath(HOOK), ...routedNodeArgs()],
       backoff: BACKOFF,
       start: (spec, events) => cluster.#startChild(spec, events),
       onCrash: (name, how) => void cluster.ownEnds.push({ name, how, atMs: performance.now() }),
@@ -242,6 +250,14 @@ export class TestCluster implements RunningCluster {
     this.#guard.mounted(path);
   }
 
+  /** Starts a process that is no part of the cluster, but has its hook and ends with it. */
+  startBeside(spec: ChildSpec, events: ChildEvents): RunningChild {
+    this.afflict(spec.name, SOUND);
+    const env = { ...spec.env, [CONDITIONS_VARIABLE]: this.#conditionsFile(spec.name) };
+    const args = (): string[] => ['--require', builtPath(HOOK), ...spec.args()];
+    return this.#guard.startChild({ ...spec, env, args }, events);
+  }
+
   /** Kills all processes, in any state. The directory stays unless it is temporary. */
   async destroy(): Promise<void> {
     this.#cluster.kill();
@@ -263,6 +279,7 @@ export class TestCluster implements RunningCluster {
       ...spec.env,
       ...pauses,
       ...disk,
+      ...(role === 'replica' && this.storeHook.environment(this.tuning)),
       ...(libraries.length > 0 && { LD_PRELOAD: libraries.join(':') }),
       [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
     };
