@@ -38,9 +38,10 @@ t.test('a run that cannot start says why, and ends; what was there before stays'
   t.ok(existsSync(join(directory, 'photos')));
 });
 
-t.test('a single replica is not tested: it has no majority to bear a fault', async (t) => {
+t.test('a single replica is not tested with faults that need peers', async (t) => {
   const flags = {
     replicas: 1,
+    scenario: 'split,rot-log,join-beside-rot',
     apiservers: 1,
     minutes: 1,
     load: 100,

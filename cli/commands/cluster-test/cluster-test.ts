@@ -6,6 +6,7 @@ import { CommandError } from '../../../base/failure';
 import { packageRoot } from '../../../base/node/package-info';
 import { renderTable } from '../../../base/table';
 import { CATALOGUE, faultsOf } from '../../../cluster-test/fault-injection/faults/catalogue';
+import type { Fault } from '../../../cluster-test/fault-injection/faults/fault';
 import type { TestClusterOptions } from '../../../cluster-test/fault-injection/harness/test-cluster';
 import type { WorkloadsOptions } from '../../../cluster-test/fault-injection/load';
 import { runCampaign } from '../../../cluster-test/fault-injection/power/campaign';
@@ -35,18 +36,7 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
   if ((flags.build ?? flags.jobs) !== undefined) {
     throw new CommandError('--build and --jobs require --power-cuts.');
   }
-  if (replicas < 3) {
-    throw new CommandError(
-      `--replicas must be 3, 5 or 7, got ${replicas}: a single replica loses quorum on any fault.`,
-    );
-  }
-  const faults = scenario === undefined ? CATALOGUE : faultsOf(scenario);
-  if (faults === undefined) {
-    throw new CommandError(
-      `Unknown fault or group in --scenario "${scenario ?? ''}". See \`keelson cluster-test ` +
-        '--help`.',
-    );
-  }
+  const faults = selectFaults(scenario, replicas);
   const run = runClusterTest({
     replicas,
     profile,
@@ -97,6 +87,22 @@ export async function runPowerCutsCommand(
   process.exit((await run.catch(reportFailure)) === true ? 0 : 1);
 }
 
+/** A single replica gets only the faults that it can survive. */
+function selectFaults(scenario: string | undefined, replicas: number): readonly Fault[] {
+  const named = scenario === undefined ? CATALOGUE : faultsOf(scenario);
+  if (named === undefined) {
+    throw new CommandError(
+      `Unknown fault or group in --scenario "${scenario ?? ''}". See \`keelson cluster-test ` +
+        '--help`.',
+    );
+  }
+  const faults = named.filter(({ needsPeers }) => replicas > 1 || needsPeers !== true);
+  if (faults.length > 0) return faults;
+  throw new CommandError(
+    `--replicas must be 3, 5 or 7 for --scenario "${scenario ?? ''}": its faults need peers.`,
+  );
+}
+
 function seedOf({ seed = randomInt(2 ** 40).toString(36) }: ClusterTestFlags): string {
   if (/^[\w.-]+$/.test(seed)) return seed;
   throw new CommandError(`Invalid --seed "${seed}": use only letters, digits, dots and dashes.`);
@@ -104,10 +110,14 @@ function seedOf({ seed = randomInt(2 ** 40).toString(36) }: ClusterTestFlags): s
 
 /** All faults with a line each, for `--help`. */
 export function describeCatalogue(): string {
-  const rows = CATALOGUE.map(({ group, name, summary }) => [`  ${group}`, name, summary]);
+  const rows = CATALOGUE.map(({ group, name, summary, needsPeers }) => {
+    return [`  ${group}`, needsPeers === true ? `${name} *` : name, summary];
+  });
   return (
-    'Faults by group:\n' +
+    'Faults by group (* not with --replicas 1):\n' +
     `${renderTable(rows)}\n` +
+    "One seed in three lowers the store's internal thresholds, so that little data takes the paths\n" +
+    'of a large store. A seed that begins with "tiny." always does, and one with "default." never.\n\n' +
     'With --power-cuts, clusters have 3 and 1 members unless --replicas is set, and --scenario takes:\n' +
     `  subjects  ${SUBJECTS.map(({ name }) => name).join(', ')}\n` +
     `  phases    ${SCENES.map(({ name }) => name).join(', ')}\n\n` +

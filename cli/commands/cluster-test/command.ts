@@ -18,7 +18,7 @@ export function registerClusterTest(program: Command): void {
     .option('--minutes <n>', 'duration of the run', decimalNumber(0.5, 100_000), 10)
     .option('--seed <text>', 'seed that reproduces the faults and operations (default: random)')
     .option('--scenario <names>', 'comma-separated faults or fault groups to inject')
-    .option('--replicas <n>', 'number of replicas: 3, 5 or 7', replicaCount, 3)
+    .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
     .option('--apiservers <n>', 'number of API servers', wholeNumber(1, 16), 2)
     .option('--load <percent>', 'client load, relative to the default', wholeNumber(1, 1000), 100)
     .addOption(

@@ -1,5 +1,6 @@
 /** The catalogue of faults, and their selection by name on the command line. */
 import { CATCH_UP_FAULTS } from './catch-up-faults';
+import { CHORE_FAULTS } from './chores/chore-faults';
 import { CLOCK_FAULTS } from './clock-faults';
 import { DISK_FAULTS } from './disk-faults';
 import type { Fault } from './fault';
@@ -20,6 +21,7 @@ export const CATALOGUE: readonly Fault[] = [
   ...CLOCK_FAULTS,
   ...MEMBER_FAULTS,
   ...PRESSURE_FAULTS,
+  ...CHORE_FAULTS,
 ];
 
 /** Resolves a comma-separated list of faults and groups; undefined if a name is unknown. */

@@ -88,7 +88,7 @@ async function leaveBehind(scene: Scene, missedBytes: number): Promise<Omit<Ongo
 const COMMON = {
   lastsMs: [1, 1],
   isAlone: true,
-  obstacle: ({ replicas }) => (replicas.length < 3 ? 'it needs three replicas' : undefined),
+  needsPeers: true,
 } as const satisfies Partial<Fault>;
 
 /** One fault of the `processes` group, and one of `disks`. */

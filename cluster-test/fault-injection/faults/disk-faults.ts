@@ -202,6 +202,7 @@ const LOSSES: readonly Fault[] = [
   {
     name: 'rot-state',
     group,
+    needsPeers: true,
     lastsMs: [1, 1_000],
     isAlone: true,
     summary: "a bit flips in a stopped replica's LevelDB",
@@ -213,6 +214,7 @@ const LOSSES: readonly Fault[] = [
   {
     name: 'rot-log',
     group,
+    needsPeers: true,
     lastsMs: [1, 1_000],
     isAlone: true,
     summary: "a bit flips in a stopped replica's WAL",
@@ -222,6 +224,7 @@ const LOSSES: readonly Fault[] = [
   {
     name: 'truncate-log',
     group,
+    needsPeers: true,
     lastsMs: [1, 1_000],
     isAlone: true,
     summary: "a stopped replica's WAL is truncated",
@@ -230,6 +233,7 @@ const LOSSES: readonly Fault[] = [
   {
     name: 'delete-data',
     group,
+    needsPeers: true,
     lastsMs: [1, 1_000],
     isAlone: true,
     summary: 'the directory of a replica is deleted',

@@ -12,6 +12,8 @@ export interface Scene {
   readonly workloads: RunningWorkloads;
   /** Chooses targets and magnitudes. The stream is fixed by the seed and the fault. */
   readonly random: Random;
+  /** Adds to a count of what was checked, which shows that a check had something to judge. */
+  readonly count: (what: string, more?: number) => void;
 }
 
 /** An active fault. */
@@ -19,8 +21,22 @@ export interface Ongoing {
   /** What it did: `replica-2 (leader) killed`. */
   readonly what: string;
   readonly targets: readonly string[];
-  /** Heals the fault. Once the result is awaited, the cluster only has to catch up. */
+  /**
+   * Heals the fault. Once the result is awaited, the cluster only has to catch up. That holds too
+   * if it rejects with a `Violation`.
+   */
   readonly heal: () => unknown;
+}
+
+/** Wraps an action that finishes on its own. Healing waits for it. */
+export function underway(
+  done: Promise<unknown>,
+  what: string,
+  targets: readonly string[],
+): Ongoing {
+  // A failure is reported by `heal`, and must not be an unhandled rejection before that.
+  done.catch(() => undefined);
+  return { what, targets, heal: () => done };
 }
 
 /** An entry in the catalogue. */
@@ -37,6 +53,8 @@ export interface Fault {
    * several steps. It then starts only when all members are healthy, and overlaps no other fault.
    */
   readonly isAlone?: boolean;
+  /** Set if a single replica cannot meet it, or cannot be expected to survive it. */
+  readonly needsPeers?: boolean;
   /** Set if it uses `cluster.disks`, which slow the replicas down a little. */
   readonly usesDisks?: boolean;
   /** Set if it calls `cluster.preempt`. */

@@ -73,6 +73,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'isolate-leader',
     group,
+    needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'the leader is partitioned from all other replicas',
     begin: (scene) => {
@@ -84,6 +85,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'split',
     group,
+    needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'a random minority of the replicas is partitioned',
     begin: (scene) => {
@@ -95,6 +97,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'shatter',
     group,
+    needsPeers: true,
     lastsMs: [300, 5_000],
     summary: 'no replica reaches any other',
     begin: (scene) => {
@@ -106,6 +109,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'deafen-leader',
     group,
+    needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'one-way partition: the leader can send but not receive',
     begin: (scene) => {
@@ -117,6 +121,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'mute-leader',
     group,
+    needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'one-way partition: the leader can receive but not send',
     begin: (scene) => {
@@ -128,6 +133,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'wake-deposed',
     group,
+    needsPeers: true,
     lastsMs: [300, 3_000],
     summary: 'the leader is isolated and paused, and resumes after a new election',
     begin: wakeDeposed,
@@ -135,6 +141,7 @@ const PARTITIONS: readonly Fault[] = [
   {
     name: 'bridge',
     group,
+    needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'a partition in which only one replica reaches both sides',
     begin: (scene) => {
@@ -164,6 +171,7 @@ const BAD_LINKS: readonly Fault[] = [
   {
     name: 'flap',
     group,
+    needsPeers: true,
     lastsMs: [2_000, 20_000],
     summary: 'the link between two replicas flaps',
     begin: flap,
@@ -171,6 +179,7 @@ const BAD_LINKS: readonly Fault[] = [
   {
     name: 'delay',
     group,
+    needsPeers: true,
     lastsMs: [2_000, 20_000],
     summary: 'all links between replicas have 5 to 100 ms of latency',
     begin: ({ cluster, random }) => {
@@ -184,6 +193,7 @@ const BAD_LINKS: readonly Fault[] = [
   {
     name: 'throttle',
     group,
+    needsPeers: true,
     lastsMs: [2_000, 20_000],
     summary: 'outbound bandwidth of the leader is limited to between 50 and 500 kB/s',
     begin: (scene) => {
@@ -198,6 +208,7 @@ const BAD_LINKS: readonly Fault[] = [
   {
     name: 'reset',
     group,
+    needsPeers: true,
     lastsMs: [1_000, 10_000],
     summary: "the leader's connections are reset twice a second",
     begin: (scene) => {
@@ -212,6 +223,7 @@ const BAD_LINKS: readonly Fault[] = [
   {
     name: 'half-open',
     group,
+    needsPeers: true,
     lastsMs: [1, 1],
     summary: "the leader's connections become half-open: only one side sees them close",
     begin: (scene) => {

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { insistOnKeelson, READING_TIMEOUT_MS, runKeelson } from '../harness/command';
 import type { TestCluster } from '../harness/test-cluster';
-import type { Fault, Ongoing, Scene } from './fault';
+import { underway, type Fault, type Scene } from './fault';
 import { described, followerOf, someOf } from './victims';
 
 const group = 'members';
@@ -22,7 +22,8 @@ async function add(cluster: TestCluster): Promise<void> {
   await insistOnKeelson(['member', 'promote', name, '--wait', '--data-dir', cluster.dataDir]);
 }
 
-async function remove(cluster: TestCluster, name: string): Promise<void> {
+/** Removes a replica, and resolves when its process has exited. */
+export async function remove(cluster: TestCluster, name: string): Promise<void> {
   await insistOnKeelson(['member', 'remove', name, '--data-dir', cluster.dataDir]);
   await cluster.left(name);
 }
@@ -31,13 +32,6 @@ async function remove(cluster: TestCluster, name: string): Promise<void> {
 export async function replace(cluster: TestCluster, name: string): Promise<void> {
   await remove(cluster, name);
   await add(cluster);
-}
-
-/** Wraps an action that finishes on its own. Healing waits for it. */
-function underway(done: Promise<unknown>, what: string, targets: readonly string[]): Ongoing {
-  // A failure is reported by `heal`, and must not be an unhandled rejection before that.
-  done.catch(() => undefined);
-  return { what, targets, heal: () => done };
 }
 
 async function growAndShrink({ cluster, random }: Scene): Promise<void> {
@@ -65,6 +59,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   {
     name: 'transfer',
     group,
+    needsPeers: true,
     lastsMs: [1, 1],
     summary: 'leadership is transferred to another replica',
     begin: (scene) => {
@@ -78,6 +73,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   {
     name: 'replace-member',
     group,
+    needsPeers: true,
     lastsMs: [1, 1],
     summary: 'a random replica, possibly the leader, is replaced by a new member',
     begin: (scene) => {

@@ -1,5 +1,7 @@
 /** Plays a schedule on a cluster: injects and heals each fault on time, and records when. */
 import { SeededRandom } from '../../../base/ports/random';
+import type { Breach } from '../check/verdict';
+import { Violation } from '../check/violation';
 import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';
@@ -33,6 +35,9 @@ export class Player {
   readonly skipped: { readonly name: string; readonly reason: string }[] = [];
   /** Faults that could not be injected or healed, and failures to recover. */
   readonly problems: string[] = [];
+  /** What the checks beside a fault have found. */
+  readonly violations: Breach[] = [];
+  readonly counts: Record<string, number> = {};
   readonly #options: PlayerOptions;
   readonly #startMs = performance.now();
   readonly #ongoing = new Map<PlannedFault, Promise<void>>();
@@ -86,10 +91,17 @@ export class Player {
     const startMs = performance.now();
     try {
       const random = new SeededRandom(`${seed}/fault-${number}`);
-      const ongoing = await inTime(fault.begin({ cluster, observer, workloads, random }));
+      const count = (what: string, more = 1): void => {
+        this.counts[what] = (this.counts[what] ?? 0) + more;
+      };
+      const ongoing = await inTime(fault.begin({ cluster, observer, workloads, random, count }));
       const note = this.#note({ name, group, ...told(ongoing), startMs, endMs: Infinity });
       await this.#pause(forMs);
-      await inTime(ongoing.heal());
+      await inTime(ongoing.heal()).catch((error: unknown) => {
+        if (!(error instanceof Violation)) throw error;
+        const what = `${name} (${ongoing.what}): ${error.message}`;
+        this.violations.push({ rule: error.rule, what, records: [] });
+      });
       note(performance.now());
     } catch (error) {
       this.problems.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);

@@ -89,6 +89,7 @@ export const POWER_FAULTS: readonly Fault[] = [
   {
     name: 'cut-at-election',
     group,
+    needsPeers: true,
     lastsMs: [1, 1_000],
     isAlone: true,
     usesDisks: true,

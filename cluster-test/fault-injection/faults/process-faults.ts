@@ -55,6 +55,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   {
     name: 'kill-follower',
     group,
+    needsPeers: true,
     lastsMs: [1, 10_000],
     summary: 'SIGKILL of a follower',
     begin: (scene) => kill(scene, [followerOf(scene)]),
@@ -97,6 +98,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   {
     name: 'pause-follower',
     group,
+    needsPeers: true,
     lastsMs: [100, 30_000],
     summary: 'SIGSTOP of a follower',
     begin: (scene) => pause(scene, followerOf(scene)),

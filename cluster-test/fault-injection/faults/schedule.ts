@@ -1,5 +1,6 @@
 /** The faults of a run as data, drawn from a seed, so that they can be printed and replayed. */
-import { SeededRandom, type Random } from '../../../base/ports/random';
+import { SeededRandom } from '../../../base/ports/random';
+import { drawBetween } from '../harness/draw-between';
 import type { Fault } from './fault';
 
 /** A scheduled fault. Its target is chosen when it starts, since roles are unknown until then. */
@@ -39,7 +40,7 @@ export function drawSchedule({ seed, totalMs, faults }: ScheduleOptions): readon
   while (atMs < totalMs - REST_MS) {
     if (left.length === 0) left = [...faults];
     const fault = left.splice(random.below(left.length), 1)[0] as Fault;
-    const forMs = Math.min(draw(fault.lastsMs, random), totalMs * SHARE_MAX);
+    const forMs = Math.min(drawBetween(fault.lastsMs, random), totalMs * SHARE_MAX);
     planned.push({ number: planned.length + 1, fault, atMs, forMs });
     const isPressure = fault.group === 'pressure';
     const isOverlapping = random.unit() < (isPressure ? OVERLAPS_PRESSURE : OVERLAPS);
@@ -51,11 +52,6 @@ export function drawSchedule({ seed, totalMs, faults }: ScheduleOptions): readon
     atMs += isOverlapping ? overlapsAfterMs : forMs + restMs;
   }
   return planned;
-}
-
-/** Draws log-uniformly: between 100 ms and 10 s, half of the draws are below 1 s. */
-function draw([least, most]: readonly [number, number], random: Random): number {
-  return Math.round(least * (most / least) ** random.unit());
 }
 
 /** Formats a scheduled fault as one line. */

@@ -1,9 +1,7 @@
 /** Applies the check of catching up to real processes. */
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
 import { CatchUpCheck, SNAPSHOT_BEGUN, type MemberPosition } from '../check/catch-up-check';
+import { countLogged } from './member-log';
 import type { Observer } from './observer';
 import type { TestCluster } from './test-cluster';
 
@@ -13,10 +11,8 @@ const LOOK_MS = 250;
 const LAG_MS = 2_000;
 
 /** How many snapshots and rebuilds a replica has begun, according to its log. */
-export function snapshotsOf({ dataDir }: TestCluster, name: string): number {
-  const path = join(dataPaths(dataDir).logs, `${name}.log`);
-  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
-  return lines.filter((line) => BEGUN.test(line)).length;
+export function snapshotsOf(cluster: TestCluster, name: string): number {
+  return countLogged(cluster, name, BEGUN);
 }
 
 /**

@@ -20,6 +20,7 @@ import { Guard } from '../../../testing/faults/guard';
 import { Links } from '../../../testing/faults/links';
 import { reset } from '../../../testing/faults/relay';
 import { withOpenFilesMax } from './open-files-max';
+import { tuningOfRun } from './process-tuning';
 import { ThreadedLinks } from './threaded-links';
 
 /** The one method of a test that the functions below need. */
@@ -194,6 +195,16 @@ t.test('a scenario lists faults and groups, and an unknown name is rejected', (t
   t.end();
 });
 
+t.test('some seeds have tiny thresholds, and a prefix decides for any seed', (t) => {
+  const tinyOf = (prefix: string): number =>
+    Array.from({ length: 90 }, (_, n) => tuningOfRun(`${prefix}${n}`)).filter(Boolean).length;
+  t.same([tinyOf('tiny.'), tinyOf('default.')], [90, 0]);
+  t.ok(tinyOf('') > 15 && tinyOf('') < 45);
+  t.strictSame(tuningOfRun('tiny.1'), tuningOfRun('tiny.1'));
+  t.notSame(tuningOfRun('tiny.1'), tuningOfRun('tiny.2'));
+  t.end();
+});
+
 t.test('an exit is explained only by a disk fault of the same process', (t) => {
   const fault = { name: 'broken-disk', what: '', targets: ['r1'], startMs: 100, endMs: 200 };
   const ends = [
@@ -207,6 +218,9 @@ t.test('an exit is explained only by a disk fault of the same process', (t) => {
   t.equal(unexplainedEnds(ends, [{ ...fault, group: 'links' }]).length, 3);
   t.equal(unexplainedEnds(ends, [{ ...fault, group: 'pressure' }]).length, 3);
   t.equal(unexplainedEnds(ends, [{ ...fault, name: 'full-disk', group: 'disks' }]).length, 3);
+  const inChore = (name: string): number =>
+    unexplainedEnds(ends, [{ ...fault, name, group: 'chores' }]).length;
+  t.same([inChore('join-beside-rot'), inChore('tight-defrag')], [2, 3]);
   t.end();
 });
 

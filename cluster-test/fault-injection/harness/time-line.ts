@@ -5,7 +5,8 @@
 import type { MemberStatus } from '../../../store';
 
 /** The groups of the fault catalogue. */
-export type FaultGroup = 'processes' | 'links' | 'disks' | 'clocks' | 'members' | 'pressure';
+export type FaultGroup =
+  'processes' | 'links' | 'disks' | 'clocks' | 'members' | 'pressure' | 'chores';
 
 /** A fault from injection to healing. */
 export interface FaultSpan {

@@ -18,6 +18,7 @@ export const PAGE_STYLE = `
   --clocks: light-dark(#0e7490, #4fc3de);
   --members: light-dark(#be185d, #f279ae);
   --pressure: light-dark(#4d7c0f, #a3d65c);
+  --chores: light-dark(#475569, #a8b5c7);
 }
 * { box-sizing: border-box; }
 body {

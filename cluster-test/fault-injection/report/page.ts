@@ -8,7 +8,7 @@ import { PAGE_STYLE } from './page-style';
 import type { ReportedRun } from './reported-run';
 import { timeStrips, type TimedRun } from './time-strips';
 
-const GROUPS = ['processes', 'links', 'disks', 'clocks', 'members', 'pressure'] as const;
+const GROUPS = ['processes', 'links', 'disks', 'clocks', 'members', 'pressure', 'chores'] as const;
 
 /** Renders the complete HTML document. */
 export function reportPage(run: ReportedRun, timed: TimedRun): string {

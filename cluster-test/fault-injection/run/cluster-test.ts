@@ -3,15 +3,17 @@
  * draws, and checks the clients' history.
  */
 import { once } from 'node:events';
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRandom } from '../../../base/ports/random';
+import type { StoreTuning } from '../../../store/tuning';
 import { judge } from '../check/judge';
 import type { Breach, Verdict } from '../check/verdict';
 import type { Fault } from '../faults/fault';
 import { Player } from '../faults/player';
 import { describePlanned, drawSchedule, type PlannedFault } from '../faults/schedule';
 import { Observer } from '../harness/observer';
+import { tuningOfRun } from '../harness/process-tuning';
 import { TestCluster, type TestClusterOptions } from '../harness/test-cluster';
 import type { TimeLine } from '../harness/time-line';
 import { readHistory } from '../history/history-file';
@@ -19,21 +21,23 @@ import { writeReport } from '../report';
 import { startWorkloads, type RunningWorkloads, type WorkloadsOptions } from '../load';
 import { checkDisks } from './disk-check';
 import { unexplainedEnds } from './own-ends';
-import { Progress } from './progress';
+import { Progress, type ProgressOptions } from './progress';
 import { describeVerdict } from './verdict-text';
 import { WalAudit } from './wal-audit';
 
 /** The cluster, faults, load and duration of a run. */
-export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir'> {
+export interface ClusterTestOptions extends Omit<TestClusterOptions, 'dataDir' | 'tuning'> {
   readonly seed: string;
   readonly minutes: number;
   /** The client load, as a percentage of the default. */
   readonly load: number;
   readonly workload: WorkloadsOptions['workload'];
   readonly faults: readonly Fault[];
+  /** In place of the one that the seed draws from `faults`. */
+  readonly schedule?: readonly PlannedFault[];
   /** Parent of this run's folder, which keeps the report and, after a breach, all data. */
   readonly directory: string;
-  readonly out: NodeJS.WriteStream;
+  readonly out: ProgressOptions['out'];
   /** Ends the run early. What was recorded is still checked. */
   readonly signal: AbortSignal;
 }
@@ -44,11 +48,14 @@ export async function runClusterTest(options: ClusterTestOptions): Promise<boole
   const place = makePlace(options.directory, seed);
   const dataDir = join(place, 'cluster');
   const historyPath = join(place, 'history');
-  const schedule = drawSchedule({ seed, totalMs: minutes * 60_000, faults });
-  out.write(`${heading(options)}\n${schedule.map(describePlanned).join('\n')}\n\n`);
+  const schedule = options.schedule ?? drawSchedule({ seed, totalMs: minutes * 60_000, faults });
+  const tuning = tuningOfRun(seed);
+  if (tuning !== undefined) writeFileSync(join(place, 'thresholds.json'), JSON.stringify(tuning));
+  out.write(`${heading(options, tuning)}\n${schedule.map(describePlanned).join('\n')}\n\n`);
   const cluster = await TestCluster.start({
     ...options,
     dataDir,
+    tuning,
     hasDisks: faults.some(({ usesDisks }) => usesDisks === true),
     hasNativePauses: faults.some(({ usesNativePauses }) => usesNativePauses === true),
     openFilesMax: faults.find(({ openFilesMax }) => openFilesMax !== undefined)?.openFilesMax,
@@ -63,7 +70,9 @@ export async function runClusterTest(options: ClusterTestOptions): Promise<boole
   const verdict = withSeen(judge(history), seen);
   const report = join(place, 'report.html');
   const availability = writeReport(report, { timeLine: seen.timeLine, history, verdict });
-  out.write(describeVerdict({ verdict, availability, timeLine: seen.timeLine, report, place }));
+  const { timeLine } = seen;
+  const marks = cluster.storeHook.storageMarks();
+  out.write(describeVerdict({ verdict, availability, timeLine, marks, report, place }));
   const isKept = verdict.breaches.length === 0;
   if (isKept) for (const path of [dataDir, historyPath]) rmSync(path, { recursive: true });
   return isKept;
@@ -112,8 +121,8 @@ async function hurt(
     const exits = unexplainedEnds(cluster.ownEnds, faults);
     return {
       timeLine: { seed, startMs, faults, skipped, sightings: observer.sightings },
-      breaches: [...audit.breaches, ...unhealed, ...damage, ...exits],
-      counts: audit.counts,
+      breaches: [...audit.breaches, ...player.violations, ...unhealed, ...damage, ...exits],
+      counts: { ...audit.counts, ...player.counts },
     };
   } finally {
     progress?.close();
@@ -162,10 +171,11 @@ async function play(
   return { player, audit, damage };
 }
 
-function heading({ replicas, apiServers, profile, minutes, seed }: ClusterTestOptions): string {
+function heading(options: ClusterTestOptions, tuning: StoreTuning | undefined): string {
+  const { replicas, apiServers, profile, minutes, seed } = options;
   return (
     `${replicas} replicas and ${apiServers} API servers, profile ${profile}, ${minutes} minutes, ` +
-    `seed ${seed}`
+    `${tuning === undefined ? 'default' : 'tiny'} thresholds, seed ${seed}`
   );
 }
 

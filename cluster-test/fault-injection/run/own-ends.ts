@@ -15,7 +15,7 @@ export function unexplainedEnds(
     faults.some(
       ({ name: fault, group, targets, startMs, endMs }) =>
         fault !== 'full-disk' &&
-        (group === 'disks' || group === 'members') &&
+        (group === 'disks' || group === 'members' || fault === 'join-beside-rot') &&
         targets.includes(name) &&
         startMs <= atMs &&
         atMs <= endMs + AFTERMATH_MS,

@@ -9,6 +9,8 @@ export interface RunSummary {
   readonly verdict: Verdict;
   readonly availability: readonly FaultAvailability[];
   readonly timeLine: TimeLine;
+  /** The rare paths of the store that some replica has taken. */
+  readonly marks: readonly string[];
   /** Path of the report. */
   readonly report: string;
   /** The folder that keeps the run's data after a breach. */
@@ -27,6 +29,7 @@ export function describeVerdict(summary: RunSummary): string {
     '',
     availabilityTable(summary.availability),
     ...timeLine.skipped.map(({ name, reason }) => `skipped ${name}: ${reason}`),
+    `storage paths reached: ${summary.marks.join('; ') || 'none'}`,
     `checked: ${counted.join(', ')}; ${timeLine.faults.length} faults`,
     ...breaches.slice(0, BREACHES_SHOWN).map(({ rule, what }) => `BROKEN: ${rule}. ${what}`),
     `report: ${report}`,
