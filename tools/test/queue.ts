@@ -30,6 +30,7 @@ export const SENSITIVE_TO_LOAD: readonly string[] = [
   'cluster-test/end-to-end/etcd-users/replacing-etcd',
   'cluster-test/end-to-end/package/tutorials',
   'cluster-test/fault-injection/power/',
+  'cluster-test/fault-injection/run/chores',
   'cluster-test/fault-injection/run/pressure',
   'runtime/library/store/open-store',
   'testing/explore/',
