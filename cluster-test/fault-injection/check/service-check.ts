@@ -13,7 +13,7 @@ export interface Round {
 }
 
 /** A round waits 10 s for a failover or a slow disk, so these many in a row are no accident. */
-export const FAILED_ROUNDS_MAX = 3;
+const FAILED_ROUNDS_MAX = 3;
 
 const RULE = 'no chore stops a healthy quorum';
 

@@ -9,7 +9,7 @@ export interface TransferSample {
 }
 
 /** A leader may send files, and then records. One more allows for a transfer that times out. */
-export const TRANSFERS_MAX = 3;
+const TRANSFERS_MAX = 3;
 
 /** Judges the samples of a member that had no transfer before, oldest first. */
 export function checkTransfers(

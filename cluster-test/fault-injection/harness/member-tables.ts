@@ -15,7 +15,7 @@ export function tablesOf(directory: string): readonly string[] {
   return names.sort().map((name) => join(state, generation, name));
 }
 
-/** Waits until the member has no flush or merge under way. */
+/** Waits until the member has no flush or merge in progress. */
 export async function awaitMerges(directory: string): Promise<void> {
   const look = (): string =>
     tablesOf(directory)

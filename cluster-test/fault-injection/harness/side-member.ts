@@ -95,8 +95,7 @@ export class SideMember {
     await this.#process?.kill(signal);
   }
 
-  /** The caller must close it. */
-  client(): AbortableKvClient {
+  #client(): AbortableKvClient {
     const endpoints = [this.#clientAddress];
     const { network } = openStoreAccess({
       dataDir: this.folder,
@@ -118,7 +117,7 @@ export class SideMember {
 
   /** Runs a chore, and kills the member. Its files stay only as the evidence of a failure. */
   async use(chore: (kv: AbortableKvClient) => Promise<void>): Promise<void> {
-    const kv = this.client();
+    const kv = this.#client();
     try {
       await chore(kv);
     } finally {

@@ -30,10 +30,10 @@ import type { StoreTuning } from '../../../store/tuning';
 import { createKvClient, type AbortableKvClient } from '../../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
 import { ReplicaDisks } from './disk/replica-disks';
-import { StoreHook } from './store-hook';
 import { withOpenFilesMax } from './open-files-max';
 import { NativePauses } from './preemption/native-pauses';
 import type { AdminIdentity, ApiServerPlace, RunningCluster, TlsEndpoint } from './running-cluster';
+import { StoreHook } from './store-hook';
 import { ThreadedLinks } from './threaded-links';
 
 /** The size, location and settings of a test cluster. */
@@ -92,6 +92,7 @@ export class TestCluster implements RunningCluster {
   onCleanStop: ((replica: string) => void) | undefined;
   isPreempted = false;
   readonly storeHook: StoreHook;
+  /** Set if the replicas have other thresholds than those of production. */
   readonly tuning: StoreTuning | undefined;
   readonly #nativePauses: NativePauses | undefined;
   readonly #openFilesMax: number | undefined;

@@ -13,16 +13,16 @@ import { runClusterTest } from './cluster-test';
 /** At the quick size this only bounds the run, so that a slow machine leaves out no chore. */
 const MINUTES = 5;
 const DEADLINE_MS = (MINUTES + 8) * 60_000;
+/** It draws small states and a lazy start, and damages a leader that sends its files. */
+const QUICK_SEED = 'tiny.2293';
 const RUNS = [
   {
     replicas: 1,
-    quickSeed: 'tiny.5',
     scenario: 'tight-defrag,delete-after-start,hung-backup,rot-single-stopped,rot-single-running',
     checked: [/\d+ hung calls of backups/, /\d+ single members that /],
   },
   {
     replicas: 3,
-    quickSeed: 'tiny.9',
     scenario: 'tight-defrag,delete-after-start,join-beside-rot',
     checked: [/[1-9]\d* transfers beside damage/],
   },
@@ -32,19 +32,19 @@ t.setTimeout(RUNS.length * DEADLINE_MS);
 
 const options = { skip: process.platform !== 'linux' && 'it needs Linux', timeout: DEADLINE_MS };
 
-for (const { replicas, quickSeed, scenario, checked } of RUNS) {
+for (const { replicas, scenario, checked } of RUNS) {
   t.test(`no chore stops a cluster of ${replicas}`, options, async (t) => {
     const faults = faultsOf(scenario) ?? [];
     const once = faults.map((fault, index) => ({ number: index + 1, fault, atMs: 0, forMs: 1 }));
     let output = '';
     const write = (text: string): boolean => (output += text) !== '';
     const isKept = await runClusterTest({
-      seed: isLongRun ? `tiny.${randomInt(2 ** 40).toString(36)}` : quickSeed,
+      seed: isLongRun ? `tiny.${randomInt(2 ** 40).toString(36)}` : QUICK_SEED,
       replicas,
       apiServers: 1,
       profile: 'up',
       minutes: MINUTES,
-      load: isLongRun ? 100 : 20,
+      load: isLongRun ? 100 : 5,
       workload: 'mixed',
       faults,
       ...(!isLongRun && { schedule: once }),

@@ -6,8 +6,8 @@ import { countLogged } from '../../harness/member-log';
 import { awaitMerges } from '../../harness/member-tables';
 import { fillTo } from '../../load/bulk';
 import { pause } from '../../load/notebook';
-import { probeDuring } from './probe';
 import { underway, type Ongoing, type Scene } from '../fault';
+import { probeDuring } from './probe';
 import { drawStateMib } from './state-size';
 
 const MIB = 1024 * 1024;

@@ -7,9 +7,9 @@ import { waitFor } from '../../harness/processes';
 import { bulkValue, writePairs, type Pair } from '../../load/bulk';
 import { pause } from '../../load/notebook';
 import { rangeOf } from '../../load/noted-store';
-import { probeDuring } from './probe';
 import { underway, type Ongoing, type Scene } from '../fault';
 import { someOf } from '../victims';
+import { probeDuring } from './probe';
 
 const PREFIX = '/chores/doomed/';
 /** By default, a delete of more than 2,000 keys is a sweep. */

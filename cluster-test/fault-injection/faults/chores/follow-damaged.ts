@@ -1,4 +1,4 @@
-/** Uses a damaged single member as its clients would, and records what `check/alarm-check.ts` needs. */
+/** Uses a damaged single member as its clients would, and records the events to check. */
 import { utf8 } from '../../../../base/encoding/bytes';
 import { isStoreError, type Revision } from '../../../../store';
 import { hasAlarm } from '../../../../store/alarm';

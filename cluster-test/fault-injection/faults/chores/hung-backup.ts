@@ -1,6 +1,6 @@
 /**
- * The directory of a member's scheduled backups hangs. Only the backup may wait for it. A volume can
- * fail at any moment, so each call of a backup hangs in turn, until the member has served beside it.
+ * The directory of a member's scheduled backups hangs. Only the backup may wait for it. A volume
+ * can fail at any moment, so each call of a backup hangs in turn, until the member has served.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A new member needs the state while a table of a running replica, mostly the leader, is damaged. */
+/** A new member joins while a table of a running replica, mostly the leader, is damaged. */
 import { checkTransfers, type TransferSample } from '../../check/transfer-check';
 import { snapshotsOf } from '../../harness/catch-up';
 import { drawBetween } from '../../harness/draw-between';
