@@ -9,6 +9,8 @@ import { Violation } from './violation';
 export type MemberEvent =
   | { readonly kind: 'serving' }
   | { readonly kind: 'exited'; readonly how: string }
+  /** A client has sent a write. */
+  | { readonly kind: 'write' }
   /** It has logged that its state is corrupt. */
   | { readonly kind: 'found' }
   | { readonly kind: 'status'; readonly hasAlarm: boolean }
@@ -39,6 +41,8 @@ export function checkAlarm(
   );
   if (exit !== undefined) {
     if (time === 'running' && CRASH.test(exit.how)) return undefined;
+    // A committed write cannot be skipped, so one that needs the damaged part ends the member.
+    if (exit.how.includes('is corrupt') && mayHaveAcceptedWrite(events)) return undefined;
     return new Violation(ALARM, `it served, and then exited: ${exit.how}`);
   }
   const silent = after(events, ({ kind }) => kind === 'found').filter(
@@ -48,6 +52,15 @@ export function checkAlarm(
     return new Violation(ALARM, `it found the damage, but ${silent.length} statuses had no alarm`);
   }
   return checkReads(time, events);
+}
+
+function mayHaveAcceptedWrite(events: readonly MemberEvent[]): boolean {
+  const first = events.find((event) => event.kind === 'write' || isAlarm(event));
+  return first?.kind === 'write';
+}
+
+function isAlarm(event: MemberEvent): boolean {
+  return event.kind === 'status' && event.hasAlarm;
 }
 
 function checkReads(time: DamageTime, events: readonly MemberEvent[]): Violation | undefined {
@@ -61,9 +74,7 @@ function checkReads(time: DamageTime, events: readonly MemberEvent[]): Violation
       return new Violation(SALVAGE, `${event.key} was missing or stale, without an error`);
     }
   }
-  const reads = after(events, (event) => event.kind === 'status' && event.hasAlarm).filter(
-    (event) => event.kind === 'read',
-  );
+  const reads = after(events, isAlarm).filter((event) => event.kind === 'read');
   if (reads.length === 0 || reads.some(({ result }) => result === 'right')) return undefined;
   // After a start, a table fails every read that may use it. Once it is merged, that is every read.
   if (time === 'atRest' && reads.every(({ result }) => result === 'needsTable')) return undefined;

@@ -80,6 +80,14 @@ t.test('a damaged single member may refuse to start, but not exit once it serves
   t.end();
 });
 
+t.test('only a write from before the alarm excuses an exit over the damage', (t) => {
+  const write: MemberEvent = { kind: 'write' };
+  t.equal(atRest(SERVING, write, FOUND, EXITED), undefined);
+  t.equal(atRest(SERVING, FOUND, RAISED, write, EXITED), ALARM);
+  t.equal(atRest(SERVING, write, { kind: 'exited', how: 'exit code 1: a bug' }), ALARM);
+  t.end();
+});
+
 t.test('only damage under a running member may crash LevelDB', (t) => {
   t.equal(running(SERVING, ABORTED), undefined);
   t.equal(atRest(SERVING, ABORTED), ALARM);

@@ -18,6 +18,8 @@ export interface Followed {
   readonly pairs: readonly Pair[];
   /** The name of the damaged file. */
   readonly table: string;
+  /** Whether a client goes on writing new keys. */
+  readonly isWriting: boolean;
   /** When the keys are first read. */
   readonly delayMs: number;
 }
@@ -30,15 +32,17 @@ const LOOK_MS = 100;
 
 /** Resolves when it has exited, has stayed up under the alarm, or has long noticed nothing. */
 export async function followDamaged(followed: Followed): Promise<readonly MemberEvent[]> {
-  const { member, kv, delayMs } = followed;
+  const { member, kv, isWriting, delayMs } = followed;
   const events: MemberEvent[] = member.wasReady ? [{ kind: 'serving' }] : [];
   let readAtMs = performance.now() + delayMs;
   let isFound = false;
   let alarms = 0;
   for (let left = STATUSES_UNNOTICED_MAX; left > 0 && member.ownEnd === undefined; left--) {
-    const key = utf8(`/new/${events.length}`);
-    // Its outcome is not judged: writes fail under the alarm, and may wait before it.
-    kv.optimisticPut(key, key, 0 as Revision).catch(() => undefined);
+    if (isWriting) {
+      const key = utf8(`/new/${events.push({ kind: 'write' })}`);
+      // Its outcome is not judged: writes fail under the alarm, and may wait before it.
+      kv.optimisticPut(key, key, 0 as Revision).catch(() => undefined);
+    }
     if (!isFound && member.logged(/is corrupt/) > 0) {
       isFound = true;
       events.push({ kind: 'found' });

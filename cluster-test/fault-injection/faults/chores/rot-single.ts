@@ -1,4 +1,4 @@
-/** A single member meets a damaged table, while clients write and read. */
+/** A single member meets a damaged table, while clients use it. */
 import type { Random } from '../../../../base/ports/random';
 import { checkAlarm, type DamageTime, type MemberEvent } from '../../check/alarm-check';
 import { Violation } from '../../check/violation';
@@ -31,6 +31,8 @@ export async function rotSingleMember(scene: Scene, time: DamageTime): Promise<O
   // LevelDB maps its tables into memory, so a running member would only die of a truncation.
   const damage: Damage = { kind: time === 'atRest' && random.below(4) === 0 ? 'truncate' : 'flip' };
   const delayMs = drawBetween(DELAY_MS, random);
+  // A write may end the member, so only without one is every exit a violation.
+  const isWriting = random.fork('writes').below(3) === 0;
   const done = member.use(async (kv) => {
     await member.startSound({ tuning });
     await writePairs(kv, pairs);
@@ -41,7 +43,7 @@ export async function rotSingleMember(scene: Scene, time: DamageTime): Promise<O
     // Otherwise it would find the damage before it serves, as any small store does.
     const lazy = { ...tuning, verifiedFirstBytesMax: 0, countedBytesMax: 0 };
     if (time === 'atRest') await member.start({ tuning: lazy });
-    const events = await followDamaged({ member, kv, pairs, table, delayMs });
+    const events = await followDamaged({ member, kv, pairs, table, isWriting, delayMs });
     scene.count(`single members that ${outcomeOf(events)}`);
     const violation = checkAlarm(time, events);
     if (violation !== undefined)
