@@ -11,7 +11,7 @@ export type MemberEvent =
   | { readonly kind: 'exited'; readonly how: string }
   /** A client has sent a write. */
   | { readonly kind: 'write' }
-  /** It has logged that its state is corrupt. */
+  /** The member has logged that its state is corrupt. */
   | { readonly kind: 'found' }
   | { readonly kind: 'status'; readonly hasAlarm: boolean }
   /** A serializable read of a key whose last write was acknowledged. */

@@ -22,7 +22,7 @@ export interface SideStart {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** It is not restarted after an exit. Its log is among those of the cluster. */
+/** One such member, which is not restarted after an exit. Its log is among those of the cluster. */
 export class SideMember {
   readonly name: string;
   /** Has the member's data, and room for other files that end with it. */

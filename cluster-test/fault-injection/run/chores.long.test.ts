@@ -13,7 +13,7 @@ import { runClusterTest } from './cluster-test';
 /** At the quick size this only bounds the run, so that a slow machine leaves out no chore. */
 const MINUTES = 5;
 const DEADLINE_MS = (MINUTES + 8) * 60_000;
-/** It draws small states and a lazy start, and damages a leader that sends its files. */
+/** This seed draws small states and a lazy start, and damages a leader that sends its files. */
 const QUICK_SEED = 'tiny.2293';
 const RUNS = [
   {

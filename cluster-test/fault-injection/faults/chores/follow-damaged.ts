@@ -14,7 +14,7 @@ import { pause } from '../../load/notebook';
 export interface Followed {
   readonly member: SideMember;
   readonly kv: KvClient;
-  /** Its acknowledged writes, oldest first. */
+  /** The acknowledged writes, oldest first. */
   readonly pairs: readonly Pair[];
   /** The name of the damaged file. */
   readonly table: string;
