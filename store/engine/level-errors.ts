@@ -7,6 +7,8 @@ const SHORTAGES = {
   space: /\b(ENOSPC|EDQUOT)\b|: (No space left on device|(Dis[ck] q|Q)uota exceeded)/,
   descriptors: /\bE[MN]FILE\b|: (Too many open files|No file descriptors available)/,
 } as const;
+/** How LevelDB reports a read beyond the end of a table that it has mapped, and that is cut off. */
+const READ_PAST_TABLE = /^IO error: .*\.ldb: Invalid argument$/;
 const NO_NEW_LOG = 'LEVEL_NO_NEW_LOG';
 
 /** Whether an operation failed for want of disk space or descriptors, or of the one named. */
@@ -52,9 +54,11 @@ function damaged(directory: string, reason: string, error: unknown): StoreError 
   return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
 }
 
-/** Once a merge has met a block that it cannot parse, LevelDB fails every write with that error. */
+/** Once a merge has met a block that it cannot read, LevelDB fails every write with that error. */
 export function writeError(directory: string, error: unknown): unknown {
-  const isDamage = error instanceof Error && 'code' in error && error.code === 'LEVEL_CORRUPTION';
+  if (!(error instanceof Error)) return error;
+  const isDamage =
+    ('code' in error && error.code === 'LEVEL_CORRUPTION') || READ_PAST_TABLE.test(error.message);
   return isDamage ? damaged(directory, error.message, error) : error;
 }
 

@@ -5,7 +5,15 @@
  * Method: a level of several tables, one of them with a flipped bit. The background check is held at
  * the first, so that only the reads verify.
  */
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Level } from 'level';
@@ -178,6 +186,17 @@ t.test('the only copy opens again despite a damaged table, and serves the others
     await engine.close();
   }
   await t.rejects(open(t, directory), CORRUPT, 'a member with peers still rejects it');
+});
+
+t.test('a merge of a truncated table fails writes as corruption (S7)', async (t) => {
+  const directory = await copy();
+  const files = filesOf(directory);
+  const table = [...(await files.tables()).values()].find(({ smallest }) => smallest === 'e0')!;
+  truncateSync(join(root, directory, fileName(table.number, 'ldb')), 500);
+  const location = { directory: join(root, directory), files };
+  const engine = await openLevelEngine({ ...location, clock: new RealClock(), isOnlyCopy: true });
+  t.teardown(() => engine.close());
+  await t.rejects(mergeUnread(engine, directory), { code: 'STORE_CORRUPT' });
 });
 
 t.test('a merge of a damaged table fails every read, also after a crash (S72)', async (t) => {
