@@ -75,7 +75,7 @@ const ENGINE = {
     spareBytes: 16 * MIB,
     /** A piece that does not fit waits for two table checks, which release the merged tables. */
     spaceWaitMsMax: 12_000,
-    /** The pause after a pass that was refused or cut short. */
+    /** The first pause after a pass that was refused or cut short. */
     retryMs: 60_000,
   },
   guard: {

@@ -84,6 +84,8 @@ export type Flush = (onRoom?: () => void) => Promise<void>;
 export interface ReclaimOptions {
   /** About how much of the range each piece covers on disk. */
   readonly pieceBytes?: number | undefined;
+  /** Merges a piece that may not fit the disk. The tables that it needs may be mostly waste. */
+  readonly isForced?: boolean | undefined;
   /** Ends the work before the next piece. */
   readonly isCanceled?: () => boolean;
   /** Each piece begins with a flush, which this runs when the owner has no write in flight. */
@@ -133,8 +135,8 @@ export interface KvEngine {
    * `STORE_NO_SPACE` in place of a piece that could fill the disk.
    */
   reclaim(range: EngineRange, options?: ReclaimOptions): Promise<void>;
-  /** Fails with `STORE_NO_SPACE` if a reclaim of everything would, as far as that is known now. */
-  checkRoomToRewrite?(): Promise<void>;
+  /** Fails with `STORE_NO_SPACE` if a reclaim of everything would, even if only `kept` remained. */
+  checkRoomToRewrite?(kept: EngineRange): Promise<void>;
   /** The paths that are on disk without being part of the data, as while a reader pins them. */
   replacedFiles?(): Promise<readonly string[]>;
   /** The least size of a range that is worth a {@link KvEngine.reclaim} now. */

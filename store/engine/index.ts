@@ -17,6 +17,7 @@ export {
   type EngineSnapshot,
   type Flush,
   type KvEngine,
+  type ReclaimOptions,
 } from './engine';
 export {
   FileStreamParser,

@@ -38,9 +38,13 @@ import { LevelManifest } from './level-manifest';
 import { WritePace } from './level-pace';
 import { mustCreate, prepareLevelFiles } from './level-prepare';
 import { LevelReads } from './level-reads';
-import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
+import {
+  checkRoomToRewrite,
+  pieceBytesOf,
+  reclaimInPieces,
+  type ReclaimedLevel,
+} from './level-reclaim';
 import { LevelSnapshots } from './level-snapshots';
-import { rewriteRefusal } from './level-space';
 import { repairSplitKeys } from './level-split-keys';
 import type { UnverifiedTables } from './level-unverified';
 import { writeChanges } from './level-write';
@@ -168,6 +172,7 @@ class LevelEngine implements OpenedLevel {
           freeBytes: await files.freeBytes(),
           reservedBytes: this.loggedBytes + tuning.reclaim.spareBytes,
         })),
+      iterate: (range) => this.iterate(range),
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };
   }
@@ -291,10 +296,8 @@ class LevelEngine implements OpenedLevel {
     await reclaimInPieces(this.#reclaimed, range, options);
   }
 
-  async checkRoomToRewrite(): Promise<void> {
-    const space = await this.#reclaimed.space?.();
-    const refusal = space && rewriteRefusal(space);
-    if (refusal !== undefined) throw refusal;
+  checkRoomToRewrite(kept: EngineRange): Promise<void> {
+    return checkRoomToRewrite(this.#reclaimed, kept);
   }
 
   async replacedFiles(): Promise<readonly string[]> {

@@ -45,6 +45,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
       stats: () => '',
       sizeBytes: () => Promise.resolve(0),
       tables: () => Promise.resolve(tables),
+      iterate: (range) => new MemoryEngine().iterate(range),
       flush: async ({ start }, onRoom) => {
         await flush(onRoom);
         merged.push(fromUtf8(start));

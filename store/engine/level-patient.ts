@@ -201,8 +201,8 @@ export class PatientEngine implements KvEngine {
     if (rest && database !== this.#current && !isCanceled()) await this.reclaim(rest, options);
   }
 
-  checkRoomToRewrite(): Promise<void> {
-    return this.#use(async (engine) => engine.checkRoomToRewrite?.());
+  checkRoomToRewrite(kept: EngineRange): Promise<void> {
+    return this.#use(async (engine) => engine.checkRoomToRewrite?.(kept));
   }
 
   async replacedFiles(): Promise<readonly string[]> {

@@ -4,10 +4,24 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { DEFAULT_TUNING } from '../tuning';
-import { pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './level-reclaim';
+import {
+  checkRoomToRewrite,
+  pieceBytesOf,
+  reclaimInPieces,
+  type ReclaimedLevel,
+} from './level-reclaim';
 
 const MIB = 1024 * 1024;
 const BEHIND = ['  0        1       16   0 0 0', '  1       20       41   0 0 0'];
+
+/** So many records of 1 MiB. */
+function recordsOf(mib: number) {
+  const record = { key: utf8(''), value: new Uint8Array(MIB) };
+  return {
+    next: () => Promise.resolve(mib-- > 0 ? [record] : []),
+    close: () => Promise.resolve(),
+  };
+}
 
 /** Five tables of 64 MiB, which make three pieces. */
 function levelWith(rows: string[], bytes = 0) {
@@ -26,6 +40,7 @@ function levelWith(rows: string[], bytes = 0) {
       ['Level  Files Size(MB) Time(sec) Read(MB) Write(MB)', '-----', ...level.rows].join('\n'),
     sizeBytes: () => Promise.resolve(bytes),
     tables: () => Promise.resolve(tables),
+    iterate: () => recordsOf(Infinity),
     flush: () => {
       level.pieces += 1;
       return Promise.resolve({ compacted: Promise.resolve() });
@@ -120,6 +135,27 @@ t.test('a reclaim of which no piece fits is refused with the cause (S66)', async
     message: `needs ${39 * MIB} free bytes, and the disk has ${30 * MIB}`,
   });
   t.same(disk.merged, []);
+});
+
+t.test('tables that are mostly waste need room only for what remains (S66)', async (t) => {
+  const all = { start: utf8('a') };
+  const { level, disk, keys } = onTightDisk(30);
+  const keeping = (mib: number) => ({ ...level, clock: undefined, iterate: () => recordsOf(mib) });
+  await t.rejects(checkRoomToRewrite(keeping(11), all), { message: `needs ${31 * MIB} free` });
+  await t.rejects(reclaimInPieces(keeping(11), all, {}), { code: 'STORE_NO_SPACE' });
+  const unreadable = { ...recordsOf(0), next: () => Promise.reject(new Error('EMFILE')) };
+  await t.rejects(checkRoomToRewrite({ ...level, iterate: () => unreadable }, all), {
+    code: 'STORE_NO_SPACE',
+  });
+  await checkRoomToRewrite(keeping(10), all);
+  await reclaimInPieces(keeping(10), all, {});
+  t.same(disk.merged, keys);
+});
+
+t.test('a forced reclaim merges a piece that may not fit', async (t) => {
+  const { level, disk, keys } = onTightDisk(30);
+  await reclaimInPieces({ ...level, clock: undefined }, { start: utf8('a') }, { isForced: true });
+  t.same(disk.merged, keys);
 });
 
 t.test('pieces are larger while level 1 is behind, and in a large store', async (t) => {

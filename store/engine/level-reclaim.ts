@@ -5,14 +5,16 @@
  * Each piece also rewrites all of level 1, and has priority over the merges that drain that level.
  * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
  *
- * On a tight disk the pieces are smaller. If none fits, the reclaim fails with `STORE_NO_SPACE`.
+ * On a tight disk the pieces are smaller. If none fits, the reclaim fails with `STORE_NO_SPACE`,
+ * unless it is forced.
  */
 import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { StoreTuning } from '../tuning';
-import type { EngineRange, ReclaimOptions } from './engine';
+import type { EngineIterator, EngineRange, ReclaimOptions } from './engine';
 import { splitAtTables, type LevelTable } from './level-manifest';
-import { fittingPart, type LevelSpace } from './level-space';
+import { fittingPart, measureLive, rewriteRefusal, type LevelSpace } from './level-space';
 
 const BACKLOG_POLL_MS = 100;
 const SPACE_POLL_MS = 500;
@@ -28,6 +30,7 @@ export interface ReclaimedLevel {
   tables(): Promise<Iterable<LevelTable>>;
   /** Without it, every piece fits. */
   readonly space?: (() => Promise<LevelSpace>) | undefined;
+  iterate(range: EngineRange): EngineIterator;
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   flush(range: EngineRange, onRoom?: () => void): Promise<{ readonly compacted: Promise<void> }>;
 }
@@ -38,12 +41,22 @@ export async function pieceBytesOf(level: ReclaimedLevel): Promise<number> {
   return Math.max(bytesMin, (await level.sizeBytes()) / level.limits.piecesMax);
 }
 
+/** See `KvEngine.checkRoomToRewrite`. */
+export async function checkRoomToRewrite(level: ReclaimedLevel, kept: EngineRange): Promise<void> {
+  const space = await level.space?.();
+  if (space === undefined || rewriteRefusal(space) === undefined) return;
+  const liveBytes = await measureLive(level.iterate(kept), space.freeBytes);
+  const refusal = rewriteRefusal({ ...space, liveBytes });
+  if (refusal !== undefined) throw refusal;
+}
+
 /** See `KvEngine.reclaim`. */
 export async function reclaimInPieces(
   level: ReclaimedLevel,
   range: EngineRange,
-  { pieceBytes, isCanceled = () => false, runFlush = (flush) => flush() }: ReclaimOptions,
+  options: ReclaimOptions,
 ): Promise<void> {
+  const { pieceBytes, isCanceled = () => false, runFlush = (flush) => flush() } = options;
   const { largePieceBytes, backlogWaitMsMax } = level.limits;
   const bytes = pieceBytes ?? Math.max(largePieceBytes, await pieceBytesOf(level));
   const pieces = splitAtTables(range, await level.tables(), bytes);
@@ -53,7 +66,7 @@ export async function reclaimInPieces(
       mark('reclaim waits for merges');
       await delay(level.clock, BACKLOG_POLL_MS);
     }
-    const piece = await awaitFittingPart(level, next, isCanceled);
+    const piece = await awaitFittingPart(level, next, options);
     if (piece === undefined) return;
     if (piece.end !== undefined && piece.end !== next.end)
       pieces.unshift({ ...next, start: piece.end });
@@ -70,14 +83,24 @@ export async function reclaimInPieces(
 
 /** Undefined once the reclaim is canceled. */
 async function awaitFittingPart(
-  { space, clock, limits }: ReclaimedLevel,
+  level: ReclaimedLevel,
   piece: EngineRange,
-  isCanceled: () => boolean,
+  { isCanceled = () => false, isForced = false }: ReclaimOptions,
 ): Promise<EngineRange | undefined> {
+  const { clock, limits } = level;
+  let liveBytes: number | undefined;
   for (let ms = 0; !isCanceled(); ms += SPACE_POLL_MS) {
-    const part = space === undefined ? piece : fittingPart(await space(), piece);
-    if (!(part instanceof Error)) return isCanceled() ? undefined : part;
-    if (clock === undefined || ms >= limits.spaceWaitMsMax) throw part;
+    const space = await level.space?.();
+    if (space !== undefined && fittingPart(space, piece) instanceof Error && !isCanceled()) {
+      liveBytes ??= await measureLive(level.iterate({ start: EMPTY_BYTES }), space.freeBytes);
+    }
+    const part = space === undefined ? piece : fittingPart({ ...space, liveBytes }, piece);
+    if (isCanceled()) break;
+    if (!(part instanceof Error)) return part;
+    if (clock === undefined || ms >= limits.spaceWaitMsMax) {
+      if (isForced) return piece;
+      throw part;
+    }
     await delay(clock, SPACE_POLL_MS);
   }
   return undefined;

@@ -1,15 +1,18 @@
 /**
  * How much of a range LevelDB can merge in the disk's free space (S66). A merge writes its output
  * before it deletes its input, and the table check keeps that input for some seconds more. So a
- * piece needs room for a copy of every table that it touches, even if few records remain.
+ * piece needs room for a copy of every table that it touches, or else of all records that remain.
  */
 import { bytesId } from '../../base/encoding/bytes';
 import { storeError, type StoreError } from '../errors';
-import type { EngineRange } from './engine';
+import type { EngineIterator, EngineRange } from './engine';
 import { splitAtTables, type LevelTable } from './level-manifest';
 
 /** LevelDB lets a table span this many full tables of the next level. */
 const SPANNED_TABLES = 10;
+/** A merge may copy removed records in the tables at its ends, whose tombstones it lacks. */
+const EDGE_TABLES = 4;
+const MEASURED_RECORDS = 1_000;
 
 /** A database and its disk at one moment. */
 export interface LevelSpace {
@@ -19,6 +22,24 @@ export interface LevelSpace {
   readonly freeBytes: number;
   /** The part of the free space that the next flush and the clients' writes need. */
   readonly reservedBytes: number;
+  /** An upper bound on the size of the records that a merge keeps, if one is known. */
+  readonly liveBytes?: number | undefined;
+}
+
+/** Adds up the records, and closes the iterator. Infinity above `bytesMax`, or if a read fails. */
+export async function measureLive(records: EngineIterator, bytesMax: number): Promise<number> {
+  try {
+    for (let bytes = 0; bytes <= bytesMax;) {
+      const chunk = await records.next(MEASURED_RECORDS);
+      if (chunk.length === 0) return bytes;
+      for (const { key, value } of chunk) bytes += key.length + value.length;
+    }
+    return Infinity;
+  } catch {
+    return Infinity;
+  } finally {
+    await records.close();
+  }
 }
 
 /** A leading part of `range` whose merge fits, or else the error that says what is lacking. */
@@ -40,7 +61,9 @@ export function rewriteRefusal(space: LevelSpace): StoreError | undefined {
 }
 
 function refusalOf(space: LevelSpace, range: EngineRange): StoreError | undefined {
-  const neededBytes = mergedBytes(space, range) + space.reservedBytes;
+  const { liveBytes = Infinity, tableBytes, reservedBytes } = space;
+  const keptBytes = liveBytes + EDGE_TABLES * tableBytes;
+  const neededBytes = Math.min(mergedBytes(space, range), keptBytes) + reservedBytes;
   if (neededBytes <= space.freeBytes) return undefined;
   const obstacle = `rewriting the tables needs ${neededBytes} free bytes, and the disk has ${space.freeBytes}`;
   return storeError('STORE_NO_SPACE', `Cannot reclaim space: ${obstacle}`, {

@@ -1,5 +1,11 @@
 /** Has the engine free the space of removed records, while applies and reads continue. */
-import { writeAgain, type EngineRange, type Flush, type KvEngine } from '../engine';
+import {
+  writeAgain,
+  type EngineRange,
+  type Flush,
+  type KvEngine,
+  type ReclaimOptions,
+} from '../engine';
 import { NAMESPACE, namespaceBounds } from '../mvcc';
 import type { Flusher } from './flusher';
 import type { ReadViews } from './read/read-view';
@@ -46,6 +52,11 @@ export class Reclaimer {
     return this.#options.flusher.request(this.#flushUnpinned);
   }
 
+  /** See `KvEngine.location`. */
+  get location(): string {
+    return this.#options.engine.location;
+  }
+
   /** See `KvEngine.replacedFiles`. */
   async replacedFiles(): Promise<readonly string[]> {
     return (await this.#options.engine.replacedFiles?.()) ?? [];
@@ -53,24 +64,29 @@ export class Reclaimer {
 
   /** See `KvEngine.checkRoomToRewrite`. */
   async checkRoom(): Promise<void> {
-    await this.#options.engine.checkRoomToRewrite?.();
+    await this.#options.engine.checkRoomToRewrite?.(namespaceBounds(NAMESPACE.current));
   }
 
   /**
    * Reclaims all values and their history. Resolves with false if the state closes first, or if a
    * merge of a `rewrite` has failed. Fails with `STORE_NO_SPACE` at a piece that does not fit.
    */
-  async pass(mode: ReclaimMode): Promise<boolean> {
+  async pass(mode: ReclaimMode, isForced = false): Promise<boolean> {
     const { engine, isClosed } = this.#options;
     const { location } = engine;
-    for (const namespace of RECLAIMED) await this.run(namespaceBounds(namespace), mode);
+    for (const namespace of RECLAIMED)
+      await this.run(namespaceBounds(namespace), mode, { isForced });
     if (mode === 'reclaim') return !isClosed();
     // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
     await this.deleteUnpinned();
     return !isClosed() && engine.location === location;
   }
 
-  async run(range: EngineRange, mode: ReclaimMode, pieceBytes?: number): Promise<void> {
+  async run(
+    range: EngineRange,
+    mode: ReclaimMode,
+    options: Pick<ReclaimOptions, 'pieceBytes' | 'isForced'> = {},
+  ): Promise<void> {
     const { engine, flusher, views, isClosed } = this.#options;
     const runFlush = async (flush: Flush, { start, end = start }: EngineRange): Promise<void> => {
       // Deletes that are only in the overlay would be pinned by the view for the next read.
@@ -83,7 +99,7 @@ export class Reclaimer {
       });
     };
     await engine
-      .reclaim(range, { pieceBytes, isCanceled: isClosed, runFlush })
+      .reclaim(range, { ...options, isCanceled: isClosed, runFlush })
       .catch((error: unknown) => {
         // The engine of a replaced state is being closed and deleted.
         if (!isClosed()) throw error;

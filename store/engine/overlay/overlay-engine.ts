@@ -162,8 +162,8 @@ export class OverlayEngine implements KvEngine {
     });
   }
 
-  async checkRoomToRewrite(): Promise<void> {
-    await this.base.checkRoomToRewrite?.();
+  async checkRoomToRewrite(kept: EngineRange): Promise<void> {
+    await this.base.checkRoomToRewrite?.(kept);
   }
 
   async replacedFiles(): Promise<readonly string[]> {

@@ -37,20 +37,34 @@ export class ErasureJob implements Job {
   async step({ pause }: StepControl): Promise<void> {
     const { of: state, revision } = this.#due ?? {};
     this.#due = undefined;
-    if (state !== this.#state.current) return;
-    let files = await state.reclaimer.replacedFiles();
+    if (!this.#isCurrent(state)) return;
+    const { reclaimer } = state;
+    let { location } = reclaimer;
+    let files = await reclaimer.replacedFiles();
     for (let attempt = 0; files.length > 0; attempt++) {
       mark('erasure waits for a reader');
       if (attempt === LOGGED_ATTEMPT) {
         this.#logger.info('erased data stays until a backup or scan ends', { files: files.length });
       }
       await pause(backoff(RETRY_MS, attempt));
-      if (state !== this.#state.current) return;
-      await state.reclaimer.deleteUnpinned();
-      const remaining = new Set(await state.reclaimer.replacedFiles());
-      files = files.filter((file) => remaining.has(file));
+      if (!this.#isCurrent(state)) return;
+      await reclaimer.deleteUnpinned();
+      const listed = reclaimer.location;
+      const remaining = await reclaimer.replacedFiles();
+      // An engine that has moved names its whole old directory instead (S66).
+      const hasMoved = location !== reclaimer.location;
+      files = hasMoved ? remaining : files.filter((file) => remaining.includes(file));
+      location = listed;
     }
     mark('state rewritten for erasure');
     this.#logger.info('defragmented', { revision });
+  }
+
+  #isCurrent(state: StateStore | undefined): state is StateStore {
+    if (state === this.#state.current) return true;
+    this.#logger.warn(
+      'a snapshot has replaced the state before its erasure ended: repeat the defrag',
+    );
+    return false;
   }
 }

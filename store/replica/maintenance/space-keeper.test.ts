@@ -174,6 +174,40 @@ t.test('a defrag that does not fit is refused, and one cut short is not logged',
   }
 });
 
+t.test(
+  'a refused pass waits ever longer, but not for a new defrag or under the alarm',
+  async (t) => {
+    const cluster = new SimReplicas('refused', 1, { quotaBytes: 1_000_000 });
+    const { simulator } = cluster;
+    await cluster.startAll();
+    const member = cluster.members[0]!;
+    const { kv } = member.replica!;
+    const engine: KvEngine = member.engines.current;
+    let refusals = 0;
+    let isFreed = false;
+    engine.reclaim = (_, options) => {
+      isFreed ||= options?.isForced === true;
+      if (isFreed) return Promise.resolve();
+      refusals += 1;
+      return Promise.reject(storeError('STORE_NO_SPACE', 'it does not fit'));
+    };
+    await simulator.runUntilSettled(kv.retained.erase());
+    await simulator.runFor(8 * 60_000);
+    t.equal(refusals, 4, 'at once, and after 1, 3 and 7 minutes');
+    await simulator.runUntilSettled(kv.retained.erase());
+    await simulator.runFor(3_000);
+    t.same([refusals, isFreed], [5, false]);
+
+    engine.sizeBytes = () => Promise.resolve(isFreed ? 0 : 2_000_000);
+    const put = { kind: 'put', key: utf8('k'), leaseId: NO_ID, withPrevious: false } as const;
+    const success = [{ ...put, value: new Uint8Array(1_100_000) }];
+    await simulator.runUntilSettled(cluster.client().kv.txn({ compare: [], success, failure: [] }));
+    await simulator.runFor(70_000);
+    const { alarms } = await simulator.runUntilSettled(kv.status());
+  t.same([isFreed, alarms, cluster.failures], [true, [], []]);
+  },
+);
+
 t.test('"defragmented" is not logged while a reader keeps a replaced table on disk', async (t) => {
   const cluster = new SimReplicas('pinned', 1);
   const { simulator } = cluster;
@@ -191,6 +225,10 @@ t.test('"defragmented" is not logged while a reader keeps a replaced table on di
   files = ['6.ldb'];
   await simulator.runFor(60_000);
   t.same(lines.splice(0), ['erased data stays until a backup or scan ends']);
+  Object.assign(engine, { location: 'state/2' });
+  files = ['state/1'];
+  await simulator.runFor(180_000);
+  t.same(lines, [], 'the old directory of an engine that has moved still has the table');
   files = ['9.ldb'];
   await simulator.runFor(61_000);
   t.same(lines, ['defragmented'], 'a table of a later merge has nothing that was erased');

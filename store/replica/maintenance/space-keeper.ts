@@ -45,12 +45,25 @@ const REWRITE_SOON_MS = 2_000;
 const REWRITE_INTERVAL_MS = { first: REWRITE_SOON_MS, max: 60_000 };
 /** A further rewrite also waits this many times as long as the last took, for large states. */
 const REST_FACTOR = 3;
+/** The pause before a retry doubles up to this multiple. Each retry may abort a scrub. */
+const RETRY_FACTOR_MAX = 32;
 
 /** A pass that is due or running. */
 interface Pass {
   readonly mode: ReclaimMode;
   /** Over the quota, or to erase: the pass then aborts a scrub that pins the old files. */
   readonly isUrgent: boolean;
+  /** Under the alarm, a pass that may fill the disk is better than none. */
+  readonly isForced: boolean;
+}
+
+/** A pass that has not finished. */
+interface Retry {
+  readonly mode: ReclaimMode;
+  readonly atMs: number;
+  readonly failures: number;
+  /** What retention wanted then. A newer wish does not wait. */
+  readonly wanted: unknown;
 }
 
 /** Checks the state's size, also while a pass runs. */
@@ -72,8 +85,7 @@ export class SpaceKeeper {
   #retainedBytes = 0;
   #rewriteAtMs: number;
   #furtherRewrites = 0;
-  /** Set after a pass that has not finished: when it is tried again. */
-  #retry: { readonly mode: ReclaimMode; readonly atMs: number } | undefined;
+  #retry: Retry | undefined;
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
@@ -113,7 +125,7 @@ export class SpaceKeeper {
     // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes.
     if (mode !== undefined && sweeper.nextRevision > this.#dueRevision) {
       this.#dueRevision = Infinity;
-      this.#pass = { mode, isUrgent: diskBytes > limit || mode === 'rewrite' };
+      this.#pass = { mode, isUrgent: diskBytes > limit || mode === 'rewrite', isForced: isUp };
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.
       if (isFull && !isReclaimed) return;
     }
@@ -140,11 +152,15 @@ export class SpaceKeeper {
     { limit, isUp }: { limit: number; isUp: boolean },
   ): ReclaimMode | undefined {
     const { state, clock, quotaBytes } = this.#options;
-    const wanted = wantedPassOf(state.current);
+    const { compactor, retention } = state.current;
     const retry = this.#retry;
-    if (retry) return clock.monotonicMs() < retry.atMs ? undefined : (wanted ?? retry.mode);
+    const isPostponed =
+      retry !== undefined &&
+      clock.monotonicMs() < retry.atMs &&
+      retry.wanted === retention.wantedPass;
+    if (isPostponed && !isUp) return undefined;
+    const wanted = isPostponed ? undefined : (wantedPassOf(state.current) ?? retry?.mode);
     if (wanted !== undefined) return wanted;
-    const { compactor } = state.current;
     const isCompacted = compactor.compactDone > this.#compactDone || this.#newlyRetainedBytes > 0;
     if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
     if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
@@ -170,7 +186,7 @@ export class SpaceKeeper {
     return Math.max(0, this.#options.state.current.retention.bytes - this.#retainedBytes);
   }
 
-  async #run({ mode }: Pass, signal: AbortSignal): Promise<void> {
+  async #run({ mode, isForced }: Pass, signal: AbortSignal): Promise<void> {
     const { state, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { compactDone } = state.current.compactor;
@@ -182,25 +198,28 @@ export class SpaceKeeper {
     this.#retainedBytes = retention.bytes;
     const wanted = wantedPassOf(state.current) === mode ? retention.wantedPass : undefined;
     if (wanted) retention.wantedPass = undefined;
-    const obstacle = await obstacleOf(reclaimer.pass(mode));
-    this.#pass = 'ended';
+    const obstacle = await obstacleOf(reclaimer.pass(mode, isForced));
+    this.#pass = obstacle === undefined ? 'ended' : 'none';
     // A member that stops skips the pieces that would have to wait.
     if (signal.aborted || reclaimer !== state.current.reclaimer) return;
+    const endMs = clock.monotonicMs();
+    this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
+    const intervalMs = backoff(REWRITE_INTERVAL_MS, this.#furtherRewrites);
+    const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
+    this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
     if (obstacle !== undefined) {
       if (wanted && retention.wantedPass?.mode !== 'rewrite') retention.wantedPass = wanted;
       if (!this.#retry) logger.warn('postponed the rewrite of the tables', { cause: obstacle });
-      this.#retry = { mode, atMs: clock.monotonicMs() + tuning.reclaim.retryMs };
+      const { retryMs } = tuning.reclaim;
+      const failures = this.#retry?.failures ?? 0;
+      const atMs = endMs + backoff({ first: retryMs, max: RETRY_FACTOR_MAX * retryMs }, failures);
+      this.#retry = { mode, atMs, failures: failures + 1, wanted: retention.wantedPass };
       return;
     }
     this.#retry = undefined;
     retention.reclaimed();
     mark('pass over the files');
     if (wanted?.mode === 'rewrite') this.#erasure.rewritten(compactDone);
-    const endMs = clock.monotonicMs();
-    this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
-    const intervalMs = backoff(REWRITE_INTERVAL_MS, this.#furtherRewrites);
-    const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
-    this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
   }
 }
 

@@ -210,7 +210,7 @@ export class Sweeper {
     mark('swept range reclaimed');
     // The engine cuts it only if there is much live data between its ranges.
     await this.#options.reclaimer
-      .run(currentBounds(piece), 'reclaim', 2 * piece.bytes)
+      .run(currentBounds(piece), 'reclaim', { pieceBytes: 2 * piece.bytes })
       .catch((error: unknown) => {
         // On a tight disk, the range is left to LevelDB's own merges or a later pass.
         if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
