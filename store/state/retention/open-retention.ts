@@ -53,10 +53,13 @@ export async function openRetention(
   }
   const stored = decodeRetention(engine.location, value);
   // An older release may have run since. It removes in order, so this record would be gone.
-  const oldest = revisionLogKey(Math.max(stored.releasedRevision, FIRST_REVISION) + 1, 0);
+  const oldest = Math.max(stored.releasedRevision, FIRST_REVISION) + 1;
+  const hasOldest = engine.getSync(revisionLogKey(oldest, 0)) !== undefined;
+  // A large delete has no records until its sweep writes them.
+  const isOldestUnswept = sweeps.sweeps[0]?.main === oldest;
   // Its removal waits only for a sweep, which drops the values of a delete that is compacted.
   const isSweptByOther = !equalBytes(sweepMark, stored.sweepMark);
-  const isWhole = !isSweptByOther && engine.getSync(oldest) !== undefined;
+  const isWhole = !isSweptByOther && (hasOldest || isOldestUnswept);
   const releasedRevision = Math.max(stored.releasedRevision, isWhole ? 0 : compactRevision);
   const unnoted = revision - (stored.timeline.at(-1) as Period).revision;
   if (unnoted <= 0)

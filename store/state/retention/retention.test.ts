@@ -185,6 +185,16 @@ t.test('a kill after any slice of a sweep loses nothing that is retained', async
   );
 });
 
+t.test('a restart keeps a large delete that is the oldest retained change', async (t) => {
+  const { store, engine } = await deleted();
+  store.retention.timeline();
+  await store.retention.release(7);
+  const restarted = (await Bench.open(engine.fork(), RETAINS)).store;
+  t.equal(restarted.retention.retainedRevision, 7);
+  await settle(restarted);
+  t.equal(fromUtf8((await eventsOf(restarted, ALL, 8))[5]!.previous!.value), 'value');
+});
+
 t.test('a slice after one of an older release does not vouch for it', async (t) => {
   let bench = await deleted();
   await bench.store.sweeper.step();
