@@ -91,6 +91,7 @@ async function checkKeys(
   };
   const found = await readAt(member, read.revision, call, ({ revision }) => revision);
   if (found === undefined) return undefined;
+  checkGenuine(log.model, found, read.kind === 'list' && read.keysOnly);
   const { revision } = found;
   const pairs = pairsIn(
     log.model.keysAt(read.revision || revision),
@@ -106,6 +107,16 @@ async function checkKeys(
   const count = read.withCount ? pairs.length : undefined;
   expectSame(show(read), found, { revision, ...page, count });
   return page.keyValues;
+}
+
+/** Not even damage under a running member excuses a value that the key never had. */
+function checkGenuine(model: Model, response: object, isKeysOnly: boolean): void {
+  const { keyValue = [], keyValues = [] } = toPlain(response) as Record<string, Pair | Pair[]>;
+  for (const { key, value, modRevision } of [keyValue, keyValues].flat()) {
+    const had = modRevision > model.now.revision ? undefined : model.keysAt(modRevision).get(key);
+    if (had !== undefined && (isKeysOnly || had.value === value)) continue;
+    throw new Error(`The key ${show(key)} did not have ${show(value)} at revision ${modRevision}`);
+  }
 }
 
 /** A page may also end once it has about 4 MiB. */

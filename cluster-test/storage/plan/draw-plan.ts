@@ -118,15 +118,16 @@ function choreChoices(random: Random, requests: Requests): Choice[] {
 function faultChoices(random: Random): Choice[] {
   const isSo = (): boolean => random.below(2) === 0;
   const ms = (): number => random.pick([200, 1_000, 2_000]);
-  const flip = (): Flip => ({
+  const flip = (isCut: boolean): Flip => ({
     tableShare: random.unit(),
     isBySize: random.below(3) > 0,
     offsetShare: random.unit(),
     bit: random.below(8),
+    isCut,
   });
   return [
-    [2.5, () => ({ kind: 'restart', isKilled: isSo(), flip: flip() })],
-    [1, () => ({ kind: 'flip', flip: flip() })],
+    [2.5, () => ({ kind: 'restart', isKilled: isSo(), flip: flip(random.below(5) === 0) })],
+    [1, () => ({ kind: 'flip', flip: flip(false) })],
     [
       2,
       () => ({

@@ -55,6 +55,8 @@ export interface Flip {
   readonly isBySize: boolean;
   readonly offsetShare: number;
   readonly bit: number;
+  /** In a stopped member, the table is cut off there instead. */
+  readonly isCut: boolean;
 }
 
 export interface Restart {

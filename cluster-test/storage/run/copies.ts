@@ -1,5 +1,6 @@
 /** Transfers, backups and restores. Writes go on between the pieces of each. */
 import { RealDisk } from '../../../base/node';
+import { hasCode } from '../../../base/error';
 import { SeededRandom } from '../../../base/ports/random';
 import type { SnapshotMeta } from '../../../raft';
 import { planRestore, restoreState, type RestorePlan } from '../../../store/backup/restore';
@@ -73,8 +74,13 @@ async function sendFiles(
   try {
     return await send(world, receiver, step, false);
   } catch (error) {
-    const hasFault = world.damage !== undefined || sender.hasLackedDescriptors;
-    if (!step.isReceiverTight && !hasFault) throw error;
+    const isExplained =
+      (step.isReceiverTight && hasCode(error, 'STORE_NO_SPACE')) ||
+      (world.damage !== undefined && hasCode(error, 'STORE_CORRUPT')) ||
+      // The sender's engine may still be moving after a shortage.
+      ((sender.hasLackedDescriptors || sender.disk.hasRejectedWrite) &&
+        hasCode(error, 'STORE_STOPPED'));
+    if (!isExplained) throw error;
     return undefined;
   }
 }

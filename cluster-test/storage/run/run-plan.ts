@@ -49,7 +49,7 @@ export async function runPlan(plan: Plan, directory: string): Promise<void> {
         throw new Error(`Step ${at} (${step.kind}) has failed`, { cause });
       });
       damagedSteps = world.member.hasFoundDamage ? damagedSteps + 1 : 0;
-      if (damagedSteps > DAMAGED_STEPS) await rebuild(world);
+      if (damagedSteps > DAMAGED_STEPS) await awaitReaction(world).then(() => rebuild(world));
     }
     if (world.damage === undefined) {
       await world.wait(
@@ -91,8 +91,16 @@ async function recover(world: World, failure: unknown): Promise<void> {
     if (failure instanceof Exit && !failure.isForWrite && !mayExit) throw failure;
   } else if (damage === 'atRest') throw failure;
   else if (failure instanceof WrongResult) await awaitReport(world, failure);
-  else if (!(failure instanceof Exit)) throw failure;
+  else throw failure;
   await rebuild(world);
+}
+
+/** A sole voter that knows of damage must raise its alarm, and any other member must exit. */
+function awaitReaction(world: World): Promise<void> {
+  const { member, log, settings } = world;
+  const hasReacted = (): boolean =>
+    member.hasExited || (settings.isSoleVoter && log.model.now.alarms.includes('corrupt'));
+  return world.until(hasReacted, 'the reaction to damage', []);
 }
 
 /** A write that LevelDB rejects has LevelDB's own error. */

@@ -2,6 +2,7 @@
 import { assertNever } from '../../../base/assert';
 import { hasCode } from '../../../base/error';
 import { checkErased } from '../check/retained';
+import { expect } from '../check/violation';
 import type { Step } from '../plan/plan';
 import { takeDescriptors } from '../subject/shortages';
 import { read, unlessExplained, watch, write } from './client-steps';
@@ -84,8 +85,12 @@ async function erase(world: World, isAwaited: boolean): Promise<void> {
   const { compactRevision } = member.position;
   member.defragmentedRevision = undefined;
   const mayBeRefused = member.disk.isLimited;
+  const wasFull = member.disk.isVisiblyFull;
   const erasing = member.store.retained.erase().then(
-    () => true,
+    () => {
+      expect(!wasFull || !member.disk.isVisiblyFull, 'An erasure has begun on a full disk');
+      return true;
+    },
     (error: unknown) => {
       if (!mayBeRefused || !hasCode(error, 'STORE_NO_SPACE')) throw error;
     },

@@ -1,5 +1,5 @@
 /** What lasts through a run: the clock, the log, the member in service, and the injected faults. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deferred } from '../../../base/async/deferred';
 import { delay, type Cancel } from '../../../base/ports/clock';
@@ -92,6 +92,7 @@ export class World {
   async rebuild(): Promise<void> {
     await this.discardAll();
     this.damage = undefined;
+    rmSync(join(this.#directory, DAMAGE_NOTE), { force: true });
     this.stale = undefined;
     const home = this.newHome();
     await this.found(home);
@@ -134,8 +135,10 @@ export class World {
   }
 
   flip(root: string, flip: Flip, when: NonNullable<World['damage']>): void {
+    // First, since LevelDB's thread may meet the bit at once.
     writeFileSync(join(this.#directory, DAMAGE_NOTE), '');
     if (flipBit(root, flip) && this.damage !== 'whileRunning') this.damage = when;
+    if (this.damage === undefined) rmSync(join(this.#directory, DAMAGE_NOTE));
   }
 
   /** Starts a shortage in place of any earlier one. `begin` returns how to end it. */

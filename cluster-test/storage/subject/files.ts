@@ -1,5 +1,5 @@
 /** What a run does to a member's files, behind the member's back. */
-import { closeSync, copyFileSync, linkSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, copyFileSync, ftruncateSync, linkSync, mkdirSync, openSync } from 'node:fs';
 import { readdirSync, readFileSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -67,6 +67,7 @@ export function flipBit(directory: string, flip: Flip): boolean {
   readSync(file, byte, 0, 1, offset);
   byte.writeUInt8(byte.readUInt8() ^ (1 << flip.bit));
   writeSync(file, byte, 0, 1, offset);
+  if (flip.isCut) ftruncateSync(file, offset);
   closeSync(file);
   return true;
 }
