@@ -105,7 +105,7 @@ function choreChoices(random: Random, requests: Requests): Choice[] {
     [3, () => ({ kind: 'flush', isAwaited: isSo() })],
     [3, () => ({ kind: 'wait', ms: random.pick([100, 1_000, 5_000, 20 * MINUTE_MS]) })],
     [2, () => ({ kind: 'rest' })],
-    [1, () => ({ kind: 'erase', isAwaited: isSo() })],
+    [1, () => ({ kind: 'erase', isAwaited: isSo(), isDiskFull: random.below(4) === 0 })],
     [1.5, () => restart(false)],
     [1.5, () => restart(true)],
     [0.8, () => transfer(true)],

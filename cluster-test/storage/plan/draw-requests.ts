@@ -165,13 +165,21 @@ export class Requests {
 
   #wanted(): { limit: number; keysOnly: boolean; selection?: Selection } {
     const random = this.#random;
-    const sortBy = random.pick(['key', 'key', 'version', 'modRevision', 'value'] as const);
+    const sortBy = random.pick([
+      'key',
+      'key',
+      'key',
+      'key',
+      'version',
+      'modRevision',
+      'value',
+    ] as const);
     const bounds = this.#isSo(0.2) && { minModRevision: this.#revision() };
     const order = random.pick(['ascending', 'descending'] as const);
     return {
       limit: random.pick([0, 0, 1, 1 + random.below(30)]),
       keysOnly: this.#isSo(0.2),
-      ...(this.#isSo(0.3) && { selection: { sortBy, order, ...bounds } }),
+      ...(this.#isSo(0.4) && { selection: { sortBy, order, ...bounds } }),
     };
   }
 

@@ -82,7 +82,8 @@ export type Step =
   | { readonly kind: 'wait'; readonly ms: number }
   /** Waits until sweeps, compaction and the count have ended. */
   | { readonly kind: 'rest' }
-  | { readonly kind: 'erase'; readonly isAwaited: boolean }
+  /** With `isDiskFull`, a first attempt must be refused. */
+  | { readonly kind: 'erase'; readonly isAwaited: boolean; readonly isDiskFull: boolean }
   | Restart
   /** The receiver takes over. It is new, or else the sender of the last transfer. */
   | ({

@@ -10,15 +10,14 @@ export async function restart(
   world: World,
   { isKilled, tuningSeed, flip }: Restart,
 ): Promise<void> {
-  const old = world.member;
-  const isDiskTight = old.disk.isLimited;
   world.liftFault();
+  const old = world.member;
   const root = isKilled ? world.newPath() : old.home.root;
   const durableIndex = old.state.durableAppliedIndex();
   if (isKilled) {
     copyAsKilled(old.home.root, root);
-    // No wait for space may outlast a stop.
-    if (isDiskTight) old.disk.limit(0, false);
+    // The original is free for one more trial: no wait for space may outlast its stop.
+    old.disk.limit(0, false);
     await world.discardAll();
     old.disk.lift();
   } else await world.close(old);

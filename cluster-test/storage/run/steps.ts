@@ -37,6 +37,7 @@ export async function runStep(world: World, step: Step): Promise<void> {
     case 'rest':
       return rest(world);
     case 'erase':
+      if (step.isDiskFull) await eraseOnFullDisk(world);
       return erase(world, step.isAwaited);
     case 'restart':
       return restart(world, step);
@@ -78,6 +79,20 @@ export async function rest(world: World): Promise<void> {
   await world.until(() => member.hasFoundDamage || areCaughtUp(), 'the watches');
 }
 
+async function eraseOnFullDisk(world: World): Promise<void> {
+  const { member } = world;
+  world.liftFault();
+  member.home.keptFrom = undefined;
+  member.disk.limit(-Infinity, false);
+  const refusal = member.store.retained.erase().then(
+    () => false,
+    (error: unknown) => hasCode(error, 'STORE_NO_SPACE') || Promise.reject(error as Error),
+  );
+  const isRefused = await world.wait(unlessExplained(world, member, refusal), 'a refusal');
+  member.disk.lift();
+  expect(isRefused !== false, 'An erasure has begun on a full disk');
+}
+
 /** If it `isAwaited`, the files are searched once the member says that it has finished. */
 async function erase(world: World, isAwaited: boolean): Promise<void> {
   const { member } = world;
@@ -85,12 +100,8 @@ async function erase(world: World, isAwaited: boolean): Promise<void> {
   const { compactRevision } = member.position;
   member.defragmentedRevision = undefined;
   const mayBeRefused = member.disk.isLimited;
-  const wasFull = member.disk.isVisiblyFull;
   const erasing = member.store.retained.erase().then(
-    () => {
-      expect(!wasFull || !member.disk.isVisiblyFull, 'An erasure has begun on a full disk');
-      return true;
-    },
+    () => true,
     (error: unknown) => {
       if (!mayBeRefused || !hasCode(error, 'STORE_NO_SPACE')) throw error;
     },

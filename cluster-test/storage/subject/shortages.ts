@@ -26,11 +26,6 @@ export class SmallDisk extends RealDisk {
     return this.#capacityBytes !== undefined;
   }
 
-  /** Whether it reports that no byte is free. */
-  get isVisiblyFull(): boolean {
-    return !this.#isHidden && this.#freeBytes === 0;
-  }
-
   /** With `isHidden`, it reports free space until a write has failed. */
   limit(freeBytes: number, isHidden: boolean): void {
     this.#capacityBytes = bytesIn(this.#root) + freeBytes;
