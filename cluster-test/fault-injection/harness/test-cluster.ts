@@ -65,7 +65,7 @@ export interface OwnEnd {
 }
 
 const LOOK_MS = 50;
-const HOOK = 'cluster-test/fault-injection/harness/member-hook.ts';
+const hookPath = (): string => builtPath('cluster-test/fault-injection/harness/member-hook.ts');
 /** A constant delay, so that a replica is back soon after its disk is repaired. */
 const BACKOFF = { firstMs: 300, maxMs: 300 };
 /** The checker must know every write to the PodDisruptionBudgets that a workload uses. */
@@ -139,7 +139,7 @@ export class TestCluster implements RunningCluster {
     const settings = { ...LOCAL_DEFAULTS, dataDir, replicas, apiservers, controllers: CONTROLLERS };
     const prepared = await prepareCluster(settings, {
       profile,
-      nodeArgs: ['--enable-source-maps', '--require', builtPath(HOOK), ...routedNodeArgs()],
+      nodeArgs: ['--enable-source-maps', '--require', hookPath(), ...routedNodeArgs()],
       backoff: BACKOFF,
       start: (spec, events) => cluster.#startChild(spec, events),
       onCrash: (name, how) => void cluster.ownEnds.push({ name, how, atMs: performance.now() }),
@@ -255,7 +255,7 @@ export class TestCluster implements RunningCluster {
   startBeside(spec: ChildSpec, events: ChildEvents): RunningChild {
     this.afflict(spec.name, SOUND);
     const env = { ...spec.env, [CONDITIONS_VARIABLE]: this.#conditionsFile(spec.name) };
-    const args = (): string[] => ['--require', builtPath(HOOK), ...spec.args()];
+    const args = (): string[] => ['--require', hookPath(), ...spec.args()];
     return this.#guard.startChild({ ...spec, env, args }, events);
   }
 
