@@ -48,7 +48,9 @@ t.test('a single replica is not tested with faults that need peers', async (t) =
     profile: 'up',
     directory: '',
   } as const;
-  await t.rejects(runClusterTestCommand(flags), { message: /^--replicas must be 3, 5 or 7/ });
+  const refusal = { message: /^--replicas must be 3, 5 or 7/ };
+  await t.rejects(runClusterTestCommand(flags), refusal);
+  await t.rejects(runClusterTestCommand({ ...flags, scenario: 'chores,join-beside-rot' }), refusal);
 });
 
 t.test('a campaign that would test nothing, or another build, is rejected', async (t) => {

@@ -97,9 +97,13 @@ function selectFaults(scenario: string | undefined, replicas: number): readonly 
     );
   }
   const faults = named.filter(({ needsPeers }) => replicas > 1 || needsPeers !== true);
-  if (faults.length > 0) return faults;
+  const names = scenario?.split(',') ?? [];
+  const isNamedLeftOut = named.some(
+    (fault) => !faults.includes(fault) && names.includes(fault.name),
+  );
+  if (faults.length > 0 && !isNamedLeftOut) return faults;
   throw new CommandError(
-    `--replicas must be 3, 5 or 7 for --scenario "${scenario ?? ''}": its faults need peers.`,
+    `--replicas must be 3, 5 or 7 for --scenario "${scenario ?? ''}": a fault in it needs peers.`,
   );
 }
 
