@@ -12,6 +12,12 @@ const MINUTE_MS = 60_000;
 /** Values of this size fill several of LevelDB's tables, which have at least 1 MiB. */
 const LARGE_VALUE_BYTES = 40 * KIB;
 
+/** Follows a start, before the work that it has left for later is done. */
+const CRASH_SOON: readonly Step[] = [
+  { kind: 'flush', isAwaited: true },
+  { kind: 'restart', isKilled: true },
+];
+
 type Choice = readonly [weight: number, draw: () => Step];
 
 export function drawPlan(seed: string): Plan {
@@ -41,7 +47,8 @@ export function drawPlan(seed: string): Plan {
     const { kind } = steps.at(-1) as Step;
     // A chore or fault often meets the next one, before its effects have passed.
     const isPaired = !['write', 'read', 'watch'].includes(kind) && random.below(3) === 0;
-    steps.push(choose(random, isPaired ? chores : all));
+    const isCrashLoop = kind === 'restart' && random.below(4) === 0;
+    steps.push(...(isCrashLoop ? CRASH_SOON : [choose(random, isPaired ? chores : all)]));
   }
   return { seed, settings: drawSettings(random.fork('settings'), shape), steps };
 }
