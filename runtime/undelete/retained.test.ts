@@ -114,7 +114,7 @@ t.test('an erasure removes the records, and then rewrites the files', async (t) 
   t.ok((await member!.engines.current.sizeBytes()) < 10_000);
   t.same(
     passes().map(({ args }) => args),
-    [['rewrite']],
+    [['rewrite', false]],
   );
 });
 
@@ -179,7 +179,7 @@ t.test('it gives way to a disk that fills, and has its space reclaimed', async (
   t.notOk(await has('a', revision));
   t.same(
     passes().map(({ args }) => args),
-    [['reclaim']],
+    [['reclaim', false]],
   );
 });
 
