@@ -19,6 +19,7 @@ interface LinkNetwork {
   readonly broken: BrokenLinks;
   mayDouble(frame: Uint8Array): boolean;
   conditionsOf(from: SimProcess, to: SimProcess): Readonly<SimNetworkConditions>;
+  isHealed(process: SimProcess): boolean;
   delayMs(conditions: SimNetworkConditions): number;
   successor(end: SimLink): SimLink | undefined;
   track(end: SimLink, isOpen: boolean): void;
@@ -160,6 +161,8 @@ export class SimLink implements Link {
       const lateMs = conditions.doubleLateMs * random.unit() ** 8;
       const copy = copyBytes(frame);
       peer.process.simulator.schedule(network.delayMs(conditions) + lateMs, () => {
+        // A trickle of old heartbeats would keep healed members from electing a leader.
+        if (network.isHealed(peer.process)) return;
         const now = network.successor(peer);
         if (now?.process.isAlive === true) now.process.schedule(0, () => now.#receive(copy));
       });

@@ -90,8 +90,12 @@ export class SimNetwork {
   }
 
   conditionsOf(from: SimProcess, to: SimProcess): Readonly<SimNetworkConditions> {
-    const isHealed = this.healed.has(from.name) && this.healed.has(to.name);
+    const isHealed = this.isHealed(from) && this.isHealed(to);
     return isHealed ? GOOD_NETWORK : this.conditions;
+  }
+
+  isHealed({ name }: SimProcess): boolean {
+    return this.healed.has(name);
   }
 
   delayMs({ delayMinMs, delayMaxMs, tailRate, tailMeanMs } = this.conditions): number {
