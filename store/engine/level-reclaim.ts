@@ -12,7 +12,7 @@ import { mark } from '../../base/mark';
 import { delay, type Clock } from '../../base/ports/clock';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { StoreTuning } from '../tuning';
-import type { EngineIterator, EngineRange, ReclaimOptions } from './engine';
+import type { EngineIterator, EngineRange, Flush, ReclaimOptions } from './engine';
 import { splitAtTables, type LevelTable } from './level-manifest';
 import { fittingPart, measureLive, rewriteRefusal, type LevelSpace } from './level-space';
 
@@ -56,7 +56,7 @@ export async function reclaimInPieces(
   range: EngineRange,
   options: ReclaimOptions,
 ): Promise<void> {
-  const { pieceBytes, isCanceled = () => false, runFlush = (flush) => flush() } = options;
+  const { pieceBytes, isCanceled = () => false, runFlush = (flush: Flush) => flush() } = options;
   const { largePieceBytes, backlogWaitMsMax } = level.limits;
   const bytes = pieceBytes ?? Math.max(largePieceBytes, await pieceBytesOf(level));
   const pieces = splitAtTables(range, await level.tables(), bytes);

@@ -204,7 +204,7 @@ t.test(
     await simulator.runUntilSettled(cluster.client().kv.txn({ compare: [], success, failure: [] }));
     await simulator.runFor(70_000);
     const { alarms } = await simulator.runUntilSettled(kv.status());
-  t.same([isFreed, alarms, cluster.failures], [true, [], []]);
+    t.same([isFreed, alarms, cluster.failures], [true, [], []]);
   },
 );
 
