@@ -68,6 +68,8 @@ t.test('files have their places, and every listed path has a test', (t) => {
     'upgrade/stored-data-older.long': GROUPS[0],
     'end-to-end/raft-library/upgrade.long': GROUPS[0],
     'end-to-end/control-plane/explore.long': GROUPS[1],
+    'storage/storage.long': 'always',
+    'storage/rare-paths.long': GROUPS[2],
     'end-to-end/commands/up': 'rotation',
   })) {
     t.equal(placeOf(`cluster-test/${name}.test.ts`), place, name);
@@ -82,10 +84,10 @@ t.test('a group is due after a change of its files, or of what they depend on', 
       .join();
   t.equal(due(), '');
   t.equal(due('bench/main.ts', 'raft/wal/wal.test.ts'), '');
-  t.equal(due('raft/wal/wal.ts'), 'older releases');
+  t.equal(due('raft/wal/wal.ts'), 'older releases,rare paths and chores');
   t.equal(due('ui/model/model.ts'), 'explore');
   t.equal(due('testing/explore/search.long.test.ts'), 'explore');
-  t.equal(due(...EVERYTHING), 'older releases,explore');
+  t.equal(due(...EVERYTHING), 'older releases,explore,rare paths and chores');
   t.end();
 });
 
@@ -142,6 +144,7 @@ t.test('the report names each file that is left out, and why', (t) => {
       '  cluster-test/upgrade/o1',
       '  cluster-test/upgrade/o2',
       'explore: 1 of 1 files run.',
+      'rare paths and chores: 0 of 0 files run.',
       'rotation: 1 of 4 files run, since no more fit. Each runs within 4 consecutive commits. Left out:',
       '  cli/r2',
       '  cli/r3',

@@ -25,6 +25,11 @@ export const GROUPS: readonly Group[] = [
     paths: ['testing/explore/', 'cluster-test/end-to-end/control-plane/explore'],
     areas: ['testing'],
   },
+  {
+    name: 'rare paths and chores',
+    paths: ['cluster-test/storage/rare-paths', 'cluster-test/fault-injection/run/chores'],
+    areas: ['store'],
+  },
 ];
 
 /** Files that always run, besides those of the areas `raft` and `store` that are in no group. */
