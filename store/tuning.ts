@@ -21,7 +21,7 @@ const ENGINE = {
    * store also fits the table cache, and so needs no descriptor for a read once it serves.
    */
   verifiedFirstBytesMax: 400 * MIB,
-  /** The free space beside received files, for their logs' tables, a first merge and the WAL. */
+  /** The room for a merge. With less spare space, a disk counts as tight (S78). */
   spareBytes: 128 * MIB,
   level: {
     /** Larger blocks save system calls. LevelDB's least is 1 KiB. */
@@ -71,7 +71,7 @@ const ENGINE = {
     backlogMib: 30,
     /** Under a load that keeps the merges behind, space is still freed. */
     backlogWaitMsMax: 30_000,
-    /** The free space that a piece leaves to clients' writes: two WAL segments. */
+    /** The free space that background work leaves to clients' writes: two WAL segments. */
     spareBytes: 16 * MIB,
     /** A piece that does not fit waits for two table checks, which release the merged tables. */
     spaceWaitMsMax: 12_000,
@@ -133,6 +133,8 @@ const WRITES = {
     rangesMax: 4_096,
     /** The smallest swept range, in removed bytes, that is worth reclaiming. */
     pieceBytesMin: 32 * MIB,
+    /** A sweep that has no room for its copies looks again after this. */
+    spacePollMs: 500,
   },
   /** The changes that compaction removes between two applies, at 10 µs each. */
   compactionSlice: { changesMin: 100, changesMax: 500 },
@@ -148,6 +150,10 @@ const COUNTS = {
     newKeys: 256,
     /** Neighbours with at most this many keys in all are merged, so empty blocks disappear. */
     mergedKeysMax: 128,
+    /** The size of the stored index, which each flush writes. It fits a million short keys. */
+    storedBytes: 256 * KIB,
+    /** The most changes that a start adds to the stored index: those of two flushes. */
+    replayedMax: 250_000,
   },
   /**
    * A lookup costs about 32 steps of a scan. Halving stands in for LevelDB's merges, and bounds the
@@ -229,6 +235,14 @@ const MAINTENANCE = {
   },
   /** The state hash after every so many entries is kept. Members compare those that they share. */
   hashInterval: 256,
+  /** While clients wait, background work pauses this much longer than it has worked (S77). */
+  budget: {
+    pausePerWork: 2,
+    /** The rate that all of it keeps together, so that a new member can still catch up. */
+    bytesPerSecondMin: 32 * MIB,
+    /** Other jobs wait for this pause too, and a piece of a rewrite can take many seconds. */
+    pauseMsMax: 1_000,
+  },
   /** Multiplies the delays of the jobs in `replica/maintenance/schedule.ts`. */
   jobDelayFactor: 1,
   /** A batch of `undelete`: within a transaction's default limits, and short for other writers. */

@@ -80,6 +80,11 @@ export class LinearizableRead {
     this.#stopListening = options.proposer.onLeadershipChange(() => this.#retryNow());
   }
 
+  /** Whether a read is waiting. */
+  get isWaiting(): boolean {
+    return this.#readers.length > 0 || this.#round !== undefined || this.#confirmed.length > 0;
+  }
+
   /** Resolves when a read that begins then is linearizable. */
   confirm(): Promise<ReadConfirmation> {
     if (this.#isStopped) return Promise.reject(this.#stoppedError());

@@ -8,6 +8,7 @@
  * fixed point in time; and that keys are ordered bytewise.
  */
 import type { StoreError } from '../errors';
+import type { SpareSpace } from './free-space';
 
 /** Keys from `start` (inclusive) to `end` (exclusive), or to the last key. */
 export interface EngineRange {
@@ -88,6 +89,8 @@ export interface ReclaimOptions {
   readonly isForced?: boolean | undefined;
   /** Ends the work before the next piece. */
   readonly isCanceled?: () => boolean;
+  /** Awaited between two pieces. */
+  readonly pause?: (() => Promise<void>) | undefined;
   /** Each piece begins with a flush, which this runs when the owner has no write in flight. */
   readonly runFlush?: (flush: Flush, piece: EngineRange) => Promise<void>;
 }
@@ -110,6 +113,8 @@ export interface KvEngine {
    * in memory, even synced ones, and every flush then fails.
    */
   readonly damage?: StoreError | undefined;
+  /** Set for the engine in use of a member, whose background work must spare the disk (S78). */
+  readonly space?: SpareSpace | undefined;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
   /** Values in the order of the keys. */
@@ -147,6 +152,16 @@ export interface KvEngine {
    * covers those that were read or merged since the last such call, which must have ended.
    */
   checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number>;
+  /**
+   * Verifies the merged files that the next `used` check would, which frees their space. Resolves
+   * with the size of those that readers still keep on disk.
+   */
+  checkMergedFiles?(): Promise<number>;
+  /**
+   * Resolves when the files that a start has left have all passed their check (S72). Meanwhile,
+   * `pause` is called after each one that no read is waiting for.
+   */
+  verified?(pause?: (bytes: number) => Promise<void>): Promise<void>;
   /** The approximate storage size. That of a range may lack the writes since the last flush. */
   sizeBytes(range?: EngineRange): Promise<number>;
   /** May be called twice. Does not flush. */

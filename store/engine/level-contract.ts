@@ -1,6 +1,7 @@
 /** What opening a LevelDB engine takes, and what it gives. */
 import type { StoreTuning } from '../tuning';
 import type { KvEngine } from './engine';
+import type { FreeSpace } from './free-space';
 import type { PrepareOptions } from './level-prepare';
 
 /** The directory and tuning of a LevelDB engine. */
@@ -11,6 +12,8 @@ export interface LevelEngineOptions extends PrepareOptions {
   readonly writeBufferBytes?: number;
   /** False saves CPU for data that is read back at once. Default true. */
   readonly isCompressed?: boolean;
+  /** The owner of the disk's free space. Without it, every rewrite is taken to fit. */
+  readonly space?: FreeSpace;
   /** How large the database may become. */
   readonly quotaBytes?: number | undefined;
   /** The process's limit on file descriptors, of which the engine holds a share. */
@@ -25,8 +28,7 @@ export interface OpenedLevel extends KvEngine {
   readonly loggedSequence: number;
   /** About how much of the logs may not be in tables yet. */
   readonly loggedBytes: number;
-  /** Resolves when the tables that it was opened with have all passed their check (S72). */
-  verified(): Promise<void>;
+  verified: NonNullable<KvEngine['verified']>;
   /** Like `verified`, for only those that LevelDB has merged so far. */
   verifyMerged(): Promise<void>;
 }

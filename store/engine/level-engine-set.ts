@@ -22,6 +22,7 @@ import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { KvEngine } from './engine';
 import type { IncomingFiles, PinnedFiles } from './engine-files';
 import type { BetweenApplies, EngineSet, OpenOptions, ShortageHandler } from './engine-set';
+import { FreeSpace } from './free-space';
 import type { LevelEngineOptions, OpenedLevel } from './level-contract';
 import { openLevelEngine } from './level-engine';
 import { isShortage } from './level-errors';
@@ -41,7 +42,7 @@ const POINTER_RETRY_MS = 250;
 /** The location of an engine set, and the options of its engines. */
 export interface LevelEngineSetOptions extends Omit<
   LevelEngineOptions,
-  'directory' | 'files' | 'pinned' | 'verifiedFirstBytesMax'
+  'directory' | 'files' | 'pinned' | 'space' | 'verifiedFirstBytesMax'
 > {
   /** The disk of the data directory. */
   readonly disk: Disk;
@@ -63,6 +64,7 @@ export class LevelEngineSet implements EngineSet {
   readonly #tuning: StoreTuning;
   readonly #disk: Disk;
   readonly #directory: string;
+  readonly #space: FreeSpace;
   readonly #engines = new Map<number, PatientEngine>();
   /** For a generation that an engine has moved to (S66), the one in which it was opened. */
   readonly #origins = new Map<number, number>();
@@ -81,6 +83,11 @@ export class LevelEngineSet implements EngineSet {
     this.#disk = disk;
     this.#directory = directory;
     this.location = join(root, directory);
+    this.#space = new FreeSpace({
+      freeBytes: () => disk.freeBytes(directory),
+      writesBytes: () =>
+        this.#tuning.reclaim.spareBytes + (this.#engines.get(this.#pointer)?.loggedBytes ?? 0),
+    });
   }
 
   async open({ isSuspect = false, isOnlyCopy = false }: OpenOptions = {}): Promise<KvEngine> {
@@ -150,8 +157,8 @@ export class LevelEngineSet implements EngineSet {
 
   async receiveFiles(bytes: number): Promise<IncomingFiles> {
     assert(this.#pointer > 0, 'an engine set is open before something is created in it');
-    const freeBytes = await this.#disk.freeBytes(this.#directory);
-    const neededBytes = bytes + this.#tuning.spareBytes;
+    const freeBytes = await this.#space.freeBytes();
+    const neededBytes = bytes + Math.max(this.#tuning.spareBytes, this.#space.claimedBytes);
     if (freeBytes < neededBytes) {
       throw storeError(
         'STORE_NO_SPACE',
@@ -166,6 +173,7 @@ export class LevelEngineSet implements EngineSet {
       disk: this.#disk,
       directory: this.#path(generation),
       files,
+      reservation: this.#space.reserve(bytes),
       open: () => this.#open(generation, { isVerified: true }),
       remove: () => this.#remove(generation),
     });
@@ -221,7 +229,7 @@ export class LevelEngineSet implements EngineSet {
 
   async #open(generation: number, checks: OpenChecks = {}): Promise<KvEngine> {
     const engine = new PatientEngine(await this.#openLevel(generation, checks), {
-      freeBytes: () => this.#disk.freeBytes(this.#directory),
+      space: this.#space,
       headroom: this.#tuning.headroom,
       reopen: (failed) => this.#reopen(failed),
       discard: async (failed) => {
@@ -297,7 +305,7 @@ export class LevelEngineSet implements EngineSet {
     const pinned = this.#disk.pin?.(directory);
     const { probe, verifiedFirstBytesMax } = checks;
     const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, pinned, files };
-    const options = { ...this.#options, ...own };
+    const options = { ...this.#options, ...own, space: this.#space };
     return openLevelEngine(options).catch((error: unknown) => {
       const explained = pinned?.explain(error) ?? error;
       pinned?.release();

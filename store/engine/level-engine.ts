@@ -164,14 +164,8 @@ class LevelEngine implements OpenedLevel {
       stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
       sizeBytes: () => this.sizeBytes(),
       tables: async () => (await files?.tables())?.values() ?? [],
-      space:
-        files &&
-        (async () => ({
-          tables: [...(await files.tables()).values()],
-          tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
-          freeBytes: await files.freeBytes(),
-          reservedBytes: this.loggedBytes + tuning.reclaim.spareBytes,
-        })),
+      tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
+      space: options.space,
       iterate: (range) => this.iterate(range),
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };
@@ -199,8 +193,8 @@ class LevelEngine implements OpenedLevel {
     return this.#unverified?.damage;
   }
 
-  async verified(): Promise<void> {
-    await this.#unverified?.verified;
+  async verified(pause?: (bytes: number) => Promise<void>): Promise<void> {
+    await this.#unverified?.verified(pause);
   }
 
   async verifyMerged(): Promise<void> {
@@ -364,6 +358,10 @@ class LevelEngine implements OpenedLevel {
   async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
     this.#unverified?.throwIfDamaged();
     return (await (scope === 'all' ? this.#options.files : this.#guard)?.check(pause)) ?? 0;
+  }
+
+  async checkMergedFiles(): Promise<number> {
+    return (await this.#guard?.releaseMerged()) ?? 0;
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {

@@ -31,6 +31,7 @@ export class LevelGuard {
   readonly #fileChecksums = new Map<number, number | undefined>();
   #openMax: number;
   #reads: ReadKeys;
+  #checkingMerged: Promise<number> | undefined;
 
   constructor(files: LevelFiles, limits: StoreTuning['guard'], openFilesLimit = Infinity) {
     this.#openMax = descriptorShares(openFilesLimit).working;
@@ -73,8 +74,21 @@ export class LevelGuard {
     return bytes;
   }
 
+  /** See `KvEngine.checkMergedFiles`. It may overlap a {@link check}. */
+  async releaseMerged(): Promise<number> {
+    await this.#checkMerged(() => Promise.resolve());
+    return [...this.#pinned.values()].reduce((sum, { table }) => sum + table.size, 0);
+  }
+
+  #checkMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
+    this.#checkingMerged ??= this.#checkEachMerged(pause).finally(
+      () => (this.#checkingMerged = undefined),
+    );
+    return this.#checkingMerged;
+  }
+
   /** Checks the merged-away tables, unthrottled: they take their space until they are checked. */
-  async #checkMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
+  async #checkEachMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
     const live = await this.#files.tables(this.#manifest);
     for (const table of live.values()) await this.#keepOpen(table);
     let bytes = 0;

@@ -4,6 +4,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealClock } from '../../base/node';
 import { DEFAULT_TUNING } from '../tuning';
 import type { KvEngine } from './engine';
+import { FreeSpace } from './free-space';
 import type { OpenedLevel } from './level-contract';
 import { openLevelEngine } from './level-engine';
 import { PatientEngine, type PatientOptions } from './level-patient';
@@ -11,6 +12,9 @@ import { reclaimInPieces } from './level-reclaim';
 import { MemoryEngine } from './memory-engine';
 
 const MIB = 1024 * 1024;
+
+const spaceOf = (bytes: number) =>
+  new FreeSpace({ freeBytes: () => Promise.resolve(bytes), writesBytes: () => 0 });
 
 function patient(t: Test, first: OpenedLevel, options: PatientOptions) {
   const engine = new PatientEngine(first, options);
@@ -42,6 +46,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
     const level: Parameters<typeof reclaimInPieces>[0] = {
       clock: undefined,
       limits: DEFAULT_TUNING.reclaim,
+      tableBytes: MIB,
       stats: () => '',
       sizeBytes: () => Promise.resolve(0),
       tables: () => Promise.resolve(tables),
@@ -62,7 +67,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
   const discard = t.captureFn(() => Promise.resolve());
   const { engine, shortages } = patient(t, open(), {
     headroom: DEFAULT_TUNING.headroom,
-    freeBytes: () => Promise.resolve(100 * MIB),
+    space: spaceOf(100 * MIB),
     reopen: () => Promise.resolve(open()),
     discard,
   });
@@ -82,7 +87,7 @@ t.test('a postponed flush needs no space for what is in tables already', async (
   const level = await openLevelEngine({ directory: t.testdir(), writeBufferBytes: MIB / 4 });
   const { engine, shortages } = patient(t, level, {
     headroom: DEFAULT_TUNING.headroom,
-    freeBytes: () => Promise.resolve(4 * MIB),
+    space: spaceOf(4 * MIB),
     reopen: () => Promise.reject(new Error('no write fails')),
     discard: () => Promise.resolve(),
   });

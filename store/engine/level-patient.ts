@@ -29,6 +29,7 @@ import type {
   ReclaimOptions,
 } from './engine';
 import type { ShortageHandler } from './engine-set';
+import type { FreeSpace } from './free-space';
 import type { OpenedLevel } from './level-contract';
 import { isShortage } from './level-errors';
 import { Headroom } from './level-headroom';
@@ -38,7 +39,7 @@ const REOPEN_MS = { first: 100, max: 8_000 } as const;
 
 /** What a {@link PatientEngine} needs of its engine set. */
 export interface PatientOptions {
-  readonly freeBytes: () => Promise<number>;
+  readonly space: FreeSpace;
   readonly headroom: StoreTuning['headroom'];
   /** Opens another database with all that the failed one has written. */
   readonly reopen: (failed: OpenedLevel) => Promise<OpenedLevel>;
@@ -94,10 +95,10 @@ export class PatientEngine implements KvEngine {
   }
 
   waitOnShortage(handler: ShortageHandler): void {
-    const { freeBytes, headroom: limits } = this.#options;
+    const { space, headroom: limits } = this.#options;
+    const freeBytes = (): Promise<number> => space.freeBytes();
     // While a flush is postponed, LevelDB makes tables by itself.
-    const unflushedBytes = (): number =>
-      Math.min(this.unflushedBytes, this.#current.engine.loggedBytes);
+    const unflushedBytes = (): number => Math.min(this.unflushedBytes, this.loggedBytes);
     const headroom = new Headroom({ handler, limits, freeBytes, unflushedBytes });
     this.#patience = { handler, headroom };
   }
@@ -122,8 +123,16 @@ export class PatientEngine implements KvEngine {
     return this.#current.engine.damage;
   }
 
-  verified(): Promise<void> {
-    return this.#current.engine.verified();
+  get loggedBytes(): number {
+    return this.#current.engine.loggedBytes;
+  }
+
+  get space(): KvEngine['space'] {
+    return this.#patience && this.#options.space;
+  }
+
+  verified(pause?: (bytes: number) => Promise<void>): Promise<void> {
+    return this.#current.engine.verified(pause);
   }
 
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
@@ -216,6 +225,10 @@ export class PatientEngine implements KvEngine {
 
   checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number> {
     return this.#use((engine) => engine.checkFiles(pause, scope));
+  }
+
+  checkMergedFiles(): Promise<number> {
+    return this.#use(async (engine) => (await engine.checkMergedFiles?.()) ?? 0);
   }
 
   sizeBytes(range?: EngineRange): Promise<number> {

@@ -8,6 +8,7 @@
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import type { KvEngine } from './engine';
 import type { EngineFile, IncomingFiles } from './engine-files';
+import type { Reservation } from './free-space';
 import type { LevelFiles } from './level-files';
 import { LevelManifest } from './level-manifest';
 import { nameOfFile } from './level-pin';
@@ -25,6 +26,8 @@ export interface ReceiveOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly files: LevelFiles;
+  /** For all of the files. */
+  readonly reservation: Reservation;
   readonly open: () => Promise<KvEngine>;
   readonly remove: () => Promise<void>;
 }
@@ -48,6 +51,7 @@ export class IncomingLevelFiles implements IncomingFiles {
     if (offset === 0) this.#admit(file);
     this.#writing ??= await disk.open(`${directory}/${nameOfFile(file)}`, { create: true });
     await this.#writing.writeAt(offset, bytes);
+    this.#options.reservation.use(bytes.length);
     if (offset + bytes.length < file.size) return;
     const spare = this.#finishing.length < FINISHING_MAX ? undefined : this.#finishing.shift();
     const buffer = (await spare) ?? new Uint8Array(PIECE_BYTES);
@@ -60,6 +64,7 @@ export class IncomingLevelFiles implements IncomingFiles {
   }
 
   async open(): Promise<KvEngine> {
+    this.#options.reservation.release();
     await Promise.all(this.#finishing);
     if (this.#awaited?.size !== 0) throw new RangeError('files are missing');
     await this.#options.files.syncDirectory();
@@ -67,6 +72,7 @@ export class IncomingLevelFiles implements IncomingFiles {
   }
 
   async discard(): Promise<void> {
+    this.#options.reservation.release();
     await Promise.allSettled([...this.#finishing, this.#writing?.close()]);
     this.#writing = undefined;
     await this.#options.remove();

@@ -1,9 +1,11 @@
 /** Goal: reclaiming gives way to LevelDB's own merges, but neither forever nor at a stop. */
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
+import { deferred } from '../../base/async/deferred';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { DEFAULT_TUNING } from '../tuning';
+import { FreeSpace } from './free-space';
 import {
   checkRoomToRewrite,
   pieceBytesOf,
@@ -34,6 +36,7 @@ function levelWith(rows: string[], bytes = 0) {
   const level = {
     rows,
     pieces: 0,
+    tableBytes: MIB,
     clock: new ManualClock(),
     limits: DEFAULT_TUNING.reclaim,
     stats: (): string =>
@@ -97,10 +100,12 @@ function onTightDisk(freeMib: number) {
     return { number: i, level: 2, size: MIB, smallest: key(i), largest: `${key(i)}z` };
   });
   const disk = { freeBytes: freeMib * MIB, leastBytes: Infinity, merged: [] as string[] };
+  const freeBytes = () => Promise.resolve(disk.freeBytes);
+  const space = new FreeSpace({ freeBytes, writesBytes: () => 16 * MIB });
   const level: ReclaimedLevel & { clock: ManualClock } = {
     ...levelWith([]),
     tables: () => Promise.resolve(tables),
-    space: () => Promise.resolve({ ...disk, tables, tableBytes: MIB, reservedBytes: 16 * MIB }),
+    space,
     flush: ({ start, end = utf8('z') }) => {
       const inside = tables.filter(
         (it) => it.largest > fromUtf8(start) && it.smallest < fromUtf8(end),
@@ -111,7 +116,7 @@ function onTightDisk(freeMib: number) {
       return Promise.resolve({ compacted: Promise.resolve() });
     },
   };
-  return { level, disk, keys: tables.map(({ smallest }) => smallest) };
+  return { level, disk, space, keys: tables.map(({ smallest }) => smallest) };
 }
 
 t.test('a reclaim does not fill a tight disk, but works in pieces that fit (S66)', async (t) => {
@@ -150,6 +155,35 @@ t.test('tables that are mostly waste need room only for what remains (S66)', asy
   await checkRoomToRewrite(keeping(10), all);
   await reclaimInPieces(keeping(10), all, {});
   t.same(disk.merged, keys);
+});
+
+t.test('two jobs do not count on the same space (S78)', async (t) => {
+  const { level, space } = onTightDisk(130);
+  const all = { start: utf8('a') };
+  const merge = deferred();
+  const flush = () => Promise.resolve({ compacted: merge.promise });
+  const first = reclaimInPieces({ ...level, flush }, all, {});
+  await setImmediate();
+  t.equal(await space.spareBytes(), 14 * MIB);
+  await t.rejects(reclaimInPieces({ ...level, clock: undefined }, all, {}), {
+    code: 'STORE_NO_SPACE',
+  });
+  merge.reject(new Error('closed'));
+  await t.rejects(first);
+  const transfer = space.reserve(100 * MIB);
+  transfer.use(30 * MIB);
+  t.equal(space.claimedBytes, 86 * MIB, 'what a job has written counts only as used');
+  transfer.release();
+  transfer.release();
+  t.equal(space.claimedBytes, 16 * MIB);
+});
+
+t.test('a pass pauses between its pieces (S77)', async (t) => {
+  const level = levelWith([]);
+  const pausedAfter: number[] = [];
+  const pause = () => Promise.resolve(void pausedAfter.push(level.pieces));
+  await reclaimInPieces(level, { start: utf8('a') }, { pause });
+  t.same(pausedAfter, [1, 2]);
 });
 
 t.test('a forced reclaim merges a piece that may not fit', async (t) => {

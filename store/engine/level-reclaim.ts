@@ -13,8 +13,15 @@ import { delay, type Clock } from '../../base/ports/clock';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { StoreTuning } from '../tuning';
 import type { EngineIterator, EngineRange, Flush, ReclaimOptions } from './engine';
+import type { FreeSpace, Reservation } from './free-space';
 import { splitAtTables, type LevelTable } from './level-manifest';
-import { fittingPart, measureLive, rewriteRefusal, type LevelSpace } from './level-space';
+import {
+  fittingPart,
+  measureLive,
+  rewriteRefusal,
+  writtenBytes,
+  type LevelSpace,
+} from './level-space';
 
 const BACKLOG_POLL_MS = 100;
 const SPACE_POLL_MS = 500;
@@ -28,8 +35,10 @@ export interface ReclaimedLevel {
   stats(): string;
   sizeBytes(): Promise<number>;
   tables(): Promise<Iterable<LevelTable>>;
+  /** The size of the tables that a merge writes. */
+  readonly tableBytes: number;
   /** Without it, every piece fits. */
-  readonly space?: (() => Promise<LevelSpace>) | undefined;
+  readonly space?: FreeSpace | undefined;
   iterate(range: EngineRange): EngineIterator;
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   flush(range: EngineRange, onRoom?: () => void): Promise<{ readonly compacted: Promise<void> }>;
@@ -43,7 +52,7 @@ export async function pieceBytesOf(level: ReclaimedLevel): Promise<number> {
 
 /** See `KvEngine.checkRoomToRewrite`. */
 export async function checkRoomToRewrite(level: ReclaimedLevel, kept: EngineRange): Promise<void> {
-  const space = await level.space?.();
+  const space = await spaceOf(level);
   if (space === undefined || rewriteRefusal(space) === undefined) return;
   const liveBytes = await measureLive(level.iterate(kept), space.freeBytes);
   const refusal = rewriteRefusal({ ...space, liveBytes });
@@ -66,39 +75,58 @@ export async function reclaimInPieces(
       mark('reclaim waits for merges');
       await delay(level.clock, BACKLOG_POLL_MS);
     }
-    const piece = await awaitFittingPart(level, next, options);
-    if (piece === undefined) return;
+    const reserved = await reserveFittingPart(level, next, options);
+    if (reserved === undefined) return;
+    const { piece, reservation } = reserved;
     if (piece.end !== undefined && piece.end !== next.end)
       pieces.unshift({ ...next, start: piece.end });
     // Later flushes, and so applies, do not wait for its merges, which can take many seconds.
     let compacted = Promise.resolve();
-    await runFlush(
-      async (onRoom) => void ({ compacted } = await level.flush(piece, onRoom)),
-      piece,
-    );
-    mark('piece reclaimed');
-    await compacted;
+    try {
+      await runFlush(
+        async (onRoom) => void ({ compacted } = await level.flush(piece, onRoom)),
+        piece,
+      );
+      mark('piece reclaimed');
+      await compacted;
+    } finally {
+      reservation?.release();
+    }
+    if (pieces.length > 0) await options.pause?.();
   }
 }
 
+async function spaceOf(level: ReclaimedLevel): Promise<LevelSpace | undefined> {
+  const { space, tableBytes } = level;
+  if (space === undefined) return undefined;
+  const tables = [...(await level.tables())];
+  const freeBytes = await space.freeBytes();
+  return { tables, tableBytes, freeBytes, reservedBytes: space.claimedBytes };
+}
+
 /** Undefined once the reclaim is canceled. */
-async function awaitFittingPart(
+async function reserveFittingPart(
   level: ReclaimedLevel,
   piece: EngineRange,
   { isCanceled = () => false, isForced = false }: ReclaimOptions,
-): Promise<EngineRange | undefined> {
-  const { clock, limits } = level;
+): Promise<{ readonly piece: EngineRange; readonly reservation?: Reservation } | undefined> {
+  const { clock, limits, space: owner } = level;
   let liveBytes: number | undefined;
   for (let ms = 0; !isCanceled(); ms += SPACE_POLL_MS) {
-    const space = await level.space?.();
-    if (space !== undefined && fittingPart(space, piece) instanceof Error && !isCanceled()) {
-      liveBytes ??= await measureLive(level.iterate({ start: EMPTY_BYTES }), space.freeBytes);
-    }
-    const part = space === undefined ? piece : fittingPart({ ...space, liveBytes }, piece);
+    const found = await spaceOf(level);
     if (isCanceled()) break;
-    if (!(part instanceof Error)) return part;
+    if (found === undefined || owner === undefined) return { piece };
+    if (fittingPart(found, piece) instanceof Error) {
+      liveBytes ??= await measureLive(level.iterate({ start: EMPTY_BYTES }), found.freeBytes);
+    }
+    const space = { ...found, liveBytes, reservedBytes: owner.claimedBytes };
+    const part = fittingPart(space, piece);
+    if (isCanceled()) break;
+    if (!(part instanceof Error)) {
+      return { piece: part, reservation: owner.reserve(writtenBytes(space, part)) };
+    }
     if (clock === undefined || ms >= limits.spaceWaitMsMax) {
-      if (isForced) return piece;
+      if (isForced) return { piece };
       throw part;
     }
     await delay(clock, SPACE_POLL_MS);

@@ -20,7 +20,7 @@ export interface LevelSpace {
   /** The size of the tables that a merge writes. */
   readonly tableBytes: number;
   readonly freeBytes: number;
-  /** The part of the free space that the next flush and the clients' writes need. */
+  /** The part of the free space that clients' writes and other jobs have claimed. */
   readonly reservedBytes: number;
   /** An upper bound on the size of the records that a merge keeps, if one is known. */
   readonly liveBytes?: number | undefined;
@@ -60,10 +60,14 @@ export function rewriteRefusal(space: LevelSpace): StoreError | undefined {
   return refusalOf(space, { start: key, end: key });
 }
 
+/** What merging a range may write before it frees anything. */
+export function writtenBytes(space: LevelSpace, range: EngineRange): number {
+  const { liveBytes = Infinity, tableBytes } = space;
+  return Math.min(mergedBytes(space, range), liveBytes + EDGE_TABLES * tableBytes);
+}
+
 function refusalOf(space: LevelSpace, range: EngineRange): StoreError | undefined {
-  const { liveBytes = Infinity, tableBytes, reservedBytes } = space;
-  const keptBytes = liveBytes + EDGE_TABLES * tableBytes;
-  const neededBytes = Math.min(mergedBytes(space, range), keptBytes) + reservedBytes;
+  const neededBytes = writtenBytes(space, range) + space.reservedBytes;
   if (neededBytes <= space.freeBytes) return undefined;
   const obstacle = `rewriting the tables needs ${neededBytes} free bytes, and the disk has ${space.freeBytes}`;
   return storeError('STORE_NO_SPACE', `Cannot reclaim space: ${obstacle}`, {

@@ -47,6 +47,8 @@ export class UnverifiedTables {
   #firstDamage: StoreError | undefined;
   /** Set once merges are followed. */
   #background: Promise<void> | undefined;
+  /** Throttles the background work. */
+  #pause: ((bytes: number) => Promise<void>) | undefined;
   #cleanup = Promise.resolve();
   #closing: Promise<void> | undefined;
   #isClosed = false;
@@ -69,7 +71,8 @@ export class UnverifiedTables {
   }
 
   /** Resolves when all have passed. Rejects at the first damage, and at a close. */
-  get verified(): Promise<void> {
+  verified(pause?: (bytes: number) => Promise<void>): Promise<void> {
+    this.#pause = pause ?? this.#pause;
     return this.#outcome.promise;
   }
 
@@ -133,6 +136,8 @@ export class UnverifiedTables {
           // Displaced tables come first, since their links keep their space in use.
           await this.admit([]);
           await this.#check(table);
+          // The pause fails when its owner stops.
+          await this.#pause?.(table.size).catch(() => undefined);
         } catch (error) {
           if (isCorruption(error)) this.#noteDamage(error);
           if (isAborted(signal) || isCorruption(error)) return;

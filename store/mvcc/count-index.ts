@@ -24,6 +24,7 @@ import { bytesId } from '../../base/encoding/bytes';
 import { mark } from '../../base/mark';
 import type { KeyRange } from '../kv';
 import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
+import { sumOfCounts, type BlockCount } from './counts-record';
 
 /** Upper bounds on when a block's keys changed. */
 interface Revisions {
@@ -75,11 +76,21 @@ export class CountIndex {
   #staleRecords = 0;
 
   /** `revision` is that of the state, about whose earlier changes the index knows nothing. */
-  constructor(revision: number, { countBlocks, hotBlocks } = DEFAULT_TUNING) {
+  constructor(
+    revision: number,
+    { countBlocks, hotBlocks } = DEFAULT_TUNING,
+    counts: readonly BlockCount[] = [{ start: '', count: undefined }],
+  ) {
+    assert(counts[0]?.start === '', 'the first block starts below every key');
     this.#sizes = countBlocks;
     this.#hot = hotBlocks;
-    this.#blocks = [unknownBlock('', revision)];
-    this.#due = new Set(this.#blocks);
+    this.#blocks = counts.map(({ start, count }) => ({ ...unknownBlock(start, revision), count }));
+    this.#due = new Set(this.#blocks.filter(({ count = Infinity }) => count > countBlocks.keysMax));
+  }
+
+  /** The blocks as they are now. They change with the index. */
+  get counts(): readonly BlockCount[] {
+    return this.#blocks;
   }
 
   /** Whether there is a block to read. */
@@ -99,12 +110,7 @@ export class CountIndex {
 
   /** The number of keys; undefined until every block has been read. */
   get total(): number | undefined {
-    let total = 0;
-    for (const { count } of this.#blocks) {
-      if (count === undefined) return undefined;
-      total += count;
-    }
-    return total;
+    return sumOfCounts(this.#blocks);
   }
 
   /** Records that a key was created (1), overwritten (0) or deleted (-1). */
@@ -169,6 +175,24 @@ export class CountIndex {
       this.#due.delete(old);
     }
     this.#due.add(block);
+  }
+
+  /**
+   * Makes the uncounted parts of a range blocks of their own, which are wanted. False if there are
+   * none. No block may be in the hands of the owner.
+   */
+  wantUncounted({ start, end }: KeyRange): boolean {
+    const from = bytesId(start);
+    const to = end && bytesId(end);
+    if (to !== undefined && from >= to) return false;
+    this.#cutUncounted(from);
+    if (to !== undefined) this.#cutUncounted(to);
+    const last = to === undefined ? this.#blocks.length : this.#find(to);
+    const uncounted = this.#blocks
+      .slice(this.#find(from), last)
+      .filter(({ count }) => count === undefined);
+    for (const block of uncounted) block.isWanted = true;
+    return uncounted.length > 0;
   }
 
   /** Plans a count of the range at the current revision. */
@@ -258,6 +282,15 @@ export class CountIndex {
     }
     this.#due.delete(old);
     this.#blocks.splice(at, 1, ...blocks);
+  }
+
+  #cutUncounted(start: string): void {
+    const at = this.#find(start);
+    const block = this.#blocks[at] as Block;
+    if (block.count !== undefined || block.start === start) return;
+    const rest = { ...block, start };
+    this.#blocks.splice(at + 1, 0, rest);
+    this.#due.add(rest);
   }
 
   /** Makes a hot block due if it lacks its keys. */

@@ -17,6 +17,7 @@ export {
   type DueBlock,
   type KnownKeys,
 } from './count-index';
+export { CountsBuilder, decodeCounts, putCounts } from './counts-record';
 export {
   addToStateHash,
   CurrentRecordMaker,

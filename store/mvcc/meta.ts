@@ -15,6 +15,7 @@
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
  *   00 sweeping    see `sweep-queue.ts`
  *   00 retention   see `retention-record.ts`
+ *   00 counts      see `counts-record.ts`
  *   00 unchecked   varint index: the state came as files then, and awaits its check (S75)
  *
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
@@ -59,6 +60,7 @@ export const META_KEYS = {
   sweeping: metaKey('sweeping'),
   retention: metaKey('retention'),
   unchecked: metaKey('unchecked'),
+  counts: metaKey('counts'),
 } as const;
 
 /** The membership, as Raft's `ConfState` has it; the store only keeps it. */

@@ -71,6 +71,7 @@ export const SNAPSHOT_META = {
   sweeping: false,
   retention: false,
   unchecked: false,
+  counts: false,
 } as const satisfies Record<keyof typeof META_KEYS, boolean>;
 
 /** A part of the engine whose records all go into a snapshot. */

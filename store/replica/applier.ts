@@ -21,6 +21,7 @@ import { decodeFencedProposal } from '../../raft/service';
 import { decodeCommand, type Command } from '../command';
 import { storeError } from '../errors';
 import type { BatchResult, StateEntry } from '../state';
+import type { WorkBudget } from './maintenance/work-budget';
 import { ReplicaState, type ServedState } from './replica-state';
 
 /** Is notified of each applied batch, in the turn in which reads begin to see it. */
@@ -56,6 +57,7 @@ export class Applier implements AnyStateMachine {
   /** A store without peers has none, and takes no snapshots. */
   readonly #replica: ReplicaState | undefined;
   #listener: ApplyListener | undefined;
+  #budget: WorkBudget | undefined;
   readonly #stop = new AbortController();
 
   constructor(state: ServedState) {
@@ -63,8 +65,9 @@ export class Applier implements AnyStateMachine {
     this.#replica = state instanceof ReplicaState ? state : undefined;
   }
 
-  /** Sets the listener, which can only be constructed after the applier. */
-  attach(listener: ApplyListener): void {
+  /** Sets the parts that can only be constructed after the applier. */
+  attach(listener: ApplyListener, budget?: WorkBudget): void {
+    this.#budget = budget;
     this.#listener = listener;
   }
 
@@ -113,8 +116,10 @@ export class Applier implements AnyStateMachine {
   }
 
   /** Fails after a stop, so that reading a large delete does not delay the shutdown. */
-  snapshot(_to?: MemberId, isFallback?: boolean): Promise<StateSnapshot> {
-    return this.#source().snapshot(this.#stop.signal, isFallback);
+  async snapshot(_to?: MemberId, isFallback?: boolean): Promise<StateSnapshot> {
+    const snapshot = await this.#source().snapshot(this.#stop.signal, isFallback);
+    const next: StateSnapshot['next'] = (bytesMax) => snapshot.next(bytesMax);
+    return { ...snapshot, next: this.#budget?.paced(next) ?? next };
   }
 
   receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {

@@ -12,11 +12,12 @@ import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';
 import type { RevisionEvents } from '../watch';
 import { MemberTurns } from '../wire/server/member-turns';
-import type { Applier } from './applier';
+import type { Applier, ApplyListener } from './applier';
 import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
 import { MaintenanceScheduler } from './maintenance/scheduler';
 import { stateJobs } from './maintenance/state-jobs';
+import { WorkBudget } from './maintenance/work-budget';
 import type { LeaseJournal } from './leases/lease-journal';
 import { LeaseKeeper } from './leases/lease-keeper';
 import { createError } from './proposals/create-error';
@@ -33,6 +34,8 @@ const REQUEST_TIMEOUT_MS = 5_000;
 const WATCH_PROGRESS_MS = 10 * 60 * 1_000;
 const LEASE_CHECKPOINT_MS = 5 * 60 * 1_000;
 const LEASE_GRACE_MS = 100;
+/** This long after an apply has begun, background work takes it that more entries follow. */
+const BUSY_MS = 5;
 
 /** The state, proposer, settings and hooks from which a store is assembled. */
 export interface AssemblyOptions {
@@ -180,8 +183,15 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     fail,
   });
   const membership = options.membership((body) => proposals.submit(body));
+  let applyingSinceMs = -Infinity;
+  let isApplying = false;
+  // A follower knows of other members' clients only by their entries.
+  const hasEntries = (): boolean => isApplying || clock.monotonicMs() - applyingSinceMs < BUSY_MS;
+  const isBusy = (): boolean => proposals.size > 0 || reads.isWaiting || hasEntries();
+  const budget = new WorkBudget(clock, tuning.budget, isBusy);
   const readings = new SnapshotReadings({
     clock,
+    budget,
     exportState: (content) => state.current.export(content),
     pendingCheck: (signal) => {
       const { received } = state.current.checks;
@@ -215,14 +225,15 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const scheduler = new MaintenanceScheduler({
     clock,
     random: random.fork('maintenance'),
+    budget,
     delayFactor: tuning.jobDelayFactor,
     isDamaged: () => state.damage?.found !== undefined,
     fail,
   });
 
-  let applyingSinceMs = 0;
-  applier.attach({
+  const listener: ApplyListener = {
     onApplying: () => {
+      isApplying = true;
       applyingSinceMs = clock.monotonicMs();
     },
     onOutcome: (outcome) => {
@@ -246,6 +257,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       leases.termApplied(term);
     },
     onApplied: (index) => {
+      isApplying = false;
       if (restart.pending !== undefined) restart.applied(state.current.applied());
       reads.applied(index);
       scheduler.wake();
@@ -260,7 +272,8 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       scheduler.wake();
       options.onApplied?.();
     },
-  });
+  };
+  applier.attach(listener, budget);
 
   const compactor =
     historyKeptMs === 0 && historyKeptRevisions === undefined

@@ -63,7 +63,11 @@ interface Finder {
 const SWEPT = { tuning: { batchLimits: { keysMax: 4, bytesMax: 1_000_000 } } };
 const FINDERS: Record<string, Finder> = {
   'the count of keys': {
-    config: { tuning: { countBlocks: { keysMax: 16, newKeys: 8, mergedKeysMax: 4 } } },
+    config: {
+      tuning: {
+        countBlocks: { ...DEFAULT_TUNING.countBlocks, keysMax: 16, newKeys: 8, mergedKeysMax: 4 },
+      },
+    },
     meet: async ({ engine, put }) => {
       failScans(engine, NAMESPACE.current);
       for (let i = 0; i < 10; i++) await put(`m${i}`);

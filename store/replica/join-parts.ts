@@ -259,7 +259,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logger,
     quotaBytes,
     undeleteKeptMs: config.undeleteKeptMs ?? 0,
-    freeBytes: () => options.disk.freeBytes(''),
     isLeader: () => proposer.leadership().isLeader,
     commitIndex: () => node.status().commitIndex,
     submit: (body) => assembled.submit(body),

@@ -255,6 +255,7 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
         revision: () => 1,
         compactRevision: () => 0,
         schema: () => 1,
+        counter: { isBuilt: true },
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),
           pause: () => Promise.resolve(),

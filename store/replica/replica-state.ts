@@ -160,6 +160,7 @@ export class ReplicaState implements ServedState {
       engines,
       clusterId: store.clusterId,
       header,
+      tuning: store.tuning,
       filesRefusal: this.#filesRefusal(meta),
       onFinished: (each) => {
         this.#receiving = undefined;

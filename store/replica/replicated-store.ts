@@ -65,7 +65,7 @@ import { following, type ServedState } from './replica-state';
 import type { SnapshotReadings } from './snapshots/snapshot-readings';
 import { originalResult } from './proposals/original-result';
 import { counted, pick, toOptimisticResult } from './proposals/results';
-import { isAlwaysBounded, requireBoundedTxn } from './proposals/txn-size';
+import { isAlwaysBounded, prepareTxn } from './proposals/txn-size';
 
 /** Runs a lease call on the leader. */
 export type AskLeader = <T>(ask: LeaseCall<T>) => Promise<T>;
@@ -183,7 +183,7 @@ export class ReplicatedStore implements ServedStore {
     if (isReadOnly(txn))
       return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
     if (!isAlwaysBounded(txn, state.current))
-      await requireBoundedTxn(txn, following(state), formatGate, attempt);
+      await this.#checked(prepareTxn(txn, state, formatGate, attempt));
     const body = { kind: 'txn', txn } as const;
     let result = await this.#writes.submit(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.

@@ -16,6 +16,7 @@ import {
 } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 import type { ChoreQueue } from './chore-queue';
+import type { KeyCounter } from './read/key-counter';
 
 /** The parts of a state that its flusher works on. */
 export interface FlusherOptions {
@@ -26,6 +27,8 @@ export interface FlusherOptions {
   readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
+  /** Its index is stored with each flush. */
+  readonly counter: Pick<KeyCounter, 'putInto'>;
   /** See `StateStoreOptions.onFlushDamage`. */
   readonly onFlushDamage?: ((error: StoreError) => void) | undefined;
 }
@@ -151,6 +154,7 @@ export class Flusher {
     const flushed = { index, term, revision, logCrc, link };
     const batch = this.#engine.batch();
     putFlushed(this.#writer, batch, flushed);
+    this.#options.counter.putInto(batch);
     await batch.write();
     const before = this.#flushed.index;
     this.#flushed = flushed;

@@ -19,6 +19,8 @@ const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current];
  */
 export type ReclaimMode = 'reclaim' | 'rewrite';
 
+type PassOptions = Pick<ReclaimOptions, 'isForced' | 'pause'>;
+
 /** The parts of a state that it works on. */
 export interface ReclaimerOptions {
   readonly engine: KvEngine;
@@ -62,6 +64,11 @@ export class Reclaimer {
     return (await this.#options.engine.replacedFiles?.()) ?? [];
   }
 
+  /** See `FreeSpace.spareBytes`. A disk that fails is reported by the next write. */
+  async spareBytes(): Promise<number> {
+    return (await this.#options.engine.space?.spareBytes().catch(() => Infinity)) ?? Infinity;
+  }
+
   /** See `KvEngine.checkRoomToRewrite`. */
   async checkRoom(): Promise<void> {
     await this.#options.engine.checkRoomToRewrite?.(namespaceBounds(NAMESPACE.current));
@@ -71,11 +78,10 @@ export class Reclaimer {
    * Reclaims all values and their history. Resolves with false if the state closes first, or if a
    * merge of a `rewrite` has failed. Fails with `STORE_NO_SPACE` at a piece that does not fit.
    */
-  async pass(mode: ReclaimMode, isForced = false): Promise<boolean> {
+  async pass(mode: ReclaimMode, options: PassOptions = {}): Promise<boolean> {
     const { engine, isClosed } = this.#options;
     const { location } = engine;
-    for (const namespace of RECLAIMED)
-      await this.run(namespaceBounds(namespace), mode, { isForced });
+    for (const namespace of RECLAIMED) await this.run(namespaceBounds(namespace), mode, options);
     if (mode === 'reclaim') return !isClosed();
     // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
     await this.deleteUnpinned();
@@ -85,7 +91,7 @@ export class Reclaimer {
   async run(
     range: EngineRange,
     mode: ReclaimMode,
-    options: Pick<ReclaimOptions, 'pieceBytes' | 'isForced'> = {},
+    options: PassOptions & Pick<ReclaimOptions, 'pieceBytes'> = {},
   ): Promise<void> {
     const { engine, flusher, views, isClosed } = this.#options;
     const runFlush = async (flush: Flush, { start, end = start }: EngineRange): Promise<void> => {

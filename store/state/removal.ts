@@ -4,6 +4,7 @@ import type { AppliedRecord } from '../mvcc';
 import type { ChoreQueue } from './chore-queue';
 import type { Compactor } from './compactor';
 import type { Flusher } from './flusher';
+import type { KeyCounter } from './read/key-counter';
 import type { Retention } from './retention/retention';
 import type { Sweeper } from './sweep/sweeper';
 
@@ -12,6 +13,7 @@ export interface RemovalOptions {
   readonly serial: ChoreQueue;
   readonly flusher: Flusher;
   readonly compactor: Compactor;
+  readonly counter: KeyCounter;
   readonly sweeper: Sweeper;
   readonly retention: Retention;
   readonly applied: () => AppliedRecord;
@@ -53,11 +55,13 @@ export class Removal {
 
   /** Does one slice of compaction. Resolves with false when it has reached its target. */
   async historySlice(recordsMax?: number): Promise<boolean> {
-    const { flusher, serial, compactor, applied, isClosed } = this.#options;
+    const { flusher, serial, compactor, counter, applied, isClosed } = this.#options;
     await flusher.room();
     return serial.run(async () => {
       if (isClosed()) return false;
-      const isMore = await compactor.slice(this.#target, recordsMax);
+      const target = this.#target;
+      if (compactor.compactDone < target) await counter.storeBefore(target);
+      const isMore = await compactor.slice(target, recordsMax);
       await flusher.beginIfDue(applied());
       return isMore;
     });

@@ -23,7 +23,7 @@ import {
   type RetentionRecord,
   type SweepQueue,
 } from '../mvcc';
-import type { StoreTuning } from '../tuning';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { choreQueue } from './chore-queue';
@@ -34,6 +34,7 @@ import { stageBatch, type BatchBase, type StagedBatch } from './apply/stage-batc
 import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
+import { openCounts, type OpenedCounts } from './read/open-counts';
 import { openState, type OpenedState } from './open';
 import { TurnBudget } from './read/turn-budget';
 import { RangeReader } from './read/range-reader';
@@ -52,6 +53,8 @@ import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
 import { storedSchemaOf, Sweeper, type StoredPosition } from './sweep/sweeper';
 
+type Opened = OpenedState & { readonly retained: RetentionRecord; readonly counts: OpenedCounts };
+
 /** The state of one replica. */
 export class StateStore {
   readonly #options: Required<StateStoreOptions>;
@@ -67,7 +70,6 @@ export class StateStore {
   #position: StoredPosition;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
-  readonly #exports: OpenExports;
   #isClosed = false;
 
   /** Gets, lists and counts. */
@@ -89,6 +91,7 @@ export class StateStore {
   readonly removal: Removal;
   readonly reclaimer: Reclaimer;
   readonly checks: StateChecks;
+  readonly exports: OpenExports;
   readonly fileSource: FileSource;
   /** An upper bound of what puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
@@ -99,12 +102,13 @@ export class StateStore {
   static async open(options: StateStoreOptions): Promise<StateStore> {
     const opened = await openState(options.engine, options.clusterId, options.initialMembers ?? []);
     const retained = await openRetention(options.engine, opened, options.clock);
-    const store = new StateStore(options, opened, retained);
+    const counts = await openCounts(options.engine, opened, options.tuning ?? DEFAULT_TUNING);
+    const store = new StateStore(options, { ...opened, retained, counts });
     store.#position = await store.sweeper.makeReadable(store.#position);
     return store;
   }
 
-  private constructor(options: StateStoreOptions, opened: OpenedState, retained: RetentionRecord) {
+  private constructor(options: StateStoreOptions, { retained, counts, ...opened }: Opened) {
     this.#options = { ...STATE_DEFAULTS, ...options };
     const { engine, tuning, faults, clock, retainsHistory, onFlushDamage } = this.#options;
     this.#engine = engine;
@@ -129,12 +133,15 @@ export class StateStore {
     const isClosed = () => this.#isClosed;
     const serial = choreQueue(this.#serial);
     const common = { engine, serial, views: this.#views, tuning, faults, applied, isClosed };
-    const flusher = (this.flusher = new Flusher({ ...common, onFlushDamage }, opened.flushed));
+    const counter = (this.counter = new KeyCounter({ ...common, sweeps, clock }, counts));
+    const flusher = new Flusher({ ...common, counter, onFlushDamage }, opened.flushed);
+    this.flusher = flusher;
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
     this.retention = new Retention({ ...common, flusher, clock, isOn: retainsHistory }, retained);
     const { retention, compactor } = this;
     this.sweeper = new Sweeper({
       ...common,
+      clock,
       flusher,
       retention,
       reclaimer,
@@ -142,14 +149,13 @@ export class StateStore {
       position: () => this.#position,
       publish: (position) => (this.#position = position),
     });
-    this.counter = new KeyCounter({ ...common, sweeps, revision: this.revision(), clock });
     this.ranges = new RangeReader(engine, this.#views, this.counter, tuning);
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, this.sweeper);
-    const { counter, sweeper } = this;
+    const { sweeper } = this;
     this.retained = new RetainedReader({ ...common, counter, sweeper });
-    this.removal = new Removal({ ...common, flusher, compactor, sweeper, retention });
-    this.#exports = new OpenExports({ ...common, reclaimer });
+    this.removal = new Removal({ ...common, flusher, compactor, counter, sweeper, retention });
+    this.exports = new OpenExports({ ...common, reclaimer });
     this.fileSource = { ...common, retention };
     this.checks = new StateChecks({
       ...common,
@@ -292,7 +298,7 @@ export class StateStore {
   export(content: ExportContent = 'whole'): StateExport {
     const omittedSessions = this.#sessionsHash.slice();
     const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
-    return this.#exports.open(layout);
+    return this.exports.open(layout);
   }
 
   /**
@@ -301,7 +307,7 @@ export class StateStore {
    */
   async retire(): Promise<void> {
     this.#isClosed = true;
-    this.#exports.closeAll();
+    this.exports.closeAll();
     await this.#serial.idle();
     await this.flusher.idle();
     await this.#views.drained();
@@ -311,7 +317,7 @@ export class StateStore {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#exports.closeAll();
+    this.exports.closeAll();
     await this.#serial.run(() => this.retention.saveLast());
     await this.flusher.last();
     this.#views.close();

@@ -7,16 +7,13 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { hasCode } from '../../../base/error';
 import { whyUnusable } from '../../differential/etcd/etcd-oracle';
-import { eventually, KEELSON } from '../../launch/process-cluster';
+import { KEELSON } from '../../launch/process-cluster';
 import { ResidentMemory } from '../commands/resident-memory';
 import { CAP_MIB, FullCluster, noise, skip, STEP_MS } from './full-cluster';
 
 const KEYS = 1_000_000;
 const KEYS_PER_TXN = 100;
-/** After a start, a count waits until the tables of its range are verified and scanned (S72). */
-const FIRST_COUNT_MS = 120_000;
 const options = { skip: whyUnusable('etcd') ?? skip };
 
 t.setTimeout(2 * STEP_MS);
@@ -52,15 +49,7 @@ t.test('a restored store is emptied through leader kills', options, async (t) =>
     const full = await FullCluster.start(t, [], restored);
     const { store, processes } = full;
     const count = async () => (await store.count({ prefix: '/big/' })).count;
-    const tryCount = () =>
-      store.count({ prefix: '/big/' }).catch((error: unknown) => {
-        if (!hasCode(error, 'STORE_TIMEOUT')) throw error;
-        return undefined;
-      });
-    const first = await full.capped('first count', () =>
-      eventually('a count', tryCount, FIRST_COUNT_MS),
-    );
-    t.equal(first.count, KEYS);
+    t.equal(await full.capped('first count', count), KEYS);
     await full.until('it is full', async () => (await store.status()).alarms.length > 0);
     const { deleted } = await full.capped('delete', () => store.delete({ prefix: '/big/' }));
     t.equal(deleted, KEYS);

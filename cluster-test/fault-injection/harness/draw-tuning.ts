@@ -67,10 +67,16 @@ const LOW: Ranges<StoreTuning> = {
   rangeLoadsSkipped: [0, 4],
   prefetch: { slowMs: [0, 1], keys: FEW, bytes: BYTES },
   turnBytes: [64, 64 * KIB],
-  sweep: { sweepsMax: [1, 8], rangesMax: FEW, pieceBytesMin: BYTES },
+  sweep: { sweepsMax: [1, 8], rangesMax: FEW, pieceBytesMin: BYTES, spacePollMs: [10, 100] },
   compactionSlice: { changesMin: FEW, changesMax: SOME },
   countedBytesMax: [0, 4 * KIB],
-  countBlocks: { keysMax: [2, 24], newKeys: FEW, mergedKeysMax: FEW },
+  countBlocks: {
+    keysMax: [2, 24],
+    newKeys: FEW,
+    mergedKeysMax: FEW,
+    storedBytes: [16, KIB],
+    replayedMax: [0, 512],
+  },
   hotBlocks: { stalePerKey: [0, 2], staleMin: FEW, halfLife: [8, 1_024], keyBytesMax: [4, 64] },
   countSlice: { keys: [1, 32], firstKeys: [1, 8], ms: [0, 2] },
   countEdgeKeys: [0, 32],
@@ -93,6 +99,7 @@ const LOW: Ranges<StoreTuning> = {
   idleFlushBytesMin: [KIB, 64 * KIB],
   retained: { reserveBytes: BYTES, passBytesMin: BYTES, saveEveryMs: [1, 10_000] },
   hashInterval: SOME,
+  budget: { pausePerWork: [0, 4], bytesPerSecondMin: [256 * KIB, 4096 * KIB], pauseMsMax: [1, 20] },
   jobDelayFactor: [1, 1],
   undeleteBatch: { keys: FEW, bytes: BYTES },
 };
@@ -134,7 +141,7 @@ export function drawTuning(random: Random): StoreTuning {
     },
     // A new or a merged block must not be due to be split.
     countBlocks: {
-      keysMax: countBlocks.keysMax,
+      ...countBlocks,
       newKeys: Math.min(countBlocks.newKeys, Math.floor(countBlocks.keysMax / 2)),
       mergedKeysMax: Math.min(countBlocks.mergedKeysMax, countBlocks.keysMax),
     },

@@ -99,7 +99,7 @@ export async function openStack(options: StackOptions): Promise<Stack> {
 type Parts = Pick<Stack, 'applier' | 'assembled'>;
 
 function startParts(state: ReplicaState, options: StackOptions): Parts {
-  const { settings, root, disk } = options;
+  const { settings, root } = options;
   const applier = new Applier(state);
   const withoutRaft = (): Promise<never> => Promise.reject(new Error('This member has no Raft'));
   const assembled = assembleStore({
@@ -127,7 +127,6 @@ function startParts(state: ReplicaState, options: StackOptions): Parts {
     location: root,
     quotaBytes: settings.quotaBytes ?? QUOTA_BYTES,
     undeleteKeptMs: settings.undeleteKeptMs,
-    freeBytes: () => disk.freeBytes(''),
     isLeader: () => true,
     commitIndex: () => state.current.applied().index,
     send: () => undefined,

@@ -109,6 +109,10 @@ export class OverlayEngine implements KvEngine {
     return this.base.damage ?? this.#refusal;
   }
 
+  get space(): KvEngine['space'] {
+    return this.base.space;
+  }
+
   getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
     const moment = this.#momentOf(options);
     const change = findChange(moment, key);
@@ -176,6 +180,14 @@ export class OverlayEngine implements KvEngine {
 
   checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number> {
     return this.base.checkFiles(pause, scope);
+  }
+
+  async checkMergedFiles(): Promise<number> {
+    return (await this.base.checkMergedFiles?.()) ?? 0;
+  }
+
+  async verified(pause?: (bytes: number) => Promise<void>): Promise<void> {
+    await this.base.verified?.(pause);
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {

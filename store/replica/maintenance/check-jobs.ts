@@ -29,6 +29,14 @@ const PAUSES_PER_WORK = 24;
 /** Received files are served unchecked meanwhile, so their check is faster than a scrub. */
 const RECEIVED_BYTES_PER_SECOND = 64 * 1024 * 1024;
 
+/** Makes the verification that a start has left yield to clients (S72). */
+export function verificationJob({ state }: Pick<CheckOptions, 'state'>): Job {
+  return {
+    isDue: () => state.current.checks.isVerifying,
+    step: ({ pause }) => state.current.checks.verified((bytes) => pause(0, bytes)),
+  };
+}
+
 /** Verifies the files in use, which bounds how long a corrupt table can affect responses. */
 export function tableCheckJob(options: CheckOptions): Job {
   const { state, logger } = options;
@@ -38,7 +46,7 @@ export function tableCheckJob(options: CheckOptions): Job {
     step: async ({ pause, signal }) => {
       try {
         await state.current.checks.usedFiles((bytes) =>
-          pause((1_000 * bytes) / TABLE_BYTES_PER_SECOND),
+          pause((1_000 * bytes) / TABLE_BYTES_PER_SECOND, bytes),
         );
       } catch (error) {
         if (signal.aborted) return;
@@ -64,7 +72,7 @@ export function scrubJob(options: CheckOptions): Job {
       const throttle = async (bytes: number): Promise<void> => {
         const workMs = clock.monotonicMs() - pieceStartMs;
         const restMs = Math.max((1_000 * bytes) / SCRUB_BYTES_PER_SECOND, workMs * PAUSES_PER_WORK);
-        await pause(Math.min(restMs, (1_000 * bytes) / SCRUB_BYTES_PER_SECOND_MIN));
+        await pause(Math.min(restMs, (1_000 * bytes) / SCRUB_BYTES_PER_SECOND_MIN), bytes);
         pieceStartMs = clock.monotonicMs();
       };
       try {
@@ -91,7 +99,7 @@ export function receivedCheckJob(options: CheckOptions): Job {
       if (!received.isDue) return;
       const startMs = clock.monotonicMs();
       try {
-        await received.run((bytes) => pause((1_000 * bytes) / RECEIVED_BYTES_PER_SECOND));
+        await received.run((bytes) => pause((1_000 * bytes) / RECEIVED_BYTES_PER_SECOND, bytes));
         const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
         logger.info('verified the received snapshot', { seconds });
       } catch (error) {

@@ -9,12 +9,19 @@ import { corrupt } from '../../mvcc';
 import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
-import { receivedCheckJob, scrubJob, tableCheckJob, type CheckOptions } from './check-jobs';
+import {
+  receivedCheckJob,
+  scrubJob,
+  tableCheckJob,
+  verificationJob,
+  type CheckOptions,
+} from './check-jobs';
 import { RetentionKeeper } from './retention-keeper';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
 import { backlogJob, idleFlushJob } from './state-jobs';
+import { TightDiskJob } from './tight-disk-job';
 
 /** The state, settings and callbacks of a member's jobs. */
 export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
@@ -24,7 +31,6 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly state: ReplicaState;
   readonly quotaBytes: number;
   readonly undeleteKeptMs: number;
-  readonly freeBytes: () => Promise<number>;
   readonly isLeader: () => boolean;
   readonly commitIndex: () => number;
   readonly submit: (body: CommandBody) => Promise<unknown>;
@@ -66,6 +72,8 @@ export function addMemberJobs(
     // A comparison that a sole voter makes with itself would clear its alarm.
     comparison: { step: () => (damage.isSuspected ? damage.review() : comparison.step()) },
     retention: new RetentionKeeper(options),
+    tightDisk: new TightDiskJob(state, options.logger),
+    verification: verificationJob(options),
     idleFlush: idleFlushJob(state),
     backlog: backlogJob(state, options.commitIndex),
     tableCheck: tableCheckJob({ ...options, onCorruption }),

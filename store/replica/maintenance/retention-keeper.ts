@@ -14,13 +14,12 @@ export interface RetentionKeeperOptions {
   readonly logger: Logger;
   readonly undeleteKeptMs: number;
   readonly quotaBytes: number;
-  readonly freeBytes: () => Promise<number>;
 }
 
 const QUOTA_SHARE = 0.25;
 /** With the state's own data it stays within this share, below where a pass would be forced. */
 const FILLED_SHARE = 0.8;
-/** The share of the disk's free space beyond a reserve. */
+/** The share of the disk's spare space beyond a reserve. */
 const FREE_SHARE = 0.25;
 const LOG_EVERY_MS = 60 * 60_000;
 
@@ -45,9 +44,8 @@ export class RetentionKeeper implements Job {
   }
 
   async #oldestFitting(state: StateStore): Promise<number> {
-    const { quotaBytes, freeBytes } = this.#options;
-    // A disk that fails is reported by the next write.
-    const free = await freeBytes().catch(() => Infinity);
+    const { quotaBytes } = this.#options;
+    const free = await state.reclaimer.spareBytes();
     if (state !== this.#options.state.current) return 0;
     const room = FILLED_SHARE * quotaBytes - (await state.retention.ownBytes());
     const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);

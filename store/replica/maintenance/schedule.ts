@@ -6,6 +6,8 @@ export type JobName =
   | 'alarmCompaction'
   | 'comparison'
   | 'retention'
+  | 'tightDisk'
+  | 'verification'
   | 'quotaReclaim'
   | 'sweepReclaim'
   | 'sweep'
@@ -50,6 +52,9 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   alarmCompaction: { delayMs: SECOND_MS },
   comparison: { delayMs: SECOND_MS, runsWhenDamaged: true },
   retention: { delayMs: SECOND_MS },
+  tightDisk: { delayMs: SECOND_MS, retryMs: SECOND_MS },
+  // The engine begins it at the start. A reclaim waits for it, since its links keep old tables.
+  verification: { delayMs: 0, retryMs: SECOND_MS },
   quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: SCRUBS },
   sweepReclaim: { delayMs: 0, aborts: SCRUBS, hurriesRetry: true },
   // Lists have to skip the records that a sweep has passed until those are reclaimed.

@@ -14,6 +14,8 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     alarmCompaction: { ms: 1_000 },
     comparison: { ms: 1_000 },
     retention: { ms: 1_000 },
+    tightDisk: { ms: 1_000, retryMs: 1_000 },
+    verification: { ms: 0, retryMs: 1_000 },
     quotaReclaim: { ms: 0, waitsFor: 'wasteReclaim' },
     sweepReclaim: { ms: 0 },
     sweep: { ms: 0, waitsFor: 'sweepReclaim' },
@@ -183,6 +185,6 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
   t.equal(nextMs(), Infinity);
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    ['quotaReclaim', 'sweepReclaim', 'compaction', 'erasure', 'backlog'],
+    ['verification', 'quotaReclaim', 'sweepReclaim', 'compaction', 'erasure', 'backlog'],
   );
 });

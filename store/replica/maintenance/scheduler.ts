@@ -10,13 +10,17 @@ import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
 import { storeError } from '../../errors';
 import { SCHEDULE, type JobName, type JobRule } from './schedule';
+import type { WorkBudget } from './work-budget';
 
 /** What a step gets from the scheduler. */
 export interface StepControl {
   /** Aborted at a stop, and when the step must give way. */
   readonly signal: AbortSignal;
-  /** Throttles the step. Fails with `STORE_STOPPED` once `signal` is aborted. */
-  readonly pause: (ms: number) => Promise<void>;
+  /**
+   * Throttles the step. With the `bytes` that it has read since its last pause, it also yields to
+   * clients (S77). Fails with `STORE_STOPPED` once `signal` is aborted.
+   */
+  readonly pause: (ms: number, bytes?: number) => Promise<void>;
 }
 
 /** Background work. It knows nothing of other jobs, and has no timer. */
@@ -35,6 +39,8 @@ export type Jobs = Partial<Record<JobName, Job>>;
 export interface SchedulerOptions {
   readonly clock: Clock;
   readonly random: Random;
+  /** Without it, no step yields to clients. */
+  readonly budget?: WorkBudget;
   /** Multiplies the table's delays. */
   readonly delayFactor?: number;
   /** Whether the state is known to be corrupt. */
@@ -121,11 +127,14 @@ export class MaintenanceScheduler {
   }
 
   async #run(slot: Slot, job: Job): Promise<void> {
-    const { clock, fail } = this.#options;
+    const { clock, budget, fail } = this.#options;
     const phase: Phase = { kind: 'running', abort: new AbortController(), isHurried: false };
     const { signal } = phase.abort;
-    const pause = async (ms: number): Promise<void> => {
+    let workStartMs = clock.monotonicMs();
+    const pause = async (ownMs: number, bytes = 0): Promise<void> => {
+      const ms = Math.max(ownMs, budget?.pauseMsAfter(workStartMs, bytes) ?? 0);
       if (ms > 0) await delay(clock, phase.isHurried ? 0 : ms, signal);
+      workStartMs = clock.monotonicMs();
       if (signal.aborted) throw storeError('STORE_STOPPED', 'Maintenance aborted');
     };
     slot.phase = phase;

@@ -14,7 +14,7 @@ import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { CountedSize, type SizeSample } from './counted-size';
 import { ErasureJob } from './erasure-job';
-import type { Job, Jobs } from './scheduler';
+import type { Job, Jobs, StepControl } from './scheduler';
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
 export interface SpaceKeeperOptions {
@@ -96,7 +96,7 @@ export class SpaceKeeper {
   jobs(): Jobs {
     const passJob = (isUrgent: boolean): Job => ({
       isDue: () => typeof this.#pass === 'object' && this.#pass.isUrgent === isUrgent,
-      step: ({ signal }) => this.#run(this.#pass as Pass, signal),
+      step: (control) => this.#run(this.#pass as Pass, control),
     });
     const quota: Job = { step: ({ signal }) => this.#look(signal) };
     const erasure = this.#erasure;
@@ -186,7 +186,7 @@ export class SpaceKeeper {
     return Math.max(0, this.#options.state.current.retention.bytes - this.#retainedBytes);
   }
 
-  async #run({ mode, isForced }: Pass, signal: AbortSignal): Promise<void> {
+  async #run({ mode, isForced }: Pass, { signal, pause }: StepControl): Promise<void> {
     const { state, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { compactDone } = state.current.compactor;
@@ -198,7 +198,9 @@ export class SpaceKeeper {
     this.#retainedBytes = retention.bytes;
     const wanted = wantedPassOf(state.current) === mode ? retention.wantedPass : undefined;
     if (wanted) retention.wantedPass = undefined;
-    const obstacle = await obstacleOf(reclaimer.pass(mode, isForced));
+    // Under the alarm, clients wait for this very pass.
+    const betweenPieces = isForced ? undefined : () => pause(0, Infinity);
+    const obstacle = await obstacleOf(reclaimer.pass(mode, { isForced, pause: betweenPieces }));
     this.#pass = obstacle === undefined ? 'ended' : 'none';
     // A member that stops skips the pieces that would have to wait.
     if (signal.aborted || reclaimer !== state.current.reclaimer) return;

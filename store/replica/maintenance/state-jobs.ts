@@ -18,7 +18,7 @@ export function stateJobs(state: ServedState, turn?: () => Promise<void> | undef
       step: () => state.current.sweeper.reclaimPiece(),
     },
     sweep: {
-      isDue: () => state.current.sweeper.isDue,
+      isDue: () => state.current.sweeper.isDue && !state.current.sweeper.isPostponed,
       step: inTurn(() => state.current.compactSlice()),
     },
     compaction: {
@@ -49,14 +49,15 @@ export function backlogJob(state: ServedState, commitIndex: () => number): Job {
   };
 }
 
-/** Counts the keys, which after a start reads the whole state. */
+/** Counts the keys, which reads the whole state after a start without a stored index. */
 export function countIndexJob(state: ServedState): Job {
   return {
     isDue: () => state.current.counter.isDue,
-    // Without pauses after a start, and once a count has had to scan a missing block.
-    step: async ({ signal }) => {
+    // It goes on after a start, and once a count has had to scan a missing block.
+    step: async ({ signal, pause }) => {
       while (await state.current.counter.readSlice()) {
         if (!state.current.counter.isWanted || signal.aborted) return;
+        await pause(0, Infinity);
       }
     },
   };

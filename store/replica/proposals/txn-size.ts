@@ -19,6 +19,7 @@ import {
 import { TurnBudget, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import type { FormatGate } from '../format-gate';
+import { following, type ServedState } from '../replica-state';
 
 /** The local state, which need not be current. */
 export interface MeasuredState extends HistoricalState {
@@ -75,6 +76,23 @@ export async function requireBoundedTxn(
     throw error;
   });
   if (excess !== undefined) reject(`Transaction too large: ${excess}. ${ADVICE}`);
+}
+
+/**
+ * Runs {@link requireBoundedTxn}. Without a stored count index, the apply would scan the ranges
+ * while all other writes wait, so they are counted first (S76).
+ */
+export async function prepareTxn(
+  txn: Txn,
+  state: ServedState,
+  formatGate: FormatGate,
+  attempt: WriteAttempt,
+): Promise<void> {
+  const { counter } = state.current;
+  const ranges: KeyRange[] = [];
+  if (!counter.isBuilt) needsOfTxn(txn, ({ range }) => ranges.push(range));
+  for (const range of joinRanges(ranges)) await counter.readRange(range);
+  await requireBoundedTxn(txn, following(state), formatGate, attempt);
 }
 
 function withoutPlainDeletes({ compare, success, failure }: Txn): Txn {

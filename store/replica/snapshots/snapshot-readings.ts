@@ -7,6 +7,7 @@ import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { ExportContent } from '../../state';
 import type { SnapshotReading } from '../../wire';
+import type { WorkBudget } from '../maintenance/work-budget';
 
 /** Limits of snapshot downloads. */
 export const READING_LIMITS = {
@@ -40,6 +41,8 @@ export interface SnapshotReadingsOptions {
   readonly pendingCheck?: (signal: AbortSignal) => Promise<void> | undefined;
   /** Keeps the log for a member that rebuilds its state (R113). */
   readonly holdLog?: () => Cancel | undefined;
+  /** Without it, downloads do not yield to other clients. */
+  readonly budget?: WorkBudget;
   /** Called when a download finds corruption (S7). */
   readonly onDamage: (error: StoreError) => void;
 }
@@ -75,8 +78,9 @@ export class SnapshotReadings {
         `Too many concurrent snapshot downloads (limit ${readingsMax}): try again later`,
       );
     }
-    const { clock, exportState, holdLog } = this.#options;
+    const { clock, exportState, holdLog, budget } = this.#options;
     const source = exportState(content);
+    const next: Owner['next'] = () => source.next(READING_LIMITS.pieceBytes);
     const releaseLog = content === 'whole' ? holdLog?.() : undefined;
     this.#open.add(source);
     try {
@@ -88,6 +92,7 @@ export class SnapshotReadings {
           void delay(clock, READING_LIMITS.rejoinMs, this.#stopping.signal).then(releaseLog);
         },
         onError: (error) => this.#tell(error),
+        next: budget?.paced(next) ?? next,
       });
       // A stop may have closed the source meanwhile.
       if (this.#open.has(source)) this.#open.add(reading);
@@ -114,23 +119,24 @@ export class SnapshotReadings {
   }
 }
 
+interface Owner {
+  next(): Promise<Uint8Array | undefined>;
+  onClosed(): void;
+  onError(error: unknown): void;
+}
+
 /** One download, with its idle and total timeouts. */
 class TimedReading implements SnapshotReading {
   readonly revision: Revision;
   readonly header: Uint8Array;
   readonly #clock: Clock;
   readonly #source: StateSource;
-  readonly #owner: { onClosed(): void; onError(error: unknown): void };
+  readonly #owner: Owner;
   readonly #cancelDuration: Cancel;
   #cancelSilence: Cancel;
   #ending: string | undefined;
 
-  constructor(
-    clock: Clock,
-    source: StateSource,
-    meta: StateMeta,
-    owner: { onClosed(): void; onError(error: unknown): void },
-  ) {
+  constructor(clock: Clock, source: StateSource, meta: StateMeta, owner: Owner) {
     this.#clock = clock;
     this.#source = source;
     this.#owner = owner;
@@ -153,7 +159,7 @@ class TimedReading implements SnapshotReading {
       throw storeError('STORE_STOPPED', `Snapshot download aborted: ${this.#ending}`);
     }
     try {
-      const piece = await this.#source.next(READING_LIMITS.pieceBytes);
+      const piece = await this.#owner.next();
       if (piece === undefined) this.close();
       return piece;
     } catch (error) {

@@ -8,12 +8,14 @@ import { Serial } from '../../../base/async/serial';
 import type { EngineSet, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import { decodeFilesHeader, FileImport, StateImport, type SnapshotHeader } from '../../state';
+import type { StoreTuning } from '../../tuning';
 
 /** The engine set to receive into, and the snapshot's header. */
 export interface SnapshotReceiverOptions {
   readonly engines: EngineSet;
   readonly clusterId: string;
   readonly header: Uint8Array;
+  readonly tuning?: StoreTuning | undefined;
   /** Why files are rejected, which makes the leader send records. */
   readonly filesRefusal?: string | undefined;
   /** Called once the state is complete and durable. */

@@ -65,6 +65,21 @@ export class StateChecks {
     return this.#checkFiles(pause, 'used');
   }
 
+  /** See `KvEngine.checkMergedFiles`. */
+  async mergedFiles(): Promise<number> {
+    return (await this.#options.engine.checkMergedFiles?.()) ?? 0;
+  }
+
+  /** Whether the start has left files to verify. */
+  get isVerifying(): boolean {
+    return this.#options.engine.isVerifying === true;
+  }
+
+  /** See `KvEngine.verified`. */
+  async verified(pause: Pause): Promise<void> {
+    await this.#options.engine.verified?.(pause);
+  }
+
   /** Durably marks the state as corrupt, so that every later open fails. */
   async markCorrupt({ message }: StoreError): Promise<void> {
     const { engine, serial } = this.#options;

@@ -151,7 +151,7 @@ export class EventReader {
     if (sweep?.main === from) {
       mark('events wait for a sweep');
       const touches = (range: KeyRange): boolean => sweepTouches(sweep, range);
-      const finish = (): Promise<void> => this.#sweeper.finish(from);
+      const finish = (): Promise<void> => this.#sweeper.reach(from);
       return { ...before(from), obstacle: { kind: 'sweep', touches, finish } };
     }
     const end = sweep?.main ?? view.revision + 1;

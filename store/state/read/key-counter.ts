@@ -1,9 +1,9 @@
 /**
  * Counts the keys of a range through the count index, without reading all of them. Also reads the
- * index's unknown and oversized blocks. The index is only in memory, so after a start the owner
- * rebuilds it slice by slice.
+ * index's unknown and oversized blocks. It stores the index for the next start. Without a
+ * stored one, the owner builds it slice by slice.
  */
-import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { bytesId } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
@@ -12,15 +12,19 @@ import { isInRange, subtractRanges } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import {
   corrupt,
-  CountIndex,
   decodeRevisionLog,
   fillsBlock,
   keyOfCurrent,
   NAMESPACE,
+  putCounts,
+  RecordWriter,
   revisionBounds,
+  type AppliedRecord,
+  type CountIndex,
   type CountPlan,
   type DueBlock,
   type KnownKeys,
+  type RecordSink,
   type StagedKey,
   type Sweep,
   type SweepQueue,
@@ -29,12 +33,12 @@ import type { StoreTuning } from '../../tuning';
 import type { ChoreQueue } from '../chore-queue';
 import { iterateCurrent } from './current-column';
 import { EntryStream } from './entry-stream';
+import { forgetSwept, type OpenedCounts } from './open-counts';
 import { walkRange, type Walk } from './range-walk';
 import type { ReadView } from './read-view';
 
 /** By how much each chunk of a timed slice is longer than all before it. */
 const CHUNK_GROWTH = 3;
-const ALL: KeyRange = { start: EMPTY_BYTES, end: undefined };
 
 /** How to count a range at a revision. */
 export interface PastCountPlan {
@@ -50,7 +54,8 @@ export interface KeyCounterOptions {
   /** The queue that serializes the state's applies. */
   readonly serial: ChoreQueue;
   readonly sweeps: () => SweepQueue;
-  readonly revision: Revision;
+  readonly applied: () => AppliedRecord;
+  readonly isClosed: () => boolean;
   readonly tuning: StoreTuning;
   /** Without it, every slice has its full size. */
   readonly clock: Pick<Clock, 'monotonicMs'> | undefined;
@@ -64,10 +69,20 @@ export class KeyCounter {
   readonly #index: CountIndex;
   readonly #clock: KeyCounterOptions['clock'];
   readonly #slice: StoreTuning['countSlice'];
-  #isBuilt = false;
+  readonly #sizes: StoreTuning['countBlocks'];
+  readonly #applied: () => AppliedRecord;
+  readonly #isClosed: () => boolean;
+  #storedRevision: number;
+  #isBuilt: boolean;
 
-  constructor({ engine, serial, sweeps, revision, tuning, clock }: KeyCounterOptions) {
-    this.#index = new CountIndex(revision, tuning);
+  constructor(options: KeyCounterOptions, { index, storedRevision }: OpenedCounts) {
+    const { engine, serial, sweeps, applied, tuning, clock } = options;
+    this.#index = index;
+    this.#isBuilt = index.total !== undefined;
+    this.#storedRevision = storedRevision;
+    this.#applied = applied;
+    this.#isClosed = options.isClosed;
+    this.#sizes = tuning.countBlocks;
     this.#slice = tuning.countSlice;
     this.#clock = clock;
     this.#sweeps = sweeps;
@@ -83,6 +98,11 @@ export class KeyCounter {
   /** Whether the index is still being built, or a read had to scan a block that is still due. */
   get isWanted(): boolean {
     return !this.#isBuilt || this.#index.isWanted;
+  }
+
+  /** Whether all keys were counted once, by this run or an earlier one. */
+  get isBuilt(): boolean {
+    return this.#isBuilt;
   }
 
   /** How many blocks the index has. */
@@ -108,8 +128,24 @@ export class KeyCounter {
   }
 
   /** Records that a sweep has deleted keys, as the change becomes visible. */
-  forget({ ranges, main }: Sweep): void {
-    for (const range of ranges.length > 0 ? ranges : [ALL]) this.#index.forget(range, main);
+  forget(sweep: Sweep): void {
+    forgetSwept(this.#index, sweep, sweep.main);
+  }
+
+  /** Adds the index to a batch that is written in this turn, unless it is stored or tiny. */
+  putInto(sink: RecordSink): void {
+    const { revision } = this.#applied();
+    if (revision === this.#storedRevision || this.size === 1) return;
+    putCounts(new RecordWriter(), sink, { revision, blocks: this.#index.counts }, this.#sizes);
+    this.#storedRevision = revision;
+  }
+
+  /** Call it before the revision log is removed below `revision`. A start may need that part. */
+  async storeBefore(revision: number): Promise<void> {
+    if (this.#storedRevision + 1 >= revision) return;
+    const batch = this.#engine.batch();
+    this.putInto(batch);
+    if (batch.length > 0) await batch.write();
   }
 
   /**
@@ -151,15 +187,25 @@ export class KeyCounter {
     return count;
   }
 
+  /** Counts a range into the index, in slices, so that an apply need not scan it in one go. */
+  async readRange(range: KeyRange): Promise<void> {
+    const isUncounted = (): boolean => !this.#isClosed() && this.#index.wantUncounted(range);
+    while (await this.#serial.run(isUncounted)) {
+      mark('range counted before its delete');
+      if (!(await this.readSlice())) return;
+    }
+  }
+
   /**
    * Reads one due block into the index, between two applies so that it cannot change. Resolves with
-   * false if that has failed for lack of descriptors, which leaves the block due.
+   * false if the state is closed or descriptors are lacking, which leaves the block due.
    */
   readSlice(): Promise<boolean> {
     return this.#serial.run(async () => {
       const due = this.#index.next();
       this.#isBuilt ||= due === undefined;
       if (due === undefined) return true;
+      if (this.#isClosed()) return false;
       const read = await this.#firstKeys(due).catch((error: unknown) => {
         if (!hasCode(error, 'STORE_OVERLOADED')) throw error;
       });
@@ -171,7 +217,11 @@ export class KeyCounter {
         throw corrupt(this.#engine.location, `the current column has ${found}`);
       }
       this.#index.learn(due, ids, isWhole);
-      this.#isBuilt ||= isWhole && this.total !== undefined;
+      if (this.#isBuilt || !isWhole || this.total === undefined) return true;
+      this.#isBuilt = true;
+      // No flush may follow before the next start.
+      this.#storedRevision = 0;
+      await this.storeBefore(Infinity);
       return true;
     });
   }

@@ -91,10 +91,11 @@ export class FileImport {
 
 /**
  * Removes the journal, and each meta record that a stream would not have, known or not. `sweeping`
- * stays: the files hold the sender's unfinished sweeps, which go on here as after a restart.
+ * stays: the files hold the sender's unfinished sweeps, which go on here as after a restart. So
+ * does `counts`, which describes these keys.
  */
 async function removeForeignRecords(engine: KvEngine, bulk: BulkWriter): Promise<void> {
-  const kept = [...snapshotMetaKeys(), META_KEYS.sweeping];
+  const kept = [...snapshotMetaKeys(), META_KEYS.sweeping, META_KEYS.counts];
   for (const namespace of [NAMESPACE.meta, NAMESPACE.journal]) {
     const iterator = engine.iterate(namespaceBounds(namespace), { keysOnly: true });
     for await (const chunk of chunksOf(iterator)) {

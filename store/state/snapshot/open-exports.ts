@@ -33,7 +33,10 @@ export class OpenExports {
     return each;
   }
 
-  closeAll(): void {
-    for (const each of this.#open) each.close();
+  /** Returns how many were open. Their readers are told the `cause`. */
+  closeAll(cause?: string): number {
+    const { size } = this.#open;
+    for (const each of this.#open) each.close(cause);
+    return size;
   }
 }

@@ -205,8 +205,8 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
     'all but these are carried as a whole',
   );
   const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
-  const { flushed, installed, damaged, sweeping, retention, unchecked } = META_KEYS;
-  const ofOneEngine = [flushed, installed, damaged, sweeping, retention, unchecked];
+  const { flushed, installed, damaged, sweeping, retention, unchecked, counts } = META_KEYS;
+  const ofOneEngine = [flushed, installed, damaged, sweeping, retention, unchecked, counts];
   t.same(local, ofOneEngine, 'what is about one engine stays there');
   t.end();
 });

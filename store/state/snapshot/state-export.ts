@@ -51,6 +51,7 @@ export class StateExport {
   #estimatedAtBytes = 0;
   #isReading = false;
   #isClosed = false;
+  #cause = '';
 
   /** Takes over `view`: it is released by `close`, which calls `onClosed`. */
   constructor(engine: KvEngine, view: ReadView, layout: ExportLayout, onClosed: () => void) {
@@ -83,8 +84,9 @@ export class StateExport {
   }
 
   /** Releases the engine snapshot. Idempotent, and safe during a read. A failed read does it. */
-  close(): void {
+  close(cause = 'the state was closed or replaced'): void {
     if (this.#isClosed) return;
+    this.#cause = cause;
     this.#isClosed = true;
     if (!this.#isReading) void this.#release();
   }
@@ -114,7 +116,7 @@ export class StateExport {
 
   #checkOpen(): void {
     if (!this.#isClosed) return;
-    throw storeError('STORE_STOPPED', 'Snapshot export aborted: the state was closed or replaced');
+    throw storeError('STORE_STOPPED', `Snapshot export aborted: ${this.#cause}`);
   }
 
   async #readMeta(): Promise<ExportMeta> {

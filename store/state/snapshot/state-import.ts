@@ -7,6 +7,7 @@ import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import {
   beginJournal,
+  CountsBuilder,
   NAMESPACE,
   putApplied,
   putFlushed,
@@ -16,6 +17,7 @@ import {
   type AppliedRecord,
   type RecordSink,
 } from '../../mvcc';
+import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import { BulkWriter } from './bulk-writer';
 import { SnapshotCheck } from './snapshot-check';
 import type { SnapshotHeader } from './snapshot-format';
@@ -27,20 +29,23 @@ export interface StateImportOptions {
   readonly clusterId: string;
   /** From the source's {@link StateExport}. */
   readonly header: Uint8Array;
+  readonly tuning?: StoreTuning | undefined;
 }
 
 /** Verifies and writes a snapshot, piece by piece. */
 export class StateImport {
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
+  readonly #counts: CountsBuilder;
   /** Meta records are written last, so that an incomplete state cannot be opened. */
   readonly #meta = new Map<string, { readonly key: Uint8Array; readonly value: Uint8Array }>();
 
   /** Throws `STORE_INVALID` for another cluster or layout, `STORE_CORRUPT` for a bad header. */
-  constructor({ engine, clusterId, header }: StateImportOptions) {
+  constructor({ engine, clusterId, header, tuning = DEFAULT_TUNING }: StateImportOptions) {
     this.#check = new SnapshotCheck(header);
     checkOrigin(this.#check.header, clusterId);
-    this.#writer = new BulkWriter(engine);
+    this.#writer = new BulkWriter(engine, tuning);
+    this.#counts = new CountsBuilder(tuning.countBlocks);
   }
 
   /** The decoded header. */
@@ -51,6 +56,7 @@ export class StateImport {
   /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
+      this.#counts.add(key);
       if (key[0] === NAMESPACE.meta) {
         this.#meta.set(bytesId(key), { key: copyBytes(key), value: copyBytes(value) });
       } else this.#writer.put(key, value);
@@ -70,6 +76,7 @@ export class StateImport {
     await this.#writer.finish((batch) => {
       for (const { key, value } of this.#meta.values()) batch.put(key, value);
       putOwnRecords(batch, applied);
+      this.#counts.put(new RecordWriter(), batch, applied.revision);
     });
   }
 }

@@ -13,6 +13,7 @@ import type { Revision } from '../../kv';
 import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../../limits';
 import {
   beginJournal,
+  CountsBuilder,
   decodeLease,
   initialConfiguration,
   initialMemberTable,
@@ -31,7 +32,7 @@ import {
   type AppliedRecord,
   type PeerAddress,
 } from '../../mvcc';
-import type { StoreTuning } from '../../tuning';
+import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import type { AppliedPosition } from '../apply/batch-result';
 import { BulkWriter } from './bulk-writer';
 import { exceedsOldLimits } from './snapshot-format';
@@ -59,6 +60,7 @@ export class StateRestore {
   readonly #options: StateRestoreOptions;
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
+  readonly #counts: CountsBuilder;
   readonly #keepsHistory: boolean;
   #schema = SCHEMA_VERSION;
 
@@ -76,12 +78,14 @@ export class StateRestore {
       );
     }
     this.#writer = new BulkWriter(options.engine, options.tuning);
+    this.#counts = new CountsBuilder((options.tuning ?? DEFAULT_TUNING).countBlocks);
   }
 
   /** Writes the next piece. Pieces may be split anywhere. One call at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
+      this.#counts.add(key);
       // An older member could neither receive nor back up this state.
       if (exceedsOldLimits({ key, value })) this.#schema = LATEST_SCHEMA_VERSION;
       if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
@@ -131,6 +135,7 @@ export class StateRestore {
       const begun = { ...applied, link: beginJournal(writer, batch, applied) };
       putApplied(writer, batch, begun);
       putFlushed(writer, batch, begun);
+      this.#counts.put(writer, batch, revision);
       for (const each of initialMemberTable(members).members.values()) {
         putMember(writer, batch, each);
       }

@@ -292,7 +292,7 @@ t.test('hashes, compaction and scrubs advance although a sweep is always due (S9
     if (round === 0) continue;
     t.ok(store.hashes.isAhead(point.index));
     while (store.compactor.compactDone < revision) await store.compactSlice();
-    await store.sweeper.finish(revision);
+    await store.sweeper.reach(revision);
     t.strictSame(store.hashes.newest(), [point], 'the delete before the pending one');
     await t.resolves(store.checks.scrub(() => Promise.resolve()));
   }

@@ -9,16 +9,15 @@
  * Until it is idle the state is stored in the latest layout, because older releases would serve the
  * deleted keys. Afterwards its records are those that small deletes would have left.
  */
-import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';
+import { delay, type Clock } from '../../../base/ports/clock';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import type { KvEngine } from '../../engine';
 import { isCorruption, storeError } from '../../errors';
 import type { KeyRange, Revision } from '../../kv';
 import {
   currentBounds,
-  joinRanges,
   DELETION_SCHEMA_VERSION,
   META_KEYS,
   putApplied,
@@ -38,6 +37,7 @@ import type { ReadView, ReadViews } from '../read/read-view';
 import type { Reclaimer } from '../reclaimer';
 import type { Retention } from '../retention/retention';
 import { logCrcSlice } from './log-crc-slice';
+import { copyObstacle, unsweptBytes } from './sweep-room';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 import { SweptView } from './swept-view';
 
@@ -56,6 +56,8 @@ export interface SweeperOptions {
   readonly flusher: Flusher;
   readonly reclaimer: Reclaimer;
   readonly faults: FaultPoint;
+  /** Without it, a sweep never waits for space. */
+  readonly clock: Clock | undefined;
   readonly tuning: StoreTuning;
   readonly hashes: StateHashes;
   readonly retention: Retention;
@@ -72,8 +74,6 @@ const SLICES_PER_BATCH = 4;
  * and that sweep's log CRC.
  */
 const RECORDS_PER_CHANGE = 4;
-/** The most ranges whose size is estimated. Each estimate is a trip to the engine's threads. */
-const ESTIMATED_RANGES_MAX = 256;
 
 /** A range that a sweep has passed, with the bytes that it removed there. */
 type Piece = KeyRange & { readonly bytes: number };
@@ -99,11 +99,14 @@ export function putPosition(
 export class Sweeper {
   /** The bytes that it has removed without a copy in the history, since they were compacted. */
   removedBytes = 0;
+  /** Why the last step has done nothing, if that is a lack of space (S78). */
+  obstacle: string | undefined;
   readonly #options: SweeperOptions;
   readonly #writer = new RecordWriter();
   /** The queue with which recomputing the log CRCs has reached the log's end. */
   #recomputed: SweepQueue | undefined;
   #changesSinceSlice = 0;
+  #resumeAtMs = 0;
   /** The part of the first sweep's range that it has passed since its last piece. */
   #passed: Piece | undefined;
   readonly #pieces: Piece[] = [];
@@ -115,6 +118,12 @@ export class Sweeper {
   /** Whether work is left. */
   get isDue(): boolean {
     return this.#options.position().sweeps.staleCrcs !== undefined && !this.#options.isClosed();
+  }
+
+  /** Whether it is too early to look for space again. */
+  get isPostponed(): boolean {
+    const { clock } = this.#options;
+    return this.obstacle !== undefined && (clock?.monotonicMs() ?? Infinity) < this.#resumeAtMs;
   }
 
   /** The number of unfinished sweeps. */
@@ -132,8 +141,28 @@ export class Sweeper {
     if (this.isDue) for (const { events } of changes) this.#changesSinceSlice += events.length;
   }
 
-  /** Does the next slice of work. */
+  /** Does the next slice of work, if the disk has room for it. */
   async step(): Promise<void> {
+    const { engine, clock } = this.#options;
+    if (engine.space !== undefined && clock !== undefined) await this.#checkRoom(clock);
+    if (this.obstacle === undefined) await this.#slice();
+  }
+
+  /** Works until the sweep of `revision` has finished. */
+  async reach(revision: Revision): Promise<void> {
+    const { clock, position, tuning } = this.#options;
+    while (this.isDue && position().sweeps.sweeps.some(({ main }) => main === revision)) {
+      await this.step();
+      if (clock && this.obstacle !== undefined) await delay(clock, tuning.sweep.spacePollMs);
+    }
+  }
+
+  /** Works until nothing is due, whatever space that takes. */
+  async finish(): Promise<void> {
+    while (this.isDue) await this.#slice();
+  }
+
+  async #slice(): Promise<void> {
     const { serial, views, flusher, position, publish } = this.#options;
     // Waiting for a flush inside the queue would keep applies, and so reads, waiting too.
     await flusher.room();
@@ -153,14 +182,6 @@ export class Sweeper {
       views.endWrite();
       await flusher.beginIfDue(position().applied);
     });
-  }
-
-  /** Works until the sweep of `revision` has finished, or without one until nothing is due. */
-  async finish(revision?: Revision): Promise<void> {
-    const isWaiting = (): boolean =>
-      revision === undefined ||
-      this.#options.position().sweeps.sweeps.some(({ main }) => main === revision);
-    while (this.isDue && isWaiting()) await this.step();
   }
 
   /** Sweeps an unpublished position until it may be read. The caller holds the state's queue. */
@@ -185,17 +206,9 @@ export class Sweeper {
   }
 
   /** The approximate size of the records that are deleted and compacted, but not swept yet. */
-  async unsweptBytes(): Promise<number> {
-    const { engine, views, position } = this.#options;
-    const { applied, sweeps } = position();
-    const ranges = sweeps.sweeps
-      .filter(({ main }) => main < applied.compactRevision)
-      .flatMap((sweep) => sweeps.unswept(sweep, { start: EMPTY_BYTES, end: undefined }));
-    let bytes = 0;
-    for (const range of joinRanges(ranges).slice(0, ESTIMATED_RANGES_MAX)) {
-      if (this.isDue) bytes += await views.use(() => engine.sizeBytes(currentBounds(range)));
-    }
-    return bytes;
+  unsweptBytes(): Promise<number> {
+    const { applied, sweeps } = this.#options.position();
+    return this.#unsweptBytes(sweeps.sweeps.filter(({ main }) => main < applied.compactRevision));
   }
 
   /** Whether {@link reclaimPiece} has something to do. */
@@ -215,6 +228,32 @@ export class Sweeper {
         // On a tight disk, the range is left to LevelDB's own merges or a later pass.
         if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
       });
+  }
+
+  #unsweptBytes(wanted: readonly Sweep[]): Promise<number> {
+    const { engine, views, position } = this.#options;
+    const sizeBytes: KvEngine['sizeBytes'] = async (range) =>
+      this.isDue ? views.use(() => engine.sizeBytes(range)) : 0;
+    return unsweptBytes(sizeBytes, position().sweeps, wanted);
+  }
+
+  /** Sets {@link obstacle}. What the sweep has passed is then reclaimed, which may make room. */
+  async #checkRoom(clock: Clock): Promise<void> {
+    const { reclaimer, retention, position, tuning } = this.#options;
+    const spareBytes = await reclaimer.spareBytes();
+    const [first] = position().sweeps.sweeps;
+    const copies = first?.main === this.nextRevision && first.main >= retention.removableBelow;
+    const isTight = copies && spareBytes < tuning.spareBytes;
+    this.obstacle = copyObstacle(
+      isTight ? await this.#unsweptBytes([first]) : 0,
+      spareBytes,
+      tuning,
+    );
+    if (this.obstacle === undefined) return;
+    mark('sweep waits for space');
+    this.#resumeAtMs = clock.monotonicMs() + tuning.sweep.spacePollMs;
+    if (this.#passed !== undefined) this.#pieces.push(this.#passed);
+    this.#passed = undefined;
   }
 
   async #sweep(sweep: Sweep, slice: Slice): Promise<SweepPosition> {

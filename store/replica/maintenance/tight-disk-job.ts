@@ -1,0 +1,49 @@
+/**
+ * Takes space back from background work before clients' writes run out of it (S78). The table check
+ * keeps merged tables for some seconds, and a backup or a scan keeps them until it ends.
+ */
+import { mark } from '../../../base/mark';
+import type { Logger } from '../../../base/ports/logger';
+import type { StateStore } from '../../state';
+import type { ServedState } from '../replica-state';
+import type { Job } from './scheduler';
+
+/** Looks at the spare space in each step. */
+export class TightDiskJob implements Job {
+  readonly #state: ServedState;
+  readonly #logger: Logger;
+  /** The revision of the last delete whose wait was logged. */
+  #loggedSweep = 0;
+
+  constructor(state: ServedState, logger: Logger) {
+    this.#state = state;
+    this.#logger = logger;
+  }
+
+  async step(): Promise<void> {
+    const state = this.#state.current;
+    this.#logSweep(state);
+    if ((await state.reclaimer.spareBytes()) >= state.tuning.spareBytes) return;
+    const pinnedBytes = await state.checks.mergedFiles().catch((error: unknown) => {
+      // The table check logs a file that it cannot open, and a replaced state has none left.
+      const isTransient = error instanceof Error && 'syscall' in error;
+      if (!isTransient && state === this.#state.current) throw error;
+      return 0;
+    });
+    const spareBytes = await state.reclaimer.spareBytes();
+    if (pinnedBytes <= Math.max(spareBytes, state.tuning.reclaim.spareBytes)) return;
+    mark('pinned tables taken back');
+    const cause = `it keeps ${pinnedBytes} bytes of replaced tables on a disk that is nearly full`;
+    if (state.exports.closeAll(cause) > 0) this.#logger.warn('ended a backup or scan', { cause });
+    state.reclaimer.freeUnpinned();
+  }
+
+  #logSweep({ sweeper: { obstacle, nextRevision } }: StateStore): void {
+    if (obstacle === undefined || nextRevision === this.#loggedSweep) return;
+    this.#loggedSweep = nextRevision;
+    this.#logger.warn('postponed the cleanup of a large delete: compact, or free disk space', {
+      revision: nextRevision,
+      cause: obstacle,
+    });
+  }
+}
