@@ -3,6 +3,8 @@ import { parseArgs } from 'node:util';
 import { systemCode } from '../base/node';
 import { benchCatchUp } from './catch-up/catch-up';
 import { CATCH_UP_PARTS } from './catch-up/scenarios';
+import { benchChores } from './chores/chores';
+import { CHORES_PARTS } from './chores/parts';
 import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { findBuilds, type ClusterRun } from './harness/builds';
@@ -28,126 +30,10 @@ import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
 import { benchRetention, RETENTION_PARTS } from './updates/retention';
 import { benchUpdates, UPDATES_PARTS } from './updates/updates';
+import { USAGE } from './usage';
 import { WORK_PARTS } from './meter/subjects';
 import { benchWork } from './meter/work';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
-
-const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
-       npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                             [--node PATH]...
-       npm run bench -- updates [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                                [--node PATH]...
-       npm run bench -- retention [--only PART,...] [--node PATH]...
-       npm run bench -- mixed [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                              [--node PATH]... [--rows REGEXP]
-       npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                                 [--node PATH]...
-       npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
-       npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
-                                    [--node PATH]...
-       npm run bench -- backup [--gib N] [--beside BUILD]... [--node PATH]...
-       npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--puts N]
-                                 [--beside BUILD]... [--node PATH]...
-       npm run bench -- sizes [--only PART,...] [--sizes SIZE,...] [--sides PATTERN] [--dir DIR]
-                              [--beside BUILD]... [--node PATH]...
-       npm run bench -- large [--gib N] [--puts N] [--dir DIR] [--node PATH]
-       npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
-       npm run bench -- quiet [--seconds N] [--beside BUILD]...
-       npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
-       npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N] [--node PATH]...
-       npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
-                              [--interval N] [--events N] [--failover] [--faults N]
-                              [--beside BUILD]... [--node PATH]...
-       npm run bench -- failover [--only PART,...] [--tries N]
-       npm run bench -- operators [--only PART,...]
-       npm run bench -- library [--rounds N] [--beside BUILD]...
-       npm run bench -- testing [--node PATH]...
-       npm run bench -- kind
-       npm run bench -- workloads [--only PART,...]
-       npm run bench -- inspection [--seconds N]
-       npm run bench -- page [--only NAME,...] [--skip NAME,...] [--dir DIR]
-
-  store   puts on three replicas during a compaction, next to three etcd members where etcd
-          is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
-  etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
-          in the part requests, also over keelson's own protocol; the last needs kube-apiserver
-          and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
-  updates  keelson etcd beside etcd (from PATH) at the work that Kubernetes gives them; the last
-          needs kube-apiserver; parts: ${Object.keys(UPDATES_PARTS).join(', ')}
-  retention  those updates with and without retained history, on an aged member;
-          parts: ${Object.keys(RETENTION_PARTS).join(', ')}
-  mixed   each kind of read on an idle store and beside writes, on quiet and on busy cores,
-          beside etcd (from PATH); the last part needs kube-apiserver;
-          parts: ${Object.keys(MIXED_PARTS).join(', ')}
-  overload  acknowledged puts against the offered load, up to ten times the capacity, beside
-          etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}
-  work    calls, promises, trips through the event loop, bytes, full collections and, with Linux's
-          perf, system calls, syncs and instructions of one request in each process;
-          parts: ${Object.keys(WORK_PARTS).join(', ')}
-  maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
-          with a defragmentation; needs 2.5 times the data of all members on disk
-  backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH);
-          etcdutl restores if it is there
-  catch-up  how soon one of three members serves again under steady updates, beside etcd and
-          etcdctl (from PATH); parts: ${Object.keys(CATCH_UP_PARTS).join(', ')}
-  sizes   one member of each size, beside etcd (from PATH);
-          parts: ${Object.keys(SIZES_PARTS).join(', ')}
-  large   a full member grows to three, under updates, a kill, a replacement, a delete and a
-          compaction; it checks every key, and needs 3.5 times the data on disk
-  expiry  puts and renewals while leases of 1,000 scattered keys each fall due together,
-          beside etcd (from PATH)
-  quiet   the bytes that reach the disk for five small updates a second: one member, three and
-          openStore, beside etcd (from PATH); needs Linux, and root for loop devices
-  kubernetes  keelson up beside kube-apiserver on three etcd members, driven by h2load
-          (all from PATH); parts: ${Object.keys(KUBERNETES_PARTS).join(', ')}
-  builds  keelson up beside other builds of it, driven by h2load (from PATH);
-          parts: ${Object.keys(BUILD_PARTS).join(', ')}
-  nodes   keelson up and kube-apiserver under the Lease renewals, Pod watches and status changes
-          of many kubelets; parts: ${Object.keys(NODES_PARTS).join(', ')}
-  failover  what API clients of the same two see when the store's leader fails;
-          parts: ${Object.keys(FAILOVER_PARTS).join(', ')}
-  operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
-          (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
-  library  keelson/store from its tarball beside @deno/kv, better-sqlite3 and lmdb, which npm
-          installs into a temporary folder; other builds must be 0.6.0 or later
-  testing  startKeelson() beside the same: start, creates, reset, fork and memory
-  kind    the stand-in for kind: a cluster's start, a Pod's start, and memory per Pod
-  workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
-          (both from PATH); parts: ${Object.keys(WORKLOAD_PARTS).join(', ')}
-  inspection  what an open inspection page costs a large, busy cluster
-  page    runs the commands of docs/performance.md, or those that begin with a NAME, and writes
-          their tables into it; delete an output in .cache/performance/ to measure it again
-
-  --only PART   these parts (default: all)
-  --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages"
-  --json        print JSON (store only)
-  --node PATH   run keelson's servers on this Node.js; repeat it to compare several
-  --beside BUILD  also measure a release from 0.4.0 on, a later git revision, or the folder of
-                a built checkout
-  --rounds N    how often each build is measured (default 5)
-  --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
-  --functions   list the calls of each function, and count nothing else
-  --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes,
-                0.4 for mixed, 300 for quiet); for catch-up, how long the outage lasts (default 60)
-  --nodes N     how many Nodes send the load (default 5000)
-  --pods N      how many Pods they share (default 15000)
-  --interval N  seconds between a Node's renewals (default 10)
-  --events N    add a flood of Events, with N creates in flight
-  --failover    kill and pause keelson's processes under that load, while a real
-                kube-controller-manager (from PATH) judges the Nodes
-  --faults N    with --failover: only the first N of its four faults
-  --versions N  how many old versions are compacted (default 1000000)
-  --tries N     how often a failover is tried (default 20)
-  --members N   on each side (default 3, and 1 for updates, mixed, maintenance and expiry)
-  --leases N    how many leases expire (default 80)
-  --gib N       the size of the large store's values (default 8, 2 for catch-up, 0.3 for backup,
-                16 for large)
-  --sizes SIZE  GB of values, or keys for ten million small ones (default 0,0.2,2,8)
-  --sides PATTERN  only the sides whose name matches
-  --dir DIR     keep the filled stores there, and use those that it has
-  --minutes N   how long it is overwritten (default 10)
-  --puts N      how many keys are overwritten in a second (default 250; for catch-up,
-                half of keelson's best rate)`;
 
 const BENCHMARKS = [
   'store',
@@ -163,6 +49,7 @@ const BENCHMARKS = [
   'sizes',
   'large',
   'expiry',
+  'chores',
   'quiet',
   'kubernetes',
   'builds',
@@ -192,6 +79,7 @@ const NUMBERS = [
   'events',
   'faults',
   'leases',
+  'settle',
 ] as const;
 const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
   mixed: '0.4',
@@ -199,10 +87,12 @@ const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
   nodes: '20',
   quiet: '300',
   'catch-up': '60',
+  chores: '60',
 };
 const DEFAULT_GIB: Readonly<Record<string, string>> = {
   backup: '0.3',
   'catch-up': '2',
+  chores: '2',
   large: '16',
 };
 
@@ -230,6 +120,7 @@ const FLAGS = {
   failover: { type: 'boolean', default: false },
   faults: { type: 'string', default: '4' },
   leases: { type: 'string', default: '80' },
+  settle: { type: 'string', default: '60' },
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
   functions: { type: 'boolean', default: false },
@@ -247,7 +138,8 @@ async function main(): Promise<number> {
   }
   if (name === 'page') return benchPage(values);
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
-  values.members ??= ['updates', 'mixed', 'maintenance', 'expiry'].includes(name) ? '1' : '3';
+  const isAlone = ['updates', 'mixed', 'maintenance', 'expiry'].includes(name);
+  if (name !== 'chores') values.members ??= isAlone ? '1' : '3';
   values.gib ??= DEFAULT_GIB[name] ?? '8';
   if (name === 'maintenance' || name === 'large') values.puts ??= '250';
   return hasValidNumbers(values) ? run(name, values) : 2;
@@ -260,6 +152,7 @@ async function run(name: string, values: Values): Promise<number> {
   const beside = findBuilds(values.beside ?? []);
   if (beside === undefined) return 2;
   if (name === 'sizes' || name === 'large') return runBySize(name, values, beside, runtimes);
+  if (name === 'chores') return runChores(values, beside, runtimes);
   const { only, json } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
@@ -334,6 +227,25 @@ async function runBySize(
   const parts = partsOf(SIZES_PARTS, only);
   const options = { sizes: sizes.split(','), sides: RegExp(sides), directory, beside };
   return parts === undefined ? 2 : benchSizes({ ...options, parts }, runtimes);
+}
+
+async function runChores(
+  { only, gib, members, sides, seconds, settle, leases, dir: directory }: Values,
+  beside: ClusterRun['beside'],
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  const parts = partsOf(CHORES_PARTS, only);
+  if (parts === undefined) return 2;
+  const options = {
+    fillsEach: only !== undefined && parts.includes('fill'),
+    gib: Number(gib),
+    memberCounts: members === undefined ? [1, 3] : [Number(members)],
+    sides: RegExp(sides),
+    windowMs: 1000 * Number(seconds),
+    settleMs: 1000 * Number(settle),
+    leases: Number(leases),
+  };
+  return benchChores({ ...options, parts, directory, beside }, runtimes);
 }
 
 async function runBesideEtcd(

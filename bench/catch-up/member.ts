@@ -27,12 +27,12 @@ const SAMPLE_MS = 250;
 /** A member with its directory and client. */
 export class Member {
   readonly plan: EtcdMember;
+  readonly url: string;
   readonly client: EtcdClient;
   peakAnonymousBytes = 0;
   /** The CPU time of all its processes, as of the last sample. */
   cpuSeconds = 0;
   readonly #subject: Subject;
-  readonly #url: string;
   readonly #workspace = new Workspace('catch-up');
   #program: Program | undefined;
   #mayExit = false;
@@ -41,8 +41,12 @@ export class Member {
   constructor(subject: Subject, plan: EtcdMember) {
     this.plan = plan;
     this.#subject = subject;
-    this.#url = `http://127.0.0.1:${plan.port}`;
-    this.client = new EtcdClient([this.#url], 1);
+    this.url = `http://127.0.0.1:${plan.port}`;
+    this.client = new EtcdClient([this.url], 1);
+  }
+
+  get pid(): number {
+    return (this.#program as Program).pid;
   }
 
   async restore(backup: string, cluster: readonly Member[]): Promise<void> {
@@ -55,7 +59,7 @@ export class Member {
   launch(cluster: readonly Member[], flags: readonly string[]): void {
     const [server, ...args] = this.#subject.server;
     args.push(...this.#identity(cluster), `--listen-peer-urls=${this.plan.peerUrl}`, ...flags);
-    args.push(`--listen-client-urls=${this.#url}`, `--advertise-client-urls=${this.#url}`);
+    args.push(`--listen-client-urls=${this.url}`, `--advertise-client-urls=${this.url}`);
     const onExit = (log: string): void => {
       if (this.#mayExit) return;
       throw new Error(`${this.plan.name} exited. Its log ends with:\n${log}`);
@@ -84,7 +88,7 @@ export class Member {
   /** Waits for the readiness probe, which includes a linearizable read. */
   ready(limitMs: number): Promise<void> {
     const statusOf = async (path: string): Promise<number> => {
-      const response = await fetch(this.#url + path, { signal: AbortSignal.timeout(10_000) });
+      const response = await fetch(this.url + path, { signal: AbortSignal.timeout(10_000) });
       await response.arrayBuffer();
       return response.status;
     };
@@ -99,10 +103,15 @@ export class Member {
 
   /** Since its first start. */
   snapshotsInstalled(): number {
+    return this.countInLog(INSTALLED);
+  }
+
+  /** The matches of a global pattern, since its first start. */
+  countInLog(pattern: RegExp): number {
     const { directory } = this.#workspace;
     const logs = readdirSync(directory).filter((name) => name.endsWith('.log'));
     const text = logs.map((name) => readFileSync(join(directory, name), 'utf8')).join('');
-    return text.match(INSTALLED)?.length ?? 0;
+    return text.match(pattern)?.length ?? 0;
   }
 
   /** Kills it and removes its data. */

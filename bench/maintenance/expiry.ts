@@ -65,7 +65,7 @@ async function runSide(launch: EtcdOptions, leases: number, count: number): Prom
   const urls = members.map(({ url }) => url);
   const client = new EtcdClient(urls, 2);
   try {
-    const leaseIds = await fill(client, leases);
+    const leaseIds = await fillLeases(client, leases, TTL_SECONDS);
     await renewAll(client, leaseIds);
     const dueMs = performance.now() + TTL_SECONDS * 1_000;
     await sleep(TTL_SECONDS * 1_000 - 2_000);
@@ -76,23 +76,29 @@ async function runSide(launch: EtcdOptions, leases: number, count: number): Prom
   }
 }
 
-async function fill(client: EtcdClient, leases: number): Promise<readonly string[]> {
+/** Grants leases with 1,000 scattered keys each, and renews them meanwhile. */
+export async function fillLeases(
+  client: EtcdClient,
+  leases: number,
+  ttlSeconds: number,
+): Promise<readonly string[]> {
   const leaseIds: string[] = [];
   const pair = () =>
     [Buffer.from(`/events/${randomBytes(8).toString('hex')}`), randomBytes(VALUE_BYTES)] as const;
   for (let renewedMs = performance.now(); leaseIds.length < leases;) {
-    const leaseId = await client.grant(TTL_SECONDS);
+    const leaseId = await client.grant(ttlSeconds);
     leaseIds.push(leaseId);
     const putSome = () => client.putAll(Array.from({ length: KEYS_PER_TXN }, pair), leaseId);
     await Promise.all(Array.from({ length: KEYS_PER_LEASE / KEYS_PER_TXN }, putSome));
-    if (performance.now() - renewedMs < (TTL_SECONDS * 1_000) / 4) continue;
+    if (performance.now() - renewedMs < (ttlSeconds * 1_000) / 4) continue;
     renewedMs = performance.now();
     await renewAll(client, leaseIds);
   }
   return leaseIds;
 }
 
-async function renewAll(client: EtcdClient, leaseIds: readonly string[]): Promise<void> {
+/** Throws if one has ended. */
+export async function renewAll(client: EtcdClient, leaseIds: readonly string[]): Promise<void> {
   const renewed = await Promise.all(leaseIds.map((leaseId) => client.renew(leaseId)));
   if (renewed.includes(false)) throw new Error('A lease expired while the store was filled');
 }
