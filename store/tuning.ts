@@ -73,8 +73,8 @@ const ENGINE = {
     backlogWaitMsMax: 30_000,
     /** The free space that background work leaves to clients' writes: two WAL segments. */
     spareBytes: 16 * MIB,
-    /** A piece that does not fit waits for two table checks, which release the merged tables. */
-    spaceWaitMsMax: 12_000,
+    /** A piece that does not fit waits for a flush or another piece, which may free space. */
+    spaceWaitMsMax: 2_000,
     /** The first pause after a pass that was refused or cut short. */
     retryMs: 60_000,
   },

@@ -166,6 +166,7 @@ class LevelEngine implements OpenedLevel {
       tables: async () => (await files?.tables())?.values() ?? [],
       tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
       space: options.space,
+      releaseMerged: () => this.checkMergedFiles(),
       iterate: (range) => this.iterate(range),
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };

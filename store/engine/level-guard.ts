@@ -76,7 +76,10 @@ export class LevelGuard {
 
   /** See `KvEngine.checkMergedFiles`. It may overlap a {@link check}. */
   async releaseMerged(): Promise<number> {
-    await this.#checkMerged(() => Promise.resolve());
+    await this.#checkMerged(() => Promise.resolve()).catch((error: unknown) => {
+      // The next check reports a file that cannot be opened.
+      if (!(error instanceof Error && 'syscall' in error)) throw error;
+    });
     return [...this.#pinned.values()].reduce((sum, { table }) => sum + table.size, 0);
   }
 

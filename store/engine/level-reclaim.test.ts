@@ -121,12 +121,11 @@ function onTightDisk(freeMib: number) {
 
 t.test('a reclaim does not fill a tight disk, but works in pieces that fit (S66)', async (t) => {
   const { level, disk, keys } = onTightDisk(60);
-  const pass = reclaimInPieces(level, { start: utf8('a') }, {});
-  for (let checks = 0; checks < 20; checks++) {
+  const releaseMerged = () => Promise.resolve((disk.freeBytes = 60 * MIB));
+  const pass = reclaimInPieces({ ...level, releaseMerged }, { start: utf8('a') }, {});
+  for (let polls = 0; polls < 20; polls++) {
     await setImmediate();
-    // The table check releases the merged tables.
-    disk.freeBytes = 60 * MIB;
-    level.clock.advance(5_000);
+    level.clock.advance(500);
   }
   await pass;
   t.same(disk.merged, keys);

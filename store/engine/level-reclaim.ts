@@ -39,6 +39,8 @@ export interface ReclaimedLevel {
   readonly tableBytes: number;
   /** Without it, every piece fits. */
   readonly space?: FreeSpace | undefined;
+  /** Has the table check free the merged tables that it keeps. */
+  releaseMerged?(): Promise<unknown>;
   iterate(range: EngineRange): EngineIterator;
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   flush(range: EngineRange, onRoom?: () => void): Promise<{ readonly compacted: Promise<void> }>;
@@ -129,6 +131,7 @@ async function reserveFittingPart(
       if (isForced) return { piece };
       throw part;
     }
+    await level.releaseMerged?.();
     await delay(clock, SPACE_POLL_MS);
   }
   return undefined;

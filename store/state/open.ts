@@ -42,9 +42,14 @@ import {
   type LeaseRecord,
   type MemberTable,
   type PeerAddress,
+  type RetentionRecord,
 } from '../mvcc';
+import { DEFAULT_TUNING } from '../tuning';
 import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
+import { openCounts, type OpenedCounts } from './read/open-counts';
+import { openRetention } from './retention/open-retention';
+import type { StateStoreOptions } from './state-options';
 
 /** The parts of a state that are loaded into memory at open. */
 export interface OpenedState {
@@ -60,6 +65,20 @@ export interface OpenedState {
   readonly sessions: SessionTable;
   /** See `StateStore.installedSnapshot`. */
   readonly installed: AppliedPosition | undefined;
+}
+
+/** What a state that is to serve loads too. */
+export interface LoadedState extends OpenedState {
+  readonly retained: RetentionRecord;
+  readonly counts: OpenedCounts;
+}
+
+/** Like {@link openState}, with the retained history's record and the count index. */
+export async function loadState(options: StateStoreOptions): Promise<LoadedState> {
+  const { engine, clusterId, initialMembers = [], clock, tuning = DEFAULT_TUNING } = options;
+  const opened = await openState(engine, clusterId, initialMembers);
+  const retained = await openRetention(engine, opened, clock);
+  return { ...opened, retained, counts: await openCounts(engine, opened, tuning) };
 }
 
 /**

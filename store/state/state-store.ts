@@ -20,10 +20,9 @@ import {
   type AppliedRecord,
   type Configuration,
   type MemberTable,
-  type RetentionRecord,
   type SweepQueue,
 } from '../mvcc';
-import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
+import type { StoreTuning } from '../tuning';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { choreQueue } from './chore-queue';
@@ -34,13 +33,11 @@ import { stageBatch, type BatchBase, type StagedBatch } from './apply/stage-batc
 import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
-import { openCounts, type OpenedCounts } from './read/open-counts';
-import { openState, type OpenedState } from './open';
+import { loadState, type LoadedState } from './open';
 import { TurnBudget } from './read/turn-budget';
 import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
 import { Removal } from './removal';
-import { openRetention } from './retention/open-retention';
 import { RetainedReader } from './retention/retained-reader';
 import { Retention } from './retention/retention';
 import type { FileSource } from './snapshot/file-export';
@@ -52,8 +49,6 @@ import { ReadViews } from './read/read-view';
 import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
 import { storedSchemaOf, Sweeper, type StoredPosition } from './sweep/sweeper';
-
-type Opened = OpenedState & { readonly retained: RetentionRecord; readonly counts: OpenedCounts };
 
 /** The state of one replica. */
 export class StateStore {
@@ -100,15 +95,12 @@ export class StateStore {
 
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
-    const opened = await openState(options.engine, options.clusterId, options.initialMembers ?? []);
-    const retained = await openRetention(options.engine, opened, options.clock);
-    const counts = await openCounts(options.engine, opened, options.tuning ?? DEFAULT_TUNING);
-    const store = new StateStore(options, { ...opened, retained, counts });
+    const store = new StateStore(options, await loadState(options));
     store.#position = await store.sweeper.makeReadable(store.#position);
     return store;
   }
 
-  private constructor(options: StateStoreOptions, { retained, counts, ...opened }: Opened) {
+  private constructor(options: StateStoreOptions, { retained, counts, ...opened }: LoadedState) {
     this.#options = { ...STATE_DEFAULTS, ...options };
     const { engine, tuning, faults, clock, retainsHistory, onFlushDamage } = this.#options;
     this.#engine = engine;

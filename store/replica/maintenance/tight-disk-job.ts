@@ -25,9 +25,8 @@ export class TightDiskJob implements Job {
     this.#logSweep(state);
     if ((await state.reclaimer.spareBytes()) >= state.tuning.spareBytes) return;
     const pinnedBytes = await state.checks.mergedFiles().catch((error: unknown) => {
-      // The table check logs a file that it cannot open, and a replaced state has none left.
-      const isTransient = error instanceof Error && 'syscall' in error;
-      if (!isTransient && state === this.#state.current) throw error;
+      // The files of a replaced state are being deleted.
+      if (state === this.#state.current) throw error;
       return 0;
     });
     const spareBytes = await state.reclaimer.spareBytes();
