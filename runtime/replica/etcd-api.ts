@@ -5,10 +5,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { realCredentials, type WebHandler } from '../../base/node';
+import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
 import type { EtcdServer, MeterCall, ServedMember, WebPages } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import type { DownloadParts } from '../etcd/snapshot/downloads';
+import { HeldConnections } from './held-connections';
 import { startingPage } from './slow-start';
 
 /** How passwords are hashed, and which tokens a login gets. */
@@ -29,13 +31,15 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly random: Random;
 }
 
-/** Handles the etcd API's connections. Only `/livez` passes until `begin` supplies the replica. */
+/** Handles the etcd API's connections. Only liveness passes until `begin` supplies the replica. */
 export class EtcdFace implements WebHandler {
   #options: EtcdFaceOptions | undefined;
   #server: EtcdServer | undefined;
   readonly #meterCall: MeterCall | undefined;
+  readonly #held: HeldConnections;
 
-  constructor(meterCall?: MeterCall) {
+  constructor(clock: Clock, meterCall?: MeterCall) {
+    this.#held = new HeldConnections(clock, () => this.#taker());
     this.#meterCall = meterCall;
   }
 
@@ -50,10 +54,7 @@ export class EtcdFace implements WebHandler {
   }
 
   onHttp2(socket: Socket): void {
-    // A gRPC client moves to another member if it cannot connect, but not if a write is rejected.
-    const server = this.#options?.replica.mayServe === true ? this.#serving() : undefined;
-    if (server === undefined) socket.destroy();
-    else server.onHttp2(socket);
+    this.#held.accept(socket);
   }
 
   onRequest(request: IncomingMessage, response: ServerResponse): void {
@@ -70,7 +71,17 @@ export class EtcdFace implements WebHandler {
   /** Rejects new calls, and lets those in flight finish. */
   async close(): Promise<void> {
     this.#options = undefined;
+    this.#held.close();
     await this.#server?.close();
+  }
+
+  /** A gRPC client moves to another member if it cannot connect, but not if a write is rejected. */
+  #taker(): ((socket: Socket) => void) | undefined {
+    const gap = this.#options?.replica.gap;
+    // That is no start: it lasts as long as the member is cut off from the leader.
+    if (gap === 'missedAuthentication') return (socket) => void socket.destroy();
+    const server = gap === undefined ? this.#serving() : undefined;
+    return server && ((socket) => server.onHttp2(socket));
   }
 
   #serving(): EtcdServer | undefined {

@@ -58,6 +58,11 @@ export async function etcdHealth(
   if (query.get('serializable') !== 'true') {
     reason ??= writeProblem(replica, excluded) ?? (await linearizableRead(replica));
   }
+  return healthPage(reason);
+}
+
+/** The response to `/health`, which passes without a reason. */
+export function healthPage(reason: string | undefined): HttpAnswer {
   const body = JSON.stringify({ health: String(reason === undefined), reason: reason ?? '' });
   return { status: reason === undefined ? 200 : 503, contentType: 'application/json', body };
 }

@@ -327,7 +327,7 @@ t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async 
   // Who asks for a page asks nothing of the store.
   const kv = { as: () => kv };
   const replica = { gap: 'rebuilt', figures: () => HEALTHY, kv };
-  const face = new EtcdFace();
+  const face = new EtcdFace(new RealClock());
   const network = new WsNetwork({ security: { kind: 'plaintext' }, web: face });
   const listener = await network.listen('127.0.0.1:0', () => undefined);
   t.teardown(() => listener.close());

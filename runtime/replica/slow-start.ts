@@ -1,20 +1,25 @@
 /**
  * What a member shows while a start takes long, as when it rebuilds its state. It logs its step,
  * and listens on its ports, so that a liveness probe does not end it. A quick start does neither:
- * whatever waits for the port then finds a member that serves.
+ * whatever waits for the port then finds a member that serves. Once open, the ports stay open
+ * until the replica has them, because clients wait on them (`held-connections.ts`).
  */
 import { healthAnswer, healthQuestion } from '../../base/health';
 import type { HttpAnswer } from '../../base/node';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
-import type { Listener, Network } from '../../base/ports/network';
+import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
+import { healthPage } from './etcd-health';
 
 const SLOW_MS = 3_000;
 const LOG_INTERVAL_MS = 5_000;
+/** The WebSocket code with which a listener closes its links. */
+const GOING_AWAY = 1001;
 const TEXT = 'text/plain; charset=utf-8';
 
-/** The page of a member that does not serve yet. Only `/livez` passes. */
+/** The page of a member that does not serve yet. Only the liveness probes pass. */
 export function startingPage(path: string, query: URLSearchParams): HttpAnswer {
+  if (path === '/health' && query.get('serializable') === 'true') return healthPage(undefined);
   const question = healthQuestion(path, query);
   const passed = [{ name: question?.name ?? 'ping', problem: undefined }];
   const answer = question?.path === 'livez' ? healthAnswer(question, passed) : undefined;
@@ -40,9 +45,13 @@ export class SlowStart {
   readonly #startMs: number;
   #step = 'opening the state';
   #cancel: Cancel;
-  #standIn: Promise<Listener | undefined> | undefined;
-  #replicaListeners = 0;
+  #ports: Promise<Listener> | undefined;
+  /** That of the rebuild or the replica. Without one, links are refused. */
+  #accept: Acceptor | undefined;
+  /** What `#accept` has taken during the start. */
+  #links: Link[] = [];
   #isSlow = false;
+  #hasEnded = false;
 
   constructor(options: SlowStartOptions) {
     const { network, clock } = options;
@@ -51,7 +60,7 @@ export class SlowStart {
     this.#cancel = clock.after(SLOW_MS, () => this.#report());
     this.network = {
       dial: (...args) => network.dial(...args),
-      listen: (...args) => this.#listen(...args),
+      listen: (_address, accept) => this.#listen(accept),
     };
   }
 
@@ -61,37 +70,52 @@ export class SlowStart {
   };
 
   /** Call it when the start has succeeded or failed. */
-  end(): Promise<void> {
+  async end(): Promise<void> {
     this.#cancel();
-    return this.#releasePorts();
+    this.#hasEnded = true;
+    this.#links = [];
+    if (this.#accept === undefined) await this.#closePorts();
   }
 
   #report(): void {
-    const { network, address, clock, logger, onSlow } = this.#options;
+    const { clock, logger, onSlow } = this.#options;
     const seconds = Math.round((clock.monotonicMs() - this.#startMs) / 1_000);
     logger.info('still starting', { step: this.#step, seconds });
     this.#cancel = clock.after(LOG_INTERVAL_MS, () => this.#report());
     if (!this.#isSlow) onSlow();
     this.#isSlow = true;
-    if (this.#replicaListeners > 0) return;
     // The replica reports an address that cannot be used, when it listens.
-    this.#standIn ??= network.listen(address, () => undefined).catch(() => undefined);
+    this.#openPorts().catch(() => undefined);
   }
 
   /** A rebuild listens too, and closes its listener before the replica opens. */
-  async #listen(...args: Parameters<Network['listen']>): Promise<Listener> {
-    this.#replicaListeners += 1;
-    await this.#releasePorts();
-    const listener = await this.#options.network.listen(...args);
-    return {
-      address: listener.address,
-      close: () => listener.close().finally(() => (this.#replicaListeners -= 1)),
+  async #listen(accept: Acceptor): Promise<Listener> {
+    this.#accept = accept;
+    const { address } = await this.#openPorts();
+    const close = async (): Promise<void> => {
+      this.#accept = undefined;
+      for (const link of this.#links.splice(0)) link.close(GOING_AWAY, 'listener closed');
+      if (this.#hasEnded) await this.#closePorts();
     };
+    return { address, close };
   }
 
-  async #releasePorts(): Promise<void> {
-    const standIn = this.#standIn;
-    this.#standIn = undefined;
-    await (await standIn)?.close();
+  #openPorts(): Promise<Listener> {
+    const { network, address } = this.#options;
+    const accept: Acceptor = (link, protocol) => {
+      const handler = this.#accept?.(link, protocol);
+      if (handler !== undefined && !this.#hasEnded) this.#links.push(link);
+      return handler;
+    };
+    return (this.#ports ??= network.listen(address, accept).catch((error: unknown) => {
+      this.#ports = undefined;
+      throw error;
+    }));
+  }
+
+  async #closePorts(): Promise<void> {
+    const ports = this.#ports?.catch(() => undefined);
+    this.#ports = undefined;
+    await (await ports)?.close();
   }
 }

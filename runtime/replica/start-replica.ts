@@ -105,7 +105,9 @@ async function assemble(
   held.useSync((at) => checkMemberFile(at, config, options.existing === true));
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
-  const etcd = new EtcdFace(metrics.etcdCalls.meterCall);
+  const etcd = new EtcdFace(clock, metrics.etcdCalls.meterCall);
+  // A start that fails may have connections waiting.
+  defer(() => etcd.close());
   const isEtcdMember = options.ports !== undefined;
   const backups = new BackupReport({ isMetricsOnly: isEtcdMember });
   const { pki } = dataPaths(options.dataDir);
