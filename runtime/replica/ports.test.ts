@@ -1,8 +1,9 @@
 /** Separate peer and client ports, and who may connect to which. */
-import { copyFileSync, readFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
+import { deferred } from '../../base/async/deferred';
 import { WsNetwork } from '../../base/node';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { Protocol } from '../../base/ports/network';
@@ -205,4 +206,26 @@ t.test('on a shared port, only a certificate with the peer name acts as a peer',
       expected,
     );
   }
+});
+
+t.test('`defragmented` is logged only if no copy was put aside', async (t) => {
+  const dataDir = join(directory, 'copies');
+  let line = deferred<unknown>();
+  const log = (message: string, fields?: LogFields): void => {
+    if (/defragmented|erased/.test(message)) line.resolve(fields?.['paths'] ?? message);
+  };
+  const options = { name: 'm0', dataDir, members: await planMembers(1), insecurePlaintext: true };
+  const { replica } = await startMember(t, options, { ...nullLogger, info: log, warn: log });
+  const erase = async (): Promise<unknown> => {
+    line = deferred();
+    await replica.kv.retained.erase();
+    return line.promise;
+  };
+  const beside = ['m0.before-recovery-2', 'member.before-keelson', `removed-a-${CLUSTER_ID}`];
+  const copies = ['m0/state/damaged', 'm0/wal.damaged-1', ...beside].map((it) => join(dataDir, it));
+  for (const path of [...copies, join(dataDir, 'm1.unused')]) mkdirSync(path);
+  writeFileSync(join(dataDir, 'member'), 'the notice for etcd');
+  t.equal(await erase(), copies.join(', '));
+  for (const path of copies) rmSync(path, { recursive: true });
+  t.equal(await erase(), 'defragmented');
 });

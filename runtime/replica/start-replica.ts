@@ -35,6 +35,7 @@ import { membershipOf, type IdentityOptions, type Membership } from './member-id
 import { sharedPort, type MemberNetwork } from './member-network';
 import { MetricsPorts } from './metrics-ports';
 import { observeCluster } from './observe-cluster';
+import { olderCopiesBeside } from './older-copies';
 import { openOnFullDisk } from './open-on-full-disk';
 import { hasCertifiedPeers } from './ports';
 import { probeLevel } from './probe-level';
@@ -155,6 +156,7 @@ async function assemble(
     logRandom: systemRandom().random,
     disk,
     directory,
+    olderCopies: () => olderCopiesBeside(directory),
     network: slow.network,
     onStartStep: slow.onStep,
     originOf,

@@ -154,3 +154,22 @@ t.test('an open fails, and does not hang, if state/ is deleted at the last momen
   await t.rejects(engines.open({ isSuspect: true }), { code: 'DIRECTORY_LOST' });
   t.notOk(existsSync(state));
 });
+
+t.test('the files beside an engine are those of transfers, links and damaged states', async (t) => {
+  const directory = join(root, `${++places}`);
+  const disk = new RealDisk(directory);
+  const engines = new LevelEngineSet({ disk, root: directory });
+  t.teardown(() => engines.close());
+  await engines.open();
+  const engine = await engines.replaceDamaged();
+  await engines.switchTo(engine);
+  await engines.putAside();
+  const at = (name: string): string => join(engines.location, name);
+  t.strictSame(await engines.otherFiles(engine.location), { temporary: [], kept: [at('damaged')] });
+  await engines.pinFiles(engine, (capture) => capture());
+  await engines.receiveFiles(1);
+  await disk.makeDirectory('state/2/unverified');
+  await disk.replaceFile('state/2/unverified/000005.ldb', utf8('table'));
+  const { temporary } = await engines.otherFiles(engine.location);
+  t.strictSame(temporary, ['3', '4', '2/unverified'].map(at));
+});

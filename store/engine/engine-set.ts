@@ -30,6 +30,14 @@ export interface ShortageHandler {
   begin(cause: string): Cancel;
 }
 
+/** The paths of data that is no part of one engine's tables. */
+export interface OtherFiles {
+  /** What goes by itself, such as the files of a transfer. */
+  readonly temporary: readonly string[];
+  /** What was put aside. It may be the only copy of something, so only an operator deletes it. */
+  readonly kept: readonly string[];
+}
+
 /** The storage of a replica's state. It closes every engine that it has opened. */
 export interface EngineSet {
   /** For messages: the directory, or a name. */
@@ -71,6 +79,8 @@ export interface EngineSet {
    * files for inspection. Only the most recent corrupt engine is kept.
    */
   putAside(): Promise<void>;
+  /** What the set has on disk beside the engine at `location`. */
+  otherFiles?(location: string): Promise<OtherFiles>;
   /** From now on, the active engine's writes wait while they lack space or descriptors. */
   waitOnShortage?(handler: ShortageHandler): void;
   /** Closes every engine. May be called twice. */

@@ -21,13 +21,15 @@ import { damagedState, storeError } from '../errors';
 import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { KvEngine } from './engine';
 import type { IncomingFiles, PinnedFiles } from './engine-files';
-import type { BetweenApplies, EngineSet, OpenOptions, ShortageHandler } from './engine-set';
+import type { BetweenApplies, EngineSet, OpenOptions, OtherFiles } from './engine-set';
+import type { ShortageHandler } from './engine-set';
 import { FreeSpace } from './free-space';
 import type { LevelEngineOptions, OpenedLevel } from './level-contract';
 import { openLevelEngine } from './level-engine';
 import { isShortage } from './level-errors';
 import { LevelFiles } from './level-files';
 import { linkLevelFiles } from './level-link';
+import { FOLDER as UNVERIFIED } from './level-originals';
 import { PatientEngine } from './level-patient';
 import { PinnedLevelFiles } from './level-pin';
 import { IncomingLevelFiles } from './level-receive';
@@ -220,6 +222,16 @@ export class LevelEngineSet implements EngineSet {
       this.#engines.delete(generation);
     }
     await this.#disk.syncDirectory(this.#directory);
+  }
+
+  async otherFiles(location: string): Promise<OtherFiles> {
+    const own = basename(location);
+    const links = await this.#disk.list(`${this.#directory}/${own}/${UNVERIFIED}`);
+    const others = (await this.#generations()).map(String).filter((name) => name !== own);
+    if (links.some((name) => name.endsWith('.ldb'))) others.push(`${own}/${UNVERIFIED}`);
+    const kept = (await this.#disk.list(this.#directory)).filter((name) => name === DAMAGED);
+    const pathOf = (name: string): string => join(this.location, name);
+    return { temporary: others.map(pathOf), kept: kept.map(pathOf) };
   }
 
   async close(): Promise<void> {

@@ -17,7 +17,8 @@ import { LevelManifest, type LevelTable } from './level-manifest';
 import { RECORDS_READ_BYTES } from './level-records';
 import { checkTableSync, PIECE_BYTES } from './level-table';
 
-const FOLDER = 'unverified';
+/** The folder of the links. */
+export const FOLDER = 'unverified';
 const STARTS_FILE = 'starts';
 /** The next start verifies everything first, since damage may be what has ended these. */
 const UNFINISHED_STARTS_MAX = 3;

@@ -31,6 +31,7 @@ import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
+import { otherCopiesFinder } from './maintenance/other-copies';
 import { LoadMonitor } from '../load/load-monitor';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
@@ -259,6 +260,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logger,
     quotaBytes,
     undeleteKeptMs: config.undeleteKeptMs ?? 0,
+    otherCopies: otherCopiesFinder(options),
     isLeader: () => proposer.leadership().isLeader,
     commitIndex: () => node.status().commitIndex,
     submit: (body) => assembled.submit(body),

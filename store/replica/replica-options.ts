@@ -117,6 +117,8 @@ export interface ReplicaOptions {
   readonly disk: Disk;
   /** The path of the data directory, for the commands that messages suggest. */
   readonly directory?: string;
+  /** The paths of older copies of the member's data outside `disk`, which an erasure names. */
+  readonly olderCopies?: () => Promise<readonly string[]>;
   readonly network: Network;
   /** Checks clients' passwords. Without it, every client of the native protocol is trusted. */
   readonly credentials?: Credentials;

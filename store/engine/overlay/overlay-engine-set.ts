@@ -2,7 +2,7 @@
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../engine';
 import type { IncomingFiles, PinnedFiles } from '../engine-files';
-import type { BetweenApplies, EngineSet, OpenOptions } from '../engine-set';
+import type { BetweenApplies, EngineSet, OpenOptions, OtherFiles } from '../engine-set';
 import { OverlayEngine, type OverlayOptions } from './overlay-engine';
 
 /** An engine set whose engines are {@link OverlayEngine}s. */
@@ -76,6 +76,10 @@ export class OverlayEngineSet implements EngineSet {
   async putAside(): Promise<void> {
     await this.#remove(this.#replaced());
     await this.#base.putAside();
+  }
+
+  async otherFiles(location: string): Promise<OtherFiles> {
+    return (await this.#base.otherFiles?.(location)) ?? { temporary: [], kept: [] };
   }
 
   async close(): Promise<void> {

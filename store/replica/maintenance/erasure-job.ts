@@ -1,26 +1,44 @@
 /**
  * Logs `defragmented` once an erasure is complete. After the rewrite, a backup, a check or any
  * other reader may still pin the tables that it has replaced, and keep an erased value on disk.
+ * So may the files of a transfer. Copies that were put aside stay, so it names them instead.
  */
 import { backoff } from '../../../base/backoff';
 import { mark } from '../../../base/mark';
 import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
+import type { FindOtherCopies } from './other-copies';
 import type { Job, StepControl } from './scheduler';
 
 /** The pauses between attempts. Each ends in a flush, and a backup can last an hour. */
 const RETRY_MS = { first: 100, max: 60_000 } as const;
 /** From this attempt on, after about 6 s, the wait is worth a line in the log. */
 const LOGGED_ATTEMPT = 6;
+/** The most paths in the line about the wait. */
+const LOGGED_PATHS_MAX = 5;
+
+/** The line in place of `defragmented`, whose word it must not contain: scripts search for that. */
+export const COPIES_REMAIN =
+  'erased data may remain in copies that were put aside: delete them, unless you need them';
+
+/** The state whose erasures an {@link ErasureJob} reports. */
+export interface ErasureOptions {
+  readonly state: ServedState;
+  readonly logger: Logger;
+  /** Absent if the state is the member's only data. */
+  readonly otherCopies?: FindOtherCopies;
+}
 
 /** Waits for the files that a rewrite has replaced. */
 export class ErasureJob implements Job {
   readonly #state: ServedState;
   readonly #logger: Logger;
+  readonly #otherCopies: FindOtherCopies;
   #due: { readonly of: StateStore; readonly revision: number } | undefined;
 
-  constructor(state: ServedState, logger: Logger) {
+  constructor({ state, logger, otherCopies }: ErasureOptions) {
+    this.#otherCopies = otherCopies ?? (() => Promise.resolve({ temporary: [], kept: [] }));
     this.#state = state;
     this.#logger = logger;
   }
@@ -40,24 +58,37 @@ export class ErasureJob implements Job {
     if (!this.#isCurrent(state)) return;
     const { reclaimer } = state;
     let { location } = reclaimer;
-    let files = await reclaimer.replacedFiles();
+    let { temporary: files, kept } = await this.#leftBy(state);
     for (let attempt = 0; files.length > 0; attempt++) {
       mark('erasure waits for a reader');
       if (attempt === LOGGED_ATTEMPT) {
-        this.#logger.info('erased data stays until a backup or scan ends', { files: files.length });
+        this.#logger.info('erased data stays until a backup, scan or transfer ends', {
+          files: files.length,
+          paths: files.slice(0, LOGGED_PATHS_MAX).join(', '),
+        });
       }
       await pause(backoff(RETRY_MS, attempt));
       if (!this.#isCurrent(state)) return;
       await reclaimer.deleteUnpinned();
       const listed = reclaimer.location;
-      const remaining = await reclaimer.replacedFiles();
+      const left = await this.#leftBy(state);
+      const remaining = left.temporary;
+      kept = left.kept;
       // An engine that has moved names its whole old directory instead (S66).
       const hasMoved = location !== reclaimer.location;
       files = hasMoved ? remaining : files.filter((file) => remaining.includes(file));
       location = listed;
     }
+    if (!this.#isCurrent(state)) return;
     mark('state rewritten for erasure');
-    this.#logger.info('defragmented', { revision });
+    if (kept.length === 0) this.#logger.info('defragmented', { revision });
+    else this.#logger.warn(COPIES_REMAIN, { revision, paths: kept.join(', ') });
+  }
+
+  async #leftBy({ reclaimer }: StateStore): ReturnType<FindOtherCopies> {
+    const replaced = await reclaimer.replacedFiles();
+    const { temporary, kept } = await this.#otherCopies(reclaimer.location);
+    return { temporary: [...replaced, ...temporary], kept };
   }
 
   #isCurrent(state: StateStore | undefined): state is StateStore {

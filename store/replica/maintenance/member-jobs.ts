@@ -16,6 +16,7 @@ import {
   verificationJob,
   type CheckOptions,
 } from './check-jobs';
+import type { FindOtherCopies } from './other-copies';
 import { RetentionKeeper } from './retention-keeper';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
@@ -31,6 +32,7 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly state: ReplicaState;
   readonly quotaBytes: number;
   readonly undeleteKeptMs: number;
+  readonly otherCopies: FindOtherCopies;
   readonly isLeader: () => boolean;
   readonly commitIndex: () => number;
   readonly submit: (body: CommandBody) => Promise<unknown>;

@@ -7,12 +7,14 @@ import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { KvEngine } from '../../engine';
+import type { EngineSet } from '../../engine/engine-set';
 import { storeError } from '../../errors';
 import { Reclaimer } from '../../state/reclaimer';
 import { Removal } from '../../state/removal';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import { DEFAULT_TUNING } from '../../tuning';
 import type { AlarmKeeper } from './alarm-keeper';
+import { COPIES_REMAIN } from './erasure-job';
 import { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 
@@ -224,7 +226,7 @@ t.test('"defragmented" is not logged while a reader keeps a replaced table on di
   await simulator.runFor(30_000);
   files = ['6.ldb'];
   await simulator.runFor(60_000);
-  t.same(lines.splice(0), ['erased data stays until a backup or scan ends']);
+  t.same(lines.splice(0), ['erased data stays until a backup, scan or transfer ends']);
   Object.assign(engine, { location: 'state/2' });
   files = ['state/1'];
   await simulator.runFor(180_000);
@@ -232,4 +234,24 @@ t.test('"defragmented" is not logged while a reader keeps a replaced table on di
   files = ['9.ldb'];
   await simulator.runFor(61_000);
   t.same(lines, ['defragmented'], 'a table of a later merge has nothing that was erased');
+});
+
+t.test('an erasure waits for the files of a transfer, and names what was put aside', async (t) => {
+  const cluster = new SimReplicas('put aside', 1);
+  const { simulator } = cluster;
+  await cluster.startAll();
+  const member = cluster.members[0]!;
+  const lines: unknown[] = [];
+  member.onInfo = member.onWarn = (message, fields) => {
+    if (/defragmented|erased/.test(message)) lines.push([message, fields?.['paths']]);
+  };
+  let temporary = ['state/2'];
+  const engines: EngineSet = member.engines;
+  engines.otherFiles = () => Promise.resolve({ temporary, kept: ['state/damaged'] });
+  await simulator.runUntilSettled(member.replica!.kv.retained.erase());
+  await simulator.runFor(30_000);
+  t.same(lines.splice(0), [['erased data stays until a backup, scan or transfer ends', 'state/2']]);
+  temporary = ['state/3'];
+  await simulator.runFor(61_000);
+  t.same(lines, [[COPIES_REMAIN, 'state/damaged']]);
 });

@@ -13,11 +13,11 @@ import type { ReclaimMode, StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { CountedSize, type SizeSample } from './counted-size';
-import { ErasureJob } from './erasure-job';
+import { ErasureJob, type ErasureOptions } from './erasure-job';
 import type { Job, Jobs, StepControl } from './scheduler';
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
-export interface SpaceKeeperOptions {
+export interface SpaceKeeperOptions extends ErasureOptions {
   readonly memberId: string;
   readonly state: ServedState;
   readonly clock: Clock;
@@ -89,7 +89,7 @@ export class SpaceKeeper {
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
-    this.#erasure = new ErasureJob(options.state, options.logger);
+    this.#erasure = new ErasureJob(options);
     this.#rewriteAtMs = options.clock.monotonicMs() + REWRITE_SOON_MS;
   }
 

@@ -18,7 +18,7 @@ const FREE_MIB_MIN = 20;
 const RESERVE_BYTES = 10 * MIB;
 /** A write goes to the WAL, to LevelDB's log and a table, and again when it becomes history. */
 const COPIES_OF_A_WRITE = 5;
-const ENDED = /defragmented/;
+const ENDED = /defragmented|erased data may remain/;
 /** A rewrite that takes longer goes on after the disks have their space back. */
 const REWRITE_MS_MAX = 15_000;
 const LOOK_MS = 100;
