@@ -13,6 +13,7 @@ import { Applier, QUOTA_BYTES } from '../../../store/replica';
 import { assembleStore, type AssembledStore } from '../../../store/replica/assemble-store';
 import { localMembership } from '../../../store/replica/local/local-membership';
 import { addMemberJobs } from '../../../store/replica/maintenance/member-jobs';
+import { otherCopiesFinder } from '../../../store/replica/maintenance/other-copies';
 import { ReplicaState } from '../../../store/replica/replica-state';
 import type { BatchResult } from '../../../store/state';
 import { ScriptedProposer } from '../../../store/test-support/scripted-proposer';
@@ -87,7 +88,7 @@ export async function openStack(options: StackOptions): Promise<Stack> {
       onDamage: fail,
     });
     await state.installed();
-    opened.parts = startParts(state, options);
+    opened.parts = startParts(state, engines, options);
     level.waitOnShortage({ clock, signal, begin: () => () => undefined });
     return { engines, state, ...opened.parts };
   } catch (error) {
@@ -98,7 +99,7 @@ export async function openStack(options: StackOptions): Promise<Stack> {
 
 type Parts = Pick<Stack, 'applier' | 'assembled'>;
 
-function startParts(state: ReplicaState, options: StackOptions): Parts {
+function startParts(state: ReplicaState, engines: OverlayEngineSet, options: StackOptions): Parts {
   const { settings, root } = options;
   const applier = new Applier(state);
   const withoutRaft = (): Promise<never> => Promise.reject(new Error('This member has no Raft'));
@@ -127,6 +128,7 @@ function startParts(state: ReplicaState, options: StackOptions): Parts {
     location: root,
     quotaBytes: settings.quotaBytes ?? QUOTA_BYTES,
     undeleteKeptMs: settings.undeleteKeptMs,
+    otherCopies: otherCopiesFinder({ engines, disk }),
     isLeader: () => true,
     commitIndex: () => state.current.applied().index,
     send: () => undefined,
