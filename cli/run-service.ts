@@ -23,6 +23,7 @@ import {
   REMOVED_EXIT_CODE,
   type ChildChannel,
 } from '../runtime/cluster/supervisor/child-channel';
+import { exitAtOnce, hasHungFileCall, watchFileCalls } from './hung-exit';
 
 /** A stop that takes longer than this is cut off: an orphan is worse than an unclean end. */
 const STOP_MS = 15_000;
@@ -52,9 +53,14 @@ export async function runService(
     passesEvents: !throttlesEvents,
   });
   const channel = openChildChannel();
+  const hasBeenHanging = watchFileCalls();
   const end = async (exitCode: number): Promise<never> => {
+    // After a failure the service still runs, and must not do so any longer (R95).
+    const isHung = exitCode === 0 ? await hasHungFileCall() : hasBeenHanging();
+    if (isHung) logger.warn('exiting although a file operation has not returned');
     logger.close();
     await writer.flush(LAST_LINES_MS);
+    if (isHung) exitAtOnce(exitCode);
     process.exit(exitCode);
   };
   const fail = (error: unknown): Promise<never> => {
@@ -80,7 +86,7 @@ export async function runService(
       ownDirectory(held);
       held.watch(clock, (loss) => void fail(loss));
     }
-    await serve({ clock, random, logger, hint }, channel, start);
+    await serve({ clock, random, logger, hint }, channel, start, end);
   } catch (error) {
     return fail(error);
   }
@@ -91,13 +97,14 @@ async function serve(
   context: ServiceContext,
   channel: ChildChannel,
   start: (context: ServiceContext) => Promise<RunningService>,
+  end: (exitCode: number) => Promise<never>,
 ): Promise<void> {
   const { logger, clock } = context;
   const stopped = whenAborted(channel.stop).then(() => 'stop' as const);
   // Also a start that hangs ends when it is told to.
   const service = await Promise.race([start(context), stopped]);
   if (service === 'stop') return;
-  channel.onRenewCertificates(() => service.renewCertificates());
+  channel.onRenewCertificates(() => void service.renewCertificates());
   channel.onBackupStatus((status) => service.reportBackups?.(status));
   const { addresses, metrics } = service;
   channel.tell({ kind: 'ready', addresses, ...(metrics !== undefined && { metrics }) });
@@ -107,7 +114,7 @@ async function serve(
   logger.info('stopping');
   const cancel = clock.after(STOP_MS, () => {
     logger.error('graceful shutdown timed out; exiting');
-    process.exit(1);
+    void end(1);
   });
   await service.close();
   cancel();

@@ -24,7 +24,8 @@ export interface RunningService {
   readonly metrics?: string;
   /** Resolves when it ended by itself, rejects if it failed; absent: it never does. */
   readonly ended?: Promise<void>;
-  renewCertificates(): void;
+  /** Looks at the certificate files now. Never rejects. */
+  renewCertificates(): Promise<void> | void;
   /** Takes the state of the supervisor's backups, to show it. */
   readonly reportBackups?: (status: BackupStatus) => void;
   /** Stops gracefully. */

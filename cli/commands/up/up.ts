@@ -12,6 +12,7 @@ import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluste
 import type { ImageOptions } from '../../../runtime/options';
 import { runsImages } from '../../../runtime/settings';
 import { quoteForShell } from '../../../base/encoding/shell';
+import { exitAtOnce, hasHungFileCall } from '../../hung-exit';
 import { undecodableLines } from '../../output/undecodable';
 import { workloadsLine } from '../../output/workloads';
 import { isDetached, reportStart, startDetached } from './detach';
@@ -89,8 +90,14 @@ async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
     await cluster
       .close()
       .then(() => signals > 0 && out.write('stopped'))
-      .finally(() => out.flush(FLUSH_TIMEOUT_MS));
+      .finally(() => out.flush(FLUSH_TIMEOUT_MS))
+      // Not awaited, so that an error is printed and sets the exit code first.
+      .finally(() => void exitIfHung());
   }
+}
+
+async function exitIfHung(): Promise<void> {
+  if (await hasHungFileCall()) exitAtOnce(Number(process.exitCode ?? 0));
 }
 
 async function warningsOf({ api, dataDir }: ClusterInfo, flags: ClusterOptions): Promise<string[]> {
