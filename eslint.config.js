@@ -1,6 +1,7 @@
 // Lint rules: strict types everywhere, clock and chance only where they are made (see
 // docs/internals/ARCHITECTURE.md). What lint cannot see is in tools/tidy/tidy.test.ts.
 const tseslint = require('typescript-eslint');
+const noBlockingFileCall = require('./tools/lint/no-blocking-file-call');
 const noEmptyPattern = require('./tools/lint/no-empty-pattern');
 
 const restrictedGlobals = [
@@ -47,7 +48,11 @@ module.exports = tseslint.config(
         tsconfigRootDir: __dirname,
       },
     },
-    plugins: { keelson: { rules: { 'no-empty-pattern': noEmptyPattern } } },
+    plugins: {
+      keelson: {
+        rules: { 'no-blocking-file-call': noBlockingFileCall, 'no-empty-pattern': noEmptyPattern },
+      },
+    },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
     rules: {
       '@typescript-eslint/switch-exhaustiveness-check': [
@@ -117,7 +122,7 @@ module.exports = tseslint.config(
       'base/node/{compiled-code,directory-lock,file-lock}.ts',
       'cli/commands/{explore/explore,up/detach}.ts',
       'runtime/library/store/shared/{deadline-file,lock-owners,shared-directory}.ts',
-      'runtime/{apiserver/audit-log,cluster/up-file,cluster/supervisor/child-process}.ts',
+      'runtime/{apiserver/audit-file,cluster/up-file,cluster/supervisor/child-process}.ts',
     ],
     rules: {
       'no-restricted-imports': [
@@ -143,6 +148,37 @@ module.exports = tseslint.config(
         },
       ],
     },
+  },
+  {
+    // Backups, certificates and logs may lie on a volume that hangs, and must not freeze a member.
+    files: ['{apiserver,base,raft,runtime,store,workloads}/**'],
+    ignores: [
+      '**/*.test.ts',
+      '**/test-support{.ts,/**}',
+      // The member's or supervisor's own directory, without which it cannot serve anyway.
+      'base/files/**',
+      'base/node/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,keep-owner}.ts',
+      'runtime/{data-dir,library/store/shared}/**',
+      'runtime/cluster/{up-file,up-members,supervisor/child-process}.ts',
+      'store/engine/level-originals.ts',
+      // The kernel's files, and keelson's own installation.
+      'base/node/{inherited-descriptors,level-descriptors,memory-limit,open-files-limit,process-metrics}.ts',
+      'base/node/{api-files,child-process,compiled-code,is-executable,package-info}.ts',
+      // Steps that end before the process serves.
+      'runtime/apiserver/{check-options,front-proxy,last-version,oidc-flags}.ts',
+      'runtime/cluster/{replica-ports,separate-copy,machines/check-bundle}.ts',
+      'runtime/etcd/member/{certificates,dismissal,new-cluster,other-data,peer-access,retire-etcd}.ts',
+      'runtime/library/{raft/options,store/member/{open-member,plan}}.ts',
+      'runtime/{malloc-tuning,replica/{known-peers,reused-bundle}}.ts',
+      'runtime/memory/{memory-cluster.ts,manifests/**}',
+      // Commands, whose process has no member. An embedded member saves its own snapshots.
+      'runtime/admin/!(library-snapshot|snapshot-target).ts',
+      'runtime/{etcd/check,undelete}/**',
+      'runtime/client/{command-access,library-access,control/{target,kubeconfig/exec-plugin}}.ts',
+      'runtime/{cluster/{stop-cluster,machines/admin-directory},pki/rotation-files}.ts',
+      'runtime/etcd/snapshot/{convert,etcd-file-check,stopped-etcd}.ts',
+    ],
+    rules: { 'keelson/no-blocking-file-call': 'error' },
   },
   {
     // A child that Node.js starts inherits the files of every store that is open in the process.

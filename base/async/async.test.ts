@@ -5,6 +5,7 @@ import t from 'tap';
 import { ManualClock } from '../test-support/manual-clock';
 import { abortable, whenAborted } from './abortable';
 import { childSignal } from './child-signal';
+import { coalesced } from './coalesced';
 import { CommonDeadline } from './common-deadline';
 
 t.test('AbortSignal.any sees a child end, and its parent abort', (t) => {
@@ -93,4 +94,18 @@ t.test('the timer lapses soon after the last operation ends', (t) => {
   clock.advance(1_500);
   t.equal(clock.pending, 0);
   t.end();
+});
+
+t.test('calls during a coalesced run share the next one', async (t) => {
+  const ends: (() => void)[] = [];
+  const run = coalesced(() => new Promise((resolve) => ends.push(resolve)));
+  const ended: number[] = [];
+  for (const call of [1, 2, 3]) void run().then(() => ended.push(call));
+  t.equal(ends.length, 1);
+  ends[0]!();
+  await setImmediate();
+  t.same([ended, ends.length], [[1], 2]);
+  ends[1]!();
+  await setImmediate();
+  t.same([ended, ends.length], [[1, 2, 3], 2]);
 });

@@ -4,6 +4,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { abortable } from '../async/abortable';
 import {
   HttpsError,
   type HttpsClient,
@@ -16,7 +17,7 @@ import { systemCode } from './errors';
 import { closeIdle, sendRequest, type SendOptions } from './http-request';
 import { isCertificateError, serverNameError, transportError } from './https-errors';
 import { fetchSelfIssued } from './self-issued';
-import { CERTIFICATE_BLOCK, systemAuthorities } from './system-authorities';
+import { CERTIFICATE_BLOCK, readSystemAuthorities } from './system-authorities';
 import { openTunnel, TunnelAgent } from './https-tunnels';
 
 const POOLS_MAX = 200;
@@ -37,6 +38,7 @@ export class NodeHttpsClient implements HttpsClient {
   /** Parsing the system's CAs takes 100 ms, and a server may fail at every call. */
   readonly #parsedAuthorities = new WeakMap<Agent, X509Certificate[]>();
   #systemAuthorities: string[] | undefined;
+  #readingAuthorities: Promise<string> | undefined;
 
   async request(request: HttpsRequest): Promise<HttpsResponse> {
     try {
@@ -59,6 +61,12 @@ export class NodeHttpsClient implements HttpsClient {
 
   /** A failed handshake has sent nothing, so the retries here are safe for any request. */
   async #send(request: HttpsRequest): Promise<IncomingMessage> {
+    const { caBundle = '', insecureSkipVerify } = request.trust;
+    if (caBundle === '' && insecureSkipVerify !== true && this.#systemAuthorities === undefined) {
+      this.#readingAuthorities ??= readSystemAuthorities(process.env);
+      const pem = await abortable(this.#readingAuthorities, request.signal);
+      this.#systemAuthorities = pem.match(CERTIFICATE_BLOCK) ?? [];
+    }
     const pool = this.#poolFor(request);
     const trusting = (caBundle: string): Agent =>
       this.#poolFor({ ...request, trust: { ...request.trust, caBundle } });
@@ -87,8 +95,7 @@ export class NodeHttpsClient implements HttpsClient {
   #authoritiesOf({ caBundle = '', insecureSkipVerify }: HttpsTrust): string[] {
     if (caBundle !== '') return certificatesOf(caBundle);
     if (insecureSkipVerify === true) return [];
-    return (this.#systemAuthorities ??=
-      systemAuthorities(process.env).match(CERTIFICATE_BLOCK) ?? []);
+    return this.#systemAuthorities ?? [];
   }
 
   #poolFor({ trust, host, serverName = host, connect }: HttpsRequest): Agent {

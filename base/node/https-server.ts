@@ -28,6 +28,8 @@ export interface TlsRules {
   readonly needsWholeChain?: boolean;
   /** Admits clients without a certificate. One that is presented must still be valid. */
   readonly isCertificateOptional?: boolean | undefined;
+  /** Reads what `checkCertificate` needs. Each dial and each client waits for it. Never rejects. */
+  readonly beforeCheck?: (() => Promise<void>) | undefined;
   /** Why the other end's verified certificate is not allowed, if so. Applies to dials too. */
   readonly checkCertificate?: (
     certificate: X509Certificate,
@@ -122,5 +124,6 @@ async function rejectionOf(
   const [leaf, ...issuers] = peerChainOf(socket).map((der) => new X509Certificate(der));
   if (leaf === undefined) return rules.isCertificateOptional ? undefined : 'no certificate';
   if (!socket.authorized) return String(socket.authorizationError);
+  if (rules.beforeCheck !== undefined) await rules.beforeCheck();
   return rules.checkCertificate?.(leaf, issuers) ?? (await rules.checkSource?.(leaf, ip));
 }

@@ -15,6 +15,8 @@ import { Socket } from 'node:net';
 export interface LineWriterOptions {
   /** 1 or 2, or any descriptor opened for writing. */
   readonly fd: number;
+  /** `fd` is known to be a regular file, which saves a synchronous call on its volume. */
+  readonly isFile?: boolean;
   /** The queue's capacity, in UTF-16 code units. */
   readonly queuedMax?: number;
   /** Formats the line that reports how many were dropped, once there is room again. */
@@ -43,7 +45,8 @@ export class LineWriter {
   constructor(options: LineWriterOptions) {
     this.#options = options;
     this.#queuedMax = options.queuedMax ?? QUEUED_MAX;
-    this.#sink = options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd);
+    this.#sink =
+      options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd, options.isFile);
   }
 
   /** Lines dropped since the last report in the output. */
@@ -101,9 +104,10 @@ export class LineWriter {
   }
 }
 
-function openSink(fd: number): Sink {
-  const kind = fstatSync(fd);
-  if (!kind.isFIFO() && !kind.isSocket())
+function openSink(fd: number, isFile = false): Sink {
+  // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+  const kind = isFile ? undefined : fstatSync(fd);
+  if (kind === undefined || (!kind.isFIFO() && !kind.isSocket()))
     return (chunk, written) => writeAll(fd, Buffer.from(chunk), written);
   // Node opens `process.stderr` on first use, for a warning for example, and that throws EEXIST
   // while the socket below waits on a full pipe. So it is opened now.

@@ -31,6 +31,7 @@ import type {
 import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
 import { isLoopback } from './address';
 import type { ConnectionLimit } from './connection-limit';
+import { connectAfter } from './connect-after';
 import { DialledLinks } from './dialled-links';
 import { onDialFailure } from './handshake-failure';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
@@ -219,9 +220,11 @@ export class WsNetwork implements Network {
     const scheme = this.#security.kind === 'plaintext' ? 'ws' : 'wss';
     const path = this.#socketPath;
     const host = path === undefined ? address : 'localhost';
+    const beforeCheck = this.#tls()?.rules?.beforeCheck;
     const isHidden = scheme === 'wss' || isLoopback(address);
     return new WebSocket(`${scheme}://${host}/`, [SUBPROTOCOLS[protocol]], {
       ...(path !== undefined && { createConnection: () => connect({ path }) }),
+      ...(beforeCheck && { createConnection: connectAfter(beforeCheck) }),
       perMessageDeflate: false,
       maxPayload: this.#limits.frameBytesMax,
       handshakeTimeout: this.#limits.handshakeTimeoutMs,

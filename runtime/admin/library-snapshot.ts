@@ -6,18 +6,37 @@ import { storeError, type Revision } from '../../store';
 import { saveFrom, type SaveOptions } from '../../store/backup/save';
 import { prepareTarget } from './snapshot-target';
 
+type Source = Pick<SaveOptions, 'network' | 'clock'> & { readonly address: string };
+type Saved = { revision: Revision; keys: number; bytes: number };
+
+/** A save to a volume that hangs keeps one of libuv's four threads, even after an abort. */
+const SAVES_MAX = 2;
+const running = new Set<Promise<unknown>>();
+
 /** Saves the state of the member at `address`. An abort ends the download at its next piece. */
 export async function saveSnapshot(
   path: string,
-  { network, clock, address }: Pick<SaveOptions, 'network' | 'clock'> & { address: string },
+  source: Source,
   signal: AbortSignal | undefined,
-): Promise<{ revision: Revision; keys: number; bytes: number }> {
+): Promise<Saved> {
+  while (running.size >= SAVES_MAX) await abortable(Promise.race(running), signal);
+  const saving = save(path, source, signal);
+  const ended: Promise<unknown> = Promise.allSettled([saving]).then(() => running.delete(ended));
+  running.add(ended);
+  return abortable(saving, signal);
+}
+
+async function save(
+  path: string,
+  { network, clock, address }: Source,
+  signal: AbortSignal | undefined,
+): Promise<Saved> {
   installNativeCrc32();
   await prepareTarget(path, false, 'delete it first').catch((error: unknown) => {
     throw error instanceof CommandError ? storeError('STORE_INVALID', error.message) : error;
   });
   const onProgress = (): void => signal?.throwIfAborted();
-  const saving = saveFrom(address, path, { network, clock, serializable: false, onProgress });
-  const { file, check } = await abortable(saving, signal);
+  const options = { network, clock, serializable: false, onProgress };
+  const { file, check } = await saveFrom(address, path, options);
   return { revision: check.header.applied.revision, keys: check.keys, bytes: file.bytes };
 }

@@ -64,9 +64,9 @@ async function serve(t: Test) {
     context,
   );
   const stop = () => api.close().finally(() => replica.close());
-  const copy = () => {
+  const copy = async () => {
     cpSync(bundle.pki, host.pki, { recursive: true });
-    for (const service of [replica, api]) service.renewCertificates();
+    for (const service of [replica, api]) await service.renewCertificates();
   };
   const target = () => ({ port, authority: readPem(pki.apiAuthority.certificate) });
   const admin = () => ({
@@ -115,13 +115,13 @@ t.test('a step waits for the previous one, and the last revokes what was issued'
 
   await rotate(dataDir, 'trust');
   await t.rejects(rotate(dataDir, 'reissue'), /a \(.*store-ca.crt\n.*-a .*service-account.pub/);
-  copy();
+  await copy();
   await published();
   t.equal(await keyCount(), 2);
 
   await rotate(dataDir, 'reissue');
   await t.rejects(rotate(dataDir, 'drop'), /member-a.crt.*\n.*service-account.key.*apiserver.crt/);
-  copy();
+  await copy();
   const fresh = await token();
   t.equal(await statusOf({ pair: old.admin }), 200);
   const path = `${DEFAULT}/configmaps?watch=1`;
@@ -137,7 +137,7 @@ t.test('a step waits for the previous one, and the last revokes what was issued'
   );
 
   await rotate(dataDir, 'drop');
-  copy();
+  await copy();
   await Promise.all(ended);
   await published();
   t.notOk(watches[1]!.closed, 'a watch with a new token on the same connection continues');
@@ -154,14 +154,14 @@ t.test('a bad copy revokes no token, and unknown or stopped members block a step
   const { dataDir, bundle, stop, copy, statusOf, token } = await serve(t);
   const headers = await token();
   await rotate(dataDir, 'trust');
-  copy();
+  await copy();
   await rotate(dataDir, 'reissue');
   const { publicKeys } = pkiPaths(bundle.pki).serviceAccounts;
   writeFileSync(publicKeys, readPem(publicKeys).slice(0, -60));
-  copy();
+  await copy();
   t.equal(await statusOf({ headers }), 200);
   await rotate(dataDir, 'reissue');
-  copy();
+  await copy();
 
   const address = await reserveAddress();
   await addMember('b', { dataDir, address });

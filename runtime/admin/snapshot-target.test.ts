@@ -5,6 +5,10 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { zipSync } from 'fflate';
 import t from 'tap';
+import type { Link, LinkHandler, Network } from '../../base/ports/network';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import { pollUntil } from '../../base/test-support/wait';
+import { saveSnapshot } from './library-snapshot';
 import { prepareTarget } from './snapshot-target';
 
 const noise = createHash('shake256', { outputLength: 50_000 }).digest();
@@ -58,4 +62,29 @@ t.test('any other file needs --force', async (t) => {
     await t.rejects(prepareTarget(join(folder, name), false), /not a keelson snapshot/, name);
     t.equal(await prepareTarget(join(folder, name), true), undefined);
   }
+});
+
+t.test("an embedded store's saves that hang do not pile up, even if aborted", async (t) => {
+  const folder = t.testdir();
+  const dialled: LinkHandler[] = [];
+  const dial: Network['dial'] = (_address, _protocol, handler) => {
+    dialled.push(handler);
+    return { close: () => undefined, send: () => false } as unknown as Link;
+  };
+  const source = { network: { dial } as Network, clock: new ManualClock(), address: 'a:1' };
+  const stop = new AbortController();
+  const save = (name: string, signal?: AbortSignal) =>
+    t.rejects(saveSnapshot(join(folder, name), source, signal));
+  const aborted = ['a', 'b', 'c'].map((name) => save(name, stop.signal));
+  await pollUntil(() => dialled.length >= 2);
+  stop.abort();
+  await Promise.all(aborted);
+  const next = save('d');
+  await prepareTarget(join(folder, 'd'), false);
+  t.equal(dialled.length, 2);
+  const fail = (at: number): void => dialled[at]!.onClose({ code: 1006, message: '' });
+  fail(0);
+  await pollUntil(() => dialled.length === 3);
+  [1, 2].forEach(fail);
+  await next;
 });

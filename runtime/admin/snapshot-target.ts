@@ -1,9 +1,10 @@
 /** Decides whether `snapshot save` may replace a file. */
-import { existsSync, statSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import type { Stats } from 'node:fs';
+import { open, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { linkOrCopy } from '../../base/files/durable';
+import { systemCode } from '../../base/node/errors';
 import { backupKindOf, HEAD_BYTES } from './backup-kind';
 
 /**
@@ -16,10 +17,10 @@ export async function prepareTarget(
   force: boolean,
   remedy = 'pass --force to replace it',
 ): Promise<string | undefined> {
-  const existing = statSync(path, { throwIfNoEntry: false });
+  const existing = await statIfPresent(path);
   if (existing === undefined) {
     const directory = dirname(resolve(path));
-    if (statSync(directory, { throwIfNoEntry: false }) !== undefined) return undefined;
+    if ((await statIfPresent(directory)) !== undefined) return undefined;
     throw new CommandError(`Cannot save to ${path}: directory ${directory} does not exist.`);
   }
   if (!existing.isFile()) throw new CommandError(`Cannot save to ${path}: not a regular file.`);
@@ -34,6 +35,13 @@ export async function prepareTarget(
         `${path} exists and is not a keelson snapshot. Choose another name, or ${remedy}.`,
       );
   }
+}
+
+function statIfPresent(path: string): Promise<Stats | undefined> {
+  return stat(path).catch((error: unknown) => {
+    if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return undefined;
+    throw error;
+  });
 }
 
 async function headOf(path: string): Promise<Buffer> {
@@ -52,7 +60,7 @@ async function headOf(path: string): Promise<Buffer> {
  */
 async function keep(path: string): Promise<string> {
   const first = `${path}.replaced`;
-  const kept = existsSync(first) ? `${first}.last` : first;
+  const kept = (await statIfPresent(first)) === undefined ? first : `${first}.last`;
   await rm(kept, { force: true });
   await linkOrCopy(path, kept);
   return kept;

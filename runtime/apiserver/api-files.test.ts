@@ -1,6 +1,13 @@
 /** The files, certificates and log of an API server. */
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -8,6 +15,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { pollUntil } from '../../base/test-support/wait';
 import { apiArguments } from '../cluster/processes';
 import { openEtcd } from '../etcd/client';
 import { etcdServersOf, type StorageOptions } from '../etcd/servers';
@@ -25,6 +33,12 @@ function temporaryDirectory(t: Test): string {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-files-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
+}
+
+/** The next timer is set when the read has ended. */
+function reread(clock: ManualClock): Promise<void> {
+  clock.advance(5_000);
+  return pollUntil(() => clock.pending > 0);
 }
 
 const POLICY = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]';
@@ -76,7 +90,24 @@ t.test('a full audit log gets the time into its name; the oldest go', async (t) 
   );
 });
 
-t.test('keys are read again when their file changes; a wrong file changes nothing', (t) => {
+t.test('lines wait within a bound while the audit log is replaced', async (t) => {
+  const directory = temporaryDirectory(t);
+  const auditLogPath = join(directory, 'a.log');
+  const auditPolicyFile = join(directory, 'policy');
+  writeFileSync(auditPolicyFile, POLICY);
+  writeFileSync(auditLogPath, '');
+  truncateSync(auditLogPath, 20 * 2 ** 20);
+  const options = { auditLogPath, auditPolicyFile, auditLogMaxsize: 20, auditLogMaxbackup: 0 };
+  const log = openAuditLog(options, { clock: new ManualClock(), logger: nullLogger })!;
+  const line = 'x'.repeat(6 * 2 ** 20);
+  const taken = [line, line, line].map((each) => log.write(each));
+  t.same(taken, [true, true, false]);
+  t.equal(readdirSync(directory).length, 2, 'no request has waited for the disk');
+  await log.close();
+  t.match(readFileSync(auditLogPath, 'latin1').slice(2 * line.length), /dropped/);
+});
+
+t.test('keys are read again when their file changes; a wrong file changes nothing', async (t) => {
   const file = join(temporaryDirectory(t), 'keys.yaml');
   const write = (name: string): void =>
     writeFileSync(
@@ -98,16 +129,15 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
     fromUtf8(transformer?.toStore(utf8('k'), utf8('{}')).subarray(0, 22) ?? utf8(''));
   t.equal(prefix(), 'k8s:enc:aesgcm:v1:one:');
   write('two');
-  clock.advance(5_000);
+  await reread(clock);
   t.equal(prefix(), 'k8s:enc:aesgcm:v1:two:');
   writeFileSync(file, 'kind: Nothing');
-  clock.advance(5_000);
+  await reread(clock);
   t.equal(prefix(), 'k8s:enc:aesgcm:v1:two:');
   t.same(errors, ['failed to reload the encryption configuration; keeping the previous one']);
-  t.end();
 });
 
-t.test('a resource to encrypt that cannot exist gets a warning, also at a reload', (t) => {
+t.test('a resource to encrypt that cannot exist gets a warning, also at a reload', async (t) => {
   const file = join(temporaryDirectory(t), 'keys.yaml');
   const write = (names: string): void =>
     writeFileSync(
@@ -122,10 +152,9 @@ t.test('a resource to encrypt that cannot exist gets a warning, also at a reload
   openEncryption(file, { clock, logger });
   for (const names of ['secrets', "job.batch, '*.app'"]) {
     write(names);
-    clock.advance(5_000);
+    await reread(clock);
   }
   t.same(warned, ['secret,deployments', 'job.batch,*.app']);
-  t.end();
 });
 
 t.test('keelson up gives each of several API servers an audit log of its own', (t) => {

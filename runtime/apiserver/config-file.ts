@@ -2,13 +2,20 @@
 import { readFileSync } from 'node:fs';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
+import { readSideFile } from '../../base/node/side-files';
 import type { ServiceContext } from '../service';
 
 const READ_AGAIN_MS = 5_000;
 
+/** A file is followed until `signal` aborts. */
+export interface FollowContext extends Pick<ServiceContext, 'clock' | 'logger'> {
+  readonly signal: AbortSignal | undefined;
+}
+
 /** Decodes and parses a file. Any failure is a `CommandError` that names it. */
 export function loadConfigFile<T>(what: string, file: string, parse: (text: string) => T): T {
   try {
+    // eslint-disable-next-line keelson/no-blocking-file-call -- the rule covers this function too
     return parse(decodeTextFile(readFileSync(file)));
   } catch (error) {
     throw new CommandError(`Cannot load the ${what} ${file}: ${(error as Error).message}`);
@@ -23,9 +30,9 @@ export function followConfigFile(
   what: string,
   file: string,
   use: (text: string) => void,
-  context: Pick<ServiceContext, 'clock' | 'logger'> & { readonly signal: AbortSignal | undefined },
+  context: FollowContext,
 ): void {
-  const { clock, logger, signal } = context;
+  const { logger, signal } = context;
   let known: string | undefined;
   const useNew = (text: string): boolean => {
     if (text === known) return false;
@@ -33,16 +40,29 @@ export function followConfigFile(
     use(text);
     return true;
   };
+  // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
   loadConfigFile(what, file, useNew);
-  const readAgain = (): void => {
+  repeatRead(READ_AGAIN_MS, context, async () => {
     try {
-      if (useNew(decodeTextFile(readFileSync(file)))) logger.info(`reloaded the ${what}`, { file });
+      const text = decodeTextFile(await readSideFile(file));
+      if (signal?.aborted !== true && useNew(text)) logger.info(`reloaded the ${what}`, { file });
     } catch (error) {
       const cause = (error as Error).message;
       logger.error(`failed to reload the ${what}; keeping the previous one`, { file, cause });
     }
-    cancel = clock.after(READ_AGAIN_MS, readAgain);
-  };
-  let cancel = clock.after(READ_AGAIN_MS, readAgain);
+  });
+}
+
+/** Runs `read`, which never rejects, `pauseMs` after now and after the end of each run. */
+export function repeatRead(
+  pauseMs: number,
+  { clock, signal }: FollowContext,
+  read: () => Promise<void>,
+): void {
+  const run = (): void =>
+    void read().then(() => {
+      if (signal?.aborted !== true) cancel = clock.after(pauseMs, run);
+    });
+  let cancel = clock.after(pauseMs, run);
   signal?.addEventListener('abort', () => cancel(), { once: true });
 }

@@ -8,6 +8,7 @@ import type { ApiRequest } from '../../apiserver/machinery/api-handler';
 import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { pollUntil } from '../../base/test-support/wait';
 import type { AccessOptions } from '../options';
 import { checkExternalAuth, openExternalAuth } from './external-auth';
 import { oidcIssuerOf } from './oidc-flags';
@@ -115,13 +116,20 @@ function open(options: Partial<AccessOptions>) {
   return { clock, closed, sent, ask };
 }
 
+/** The next timer is set when the read has ended. */
+async function reread(clock: ManualClock, ms: number): Promise<void> {
+  clock.advance(ms);
+  const { pending } = clock;
+  await pollUntil(() => clock.pending > pending);
+}
+
 t.test('a changed file applies, and a broken one changes nothing', async (t) => {
   const only = (path: string) => `${HEAD}anonymous: {enabled: true, conditions: [{path: ${path}}]}`;
   const authenticationConfig = file(only('/a'));
   const { clock, closed, ask } = open({ authenticationConfig });
   const after = async (text: string) => {
     file(text, authenticationConfig);
-    clock.advance(5_000);
+    await reread(clock, 5_000);
     return [await ask('/a'), await ask('/b')];
   };
   t.same(await after(''), ['notMine', 'rejected']);
@@ -153,7 +161,7 @@ t.test('a webhook gets renewed credentials, and none in plain text', async (t) =
   );
   t.equal(await secure.ask('/', bearer), 'rejected');
   file('second', tokenFile);
-  secure.clock.advance(60_000);
+  await reread(secure.clock, 60_000);
   await secure.ask('/', bearer);
   t.same(
     secure.sent.map(({ headers }) => headers['authorization']),

@@ -55,6 +55,7 @@ const PROBE_MS = 5_000;
 export function checkExternalAuth(options: Options): void {
   const { configOf } = readFlags(options);
   const file = options.authenticationConfig;
+  // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
   if (file !== undefined) loadConfigFile(WHAT, file, configOf);
   for (const webhook of [tokenWebhookOf(options), accessWebhookOf(options)]) {
     if (webhook !== undefined) loadWebhookTarget(webhook.file);
@@ -101,6 +102,7 @@ export async function untrustedProviders(
 ): Promise<readonly { readonly url: string; readonly reason: string }[]> {
   const { issuers: ofFlags, configOf } = readFlags(options);
   const file = options.authenticationConfig;
+  // eslint-disable-next-line keelson/no-blocking-file-call -- before the cluster is ready
   const issuers = file === undefined ? ofFlags : loadConfigFile(WHAT, file, configOf).issuers;
   const clock = new RealClock();
   const https = new NodeHttpsClient();

@@ -3,7 +3,10 @@ import { dirname, posix } from 'node:path';
 import { unescape } from 'node:querystring';
 import { hasCertificate, keyPairProblem } from '../../apiserver/auth';
 import { urlTarget, type Target } from '../../apiserver/webhook';
+import { decodeTextFile } from '../../base/encoding/text-file';
+import { readSideFile } from '../../base/node/side-files';
 import {
+  filesOf,
   impersonationHeaders,
   namedEntry,
   ownCredentials,
@@ -11,48 +14,62 @@ import {
   type ContextEntries,
 } from '../client/control/kubeconfig/connection';
 import { parseSection, Section } from '../client/control/kubeconfig/section';
-import type { ServiceContext } from '../service';
-import { loadConfigFile } from './config-file';
+import { loadConfigFile, repeatRead, type FollowContext } from './config-file';
 
 /** The age at which the kubeconfig is read again, as client-go does with a token file. */
 const READ_AGAIN_MS = 60_000;
 
 /** Throws a `CommandError` for an unusable file. */
 export function loadWebhookTarget(file: string): Target {
-  return loadConfigFile('webhook kubeconfig', file, (text) => {
-    const config = parseSection(text);
-    const current = config.text('current-context');
-    if (current === '') throw new Error('it has no current-context');
-    const context = namedEntry(config, 'context', current);
-    const cluster = namedEntry(config, 'cluster', context.text('cluster'));
-    const name = context.text('user');
-    const user = name === '' ? new Section({}, 'user') : namedEntry(config, 'user', name);
-    return targetOf({ cluster, user, directory: dirname(file) });
-  });
+  // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+  return loadConfigFile('webhook kubeconfig', file, (text) => targetOf(entriesOf(file, text)));
 }
 
-/** Reads the file and those that it names again when they are old, for renewed credentials. */
-export function followWebhookTarget(
-  file: string,
-  { clock, logger }: Pick<ServiceContext, 'clock' | 'logger'>,
-): () => Target {
+/** Reads the file and those that it names again and again, for renewed credentials. */
+export function followWebhookTarget(file: string, context: FollowContext): () => Target {
   let target = loadWebhookTarget(file);
-  let readMs = clock.monotonicMs();
-  return () => {
-    if (clock.monotonicMs() - readMs < READ_AGAIN_MS) return target;
-    readMs = clock.monotonicMs();
+  repeatRead(READ_AGAIN_MS, context, async () => {
     try {
-      target = loadWebhookTarget(file);
+      target = await rereadTarget(file);
     } catch (error) {
-      const cause = (error as Error).message;
-      logger.error('failed to reload a webhook kubeconfig; keeping the previous one', { cause });
+      const fields = { file, cause: (error as Error).message };
+      context.logger.error(
+        'failed to reload a webhook kubeconfig; keeping the previous one',
+        fields,
+      );
     }
-    return target;
+  });
+  return () => target;
+}
+
+async function rereadTarget(file: string): Promise<Target> {
+  const entries = entriesOf(file, decodeTextFile(await readSideFile(file)));
+  const texts = new Map<string, unknown>();
+  // A file that cannot be read is an error only if it is used.
+  for (const path of filesOf(entries)) {
+    texts.set(path, await readSideFile(path).then(String, (error: unknown) => error));
+  }
+  const readText = (path: string): string => {
+    const text = texts.get(path);
+    if (typeof text !== 'string') throw text;
+    return text;
   };
+  return targetOf({ ...entries, readText });
+}
+
+function entriesOf(file: string, text: string): ContextEntries {
+  const config = parseSection(text);
+  const current = config.text('current-context');
+  if (current === '') throw new Error('it has no current-context');
+  const context = namedEntry(config, 'context', current);
+  const cluster = namedEntry(config, 'cluster', context.text('cluster'));
+  const name = context.text('user');
+  const user = name === '' ? new Section({}, 'user') : namedEntry(config, 'user', name);
+  return { cluster, user, directory: dirname(file) };
 }
 
 function targetOf(entries: ContextEntries): Target {
-  const { cluster, user, directory } = entries;
+  const { cluster, user } = entries;
   const server = cluster.text('server');
   if (!/^https?:\/\//i.test(server) || !URL.canParse(server)) {
     throw cluster.error('server', 'must be an https or http URL');
@@ -71,7 +88,7 @@ function targetOf(entries: ContextEntries): Target {
   const { token, cert: certificate, key = '' } = credentials ?? {};
   const problem = certificate === undefined ? undefined : keyPairProblem(certificate, key);
   if (problem !== undefined) throw user.error('client-certificate', `is unusable: ${problem}`);
-  const caBundle = pemOf(cluster, 'certificate-authority', directory);
+  const caBundle = pemOf(cluster, 'certificate-authority', entries);
   if (caBundle !== undefined && !hasCertificate(caBundle)) {
     throw cluster.error('certificate-authority', 'has no PEM certificate');
   }

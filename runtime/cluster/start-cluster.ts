@@ -28,7 +28,7 @@ import { ensureCertificates, pkiPaths } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 import type { StartResult, SupervisedChild } from './supervisor/supervised-child';
 import { Supervisor } from './supervisor/supervisor';
-import { writeAdminKubeconfig } from './admin-kubeconfig';
+import { writeAdminKubeconfig, type ClusterAccess } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitFirstStart } from './first-start';
 import { openFrontPort, type FrontPort } from './front-port';
@@ -200,10 +200,10 @@ class SupervisedCluster implements Cluster {
       this.#front?.close();
       return undefined;
     }
-    this.#writeKubeconfig();
+    const renewKubeconfig = this.#writeKubeconfig();
     this.#changed();
     this.#members?.watch();
-    this.#watchCertificates();
+    this.#watchCertificates(renewKubeconfig);
     this.#startBackups();
     return this.#info();
   }
@@ -309,22 +309,20 @@ class SupervisedCluster implements Cluster {
   }
 
   /** Certificates are renewed while the cluster runs: its processes reload them. */
-  #watchCertificates(): void {
+  #watchCertificates(renewKubeconfig: () => void): void {
     if (this.#isStopping()) return;
     this.#cancelRenewal = this.#clock.after(RENEWAL_CHECK_MS, () => {
-      void this.#renewCertificates()
-        .catch((error: unknown) => {
-          this.#log(`certificate renewal failed: ${String(error)}`);
-        })
-        .then(() => this.#watchCertificates());
+      void this.#renewCertificates(renewKubeconfig)
+        .catch((error: unknown) => this.#log(`certificate renewal failed: ${String(error)}`))
+        .then(() => this.#watchCertificates(renewKubeconfig));
     });
   }
 
-  async #renewCertificates(): Promise<void> {
+  async #renewCertificates(renewKubeconfig: () => void): Promise<void> {
     const isNew = await this.#ensureCertificates();
     if (isNew) this.#supervisor.renewCertificates();
     // Also if nothing is new: it may have failed the last time.
-    this.#writeKubeconfig();
+    renewKubeconfig();
     if (isNew) this.#log('certificates were renewed');
   }
 
@@ -364,13 +362,14 @@ class SupervisedCluster implements Cluster {
     }));
   }
 
-  #writeKubeconfig(): void {
-    if (this.#options.apiservers === 0) return;
-    writeAdminKubeconfig(this.#kubeconfig, {
+  #writeKubeconfig(): () => void {
+    if (this.#options.apiservers === 0) return () => undefined;
+    const access = (): ClusterAccess => ({
       pkiDirectory: this.#paths.pki,
       frontAddress: this.#front?.address,
       apiServers: this.#apiServers(),
     });
+    return writeAdminKubeconfig(this.#kubeconfig, access, (line) => this.#log(line));
   }
 
   #info(): ClusterInfo {

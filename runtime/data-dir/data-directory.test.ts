@@ -14,7 +14,7 @@ import { ManualClock } from '../../base/test-support/manual-clock';
 import { addMember } from '../admin/members';
 import { readUpFile, UpFileWriter } from '../cluster/up-file';
 import { UpMembers } from '../cluster/up-members';
-import { checkKubeconfigPath, writeKubeconfig } from './kubeconfig';
+import { checkKubeconfigPath, renewKubeconfig, writeKubeconfig } from './kubeconfig';
 import { clientNameOf, ensureCertificates, peerNameOf, pkiPaths } from '../pki/pki';
 import { ensureSigningKey } from '../pki/service-account-keys';
 import { openStoreAccess } from '../client/store-access';
@@ -255,17 +255,17 @@ t.test('a kubeconfig is what clients read, and never goes over another file', (t
   t.end();
 });
 
-t.test('what kubectl has changed in the kubeconfig stays, and the rest is renewed', (t) => {
+t.test('what kubectl has changed in the kubeconfig stays, and the rest is renewed', async (t) => {
   const { kubeconfig } = temporaryPaths(t);
-  const write = (port: number): void =>
-    writeKubeconfig(kubeconfig, {
+  const write = (port: number): Promise<void> | void =>
+    (port === 3 ? renewKubeconfig : writeKubeconfig)(kubeconfig, {
       authority: 'CA',
       certificate: 'CERT',
       key: String(port),
       contexts: [{ name: 'keelson', server: `https://127.0.0.1:${port}` }],
     });
   const read = (): string => readFileSync(kubeconfig, 'utf8');
-  write(1);
+  await write(1);
   // As `kubectl config set-context --current --namespace=dev` leaves it, and another context.
   const config = parse(read()) as { contexts: object[] };
   const own = { cluster: 'keelson', user: 'keelson-admin', namespace: 'dev' };
@@ -274,7 +274,7 @@ t.test('what kubectl has changed in the kubeconfig stays, and the rest is renewe
   writeFileSync(kubeconfig, stringify({ ...config, 'current-context': 'mine' }));
   t.throws(() => checkKubeconfigPath(kubeconfig), /keelson did not write/, 'kubectl asks others');
   for (const port of [2, 3]) {
-    write(port);
+    await write(port);
     const now = parse(read()) as { clusters: object[]; users: object[] };
     t.match(now, { 'current-context': 'mine', contexts: [{ context: own }, mine] });
     t.match(now.clusters, [{ cluster: { server: `https://127.0.0.1:${port}` } }]);
@@ -285,12 +285,11 @@ t.test('what kubectl has changed in the kubeconfig stays, and the rest is renewe
   const old = stringify({ ...former, 'current-context': 'keelson-apiserver-2' });
   for (const damage of ['', '{', 'apiVersion: v1', 'contexts: null', old]) {
     writeFileSync(kubeconfig, damage);
-    write(4);
+    await write(4);
     const now = parse(read()) as { contexts: object[] };
     t.match(now, { 'current-context': 'keelson', clusters: [{ name: 'keelson' }] }, damage);
     t.equal(now.contexts.length, 1, 'what was ours before does not stay');
   }
-  t.end();
 });
 
 t.test('up.json is replaced whole and removed at the end', (t) => {

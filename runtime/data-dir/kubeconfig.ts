@@ -5,11 +5,16 @@
  * the namespace of a context, stays.
  */
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { readOptionalFile, writePrivateFile } from './data-directory';
 import { CommandError } from '../../base/failure';
+import { replaceFile } from '../../base/files/durable';
+import { systemCode } from '../../base/node/errors';
+import { temporaryOf } from './abandoned-files';
 import { renderKubeconfig, type KubeconfigOptions } from './kubeconfig-text';
+import { isOwnPath } from './own-directories';
 
 /** A comment, so it is gone once kubectl has written the file. */
 const MARK = '# Written by keelson up, which keeps it current. Change it with `kubectl config`.';
@@ -58,9 +63,28 @@ export function checkKubeconfigPath(path: string): void {
 
 /** Writes the file, readable by its owner alone. */
 export function writeKubeconfig(path: string, options: Omit<KubeconfigOptions, 'user'>): void {
+  writePrivateFile(path, textAfter(existsSync(path) ? readFileSync(path, 'utf8') : MARK, options));
+}
+
+/** Like {@link writeKubeconfig}, for a process that serves. Calls must not overlap. */
+export async function renewKubeconfig(
+  path: string,
+  options: Omit<KubeconfigOptions, 'user'>,
+): Promise<void> {
+  if (isOwnPath(path)) {
+    writeKubeconfig(path, options);
+    return;
+  }
+  const before = await readFile(path, 'utf8').catch((error: unknown) => {
+    if (systemCode(error) === 'ENOENT') return MARK;
+    throw error;
+  });
+  await replaceFile(path, temporaryOf(path), (file) => file.writeFile(textAfter(before, options)));
+}
+
+function textAfter(before: string, options: Omit<KubeconfigOptions, 'user'>): string {
   const text = `${MARK}\n${renderKubeconfig({ ...options, user: USER })}`;
-  const before = existsSync(path) ? readFileSync(path, 'utf8') : MARK;
-  writePrivateFile(path, before.startsWith(MARK) ? text : withChanges(text, before));
+  return before.startsWith(MARK) ? text : withChanges(text, before);
 }
 
 /** Updates the credentials in our entries of a file, if it exists, and changes nothing else. */

@@ -54,6 +54,11 @@ export function confirmOwnPath(path: string): void {
   ownerOf(resolve(path))?.confirm();
 }
 
+/** Whether `path` is in a locked directory. */
+export function isOwnPath(path: string): boolean {
+  return ownerOf(resolve(path)) !== undefined;
+}
+
 function ownerOf(path: string): HeldDirectory | undefined {
   return owned.find((each) => `${path}${sep}`.startsWith(`${each.path}${sep}`));
 }

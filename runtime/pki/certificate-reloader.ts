@@ -2,19 +2,28 @@
  * Reloads a process's certificates when their files change. It polls, because file events miss
  * swapped symlinks and replaced directories. New files are used only as a complete, valid set, so
  * they can be copied in any order, and a bad copy leaves the previous certificates in use. A CA
- * that expires counts as removed from its file.
+ * that expires counts as removed from its file, also while the files' volume hangs.
  */
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { coalesced } from '../../base/async/coalesced';
 import { CommandError } from '../../base/failure';
 import { certificateEndMs } from '../../base/node';
 import type { Cancel } from '../../base/ports/clock';
 import { nextExpiryMs, withoutExpired } from '../../base/tls';
 import type { ServiceContext } from '../service';
 import { digestOf, type LoadedFiles } from './loaded-files';
-import { readTlsFiles, validateTls, type TlsSet, type TlsSource } from './tls-files';
+import {
+  readTlsFiles,
+  rereadTlsFiles,
+  validateTls,
+  type TlsSet,
+  type TlsSource,
+} from './tls-files';
 
 const POLL_MS = 2_000;
+/** A read that takes this long is worth a warning. */
+const HUNG_MS = 30_000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
@@ -28,6 +37,7 @@ export interface CertificateLoader {
 /** A loader that never reloads, for short-lived commands. */
 export const loadOnce: CertificateLoader = {
   load: (source) => {
+    // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
     const pem = readTlsFiles(source.files);
     // Only unusable files are an error here; the handshake reports the rest.
     validateTls(source, pem, 0);
@@ -38,7 +48,13 @@ export const loadOnce: CertificateLoader = {
 /** For servers. The owner must close it. */
 export class CertificateReloader implements CertificateLoader {
   readonly #context: Context;
-  readonly #watched: Pick<WatchedFiles<TlsSet>, 'check' | 'contents'>[] = [];
+  readonly #watched: Pick<WatchedFiles<TlsSet>, 'reload' | 'checkDates' | 'contents' | 'close'>[] =
+    [];
+  readonly #reload = coalesced(async () => {
+    for (const watched of this.#watched) await watched.reload();
+    if (!this.#isClosed) this.#afterCheck?.();
+  });
+  #isClosed = false;
   #afterCheck: (() => void) | undefined;
   #cancel: Cancel | undefined;
 
@@ -53,10 +69,11 @@ export class CertificateReloader implements CertificateLoader {
     return watched.pem;
   }
 
-  /** Looks at the files now. */
-  check(): void {
-    for (const watched of this.#watched) watched.check();
-    this.#afterCheck?.();
+  /** Looks at the files now. Resolves when their changes are in use. */
+  check(): Promise<void> {
+    const expired = this.#watched.filter((watched) => watched.checkDates());
+    if (expired.length > 0) this.#afterCheck?.();
+    return this.#reload();
   }
 
   /** Calls `run` after each check, for state that depends on several sets of files. */
@@ -74,12 +91,14 @@ export class CertificateReloader implements CertificateLoader {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#cancel?.();
+    for (const watched of this.#watched) watched.close();
   }
 
   #schedule(): Cancel {
     return this.#context.clock.after(POLL_MS, () => {
-      this.check();
+      void this.check();
       this.#cancel = this.#schedule();
     });
   }
@@ -94,36 +113,49 @@ class WatchedFiles<Files extends TlsSet> {
   #trustEndsMs: number;
   #lastError: string | undefined;
   #nextExpiryCheckMs = 0;
+  /** When to warn of the read in progress. */
+  #hungAtMs = Infinity;
+  #isClosed = false;
 
   constructor(source: TlsSource<Files>, onReload: (pem: Files) => void, context: Context) {
     this.#source = source;
     this.#onReload = onReload;
     this.#context = context;
+    // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
     this.pem = readTlsFiles(source.files);
     const nowMs = context.clock.wallMs();
     for (const problem of validateTls(source, this.pem, nowMs)) context.logger.warn(problem);
     this.#trustEndsMs = nextExpiryMs(this.pem.authority, nowMs);
   }
 
-  check(): void {
+  async reload(): Promise<void> {
+    this.#hungAtMs = this.#context.clock.monotonicMs() + HUNG_MS;
     try {
-      this.#reload();
+      const pem = await rereadTlsFiles(this.#source.files);
+      if (!this.#isClosed) this.#useIfNew(pem);
       this.#lastError = undefined;
     } catch (error) {
-      const { message } = error as Error;
-      if (message !== this.#lastError) {
-        this.#context.logger.warn('failed to reload certificates; keeping the previous ones', {
-          error: message,
-        });
-      }
-      this.#lastError = message;
+      this.#warnOnce((error as Error).message);
     }
-    if (this.#context.clock.wallMs() > this.#trustEndsMs) {
-      const { authority: file } = this.#source.files;
-      this.#context.logger.warn('a CA has expired, and is no longer trusted', { file });
-      this.#use(this.pem);
+    this.#hungAtMs = Infinity;
+  }
+
+  /** Does what needs no file. Returns whether a CA has expired. */
+  checkDates(): boolean {
+    const { clock, logger } = this.#context;
+    const { files } = this.#source;
+    if (clock.monotonicMs() >= this.#hungAtMs) {
+      this.#warnOnce(`Reading ${Object.values(files).join(', ')} has not returned`);
     }
     this.#warnOfExpiry();
+    if (clock.wallMs() <= this.#trustEndsMs) return false;
+    logger.warn('a CA has expired, and is no longer trusted', { file: files.authority });
+    this.#use(this.pem);
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
   }
 
   contents(): readonly { readonly path: string; readonly text: string }[] {
@@ -131,9 +163,16 @@ class WatchedFiles<Files extends TlsSet> {
     return paths.map(([name, path]) => ({ path, text: this.pem[name] as string }));
   }
 
-  #reload(): void {
+  #warnOnce(error: string): void {
+    if (error === this.#lastError || this.#isClosed) return;
+    this.#lastError = error;
+    this.#context.logger.warn('failed to reload certificates; keeping the previous ones', {
+      error,
+    });
+  }
+
+  #useIfNew(pem: Files): void {
     const { files } = this.#source;
-    const pem = readTlsFiles(files);
     if (isDeepStrictEqual(pem, this.pem)) return;
     const nowMs = this.#context.clock.wallMs();
     const problems = validateTls(this.#source, pem, nowMs);

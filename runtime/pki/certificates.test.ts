@@ -1,11 +1,15 @@
 /** Keeping a CA, and reloading renewed certificates. */
 import { X509Certificate } from 'node:crypto';
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createAuthority, issueCertificate } from '../../base/node';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
+import { readSideFile } from '../../base/node/side-files';
+import { hangFile } from '../../base/test-support/hang-file';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { pollUntil } from '../../base/test-support/wait';
 import { CertificateReloader, loadOnce } from './certificate-reloader';
 import { ensureCertificates, pkiPaths, readPem } from './pki';
 import { servingProfile } from './profiles';
@@ -106,36 +110,59 @@ t.test('only a complete and valid set replaces the one in use', async (t) => {
   ];
   for (const [pem, message] of cases) {
     write({ ...good, ...pem });
-    clock.advance(6_000);
+    for (let poll = 0; poll < 3; poll++) await reloader.check();
     t.equal(warnings.length, 1);
     t.match(warnings.pop(), message);
   }
   rmSync(source.files.key);
-  clock.advance(2_000);
+  await reloader.check();
   t.match(warnings.pop(), /a.key: ENOENT/);
   t.same(loaded, []);
 
   write(good);
   clock.advance(6_000);
+  await pollUntil(() => loaded.length > 0);
   t.same(loaded, [good]);
   reloader.close();
   t.equal(clock.pending, 0);
 });
 
 t.test('a certificate from a clock that is ahead is loaded once it is valid', async (t) => {
-  const { clock, issue, write, warnings, loaded } = await setUp(t);
+  const { clock, issue, write, warnings, reloader, loaded } = await setUp(t);
   const early = await issue({ nowMs: clock.wallMs() + HOUR_MS + 5_000 });
   write(early);
   clock.advance(4_000);
+  await reloader.check();
   t.match(warnings, [/is not valid before/]);
   t.same(loaded, []);
   clock.advance(2_000);
+  await reloader.check();
   t.same(loaded, [early]);
 });
 
-t.test('a certificate in its last month is reported without a flood', async (t) => {
-  const { clock, warnings } = await setUp(t, 29);
+t.test('a file that hangs takes one thread, and keeps no CA from expiring', async (t) => {
+  const { clock, source, warnings, reloader, loaded } = await setUp(t);
+  const hanging = hangFile(source.files.key);
+  // More than libuv has threads.
+  const reads = Array.from({ length: 8 }, () => readSideFile(source.files.key));
   clock.advance(60_000);
+  const release = await hanging;
+  t.match(warnings.splice(0), [/a.key, .* has not returned/]);
+  await t.resolves(stat(source.files.authority), 'other file calls go on');
+  clock.stall(366 * 24 * HOUR_MS);
+  clock.advance(2_000);
+  t.match(warnings, ['a certificate needs renewal', /a CA has expired/]);
+  t.equal(loaded.length, 1);
+  await release();
+  await Promise.all([...reads, reloader.check()]);
+});
+
+t.test('a certificate in its last month is reported without a flood', async (t) => {
+  const { clock, warnings, reloader } = await setUp(t, 29);
+  for (let poll = 0; poll < 6; poll++) {
+    clock.advance(10_000);
+    await reloader.check();
+  }
   t.same(warnings, ['a certificate needs renewal']);
 });
 

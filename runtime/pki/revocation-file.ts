@@ -1,29 +1,60 @@
 /**
  * A file of revoked certificates. As in etcd, it is read at each handshake, handshakes fail
- * while it is unreadable, and its signature and dates are not checked.
+ * while it is unreadable, and its signature and dates are not checked. While its volume hangs,
+ * the last content counts.
  */
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { coalesced } from '../../base/async/coalesced';
 import { CommandError } from '../../base/failure';
 import type { RevocationList } from '../../base/node/certificate-details';
 import { certificateDetails } from '../../base/node/certificates';
+import type { Clock } from '../../base/ports/clock';
 import { certificatesIn, leadsTo } from '../../base/tls';
+
+/** The longest that a read holds up handshakes. */
+const READ_WAIT_MS = 1_000;
 
 /** The constructor throws a `CommandError` if the file is unusable. */
 export class RevocationFile {
   readonly #path: string;
+  #content: Buffer | Error;
   #parsed: { readonly bytes: Buffer; readonly lists: readonly RevocationList[] } | undefined;
+  #isHung = false;
+  readonly #reread = coalesced(async () => {
+    this.#content = await readFile(this.#path).catch((error: unknown) => error as Error);
+    this.#isHung = false;
+  });
 
   constructor(path: string) {
     this.#path = path;
+    try {
+      // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+      this.#content = readFileSync(path);
+    } catch (error) {
+      this.#content = error as Error;
+    }
     const problem = this.check([]);
     if (problem !== undefined) throw new CommandError(problem);
+  }
+
+  /** Reads the file for the next {@link check}, unless that takes too long. Never rejects. */
+  refresh(clock: Clock): Promise<void> {
+    if (this.#isHung) return Promise.resolve();
+    return new Promise((resolve) => {
+      const cancel = clock.after(READ_WAIT_MS, () => {
+        this.#isHung = true;
+        resolve();
+      });
+      void this.#reread().then(cancel).then(resolve);
+    });
   }
 
   /** Why a certificate, followed by its issuers, is not admitted, if so. */
   check(chain: readonly X509Certificate[]): string | undefined {
     try {
-      const lists = this.#read();
+      const lists = this.#lists();
       const revoked = chain.find((link, depth) => lists.some((list) => isIn(list, link, depth)));
       return revoked && `${this.#path} revokes the certificate ${revoked.serialNumber}`;
     } catch (error) {
@@ -31,8 +62,9 @@ export class RevocationFile {
     }
   }
 
-  #read(): readonly RevocationList[] {
-    const bytes = readFileSync(this.#path);
+  #lists(): readonly RevocationList[] {
+    const bytes = this.#content;
+    if (bytes instanceof Error) throw bytes;
     if (this.#parsed?.bytes.equals(bytes) !== true) {
       this.#parsed = { bytes, lists: certificateDetails().revocationListsIn(bytes) };
     }

@@ -3,7 +3,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { CommandError } from '../../base/failure';
-import { readPem } from './pki';
+import { readSideFile } from '../../base/node/side-files';
+import { readPem, unreadablePem } from './pki';
 
 /** A certificate with its chain, its key, and the trusted CAs: as paths, or as PEM. */
 export interface TlsSet {
@@ -32,7 +33,19 @@ export const USAGE_OIDS = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.
 /** Returns the contents of the files under the same keys. */
 export function readTlsFiles<Files extends TlsSet>(files: Files): Files {
   const paths = Object.entries(files) as [string, string][];
+  // eslint-disable-next-line keelson/no-blocking-file-call -- the rule covers this function too
   return Object.fromEntries(paths.map(([name, path]) => [name, readPem(path)])) as TlsSet as Files;
+}
+
+/** Like {@link readTlsFiles}, for a process that serves. */
+export async function rereadTlsFiles<Files extends TlsSet>(files: Files): Promise<Files> {
+  const pem: Record<string, string> = {};
+  for (const [name, path] of Object.entries(files) as [string, string][]) {
+    pem[name] = await readSideFile(path).then(String, (error: unknown) => {
+      throw unreadablePem(path, error);
+    });
+  }
+  return pem as TlsSet as Files;
 }
 
 /** Throws if TLS cannot load `pem`. Otherwise returns why the other side would reject it. */

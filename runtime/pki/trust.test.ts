@@ -266,13 +266,13 @@ t.test('a CA that expires is no longer trusted, on new and on open connections',
   }
   let hasEnded = false;
   void Promise.race(ends).then(() => (hasEnded = true));
-  reloader.check();
+  await reloader.check();
   await apiPort(t, ours.certificate).then((other) => other.userOf(own));
   t.notOk(hasEnded, 'not before');
   const { now } = Date;
   Date.now = () => now() + 2 * 3_600_000;
   t.teardown(() => void (Date.now = now));
-  reloader.check();
+  await reloader.check();
   await Promise.all(ends);
   for (const check of afterwards) await check();
 });

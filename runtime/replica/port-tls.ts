@@ -36,10 +36,11 @@ export class ReloadedTls implements ServerTls {
   constructor(side: Side, tls: PortTls, { certificates, clock }: Parts, rules: TlsRules) {
     const checkChain: ChainCheck = (chain) =>
       checkShownChain(chain, this.identity.authority ?? '', clock.wallMs());
-    this.rules = { ...rules, ...rulesOf(side, tls, checkChain) };
+    this.rules = { ...rules, ...rulesOf(side, tls, checkChain, clock) };
     this.#isMutual = isMutual(side, tls);
     const usesSystem = side === 'peer' && tls.ca === undefined && tls.selfSignedDays === undefined;
-    this.#system = usesSystem ? { authority: systemAuthorities(process.env) } : {};
+    // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+    this.#system = usesSystem ? { authority: systemAuthorities(process.env)() } : {};
     this.#loaded = tlsSourcesOf(side, tls).map((source, index) =>
       certificates.load(source, (renewed) => {
         this.#loaded[index] = renewed;
@@ -85,7 +86,7 @@ function ciphersOf({ cipherSuites = [DEFAULT_CIPHERS] }: PortTls): string {
   return [...cipherSuites, '@SECLEVEL=1'].join(':');
 }
 
-function rulesOf(side: Side, tls: PortTls, checkChain: ChainCheck): TlsRules {
+function rulesOf(side: Side, tls: PortTls, checkChain: ChainCheck, clock: Clock): TlsRules {
   const { ca, crl, allowedCommonNames = [], allowedHostnames = [], minVersion = 'TLSv1.2' } = tls;
   const isChecking = allowedCommonNames.length + allowedHostnames.length > 0 || crl !== undefined;
   if (ca === undefined && !isMutual(side, tls) && (isChecking || tls.clientCertAuth === true)) {
@@ -100,6 +101,7 @@ function rulesOf(side: Side, tls: PortTls, checkChain: ChainCheck): TlsRules {
     // With other settings, released members have accepted a host in the common name.
     ignoresCommonName: tls.dialWith !== undefined || (ca === undefined && isMutual(side, tls)),
     needsWholeChain: revoked !== undefined,
+    beforeCheck: revoked && (() => revoked.refresh(clock)),
     checkCertificate: (certificate, issuers) =>
       revoked?.check([certificate, ...issuers]) ??
       (revoked && checkChain([certificate, ...issuers])) ??

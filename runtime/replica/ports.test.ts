@@ -141,7 +141,7 @@ t.test('certificates are checked as etcd checks them, and reloaded', async (t) =
   const renewed = await next('peer');
   const nextApp = await next('app', { dnsNames: ['app.test'] });
   for (const file of ['ca', 'cert', 'key'] as const) copyFileSync(renewed[file], own[file]);
-  member.renewCertificates();
+  await member.renewCertificates();
   t.ok(await isServed(address, 'raft', renewed));
   for (const url of pages) t.equal(await statusOf(url, nextApp), 200);
 });

@@ -248,11 +248,13 @@ function secureDialler(tls: PortTls | undefined, parts: Parts): WsNetwork {
   const { logger } = parts;
   if (tls === undefined) {
     const onDialFailed = rejectionLog(DIAL_FAILED, parts);
+    // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+    const parse = systemAuthorities(process.env);
     let authority: string | undefined;
-    // Reading the system's CAs takes long, and most members never dial with them.
+    // Parsing the system's CAs takes long, and most members never dial with them.
     const identity = {
       get authority(): string {
-        return (authority ??= systemAuthorities(process.env));
+        return (authority ??= parse());
       },
     };
     return new WsNetwork({ security: { kind: 'tls', identity, rules: { onDialFailed } } });

@@ -5,6 +5,8 @@ import { Agent, get, type RequestOptions } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { hangFile } from '../../../base/test-support/hang-file';
+import { pollUntil } from '../../../base/test-support/wait';
 import { nullLogger, type LogFields } from '../../../base/ports/logger';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { rejectionLog } from '../../../runtime/replica/rejection-log';
@@ -101,6 +103,12 @@ t.test('a revocation list applies from the next handshake', needsOpenssl, async 
   pki.revoke(ca, [lost.serial, middle.serial, ca.serial]);
   t.same(await admitted(), [true, false, false]);
   await member.logged(/\.crl revokes the certificate F001/);
+  const hanging = hangFile(crl);
+  t.same(await admitted(), [true, false, false], 'while the file hangs, its last content counts');
+  t.same(await admitted(), [true, false, false]);
+  const release = await hanging;
+  await release();
+  await pollUntil(() => isAdmitted(member.url, kept));
   const masked = pki.issue(middle);
   const twin = pki.expiredTwin(middle, ca);
   writeFileSync(masked.cert, readFileSync(masked.cert, 'utf8').replace(/-END.*\n/, `$&${twin}`));
@@ -144,7 +152,7 @@ t.test('members dial with a separate certificate, and reload it', needsOpenssl, 
   await members[0]!.logged(/same CA, so any client can act as a member/);
   await members[0]!.logged(/revokes the certificate/);
   for (const file of ['cert', 'key'] as const) copyFileSync(renewed[file], dialling[file]);
-  for (const member of members) member.renewCertificates();
+  for (const member of members) await member.renewCertificates();
   for (const member of members) await t.resolves(member.logged(SERVING));
 });
 
@@ -205,7 +213,7 @@ t.test('a trial start names exactly the certificates that fail', needsOpenssl, a
   t.notOk(existsSync(join(dataDir, 'keelson')));
   await member.logged(/peer port 127.0.0.1 .* keyUsage=digitalSignature/);
   for (const file of ['cert', 'key'] as const) copyFileSync(cases[0]![0][file], own[file]);
-  member.renewCertificates();
+  await member.renewCertificates();
   await member.logged(/keeping the previous ones .* without digitalSignature/);
   const loneTrial = startOne(t, { ...filesOf('peer-', own, ca), 'data-dir': dataDir });
   await t.rejects(loneTrial, /keelson snapshot restore/);

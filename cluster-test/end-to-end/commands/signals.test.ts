@@ -5,9 +5,12 @@ import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 import { reserveAddress } from '../../../base/test-support/free-ports';
+import { hangFile } from '../../../base/test-support/hang-file';
+import { isLongRun } from '../../../base/test-support/run-size';
+import { newAuthority } from '../../../runtime/replica/test-support/real-members';
 import { openStore } from '../../../runtime/store-entry';
 import { eventually, KEELSON } from '../../launch/process-cluster';
 
@@ -16,14 +19,15 @@ const SIGNALS = ['USR1', 'USR2', 'ALRM', 'VTALRM', 'XCPU', 'XFSZ', 'IO', 'PWR', 
   .map((name) => `SIG${name}` as NodeJS.Signals)
   .filter((name) => name in constants.signals);
 
-t.test('a member outlives them', async (t) => {
+async function startMember(t: Test, dataDir: string, ...more: readonly string[]) {
   const client = `http://${await reserveAddress()}`;
   const peer = `http://${await reserveAddress()}`;
   const flags = [
-    `--data-dir=${t.testdir()}`,
+    `--data-dir=${dataDir}`,
     `--listen-peer-urls=${peer}`,
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
+    ...more,
   ];
   const member = spawn(process.execPath, ['--inspect-port=0', KEELSON, 'etcd', ...flags]);
   t.teardown(() => void member.kill('SIGKILL'));
@@ -31,13 +35,31 @@ t.test('a member outlives them', async (t) => {
   let log = '';
   member.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()));
   await eventually('the member serves', () => log.includes('serving clients'));
+  return { member, client, closed, log: () => log };
+}
+
+t.test('a member outlives them', async (t) => {
+  const { member, client, closed, log } = await startMember(t, t.testdir());
   for (const signal of SIGNALS) {
     member.kill(signal);
     t.equal((await fetch(`${client}/health`)).status, 200, signal);
   }
   member.kill('SIGTERM');
   t.same(await closed, [0, null]);
-  t.notMatch(log, /debugger/i);
+  t.notMatch(log(), /debugger/i);
+});
+
+t.test('a member whose file call hangs serves, and stops', { skip: !isLongRun }, async (t) => {
+  const directory = t.testdir();
+  const { cert, key } = await (await newAuthority(directory, 'peers'))('peer');
+  const flags = [`--peer-cert-file=${cert}`, `--peer-key-file=${key}`];
+  const { member, client, closed, log } = await startMember(t, join(directory, 'data'), ...flags);
+  const release = await hangFile(key);
+  t.equal((await fetch(`${client}/health`)).status, 200);
+  member.kill('SIGTERM');
+  t.same(await closed, 'execve' in process ? [0, null] : [null, 'SIGTERM']);
+  t.match(log(), /stopped.*\n.*a file operation has not returned/);
+  await release();
 });
 
 t.test('a profiler keeps SIGPROF', (t) => {

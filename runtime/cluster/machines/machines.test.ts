@@ -178,9 +178,9 @@ t.test('an etcd client reaches a --listen address with its last good certificate
   const kv = openEtcd(servers, context, reloader);
   cpSync(storeClient.certificate, files.certificate);
   cpSync(storeClient.key, files.key);
-  reloader.check();
+  await reloader.check();
   writeFileSync(files.key, 'half');
-  reloader.check();
+  await reloader.check();
   await t.resolves(kv.get(utf8('key')));
   kv.close();
   reloader.close();

@@ -13,6 +13,8 @@ export interface ContextEntries {
   readonly user: Section;
   /** The folder of the kubeconfig, which its paths are relative to. */
   readonly directory: string;
+  /** Gives the text of a file that an entry names. Default: reads it. */
+  readonly readText?: ((path: string) => string) | undefined;
 }
 
 const UNSUPPORTED_USER_FIELDS = ['username', 'password', 'auth-provider'];
@@ -28,14 +30,14 @@ export function namedEntry(config: Section, kind: string, name: string): Section
 
 /** Rejects a field that it cannot honour, if ignoring it could change the user or the server. */
 export function connectionOf(entries: ContextEntries): ControlTarget {
-  const { cluster, user, directory } = entries;
+  const { cluster, user } = entries;
   const url = cluster.text('server');
   if (!/^https:\/\//i.test(url) || !URL.canParse(url)) {
     throw new Error(`server "${url}" is not an https URL`);
   }
   const headers = impersonationHeaders(user);
   const servername = cluster.text('tls-server-name');
-  const authority = pemOf(cluster, 'certificate-authority', directory);
+  const authority = pemOf(cluster, 'certificate-authority', entries);
   const rejectUnauthorized = !cluster.flag('insecure-skip-tls-verify');
   // The connection is direct. Without the proxy, the same address may be another server.
   if (cluster.text('proxy-url') !== '' && !rejectUnauthorized) {
@@ -63,10 +65,11 @@ function credentialsOf(entries: ContextEntries, authority: string | undefined): 
 }
 
 /** The user's certificate and token; undefined if it has neither. */
-export function ownCredentials({ user, directory }: ContextEntries): Credentials | undefined {
-  const token = tokenOf(user, directory);
-  const cert = pemOf(user, 'client-certificate', directory);
-  const key = cert === undefined ? undefined : pemOf(user, 'client-key', directory);
+export function ownCredentials(entries: ContextEntries): Credentials | undefined {
+  const { user } = entries;
+  const token = tokenOf(entries);
+  const cert = pemOf(user, 'client-certificate', entries);
+  const key = cert === undefined ? undefined : pemOf(user, 'client-key', entries);
   if (cert !== undefined && key === undefined) {
     throw user.error('client-key', 'or client-key-data is required with a client certificate');
   }
@@ -79,12 +82,13 @@ export function ownCredentials({ user, directory }: ContextEntries): Credentials
 }
 
 /** A token file that can be read takes precedence over an inline token. */
-function tokenOf(user: Section, directory: string): string | undefined {
+function tokenOf(entries: ContextEntries): string | undefined {
+  const { user } = entries;
   const inline = user.secret('token').trim() || undefined;
   const file = user.text('tokenFile');
   if (file === '') return inline;
   try {
-    return readFileSync(resolve(directory, file), 'utf8').trim() || inline;
+    return textOf(file, entries).trim() || inline;
   } catch (error) {
     if (inline === undefined) throw error;
     return inline;
@@ -92,11 +96,24 @@ function tokenOf(user: Section, directory: string): string | undefined {
 }
 
 /** The PEM text of a field, given inline or as a file. */
-export function pemOf(entry: Section, field: string, directory: string): string | undefined {
+export function pemOf(entry: Section, field: string, entries: ContextEntries): string | undefined {
   const inline = entry.decoded(`${field}-data`);
   if (inline !== '') return inline;
   const file = entry.text(field);
-  return file === '' ? undefined : readFileSync(resolve(directory, file), 'utf8');
+  return file === '' ? undefined : textOf(file, entries);
+}
+
+/** The files that {@link ownCredentials} and {@link pemOf} may read. */
+export function filesOf({ cluster, user, directory }: ContextEntries): readonly string[] {
+  const ofUser = ['tokenFile', 'client-certificate', 'client-key'].map((name) => user.text(name));
+  const files = [cluster.text('certificate-authority'), ...ofUser];
+  return files.filter((file) => file !== '').map((file) => resolve(directory, file));
+}
+
+function textOf(file: string, { directory, readText }: ContextEntries): string {
+  const path = resolve(directory, file);
+  // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+  return readText === undefined ? readFileSync(path, 'utf8') : readText(path);
 }
 
 /** The headers for the user's `as` fields. */
