@@ -31,13 +31,13 @@ import type {
 import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
 import { isLoopback } from './address';
 import type { ConnectionLimit } from './connection-limit';
-import { connectAfter } from './connect-after';
 import { DialledLinks } from './dialled-links';
 import { onDialFailure } from './handshake-failure';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
 import { replaceServerTls, type ServerTls } from './https-server';
 import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
+import { connectAfter } from './ws-connect-after';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
 import { clientAddress } from '../client-address';
 

@@ -28,9 +28,9 @@ interface NextFile {
 }
 
 /** Writes the lines of an audit log to a descriptor. */
-export function auditWriter(target: { readonly fd: number; readonly isFile?: true }): LineWriter {
+export function auditWriter(fd: number, { isFile = false } = {}): LineWriter {
   const describeDropped = (count: number): string => droppedLine('json', count);
-  return new LineWriter({ ...target, queuedMax: QUEUED_MAX, describeDropped });
+  return new LineWriter({ fd, isFile, queuedMax: QUEUED_MAX, describeDropped });
 }
 
 /** The constructor throws if the file cannot be opened. */
@@ -41,7 +41,7 @@ export class AuditFile {
   readonly #context: Pick<ServiceContext, 'clock' | 'logger'>;
   #fd: number;
   #writer: LineWriter;
-  /** Those of the newest file, which may be one of `#next`. */
+  /** The size of the newest file, which may be one of `#next`. */
   #bytes: number;
   readonly #next: NextFile[] = [];
   #queuedLength = 0;
@@ -61,7 +61,7 @@ export class AuditFile {
     this.#fd = openSync(path, 'a', FILE_MODE);
     this.#bytes = fstatSync(this.#fd).size;
     /* eslint-enable keelson/no-blocking-file-call */
-    this.#writer = auditWriter({ fd: this.#fd });
+    this.#writer = auditWriter(this.#fd);
   }
 
   /** False if the line was dropped. */
@@ -117,7 +117,7 @@ export class AuditFile {
     await mkdir(dirname(this.#path), FOLDER);
     const full = this.#fd;
     this.#fd = await promisify(open)(this.#path, 'a', FILE_MODE);
-    this.#writer = auditWriter({ fd: this.#fd, isFile: true });
+    this.#writer = auditWriter(this.#fd, { isFile: true });
     await promisify(close)(full);
     await this.#removeOldest();
   }

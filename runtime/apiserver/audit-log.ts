@@ -32,7 +32,7 @@ export function openAuditLog(
   if (path === undefined || policy === undefined) return undefined;
   if (path === AUDIT_TO_STDOUT) {
     // Not /dev/stdout, which Linux cannot open if it is a socket.
-    const writer = auditWriter({ fd: 1 });
+    const writer = auditWriter(1);
     const close = (): Promise<void> => writer.flush(LAST_LINES_MS);
     return { policy, write: (line) => writer.write(line), close };
   }

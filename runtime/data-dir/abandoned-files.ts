@@ -10,7 +10,7 @@ const OLD_KEYS =
   /^(api-ca|(store|front-proxy)-(ca|client)|apiserver|admin|service-account|member-.+)$/;
 const WRITE_MS_MAX = 60_000;
 
-/** The name under which this process writes `path`. No other write of it may begin before the rename. */
+/** The name under which this process writes `path`. Two writes of one path must not overlap. */
 export function temporaryOf(path: string): string {
   return `${path}.keelson-${process.pid}.tmp`;
 }

@@ -8,7 +8,7 @@ const SET_ASIDE = /^\.(before-recovery|replaced|unused)(-\d+)?$/;
 /** etcd's data, also where it could not be moved, and that of removed members of `keelson up`. */
 const OF_OTHERS = /^(member|member\.before-keelson(-\d+)?|removed-.+-[0-9a-f]{16})$/;
 
-/** Their paths. If a failure hides them, the path of the folder that may have some. */
+/** Lists the copies' paths. If a failure hides them, it names the folder that may have some. */
 export async function olderCopiesBeside(directory: string): Promise<readonly string[]> {
   const parent = dirname(resolve(directory));
   const own = basename(resolve(directory));

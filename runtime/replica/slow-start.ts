@@ -46,7 +46,7 @@ export class SlowStart {
   #step = 'opening the state';
   #cancel: Cancel;
   #ports: Promise<Listener> | undefined;
-  /** That of the rebuild or the replica. Without one, links are refused. */
+  /** The acceptor of the rebuild or the replica. Without one, links are refused. */
   #accept: Acceptor | undefined;
   /** What `#accept` has taken during the start. */
   #links: Link[] = [];

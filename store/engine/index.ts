@@ -25,7 +25,7 @@ export {
   type IncomingFiles,
   type PinnedFiles,
 } from './engine-files';
-export type { EngineSet } from './engine-set';
+export type { EngineSet, OtherFiles } from './engine-set';
 export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memory-engine';
 export { MemoryEngineSet } from './memory-engine-set';
 export { OverlayEngine } from './overlay/overlay-engine';

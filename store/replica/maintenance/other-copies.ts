@@ -1,5 +1,5 @@
 /** Finds a member's files that a rewrite of its state leaves as they are. */
-import type { OtherFiles } from '../../engine/engine-set';
+import type { OtherFiles } from '../../engine';
 import type { ReplicaOptions } from '../replica-options';
 
 /** Takes the location of the engine that was rewritten. */
