@@ -149,6 +149,9 @@ t.test('a file that hangs takes one thread, and keeps no CA from expiring', asyn
   const release = await hanging;
   t.match(warnings.splice(0), [/a.key, .* has not returned/]);
   await t.resolves(stat(source.files.authority), 'other file calls go on');
+  // The call that has just returned may still be listed.
+  const calls = process.getActiveResourcesInfo().filter((kind) => kind.startsWith('FSReq'));
+  t.ok(calls.length <= 2, 'the reads take turns');
   clock.stall(366 * 24 * HOUR_MS);
   clock.advance(2_000);
   t.match(warnings, ['a certificate needs renewal', /a CA has expired/]);
