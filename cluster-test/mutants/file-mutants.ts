@@ -77,13 +77,13 @@ export const FILE_MUTANTS: readonly Mutant[] = [
   ]),
   mutant('S74, S71', "files: the sender's retention is kept", STATE, [
     IMPORT,
-    `META_KEYS.sweeping];`,
-    `META_KEYS.sweeping, META_KEYS.retention];`,
+    `META_KEYS.counts];`,
+    `META_KEYS.counts, META_KEYS.retention];`,
   ]),
   mutant('S74, S9', 'files: unfinished sweeps are forgotten', STATE, [
     IMPORT,
-    `, META_KEYS.sweeping];`,
-    `];`,
+    `, META_KEYS.sweeping,`,
+    `,`,
   ]),
   mutant('S74', 'files: a defrag does not end the transfer', STATE, [
     'store/state/retention/retention.ts',

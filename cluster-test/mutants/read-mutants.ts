@@ -177,8 +177,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/mvcc/count-index.ts',
-        old: `unknownBlock('', revision)`,
-        new: `unknownBlock('', 0 * revision)`,
+        old: `...unknownBlock(start, revision)`,
+        new: `...unknownBlock(start, 0 * revision)`,
       },
     ],
     killers: [storage()],

@@ -15,7 +15,8 @@ import {
   type PinnedFiles,
 } from './engine-files';
 import { transferFiles } from './engine-set-conformance';
-import { LevelEngineSet, POINTER_FILE } from './level-engine-set';
+import { LevelEngineSet } from './level-engine-set';
+import { POINTER_FILE } from './level-pointer';
 import { nameOfFile } from './level-pin';
 import { fileOfRecord, LevelRecordReader } from './level-records';
 

@@ -8,7 +8,8 @@ import { utf8 } from '../../base/encoding/bytes';
 import { HeldDirectory, RealClock, RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { engineSetConformance } from './engine-set-conformance';
-import { LevelEngineSet, POINTER_FILE } from './level-engine-set';
+import { LevelEngineSet } from './level-engine-set';
+import { POINTER_FILE } from './level-pointer';
 import { LevelSnapshots } from './level-snapshots';
 import { MemoryEngineSet } from './memory-engine-set';
 

@@ -13,16 +13,19 @@ import { basename, join } from 'node:path';
 import { assert } from '../../base/assert';
 import { Serial } from '../../base/async/serial';
 import { abortable } from '../../base/async/abortable';
-import { bytesId, utf8 } from '../../base/encoding/bytes';
-import { crc32 } from '../../base/encoding/crc32';
 import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { damagedState, storeError } from '../errors';
 import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { KvEngine } from './engine';
 import type { IncomingFiles, PinnedFiles } from './engine-files';
-import type { BetweenApplies, EngineSet, OpenOptions, OtherFiles } from './engine-set';
-import type { ShortageHandler } from './engine-set';
+import type {
+  BetweenApplies,
+  EngineSet,
+  OpenOptions,
+  OtherFiles,
+  ShortageHandler,
+} from './engine-set';
 import { FreeSpace } from './free-space';
 import type { LevelEngineOptions, OpenedLevel } from './level-contract';
 import { openLevelEngine } from './level-engine';
@@ -32,12 +35,9 @@ import { linkLevelFiles } from './level-link';
 import { FOLDER as UNVERIFIED } from './level-originals';
 import { PatientEngine } from './level-patient';
 import { PinnedLevelFiles } from './level-pin';
+import { decodePointer, encodePointer, FIRST_GENERATION, POINTER_FILE } from './level-pointer';
 import { IncomingLevelFiles } from './level-receive';
 
-/** The name of the pointer file. */
-export const POINTER_FILE = 'CURRENT-STATE';
-
-const FIRST_GENERATION = 1;
 const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
 
@@ -352,19 +352,11 @@ export class LevelEngineSet implements EngineSet {
 
   async #readPointer(): Promise<number | undefined> {
     const bytes = await this.#disk.readFile(`${this.#directory}/${POINTER_FILE}`);
-    if (bytes === undefined) return undefined;
-    // Corrupt bytes may not be valid UTF-8.
-    const text = bytesId(bytes);
-    const generation = Number(text.split(' ')[0]);
-    const isWhole = Number.isSafeInteger(generation) && generation >= FIRST_GENERATION;
-    if (!isWhole || text !== pointerText(generation)) {
-      throw damagedState(this.location, `checksum mismatch in pointer file ${POINTER_FILE}`);
-    }
-    return generation;
+    return bytes && decodePointer(this.location, bytes);
   }
 
   async #writePointer(generation: number): Promise<void> {
-    const bytes = utf8(pointerText(generation));
+    const bytes = encodePointer(generation);
     await this.#disk.replaceFile(`${this.#directory}/${POINTER_FILE}`, bytes);
   }
 
@@ -391,11 +383,4 @@ export class LevelEngineSet implements EngineSet {
 
 function generationAt({ location }: KvEngine): number {
   return Number(basename(location));
-}
-
-function pointerText(generation: number): string {
-  const crc = crc32(utf8(String(generation)))
-    .toString(16)
-    .padStart(8, '0');
-  return `${generation} ${crc}\n`;
 }

@@ -296,7 +296,7 @@ class LevelEngine implements OpenedLevel {
   }
 
   async replacedFiles(): Promise<readonly string[]> {
-    return (await this.#options.files?.deadTables()) ?? [];
+    return (await this.#guard?.replacedFiles()) ?? [];
   }
 
   pieceBytes(): Promise<number> {

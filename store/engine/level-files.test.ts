@@ -3,7 +3,7 @@
  * never reported as corrupt.
  */
 import { existsSync, mkdtempSync } from 'node:fs';
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -265,6 +265,36 @@ t.test('merged tables are checked without pauses, since they still take space', 
   t.ok((await engine.checkFiles(pause, 'used')) > 0);
   t.same(new Set(pause.args().flat()), new Set([0]));
   await engine.close();
+});
+
+t.test('the tables of a long scan are freed outside of LevelDB, and at a start', async (t) => {
+  const engine = await open('scanned');
+  const links = () => namesIn('scanned/replaced', /ldb/);
+  const replaceUnderScan = async () => {
+    await write(engine, [['key', utf8('old')]]);
+    await engine.reclaim({ start: utf8('') });
+    await engine.checkFiles(noPause, 'used');
+    const scan = engine.iterate({ start: utf8('') });
+    await scan.next(1);
+    await write(engine, [['key', utf8('new')]]);
+    await engine.reclaim({ start: utf8('') });
+    return scan;
+  };
+  const scan = await replaceUnderScan();
+  t.ok((await engine.checkMergedFiles!()) > 0);
+  const [linked = ''] = await links();
+  await scan.close();
+  await engine.flush();
+  t.same(await namesIn('scanned', new RegExp(linked)), [], 'LevelDB has removed only a name');
+  t.same(await links(), [linked]);
+  t.same([await engine.replacedFiles!(), await links()], [[], []]);
+  await replaceUnderScan();
+  await engine.checkMergedFiles!();
+  await cp(join(root, 'scanned'), join(root, 'killed'), { recursive: true });
+  await engine.close();
+  await (await open('killed')).close();
+  t.same(await namesIn('scanned', /replaced/), []);
+  t.same(await namesIn('killed', /replaced/), []);
 });
 
 t.test('a growing manifest is read incrementally, across its blocks', async (t) => {

@@ -5,7 +5,9 @@
  *
  * It also syncs what LevelDB does not, and changes files for `level-recovery.ts` (S3).
  */
+import { join } from 'node:path';
 import { bytesId, utf8 } from '../../base/encoding/bytes';
+import { linkToScratch } from '../../base/files/durable';
 import type { Disk, DiskFile } from '../../base/ports/disk';
 import { damagedState, type StoreError } from '../errors';
 import { LevelManifest, type LevelTable } from './level-manifest';
@@ -41,7 +43,7 @@ export class LevelFiles {
 
   /** The files in a folder of this directory. Their damage is reported as this directory's. */
   folder(name: string): LevelFiles {
-    return new LevelFiles({ ...this.#options, directory: this.#path(name) });
+    return new LevelFiles({ ...this.#options, directory: this.pathOf(name) });
   }
 
   /** The names of LevelDB's logs. */
@@ -64,7 +66,7 @@ export class LevelFiles {
 
   /** Opens a table, which keeps it readable after LevelDB deletes it. */
   openTable(table: LevelTable): Promise<DiskFile> {
-    return this.#options.disk.open(this.#path(nameOf(table)), { create: false, neverWaits: true });
+    return this.#options.disk.open(this.pathOf(nameOf(table)), { create: false, neverWaits: true });
   }
 
   /**
@@ -73,7 +75,7 @@ export class LevelFiles {
    */
   async keepOpen<T>(names: readonly string[], work: () => Promise<T>): Promise<T> {
     const open = (name: string): Promise<DiskFile> =>
-      this.#options.disk.open(this.#path(name), { create: false, neverWaits: true });
+      this.#options.disk.open(this.pathOf(name), { create: false, neverWaits: true });
     const opened = await Promise.allSettled(names.map(open));
     try {
       return await work();
@@ -117,7 +119,7 @@ export class LevelFiles {
   async deadTables(): Promise<string[]> {
     const live = new Set([...(await this.tables()).values()].map(nameOf));
     const dead = (await this.names()).filter((name) => name.endsWith('.ldb') && !live.has(name));
-    return dead.map((name) => this.#path(name));
+    return dead.map((name) => this.pathOf(name));
   }
 
   /** The name of the manifest in use; undefined before the database is created. */
@@ -138,11 +140,11 @@ export class LevelFiles {
   }
 
   readFile(name: string): Promise<Uint8Array | undefined> {
-    return this.#options.disk.readFile(this.#path(name));
+    return this.#options.disk.readFile(this.pathOf(name));
   }
 
   replaceFile(name: string, bytes: Uint8Array): Promise<void> {
-    return this.#options.disk.replaceFile(this.#path(name), bytes);
+    return this.#options.disk.replaceFile(this.pathOf(name), bytes);
   }
 
   /** 0 for a missing file. */
@@ -178,6 +180,16 @@ export class LevelFiles {
     }
   }
 
+  /** Gives a file a second name in a folder. A power cut may lose it. */
+  async linkInto(folder: string, name: string): Promise<void> {
+    const { disk, directory, location } = this.#options;
+    const pinned = disk.pin?.(directory);
+    const path = pinned?.path ?? location;
+    await linkToScratch(join(path, name), join(path, folder, name)).finally(() =>
+      pinned?.release(),
+    );
+  }
+
   /** Removes files durably. */
   async remove(names: readonly string[]): Promise<void> {
     for (const name of names) await this.discard(name);
@@ -186,7 +198,7 @@ export class LevelFiles {
 
   /** Removes a file, which a power cut may bring back. */
   discard(name: string): Promise<void> {
-    return this.#options.disk.remove(this.#path(name));
+    return this.#options.disk.remove(this.pathOf(name));
   }
 
   /** Syncs all logs and their names. LevelDB syncs only the newest log, and not its name. */
@@ -251,10 +263,11 @@ export class LevelFiles {
   }
 
   #open(name: string): Promise<DiskFile> {
-    return this.#options.disk.open(this.#path(name), { create: false });
+    return this.#options.disk.open(this.pathOf(name), { create: false });
   }
 
-  #path(name: string): string {
+  /** A file's path on the disk. */
+  pathOf(name: string): string {
     return `${this.#options.directory}/${name}`;
   }
 }

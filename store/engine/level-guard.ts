@@ -10,8 +10,9 @@ import { descriptorShares, isOutOfDescriptors } from '../../base/descriptor-shar
 import { mark } from '../../base/mark';
 import type { DiskFile } from '../../base/ports/disk';
 import type { StoreTuning } from '../tuning';
-import { codeOf, fileName, type LevelFiles } from './level-files';
+import { codeOf, type LevelFiles } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
+import { ReplacedTables } from './level-replaced';
 import { ReadKeys } from './read-keys';
 
 type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskFile }>;
@@ -22,20 +23,18 @@ export class LevelGuard {
   readonly #limits: StoreTuning['guard'];
   readonly #manifest = new LevelManifest();
   readonly #open: OpenTables = new Map();
-  /**
-   * Merged tables that a reader still pins. LevelDB deletes them all at once, under the lock that
-   * reads take, which is fast only while they are open.
-   */
-  readonly #pinned: OpenTables = new Map();
+  readonly #replaced: ReplacedTables;
   /** The checksums of the live tables that have passed a check, by table number. */
   readonly #fileChecksums = new Map<number, number | undefined>();
   #openMax: number;
   #reads: ReadKeys;
+  #isClosed = false;
   #checkingMerged: Promise<number> | undefined;
 
   constructor(files: LevelFiles, limits: StoreTuning['guard'], openFilesLimit = Infinity) {
     this.#openMax = descriptorShares(openFilesLimit).working;
     this.#files = files;
+    this.#replaced = new ReplacedTables(files);
     this.#limits = limits;
     this.#reads = new ReadKeys(limits.spansMax);
   }
@@ -77,10 +76,19 @@ export class LevelGuard {
   /** See `KvEngine.checkMergedFiles`. It may overlap a {@link check}. */
   async releaseMerged(): Promise<number> {
     await this.#checkMerged(() => Promise.resolve()).catch((error: unknown) => {
-      // The next check reports a file that cannot be opened.
-      if (!(error instanceof Error && 'syscall' in error)) throw error;
+      // The next check reports a file that cannot be opened. A closed database may be gone.
+      if (!this.#isClosed && !(error instanceof Error && 'syscall' in error)) throw error;
     });
-    return [...this.#pinned.values()].reduce((sum, { table }) => sum + table.size, 0);
+    return this.#replaced.bytes;
+  }
+
+  /** See `KvEngine.replacedFiles`. A merged table that is only open has no path: it goes first. */
+  async replacedFiles(): Promise<readonly string[]> {
+    const dead = await this.#files.deadTables();
+    // A pass that is running may have read the manifest before the last merge.
+    await this.#checkingMerged?.catch(() => undefined);
+    await this.releaseMerged();
+    return [...new Set([...dead, ...this.#replaced.paths])];
   }
 
   #checkMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
@@ -94,15 +102,14 @@ export class LevelGuard {
   async #checkEachMerged(pause: (bytes: number) => Promise<void>): Promise<number> {
     const live = await this.#files.tables(this.#manifest);
     for (const table of live.values()) await this.#keepOpen(table);
+    await this.#replaced.follow(live);
     let bytes = 0;
     for (const [number, { table, file }] of this.#open) {
       if (live.has(number)) continue;
       this.#open.delete(number);
       mark('table verified after its merge');
       bytes += await this.#checkTable(table, () => pause(0), file);
-      await this.#keepOpen(table, this.#pinned);
     }
-    await this.#closeUnpinned();
     for (const number of this.#fileChecksums.keys()) {
       if (!live.has(number)) this.#fileChecksums.delete(number);
     }
@@ -120,27 +127,17 @@ export class LevelGuard {
     return table.size;
   }
 
-  close(): Promise<void> {
-    return this.#limitOpenTables(0);
+  /** Links that remain are removed at the next start. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#limitOpenTables(0);
+    await this.#replaced.close();
   }
 
-  get #openCount(): number {
-    return this.#open.size + this.#pinned.size;
-  }
-
-  async #closeUnpinned(): Promise<void> {
-    const names = new Set(this.#pinned.size === 0 ? [] : await this.#files.names());
-    for (const [number, { file }] of this.#pinned) {
-      if (names.has(fileName(number, 'ldb'))) continue;
-      this.#pinned.delete(number);
-      await file.close();
-    }
-  }
-
-  async #keepOpen(table: LevelTable, tables = this.#open): Promise<void> {
-    if (tables.has(table.number) || this.#open.size >= this.#openMax) return;
+  async #keepOpen(table: LevelTable): Promise<void> {
+    if (this.#open.has(table.number) || this.#open.size >= this.#openMax) return;
     try {
-      tables.set(table.number, { table, file: await this.#files.openTable(table) });
+      this.#open.set(table.number, { table, file: await this.#files.openTable(table) });
     } catch (error) {
       // Connections and LevelDB need descriptors more urgently.
       if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
@@ -152,12 +149,10 @@ export class LevelGuard {
 
   async #limitOpenTables(count: number): Promise<void> {
     this.#openMax = Math.min(count, this.#openMax);
-    for (const tables of [this.#pinned, this.#open]) {
-      for (const [number, { file }] of tables) {
-        if (this.#openCount <= this.#openMax) return;
-        tables.delete(number);
-        await file.close();
-      }
+    for (const [number, { file }] of this.#open) {
+      if (this.#open.size <= this.#openMax) return;
+      this.#open.delete(number);
+      await file.close();
     }
   }
 }

@@ -10,6 +10,7 @@ import type { LevelTable } from './level-manifest';
 import { OriginalTables } from './level-originals';
 import { logVerification } from './level-progress';
 import { recoverLevelFiles } from './level-recovery';
+import { removeReplaced } from './level-replaced';
 import { splitKeys } from './level-split-keys';
 import { UnverifiedTables } from './level-unverified';
 
@@ -56,6 +57,7 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
   if (files) {
     await files.makeDirectory();
     await rejectLocked(directory, path);
+    await removeReplaced(files);
     const { tables, loggedSequence: found } = await recoverLevelFiles(files, logger);
     if (found < loggedSequence) {
       throw storeError(

@@ -27,7 +27,7 @@ export interface FlusherOptions {
   readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
-  /** Its index is stored with each flush. */
+  /** The count index is stored with each flush. */
   readonly counter: Pick<KeyCounter, 'putInto'>;
   /** See `StateStoreOptions.onFlushDamage`. */
   readonly onFlushDamage?: ((error: StoreError) => void) | undefined;

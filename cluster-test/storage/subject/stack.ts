@@ -100,7 +100,7 @@ export async function openStack(options: StackOptions): Promise<Stack> {
 type Parts = Pick<Stack, 'applier' | 'assembled'>;
 
 function startParts(state: ReplicaState, engines: OverlayEngineSet, options: StackOptions): Parts {
-  const { settings, root } = options;
+  const { settings, root, disk } = options;
   const applier = new Applier(state);
   const withoutRaft = (): Promise<never> => Promise.reject(new Error('This member has no Raft'));
   const assembled = assembleStore({

@@ -1,7 +1,7 @@
 /**
- * The time that background work may take from clients (S77). Each job has its own rate. In addition,
- * a piece of work that ends while a client's request is under way is paid for with a pause. All
- * jobs queue for these pauses, so more jobs do not take more time.
+ * The time that background work may take from clients (S77). Each job has its own rate. A piece of
+ * work that ends while a client's request is in flight also costs a pause. All jobs queue for these
+ * pauses, so together they take half of the time at most.
  */
 import { mark } from '../../../base/mark';
 import { delay, type Clock } from '../../../base/ports/clock';
