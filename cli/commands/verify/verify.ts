@@ -1,10 +1,9 @@
 /** `keelson verify`: checks stopped members for corruption and prints a line for each. */
 import { basename, dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
+import { memberDirectories } from '../../../runtime/admin/member-directories';
 import { readStoppedMember } from '../../../runtime/admin/offline-member';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
-import { readMemberFile } from '../../../runtime/data-dir/member-file';
-import { etcdPaths } from '../../../runtime/etcd/member/identity';
 import type { OfflineMember } from '../../../store/backup/offline-member';
 import { verifyMember } from '../../../store/backup/verify';
 import { print } from '../../output/print';
@@ -23,17 +22,6 @@ export async function runVerify(directory: string): Promise<void> {
       process.exitCode = 1;
     }
   }
-}
-
-function memberDirectories(dataDir: string): readonly string[] {
-  const { directory } = etcdPaths({ dataDir });
-  const ofEtcd = readMemberFile(directory);
-  if (typeof ofEtcd === 'object' && ofEtcd.members !== undefined) return [directory];
-  const paths = dataPaths(dataDir);
-  const cluster = readClusterFile(paths);
-  const names =
-    cluster?.bundleOf === undefined ? cluster?.members.map(({ name }) => name) : [cluster.bundleOf];
-  return names?.map((name) => paths.member(name)) ?? [paths.root];
 }
 
 async function verdictOf(member: OfflineMember): Promise<string> {
