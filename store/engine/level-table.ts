@@ -20,17 +20,20 @@ import { VarintReader } from '../../base/encoding/varint';
 import { crc32c, levelChecksum } from './level-checksum';
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports -- the package has no types
-const snappy = require('snappyjs') as { uncompress(compressed: Uint8Array): Uint8Array };
+const snappy = require('snappyjs') as { uncompress(bytes: Uint8Array, max: number): Uint8Array };
 
-const TRAILER_BYTES = 5;
+/** A block's compression and checksum. */
+export const TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
+/** Snappy's longest copy, of 64 bytes, takes 3. A damaged length must not be allocated. */
+const EXPANSION_MAX = 22;
 const MAGIC_AT = 40;
 const MAGIC = 0xdb47_7524_8b80_fb57n;
 /** The size of one read, unless a block is larger. It holds a table of the default size. */
 export const PIECE_BYTES = 1280 * 1024;
 
 /** Where a block lies, its trailer included. */
-interface Block {
+export interface Block {
   readonly offset: number;
   readonly end: number;
 }
@@ -118,7 +121,8 @@ function readFooter(bytes: Uint8Array, at: number): { metaindex: Block; index: B
   return { metaindex, index };
 }
 
-function readHandle(reader: VarintReader): Block {
+/** Reads an entry's value in an index block. */
+export function readHandle(reader: VarintReader): Block {
   const offset = reader.next();
   return { offset, end: offset + reader.next() + TRAILER_BYTES };
 }
@@ -135,9 +139,20 @@ function checkBlock(bytes: Uint8Array, view: DataView, start: number, block: Blo
 
 function contentOf(bytes: Uint8Array, start: number, block: Block): Uint8Array {
   checkBlock(bytes, viewOf(bytes), start, block);
-  const trailerAt = block.end - start - TRAILER_BYTES;
-  const content = bytes.subarray(block.offset - start, trailerAt);
-  return bytes[trailerAt] === 0 ? content : snappy.uncompress(content);
+  return unpackBlock(bytes.subarray(block.offset - start, block.end - start));
+}
+
+/** The content of a block with its trailer, whatever the checksum says. */
+export function unpackBlock(stored: Uint8Array): Uint8Array {
+  const content = stored.subarray(0, -TRAILER_BYTES);
+  if (stored[content.length] === 0) return content;
+  return snappy.uncompress(content, EXPANSION_MAX * content.length);
+}
+
+/** The verified content of the index block of a whole file. Throws a `RangeError`. */
+export function indexOfTable(bytes: Uint8Array): Uint8Array {
+  const footerAt = Math.max(0, bytes.length - FOOTER_BYTES);
+  return contentOf(bytes, 0, readFooter(bytes.subarray(footerAt), footerAt).index);
 }
 
 /**
