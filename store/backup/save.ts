@@ -101,8 +101,8 @@ async function openAfterSweeps(
 }
 
 /** Verifies the stream, so that a corrupt snapshot never gets the final file name. */
-async function* checkedPieces(
-  reading: SnapshotReading,
+export async function* checkedPieces(
+  reading: Pick<SnapshotReading, 'next'>,
   check: SnapshotCheck,
   onProgress?: OnProgress,
 ): AsyncGenerator<Uint8Array> {

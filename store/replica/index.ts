@@ -7,7 +7,7 @@ export {
   type FirstStartPorts,
 } from './first-start/first-start';
 export { recordedLogs, tokenDigest } from './membership/log-mark';
-export { Applier } from './applier';
+export { Applier, decodeEntry } from './applier';
 export type { LeaseJournal } from './leases/lease-journal';
 export { openLocalStore, type LocalStore } from './local/local-store';
 export { requestLimitsOf } from './proposals/request-limits';

@@ -8,9 +8,13 @@ export { FileExport } from './snapshot/file-export';
 export { FileImport } from './snapshot/file-import';
 export type { ForeignChange } from './snapshot/foreign-replay';
 export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';
+export { BulkWriter } from './snapshot/bulk-writer';
 export { SnapshotCheck } from './snapshot/snapshot-check';
 export {
   decodeFilesHeader,
+  encodeEnd,
+  encodeRecords,
+  encodeSnapshotHeader,
   SnapshotStreamParser,
   type SnapshotHeader,
 } from './snapshot/snapshot-format';

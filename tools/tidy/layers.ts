@@ -114,10 +114,12 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/limits.ts',
   'raft/node/apply-whole-log.ts',
   'raft/service/member-table.ts',
+  'raft/wal/assess.ts',
   'raft/wal/heal.ts',
   'store/engine/level-engine.ts',
   'store/engine/level-errors.ts',
   'store/engine/level-engine-set.ts',
+  'store/engine/level-remains.ts',
   'store/wire/server/member-turns.ts',
 ];
 

@@ -1,0 +1,368 @@
+/**
+ * Damages the files of members, salvages them, and compares the restored store with a twin of the
+ * member: whatever the report does not name must be exact. SEED replays one random member.
+ */
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { Level } from 'level';
+import t from 'tap';
+import { bytesId, EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
+import { RealDisk } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { isLongRun } from '../../../base/test-support/run-size';
+import {
+  optimisticPutTxn,
+  type Command,
+  type CommandBody,
+  type CommandOrigin,
+} from '../../command';
+import { asRange, isInRange } from '../../key-range';
+import type { KeyValue, Operation, Revision } from '../../kv';
+import { currentKey } from '../../mvcc';
+import {
+  damageAtRandom,
+  edit,
+  ENABLE_AUTH,
+  fillAtRandom,
+  flip,
+  keyOf,
+  KEYS,
+  leaseOf,
+  put,
+  remove,
+  valueOf,
+} from '../../test-support/salvage-scenarios';
+import {
+  MEMBER_ID,
+  MemberCopy,
+  MemberWriter,
+  type Content,
+} from '../../test-support/salvaged-member';
+import { Doubts } from './doubts';
+
+type Salvaged = Awaited<ReturnType<MemberCopy['salvage']>>;
+
+const directory = fs.mkdtempSync(join(tmpdir(), 'keelson-salvage-'));
+t.teardown(() => fs.rmSync(directory, { recursive: true, force: true }));
+let count = 0;
+const newMember = (isCompressed = false): Promise<MemberWriter> =>
+  MemberWriter.open(join(directory, String(count++)), isCompressed);
+
+/** What differs from the member without being reported. */
+function unreported(member: Content, { keys, state, report }: Salvaged): string[] {
+  const said = report.losses.join(' ');
+  const show = (pair: KeyValue | undefined): string =>
+    pair === undefined
+      ? 'none'
+      : `${bytesId(pair.value)} ${pair.version} ${pair.leaseId} ` +
+        (said.includes('other revisions') ? '' : `${pair.createRevision} ${pair.modRevision}`);
+  const wrong = [...new Set([...member.keys.keys(), ...keys.keys()])].filter(
+    (key) =>
+      show(member.keys.get(key)) !== show(keys.get(key)) &&
+      !report.ranges.some((range) => isInRange(utf8(key), range)),
+  );
+  const leases = (of: Content['state']): string[] =>
+    [...of.leases()].map(({ leaseId, ttlSeconds }) => `${leaseId} ${ttlSeconds}`).sort();
+  const isSame = isDeepStrictEqual;
+  if (!said.includes('Leases may') && !isSame(leases(member.state), leases(state))) {
+    wrong.push('leases');
+  }
+  if (!said.includes('Users') && !isSame(member.state.auth(), state.auth())) wrong.push('users');
+  if (member.state.auth().isEnabled && !state.auth().isEnabled && !said.includes('is OFF')) {
+    wrong.push('open');
+  }
+  if (report.revision < member.state.revision()) wrong.push('revision');
+  return wrong;
+}
+
+/** Finds text in the newest table that has it. */
+async function locate(copy: MemberCopy, text: string): Promise<{ path: string; at: number }> {
+  const found = (await copy.tables()).map(({ path }) => ({
+    path,
+    at: fs.readFileSync(path).indexOf(text),
+  }));
+  return found.findLast(({ at }) => at >= 0)!;
+}
+
+async function destroy(copy: MemberCopy, text: string): Promise<void> {
+  const { path, at } = await locate(copy, text);
+  edit(path, (bytes) => bytes.fill(0, at, at + 4));
+}
+
+/** Lets LevelDB merge all tables, as a member does before it has verified them. */
+async function mergeUnverified(copy: MemberCopy): Promise<void> {
+  fs.mkdirSync(join(copy.level, 'unverified'));
+  for (const { path, level } of await copy.tables()) {
+    if (level > 0) fs.linkSync(path, join(copy.level, 'unverified', basename(path)));
+  }
+  const database = new Level(copy.level) as Level & {
+    compactRange(start: string, end: string): Promise<void>;
+  };
+  await database.open();
+  await database.compactRange('', '\uffff');
+  await database.close();
+}
+
+t.test('after random damage, all that the report does not name is exact', async (t) => {
+  const given = process.env['SEED'];
+  const seeds = given ? [given] : Array.from({ length: isLongRun ? 100 : 2 }, (_, n) => String(n));
+  const outcomes = { complete: 0, ranges: 0, all: 0, failed: 0 };
+  for (const seed of seeds) {
+    const random = new SeededRandom(seed);
+    const writer = await newMember(random.below(2) === 0);
+    const member = await fillAtRandom(writer, random);
+    for (let faults = 0; faults < 12; faults++) {
+      const copy = new MemberCopy(writer.root);
+      const damage = Array.from({ length: Math.ceil(faults / 8) }, () =>
+        damageAtRandom(copy, random),
+      );
+      const salvaged = await copy.salvage().catch((error: unknown) => {
+        if (/No key .* is readable/.test(String(error))) return;
+        t.fail(`SEED=${seed}, ${damage.join(', ')}: ${String((error as Error).stack)}`);
+      });
+      const wrong = salvaged ? unreported(member, salvaged) : [];
+      if (faults === 0 && salvaged?.report.isComplete !== true) wrong.push('intact, but partial');
+      if (wrong.length > 0) t.fail(`SEED=${seed}, ${damage.join(', ')}: ${wrong.join(' ')}`);
+      const isAll = salvaged?.report.ranges.some(({ start, end }) => start.length === 0 && !end);
+      if (salvaged === undefined) outcomes.failed += 1;
+      else outcomes[salvaged.report.isComplete ? 'complete' : isAll ? 'all' : 'ranges'] += 1;
+    }
+  }
+  t.ok(given ?? outcomes.ranges > 0, JSON.stringify(outcomes));
+});
+
+t.test('a member with keys in a deep table, and changes in level 0', async (t) => {
+  const writer = await newMember();
+  await writer.write(...ENABLE_AUTH, { kind: 'leaseGrant', leaseId: leaseOf(1), ttlSeconds: 60 });
+  for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`));
+  await writer.write(put(5, 'leased', leaseOf(1)));
+  await writer.merge();
+  const merged = writer.index;
+  for (let n = 80; n < KEYS; n++) await writer.write(n % 2 ? remove(n) : put(n, `new ${n}`));
+  await writer.state.flush();
+  await writer.write(put(1, 'in the log'));
+  writer.kill();
+  const txn = optimisticPutTxn(keyOf(40), valueOf('swapped'), 42 as Revision);
+  const guarded = { ...txn, success: [put(2, 'guarded by 40')] };
+  await writer.write(put(3, 'in the WAL'), { kind: 'txn', txn: guarded }, put(4, 'after it'));
+  const member = await writer.stop(merged + 1);
+  const salvage = async (
+    damage: (copy: MemberCopy) => unknown,
+    allowAuthOff = false,
+  ): Promise<Salvaged> => {
+    const copy = new MemberCopy(writer.root);
+    await damage(copy);
+    const salvaged = await copy.salvage(allowAuthOff);
+    t.same(unreported(member, salvaged), []);
+    return salvaged;
+  };
+  const listed = ({ report }: Salvaged, cause = 'unreadable'): number[] =>
+    Array.from({ length: KEYS }, (_, n) => n).filter((n) =>
+      report.ranges.some((range) => range.cause === cause && isInRange(keyOf(n), range)),
+    );
+  const deep = async (copy: MemberCopy): Promise<string> => (await locate(copy, '<old 40>')).path;
+
+  const harmless: Record<string, (copy: MemberCopy) => unknown> = {
+    'a flipped bit': async (copy) => flip(await deep(copy), 2_000, 3),
+    'a damaged footer': async (copy) =>
+      edit(await deep(copy), (bytes) => bytes.fill(0, bytes.length - 9)),
+    'a damaged manifest': (copy) => flip(copy.files(/^MANIFEST/)[0]!, 60),
+    'a truncated manifest': (copy) => fs.truncateSync(copy.files(/^MANIFEST/)[0]!, 100),
+    'tables in no order': async (copy) => {
+      fs.renameSync(await deep(copy), `${copy.level}/999999.ldb`);
+      fs.rmSync(`${copy.level}/CURRENT`);
+    },
+    'a lost pointer': (copy) => fs.rmSync(join(copy.root, 'state', 'CURRENT-STATE')),
+    'a damaged log': (copy) => flip(copy.files(/\.log$/)[0]!, 20),
+    'a lost block of replaced keys': (copy) => destroy(copy, '<old 100>'),
+    'a missing table with a link': async (copy) => {
+      const path = await deep(copy);
+      fs.mkdirSync(join(copy.level, 'unverified'));
+      fs.renameSync(path, join(copy.level, 'unverified', basename(path)));
+    },
+    'a merge of a flipped bit': async (copy) => {
+      const { path, at } = await locate(copy, '<old 40>');
+      flip(path, at);
+      await mergeUnverified(copy);
+    },
+  };
+  for (const [name, damage] of Object.entries(harmless)) {
+    const { report } = await salvage(damage);
+    t.match(report, { isComplete: true, revision: member.state.revision() }, name);
+  }
+
+  const block = await salvage((copy) => destroy(copy, '<old 40>'));
+  t.ok(listed(block).includes(40) && listed(block).length < 12, 'only the block is lost');
+  t.match(block.report, { isComplete: false, damage: [/\.ldb has a bad block/] });
+  t.same(listed(block, 'replayed'), [2], 'a write that needs a lost key is listed');
+  t.match(block.report.losses, [/from WAL entry \d+ on may have other revisions/]);
+  t.ok(block.report.revision > 1e9, 'clients relist');
+
+  const upper = await salvage((copy) => destroy(copy, '<new 100>'));
+  t.match(bytesId(upper.keys.get('/k/101')!.value), '<old 101>', 'a deleted key comes back');
+  t.ok(listed(upper).includes(101) && !listed(upper).includes(40), 'and is listed');
+  t.equal(upper.report.ranges[0]?.savedKeys, listed(upper).length);
+
+  const copied = await salvage(async (copy) => {
+    await destroy(copy, '<old 40>');
+    await mergeUnverified(copy);
+  });
+  t.ok(listed(copied).includes(40) && listed(copied).length < 12, 'a merge of a bad block');
+  t.same(listed(copied, 'unlocated'), []);
+
+  const untraced = await salvage(async (copy) => {
+    await destroy(copy, '<old 40>');
+    await mergeUnverified(copy);
+    fs.rmSync(join(copy.level, 'unverified'), { recursive: true });
+  });
+  t.equal(listed(untraced, 'unlocated').length, KEYS, 'the same without its original');
+
+  const noWal = await salvage((copy) => fs.rmSync(join(copy.root, 'wal'), { recursive: true }));
+  t.equal(listed(noWal, 'lostWrites').length, KEYS);
+  t.match(bytesId(noWal.keys.get('/k/001')!.value), '<in the log>');
+
+  // LevelDB aborts at most keys that are out of order, so this one changes after the merge.
+  const disordered = await salvage(async (copy) => {
+    const { path, at } = await locate(copy, '<old 40>');
+    await destroy(copy, '<old 40>');
+    await mergeUnverified(copy);
+    const original = join(copy.level, 'unverified', basename(path));
+    edit(original, (bytes) => bytes.write('1', bytes.lastIndexOf('/k/0', at) + 3));
+  });
+  t.ok(listed(disordered).includes(101) && !listed(disordered).includes(10));
+
+  const loseRoot = (copy: MemberCopy): Promise<void> => destroy(copy, 'hash of root');
+  await t.rejects(salvage(loseRoot), /open to every client.*--allow-auth-off/);
+  const open = await salvage(loseRoot, true);
+  t.match(open.report.losses, [/Authentication is OFF/, /Leases may/, /lost.*: 0+1\.$/]);
+  t.equal(open.keys.get('/k/005')?.leaseId, leaseOf(1));
+
+  await t.test('a page that the disk cannot read loses only its blocks', async (t) => {
+    const copy = new MemberCopy(writer.root);
+    const { path, at } = await locate(copy, '<old 40>');
+    const eio = (): Promise<never> => Promise.reject(Object.assign(new Error(), { code: 'EIO' }));
+    class FailingDisk extends RealDisk {
+      override readFile(name: string) {
+        return path.endsWith(name) ? eio() : super.readFile(name);
+      }
+      override async open(...args: Parameters<RealDisk['open']>) {
+        const file = await super.open(...args);
+        const readAt = file.readAt.bind(file);
+        file.readAt = (offset, length) =>
+          offset >> 12 === at >> 12 ? eio() : readAt(offset, length);
+        return file;
+      }
+    }
+    const salvaged = await copy.salvage(false, new FailingDisk(copy.root));
+    t.same(unreported(member, salvaged), []);
+    t.ok(listed(salvaged).includes(40) && listed(salvaged).length < 60);
+  });
+});
+
+t.test('the WAL replaces the tables whose entries it still has', async (t) => {
+  for (const isYoung of [true, false]) {
+    const writer = await newMember();
+    for (let n = 0; n < 20; n++) await writer.write(put(n, `old ${n}`));
+    await writer.merge();
+    // LevelDB puts a table into level 0 only if level 1 has one.
+    await writer.write(put(0, 'level 1'));
+    await writer.state.flush();
+    await writer.write(put(1, 'new'), remove(2));
+    await writer.state.flush();
+    const alarm = { kind: 'corrupt', memberId: MEMBER_ID } as const;
+    await writer.write({ kind: 'alarm', isRaised: true, alarm }, put(3, 'rejected'));
+    const member = await writer.stop(isYoung ? 0 : 21);
+    const copy = new MemberCopy(writer.root);
+    fs.rmSync(isYoung ? copy.level : (await locate(copy, '<new>')).path, { recursive: true });
+    const salvaged = await copy.salvage(false);
+    t.same([salvaged.report.isComplete, unreported(member, salvaged)], [true, []]);
+    fs.rmSync(copy.root, { recursive: true });
+    fs.mkdirSync(copy.root);
+    await t.rejects(copy.salvage(), /No key in .* is readable/);
+  }
+});
+
+t.test('a replayed command is in doubt if it needs what is lost', (t) => {
+  const user = { caller: { user: 'app', authRevision: 5 } };
+  const txn = (...success: Operation[]) =>
+    ({ kind: 'txn', txn: { compare: [], success, failure: [] } }) as const;
+  const swap = (n: number) => {
+    const { compare } = optimisticPutTxn(keyOf(n), EMPTY_BYTES, 9 as Revision);
+    return { kind: 'txn', txn: { compare, success: [], failure: [put(2, '')] } } as const;
+  };
+  const past = { range: { key: keyOf(3) }, revision: 5 as Revision, limit: 0, keysOnly: false };
+  const readsPast = txn({ kind: 'range', ...past, countOnly: false }, put(2, ''));
+  const revoke = { kind: 'leaseRevoke', leaseId: leaseOf(1) } as const;
+  const leased = put(2, '', leaseOf(1));
+  type Lost = Partial<Pick<Doubts, 'leases' | 'users' | 'authSwitch' | 'commands'>>;
+  // Key 1 is lost, and key 2 has the lease.
+  const cases: [string, boolean, Lost, ...(CommandBody & CommandOrigin)[]][] = [
+    ['compares it', true, {}, swap(1)],
+    ['compares another key', false, {}, put(3, ''), swap(3)],
+    ['keeps its value', true, {}, txn({ ...put(1, ''), ignoreValue: true }, put(2, ''))],
+    ['compares a revision after its delete', true, {}, remove(1), put(3, ''), swap(3)],
+    ['compares a revision after a lease has ended', true, {}, revoke, put(3, ''), swap(3)],
+    ['reads the past', false, {}, readsPast],
+    ['reads the past after its delete', true, {}, remove(1), readsPast],
+    ['uses a lease', false, {}, leased, revoke],
+    ['uses a lease that may be lost', true, { leases: true }, leased],
+    ['uses a lease that may have the key', true, {}, { ...leased, ...user }],
+    ['ends a lease that may have the key', true, {}, { ...revoke, ...user }],
+    ['has a user', false, {}, { ...put(2, ''), ...user }],
+    ['has a user that may be lost', true, { users: true }, { ...put(2, ''), ...user }],
+    ['may need no user', true, { authSwitch: true }, { ...put(2, ''), ...user }],
+    ['may be a repeat', true, { commands: true }, put(2, '')],
+  ];
+  for (const [name, isInDoubt, lost, ...commands] of cases) {
+    const doubts = Object.assign(new Doubts(), lost);
+    doubts.keys.unreadable.add(asRange({ key: keyOf(1) }));
+    const ended = commands.flatMap((command) => doubts.follow(command as Command, 1, true));
+    const isListed = doubts.keys.replayed.overlaps(asRange({ key: keyOf(2) }));
+    t.equal(isListed || ended.length > 0, isInDoubt, name);
+  }
+  const doubts = Object.assign(new Doubts(), { users: true });
+  doubts.follow(ENABLE_AUTH[2] as Command, 1, false);
+  t.ok(doubts.authSwitch, 'an "auth enable" may fail only for the lost root');
+  t.end();
+});
+
+t.test('a large delete that is unfinished stays deleted, or is listed', async (t) => {
+  const writer = await newMember();
+  await writer.write({ kind: 'leaseGrant', leaseId: leaseOf(1), ttlSeconds: 60 });
+  for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`, leaseOf(1)));
+  await writer.write(remove(60, 100), put(70, 'shadow'), put(72, 'shadow'), put(0, 'stays'));
+  await writer.merge();
+  writer.kill();
+  await writer.write(put(71, 'new'), remove(70), { kind: 'leaseRevoke', leaseId: leaseOf(1) });
+  const member = await writer.stop();
+  for (const lost of [undefined, 'sweeping', '<shadow>']) {
+    const copy = new MemberCopy(writer.root);
+    if (lost !== undefined) await destroy(copy, lost.slice(1));
+    const salvaged = await copy.salvage();
+    t.same([salvaged.report.isComplete, unreported(member, salvaged)], [!lost, []], String(lost));
+  }
+});
+
+t.test('a lost position or a vanished key does not go unnoticed', async (t) => {
+  for (const isPosition of [true, false]) {
+    const writer = await newMember();
+    const putAll = (text: string): CommandBody => {
+      const success = Array.from({ length: 40 }, (_, n) => put(n, text));
+      return { kind: 'txn', txn: { compare: [], success, failure: [] } };
+    };
+    await writer.write(putAll('old'));
+    await writer.merge();
+    await writer.write(putAll('new'));
+    const batch = writer.engine.batch();
+    if (!isPosition) batch.delete(currentKey(keyOf(3)));
+    await batch.write();
+    await writer.state.flush();
+    const member = await writer.stop(1);
+    const copy = new MemberCopy(writer.root);
+    if (isPosition) await destroy(copy, 'applied');
+    for (const log of copy.files(/\.log$/)) fs.truncateSync(log);
+    t.same(unreported(member, await copy.salvage()), []);
+  }
+});
