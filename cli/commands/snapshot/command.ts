@@ -6,6 +6,7 @@ import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 import { replicaCount, wholeNumber } from '../../flags/parsers';
 import { etcdutlOptions } from './etcdutl-flags';
+import type { SalvageFlags } from './salvage';
 import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
 /** The default revision bump of a restore: more than any cluster writes after its last backup. */
@@ -63,6 +64,29 @@ export function registerSnapshot(program: Command): void {
       online().runSnapshotInspect(file, flags),
     );
   registerRestore(snapshot);
+  registerSalvage(snapshot);
+}
+
+function registerSalvage(snapshot: Command): void {
+  snapshot
+    .command('salvage <dir> <file>')
+    .description(
+      'Save what is readable of a stopped, corrupt member.\n\n' +
+        "DIR is a member's directory, the --data-dir of `keelson etcd`, or that of a cluster " +
+        'with one member. It stays unchanged. FILE becomes a snapshot without history, for ' +
+        '`keelson snapshot restore`. The command lists the key ranges that may be missing or ' +
+        'outdated, and needs room for twice the current data beside FILE.',
+    )
+    .option('--allow-auth-off', 'save it without authentication if the damage has lost that')
+    .option('--force', 'replace FILE if it exists')
+    .addOption(outputOption())
+    .addHelpText(
+      'after',
+      '\nExit code: 0 if nothing is lost, 2 if the snapshot is partial, 1 if none was saved.',
+    )
+    .action(async (directory: string, file: string, flags: SalvageFlags) => {
+      await (require('./salvage') as typeof import('./salvage')).runSalvage(directory, file, flags);
+    });
 }
 
 function registerRestore(snapshot: Command): void {

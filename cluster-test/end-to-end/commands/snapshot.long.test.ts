@@ -94,3 +94,43 @@ t.test('a backup under load, a corrupted member and a restored cluster (S7)', as
     t.match(await second.kubectl().ok(['get', '--raw', watch]), /"type":"ERROR".*"code":410/);
   });
 });
+
+t.test('snapshot salvage saves a corrupt single member, and says what it lacks', async (t) => {
+  const small = ['--replicas=1', '--apiservers=0'];
+  const cluster = await ProcessCluster.start(small);
+  t.teardown(() => cluster.destroy());
+  const place = mkdtempSync(join(tmpdir(), 'keelson-salvage-'));
+  t.teardown(() => rmSync(place, { recursive: true, force: true }));
+  const file = join(place, 'salvaged');
+  const member = join(cluster.dataDir, 'replica-1');
+  const salvage = (...args: string[]) => keelson(['snapshot', 'salvage', cluster.dataDir, ...args]);
+  await cluster.kv('put', '/a', 'salvaged');
+  t.match(await salvage(file), { exitCode: 1, stderr: /locked by a running replica/ });
+  await cluster.stop();
+  t.match(await salvage(join(member, 'file')), { exitCode: 1, stderr: /choose a file outside/ });
+
+  damage(join(member, 'state', '1'));
+  const contents = (): unknown[] =>
+    readdirSync(member, { recursive: true, withFileTypes: true }).map((each) =>
+      each.isFile() ? readFileSync(join(each.parentPath, each.name)).toString('hex') : each.name,
+    );
+  const before = contents().join();
+  t.match(await salvage(file), { exitCode: 0, stdout: /1 keys.*\nComplete/ });
+  t.ok(contents().join() === before, 'the directory is unchanged');
+  t.match(await salvage(file), { exitCode: 1, stderr: /exists.*--force/ });
+
+  rmSync(join(member, 'wal'), { recursive: true });
+  t.match(await salvage(file, '--force'), { exitCode: 1, stderr: /--allow-auth-off/ });
+  const partial = await salvage(file, '--force', '--allow-auth-off', '-o', 'json');
+  t.equal(partial.exitCode, 2);
+  t.has(JSON.parse(partial.stdout), {
+    isComplete: false,
+    ranges: [{ start: '', end: null, savedKeys: 1 }],
+  });
+  t.same(readdirSync(place), ['salvaged']);
+
+  const dataDir = join(place, 'restored');
+  await keelson(['snapshot', 'restore', file, '--replicas=1', '--data-dir', dataDir]);
+  const restored = await ProcessCluster.start(small, { dataDir });
+  t.match((await restored.kv('get', '/a').finally(() => restored.destroy())).stdout, 'salvaged');
+});

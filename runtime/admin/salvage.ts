@@ -1,0 +1,69 @@
+/** Salvages a stopped member's directory, which stays unchanged, into a snapshot file. */
+import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { dirname, resolve, sep } from 'node:path';
+import { CommandError } from '../../base/failure';
+import { RealDisk } from '../../base/node';
+import { lockForReading } from '../../base/node/directory-lock';
+import { salvageDamaged, type SalvageReport } from '../../store/backup/damaged/salvage-damaged';
+import type { OnProgress } from '../../store/backup/progress';
+import { lockMemberDirectory, requireMemberFile } from '../data-dir/member-file';
+import { memberDirectories } from './member-directories';
+import { withMemberStorage } from './offline-member';
+import { prepareTarget } from './snapshot-target';
+
+export interface SalvageSettings {
+  readonly allowAuthOff?: boolean;
+  readonly force?: boolean;
+}
+
+/** Works in a temporary directory beside `target`, since that of the system may be memory. */
+export async function salvageDirectory(
+  directory: string,
+  target: string,
+  { allowAuthOff = false, force = false }: SalvageSettings,
+  onProgress?: OnProgress,
+): Promise<SalvageReport> {
+  const root = onlyMember(directory);
+  const identity = requireMemberFile(root);
+  await checkTarget(target, [directory, root], force);
+  const lock = await lockMemberDirectory({ lock: () => lockForReading(root) }, root, 'salvage');
+  const disk = new RealDisk(root);
+  let scratch: string | undefined;
+  const remove = (): void => {
+    if (scratch !== undefined) rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.once('exit', remove);
+  try {
+    scratch = mkdtempSync(`${resolve(target)}.salvaging-`);
+    const options = { ...identity, disk, location: root, target, allowAuthOff, onProgress };
+    return await withMemberStorage(scratch, identity, ({ engines, clock }) =>
+      salvageDamaged({ ...options, scratch: engines, madeMs: clock.wallMs() }),
+    );
+  } finally {
+    process.off('exit', remove);
+    remove();
+    await disk.close();
+    await lock.release();
+  }
+}
+
+function onlyMember(directory: string): string {
+  const [root = directory, ...others] = memberDirectories(directory);
+  if (others.length === 0) return root;
+  throw new CommandError(
+    `${directory} has ${others.length + 1} members, and a corrupt one rebuilds its state from ` +
+      `the others when it starts. To salvage one anyway, specify its directory, such as ${root}.`,
+  );
+}
+
+/** An earlier backup may have what the damage has lost, so only `force` replaces one. */
+async function checkTarget(target: string, kept: readonly string[], force: boolean): Promise<void> {
+  await prepareTarget(target, true);
+  if (!force && existsSync(target)) {
+    throw new CommandError(`${target} exists. Choose another name, or pass --force to replace it.`);
+  }
+  const parent = realpathSync(dirname(resolve(target))) + sep;
+  const inside = kept.find((each) => parent.startsWith(realpathSync(each) + sep));
+  if (inside === undefined) return;
+  throw new CommandError(`Cannot save to ${target}: choose a file outside ${inside}.`);
+}
