@@ -45,7 +45,10 @@ export async function withMemberSnapshot<T>(
 function explained(error: unknown, directory: string): unknown {
   const remedy = 'keelson verify shows where. Use another member, or a backup';
   if (hasCode(error, 'STORE_CORRUPT')) {
-    return new CommandError(`The state in ${directory} is corrupt; ${remedy}.`);
+    return new CommandError(
+      `The state in ${directory} is corrupt; ${remedy}. keelson snapshot salvage saves what is ` +
+        'readable.',
+    );
   }
   if (!hasCode(error, 'RAFT_LOG_DAMAGED')) return error;
   return new CommandError(

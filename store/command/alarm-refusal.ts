@@ -36,7 +36,8 @@ export function disagreement(verb: 'read' | 'write'): StoreError {
   return storeError(
     'STORE_CORRUPT',
     `Cannot ${verb}: state hashes differ and no majority agrees, or the only member is corrupt ` +
-      '(CORRUPT alarm). Replace the corrupt members or restore a backup; see keelson status',
+      '(CORRUPT alarm). Replace the corrupt members or restore a backup; see keelson status. ' +
+      'keelson snapshot salvage saves what is readable of a stopped member',
   );
 }
 

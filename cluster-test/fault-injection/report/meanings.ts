@@ -50,7 +50,7 @@ const TEXTS: Partial<Readonly<Record<Invariant, string>>> = {
   'no transfer repeats without progress':
     'A member that never gets its state leaves the cluster without a spare.',
   'a single member raises an alarm instead of exiting':
-    'It has the only copy of the data, which can be salvaged only while it runs.',
+    'It has the only copy of the data, and its clients can read that only while it runs.',
 };
 
 /** Explanations by rule. Self-explanatory rules have none. */
