@@ -331,11 +331,12 @@ t.test('a replayed command is in doubt if it needs what is lost', (t) => {
 t.test('a large delete that is unfinished stays deleted, or is listed', async (t) => {
   const writer = await newMember();
   await writer.write({ kind: 'leaseGrant', leaseId: leaseOf(1), ttlSeconds: 60 });
-  for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`, leaseOf(1)));
-  await writer.write(remove(60, 100), put(70, 'shadow'), put(72, 'shadow'), put(0, 'stays'));
+  for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`));
+  await writer.write(put(70, 'leased', leaseOf(1)), remove(60, 100));
+  await writer.write(put(70, 'shadow'), put(72, 'shadow'));
   await writer.merge();
   writer.kill();
-  await writer.write(put(71, 'new'), remove(70), { kind: 'leaseRevoke', leaseId: leaseOf(1) });
+  await writer.write(remove(70), { kind: 'leaseRevoke', leaseId: leaseOf(1) });
   const member = await writer.stop();
   for (const lost of [undefined, 'sweeping', '<shadow>']) {
     const copy = new MemberCopy(writer.root);
