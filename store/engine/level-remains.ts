@@ -11,7 +11,7 @@ import { VarintReader } from '../../base/encoding/varint';
 import type { Disk } from '../../base/ports/disk';
 import type { EngineRange } from './engine';
 import { hasIndex, readTable, type LevelChange, type TablePart } from './level-blocks';
-import { POINTER_FILE } from './level-engine-set';
+import { POINTER_FILE } from './level-pointer';
 import { codeOf, fileName } from './level-files';
 import { LevelManifest, type LevelTable } from './level-manifest';
 import { LevelRecordReader } from './level-records';
