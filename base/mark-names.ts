@@ -40,6 +40,7 @@ export const STORAGE_MARK_NAMES = [
   'range counted before its delete',
   'background work yielded',
   'sweep waits for space',
+  'sweep waits for merges',
   'pinned tables taken back',
   'past count from the revision log',
   'past count by a scan',

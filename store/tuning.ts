@@ -135,6 +135,10 @@ const WRITES = {
     pieceBytesMin: 32 * MIB,
     /** A sweep that has no room for its copies looks again after this. */
     spacePollMs: 500,
+    /** The pause before a slice while LevelDB's merges are behind: 4 MiB of values a second. */
+    mergeWaitMs: 500,
+    /** With more sweeps than this, none pauses, so that they keep up with the deletes. */
+    yieldingMax: 4,
   },
   /** The changes that compaction removes between two applies, at 10 µs each. */
   compactionSlice: { changesMin: 100, changesMax: 500 },

@@ -106,6 +106,8 @@ export interface KvEngine {
   readonly unflushedBytes: number;
   /** Set while a flush would have to wait for a merge, and resolves after that. Writes go on. */
   readonly flushBlocker?: Promise<void> | undefined;
+  /** Set while merges are so far behind that large writes are about to be slowed. */
+  readonly isBehind?: boolean | undefined;
   /** Set after a start, while a read may have to verify whole files (S72). See `allowsSync`. */
   readonly isVerifying?: boolean | undefined;
   /**

@@ -26,7 +26,7 @@ export interface Reservation {
 }
 
 /** What background work may know of the space. */
-export type SpareSpace = Pick<FreeSpace, 'spareBytes'>;
+export type SpareSpace = Pick<FreeSpace, 'spareBytes' | 'reservedBytes'>;
 
 /** The free space of one disk. */
 export class FreeSpace {
@@ -40,6 +40,11 @@ export class FreeSpace {
   /** The part of the free space that writes and running jobs count on. */
   get claimedBytes(): number {
     return this.#options.writesBytes() + this.#reservedBytes;
+  }
+
+  /** The part that running jobs count on. It is their worst case, and returns within seconds. */
+  get reservedBytes(): number {
+    return this.#reservedBytes;
   }
 
   freeBytes(): Promise<number> {

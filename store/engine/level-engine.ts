@@ -11,8 +11,7 @@
  */
 import { Level } from 'level';
 import { assert } from '../../base/assert';
-import { descriptorShares } from '../../base/descriptor-shares';
-import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
+import { DEFAULT_TUNING } from '../tuning';
 import { ChangeBatch, type Changes } from './change-batch';
 import type {
   EngineBatch,
@@ -44,6 +43,7 @@ import {
   reclaimInPieces,
   type ReclaimedLevel,
 } from './level-reclaim';
+import { levelSettingsOf, type TunedOptions } from './level-settings';
 import { LevelSnapshots } from './level-snapshots';
 import { repairSplitKeys } from './level-split-keys';
 import type { UnverifiedTables } from './level-unverified';
@@ -59,7 +59,6 @@ type Database = Level<Uint8Array, Uint8Array> & {
 };
 
 type Flushed = { readonly compacted: Promise<void> };
-type TunedOptions = LevelEngineOptions & { tuning: StoreTuning; writeBufferBytes: number };
 
 /** Polls for LevelDB's new log that run without a pause (0.1 s or more), since writes wait. */
 const QUICK_POLLS = 1_000;
@@ -74,14 +73,7 @@ export async function openLevelEngine(given: LevelEngineOptions): Promise<Opened
   const createIfMissing = await mustCreate(options);
   const database = new Level<Uint8Array, Uint8Array>(pinned?.path ?? directory, {
     createIfMissing,
-    keyEncoding: 'view',
-    valueEncoding: 'view',
-    writeBufferSize: writeBufferBytes,
-    cacheSize: tuning.level.cacheBytes,
-    blockSize: tuning.level.blockBytes,
-    compression: options.isCompressed ?? true,
-    maxOpenFiles: descriptorShares(options.openFilesLimit ?? Infinity).cachedTables,
-    maxFileSize: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
+    ...levelSettingsOf(options),
   }) as Database;
   try {
     await database.open();
@@ -184,6 +176,10 @@ class LevelEngine implements OpenedLevel {
     // Of more than its two buffers hold, LevelDB has made tables by itself.
     const bytesMax = 2 * this.#options.writeBufferBytes;
     return Math.min(this.#unflushedBytes + this.#flushingBytes, bytesMax);
+  }
+
+  get isBehind(): boolean {
+    return this.#database.status === 'open' && this.#pace?.isBehind === true;
   }
 
   get isVerifying(): boolean {

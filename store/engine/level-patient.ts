@@ -115,6 +115,10 @@ export class PatientEngine implements KvEngine {
     return this.#postponed ?? this.#current.engine.flushBlocker;
   }
 
+  get isBehind(): boolean | undefined {
+    return this.#current.engine.isBehind;
+  }
+
   get isVerifying(): boolean | undefined {
     return this.#current.engine.isVerifying;
   }

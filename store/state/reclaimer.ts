@@ -69,6 +69,11 @@ export class Reclaimer {
     return (await this.#options.engine.space?.spareBytes().catch(() => Infinity)) ?? Infinity;
   }
 
+  /** With what running jobs have reserved: for decisions that cannot be taken back. */
+  async lastingSpareBytes(): Promise<number> {
+    return (await this.spareBytes()) + (this.#options.engine.space?.reservedBytes ?? 0);
+  }
+
   /** See `KvEngine.checkRoomToRewrite`. */
   async checkRoom(): Promise<void> {
     await this.#options.engine.checkRoomToRewrite?.(namespaceBounds(NAMESPACE.current));

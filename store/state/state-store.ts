@@ -152,7 +152,7 @@ export class StateStore {
     this.checks = new StateChecks({
       ...common,
       retainedRevision: () => retention.retainedRevision,
-      export: () => this.export(),
+      export: () => this.export('whole', false),
       onExcess: (bytes) => this.removal.noteExcess(bytes),
     });
   }
@@ -287,10 +287,10 @@ export class StateStore {
   }
 
   /** Starts an export of the current state, while applies continue. The caller closes it. */
-  export(content: ExportContent = 'whole'): StateExport {
+  export(content: ExportContent = 'whole', isForPeer = content === 'whole'): StateExport {
     const omittedSessions = this.#sessionsHash.slice();
     const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
-    return this.exports.open(layout);
+    return this.exports.open(layout, isForPeer);
   }
 
   /**

@@ -67,7 +67,14 @@ const LOW: Ranges<StoreTuning> = {
   rangeLoadsSkipped: [0, 4],
   prefetch: { slowMs: [0, 1], keys: FEW, bytes: BYTES },
   turnBytes: [64, 64 * KIB],
-  sweep: { sweepsMax: [1, 8], rangesMax: FEW, pieceBytesMin: BYTES, spacePollMs: [10, 100] },
+  sweep: {
+    sweepsMax: [1, 8],
+    rangesMax: FEW,
+    pieceBytesMin: BYTES,
+    spacePollMs: [10, 100],
+    mergeWaitMs: [0, 5],
+    yieldingMax: FEW,
+  },
   compactionSlice: { changesMin: FEW, changesMax: SOME },
   countedBytesMax: [0, 4 * KIB],
   countBlocks: {
@@ -145,6 +152,8 @@ export function drawTuning(random: Random): StoreTuning {
       newKeys: Math.min(countBlocks.newKeys, Math.floor(countBlocks.keysMax / 2)),
       mergedKeysMax: Math.min(countBlocks.mergedKeysMax, countBlocks.keysMax),
     },
+    // With a low `slowedTables`, every slice of a few keys pays this pause.
+    sweep: { ...tuning.sweep, mergeWaitMs: Math.min(tuning.sweep.mergeWaitMs, 5) },
     jobDelayFactor: random.fork('jobs').pick([1, 0.3, 0.1]),
   };
 }

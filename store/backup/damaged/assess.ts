@@ -107,6 +107,8 @@ function doubtsOf({ holes, isApplied }: Collected, sweeping: Sweeping, isExact: 
     }
   }
   if (isExact) return doubts;
+  // A shadow of a finished sweep may have returned, and no record tells that sweep's range.
+  if (sweeping.queue === undefined && hasHole(shadow)) doubts.keys.unreadable.add(ALL_KEYS);
   for (const range of overlapping(lost.ranges, namespaceBounds(current))) {
     doubts.keys.unreadable.add(keysOf(range));
   }

@@ -101,6 +101,10 @@ export class OverlayEngine implements KvEngine {
     return this.base.flushBlocker;
   }
 
+  get isBehind(): boolean | undefined {
+    return this.base.isBehind;
+  }
+
   get isVerifying(): boolean | undefined {
     return this.base.isVerifying;
   }

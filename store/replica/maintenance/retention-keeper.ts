@@ -45,7 +45,7 @@ export class RetentionKeeper implements Job {
 
   async #oldestFitting(state: StateStore): Promise<number> {
     const { quotaBytes } = this.#options;
-    const free = await state.reclaimer.spareBytes();
+    const free = await state.reclaimer.lastingSpareBytes();
     if (state !== this.#options.state.current) return 0;
     const room = FILLED_SHARE * quotaBytes - (await state.retention.ownBytes());
     const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);

@@ -116,6 +116,10 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   state.current.retention.bytes = 4_000 * MB;
   t.equal(await passesAfter({ disk: 9_000 }), 3, 'most is deleted and retained');
   t.equal(await passesAfter({ disk: 5_000 }), 3, 'that counts once');
+  state.current.sweeper.nextRevision = 1;
+  t.equal(await passesAfter({ removed: 4_000, disk: 5_000 }), 3, 'a pass waits for a sweep');
+  Object.assign(state.current.sweeper, { obstacle: 'no room' });
+  t.equal(await passesAfter({ disk: 5_000 }), 4, 'unless that waits for space (S78)');
 });
 
 t.test('space that an earlier run did not reclaim is found by the first scrub', async (t) => {

@@ -122,8 +122,10 @@ export class SpaceKeeper {
     const mode = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
     this.#dueRevision =
       mode === undefined ? Infinity : Math.min(this.#dueRevision, state.revision());
-    // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes.
-    if (mode !== undefined && sweeper.nextRevision > this.#dueRevision) {
+    // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes,
+    // nor for a sweep that itself waits for space.
+    const isSwept = sweeper.nextRevision > this.#dueRevision || sweeper.obstacle !== undefined;
+    if (mode !== undefined && isSwept) {
       this.#dueRevision = Infinity;
       this.#pass = { mode, isUrgent: diskBytes > limit || mode === 'rewrite', isForced: isUp };
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.

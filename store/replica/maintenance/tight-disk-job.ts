@@ -29,11 +29,13 @@ export class TightDiskJob implements Job {
       if (state === this.#state.current) throw error;
       return 0;
     });
-    const spareBytes = await state.reclaimer.spareBytes();
+    const spareBytes = await state.reclaimer.lastingSpareBytes();
     if (pinnedBytes <= Math.max(spareBytes, state.tuning.reclaim.spareBytes)) return;
     mark('pinned tables taken back');
     const cause = `it keeps ${pinnedBytes} bytes of replaced tables on a disk that is nearly full`;
-    if (state.exports.closeAll(cause) > 0) this.#logger.warn('ended a backup or scan', { cause });
+    // A peer that lacks the state matters more, as long as writes have their share.
+    const ended = state.exports.closeAll(cause, { sparesPeers: spareBytes >= 0 });
+    if (ended > 0) this.#logger.warn('ended a backup, scan or transfer', { cause });
     state.reclaimer.freeUnpinned();
   }
 

@@ -18,7 +18,7 @@ async function setUp(t: Test, spareBytes: number) {
   const { clock } = simulator.process('a');
   const disk = { spareBytes, pinnedBytes: 0 };
   const engine = Object.assign(new MemoryEngine(), {
-    space: { spareBytes: () => Promise.resolve(disk.spareBytes) },
+    space: { spareBytes: () => Promise.resolve(disk.spareBytes - 50_000), reservedBytes: 50_000 },
     checkMergedFiles: t.captureFn(() => Promise.resolve(disk.pinnedBytes)),
   });
   const fail = (error: unknown) => t.error(error);
@@ -63,9 +63,22 @@ t.test('a delete that is compacted, or small, needs no room', async (t) => {
   t.notOk(store.sweeper.isDue);
 });
 
+t.test('a sweep pauses for merges outside the queue, unless sweeps pile up (S77)', async (t) => {
+  const { simulator, engine, bench, store, removeUpTo } = await setUp(t, Infinity);
+  Object.assign(engine, { isBehind: true });
+  await removeUpTo('k130');
+  await simulator.runFor(1_000);
+  await bench.apply(put('a', '1'));
+  t.equal(store.sweeper.count, 1);
+  for (const end of ['k160', 'k190', 'k220', 'k250', 'k280']) await removeUpTo(end);
+  await simulator.runFor(600);
+  t.equal(store.sweeper.count, 4);
+});
+
 t.test('a backup ends only once it pins more than is left', async (t) => {
   const { simulator, engine, disk, store, warnings } = await setUp(t, 200 * MIB);
   const backup = store.export('backup');
+  const transfer = store.export();
   const readAfter = async (spareMib: number, pinnedMib: number) => {
     Object.assign(disk, { spareBytes: spareMib * MIB, pinnedBytes: pinnedMib * MIB });
     await simulator.runFor(2_000);
@@ -73,8 +86,11 @@ t.test('a backup ends only once it pins more than is left', async (t) => {
   };
   t.ok(await readAfter(200, 500));
   t.equal(engine.checkMergedFiles.calls.length, 0, 'a roomy disk is left to the table check');
-  t.ok(await readAfter(-MIB, 16), 'a full disk still allows a backup');
+  t.ok(await readAfter(-1, 16), 'a full disk still allows a backup');
   t.ok(await readAfter(100, 100));
   await t.rejects(readAfter(99, 100), { code: 'STORE_STOPPED', message: /nearly full/ });
-  t.same(warnings, ['ended a backup or scan']);
+  t.same(warnings, ['ended a backup, scan or transfer']);
+  t.ok(await transfer.next(100), 'a transfer goes on while writes have their share');
+  await t.rejects(readAfter(-1, 100));
+  await t.rejects(transfer.next(100), { message: /nearly full/ });
 });

@@ -15,28 +15,29 @@ export interface OpenExportsOptions {
 /** Starts exports, and frees the files that each has pinned. */
 export class OpenExports {
   readonly #options: OpenExportsOptions;
-  readonly #open = new Set<StateExport>();
+  /** With whether each is for a peer. */
+  readonly #open = new Map<StateExport, boolean>();
 
   constructor(options: OpenExportsOptions) {
     this.#options = options;
   }
 
   /** Exports the current state. The caller closes the result. */
-  open(layout: ExportLayout): StateExport {
+  open(layout: ExportLayout, isForPeer: boolean): StateExport {
     const { engine, views, reclaimer } = this.#options;
     const view = views.acquire();
     const each = new StateExport(engine, view, layout, () => {
       this.#open.delete(each);
       if (view.snapshot.isIteratorBacked) reclaimer.freeUnpinned();
     });
-    this.#open.add(each);
+    this.#open.set(each, isForPeer);
     return each;
   }
 
-  /** Returns how many were open. Their readers are told the `cause`. */
-  closeAll(cause?: string): number {
-    const { size } = this.#open;
-    for (const each of this.#open) each.close(cause);
-    return size;
+  /** Returns how many it has closed. Their readers are told the `cause`. */
+  closeAll(cause?: string, { sparesPeers = false } = {}): number {
+    const closed = [...this.#open].filter(([, isForPeer]) => !(isForPeer && sparesPeers));
+    for (const [each] of closed) each.close(cause);
+    return closed.length;
   }
 }

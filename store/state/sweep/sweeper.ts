@@ -143,9 +143,16 @@ export class Sweeper {
 
   /** Does the next slice of work, if the disk has room for it. */
   async step(): Promise<void> {
-    const { engine, clock } = this.#options;
+    const { engine, clock, tuning } = this.#options;
     if (engine.space !== undefined && clock !== undefined) await this.#checkRoom(clock);
-    if (this.obstacle === undefined) await this.#slice();
+    if (this.obstacle !== undefined) return;
+    // A slice that is slowed inside the queue would make every apply wait with it (S77).
+    const { yieldingMax, mergeWaitMs } = tuning.sweep;
+    if (clock && engine.isBehind === true && this.count <= yieldingMax) {
+      mark('sweep waits for merges');
+      await delay(clock, mergeWaitMs);
+    }
+    await this.#slice();
   }
 
   /** Works until the sweep of `revision` has finished. */
@@ -280,6 +287,7 @@ export class Sweeper {
 
   async #write(before: StoredPosition, isLast: boolean): Promise<StoredPosition> {
     const { engine, faults, retention } = this.#options;
+    this.obstacle = undefined;
     const { removableBelow } = retention;
     const writer = this.#writer;
     const sink = engine.batch();
