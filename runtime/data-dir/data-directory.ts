@@ -10,7 +10,6 @@
  *   logs/              what each process says
  *   lock               who holds the directory
  */
-import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -23,6 +22,7 @@ import { withFileLock } from '../../base/node/file-lock';
 import { HeldDirectory } from '../../base/node/held-directory';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
+import { founderIdOf } from '../../store/member-id';
 import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
 import { atOwnPath, confirmOwnPath } from './own-directories';
 
@@ -240,9 +240,7 @@ export async function newCluster(
 }
 
 /** The id of one of the first members, given by name alone: the same wherever it is computed. */
-export function memberIdOf(clusterId: string, name: string): string {
-  return createHash('sha256').update(`${clusterId}/${name}`).digest('hex').slice(0, 16);
-}
+export const memberIdOf = founderIdOf;
 
 const CHOSEN_PORTS = { first: 20_000, count: 12_000 } as const;
 

@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { MemberFounding } from '../../founding';
 import type { MemberStatus } from '../../kv';
+import { founderIdOf } from '../../member-id';
 import type { MemberAddress, MemberInfo } from '../../membership';
 import { decide } from './decide';
 import { LastingFacts } from './lasting-facts';
@@ -195,7 +196,8 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   t.notOk(joins({ token: 'red' }, [A, B, C]), 'even with the same names and addresses');
   t.ok(joins({ token: '' }, [A, B, C]), 'a listed member, whose peer has no token');
   const unnamed = { token: undefined };
-  t.ok(joins({ token: 'red' }, [A, B], unnamed), 'settings without a token');
+  const added = { ...unnamed, mayFound: false };
+  t.ok(joins({ token: 'red' }, [A, B], added), 'an added member without a token');
   t.ok(joins({ token: '' }, [B], unnamed), 'neither has a token');
   t.ok(joins({ token: '' }, [B], { healingClusterId: 'other' }), 'it has removed its former ID');
   const fits = (members: MemberAddress[], own: Partial<EmptyMember> = unnamed, token = '') =>
@@ -211,6 +213,37 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   const neighbour = running(C, { clusterId: 'other', name: 'x', term: 9, leaderId: 'c' });
   t.match(decision([running(B), neighbour]), { kind: 'replace', leaderAddress: 'b:1' });
   t.match(decision([silent(B), neighbour]), { reason: /c:1 belongs to another cluster, other/ });
+  t.end();
+});
+
+t.test('a healer without a token replaces no member that had one', (t) => {
+  const founder = { ...A, memberId: founderIdOf('other', 'a') };
+  const beside = (
+    entry: MemberAddress & Partial<MemberInfo>,
+    own: Partial<EmptyMember>,
+    tokens: (string | undefined)[] = ['red', 'red'],
+  ) => {
+    const peers = [B, C].map((each, i) => {
+      const token = tokens[i] === undefined ? {} : { token: tokens[i] };
+      return running(each, { clusterId: 'other', ...token }, [entry, B, C]);
+    });
+    return decision(peers, { token: undefined, ...own });
+  };
+  const waits = { kind: 'wait', reason: /which has a token, and a has none.*cluster-token/ };
+  const replaces = { kind: 'replace' };
+  t.match(beside(founder, {}), waits);
+  t.match(beside(founder, { mayFound: false }), waits);
+  t.match(beside({ ...founder, logId: undefined }, {}), waits, 'a founder that has yet to start');
+  t.match(beside(founder, {}, [undefined, 'red']), waits, 'the leader was added without a token');
+  t.match(beside(A, {}), waits, "a founder's settings, for a member that has healed before");
+  t.match(beside(A, { mayFound: false }), replaces, "an added member's settings");
+  t.match(beside({ ...A, logId: undefined }, {}), replaces, 'its first start after member add');
+  t.match(beside(founder, { token: 'red' }), replaces);
+  t.match(beside(founder, {}, ['red', '']), replaces, 'a peer names a token to no effect');
+  t.match(beside(founder, {}, []), replaces, 'no peer shows a token');
+  for (const known of ['clusterId', 'knownClusterId', 'healingClusterId']) {
+    t.match(beside(founder, { [known]: 'other' }), replaces, known);
+  }
   t.end();
 });
 

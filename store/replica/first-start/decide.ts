@@ -7,7 +7,7 @@ import { sharesHost } from '../../../base/peer-address';
 import { compareFoundings, describeSize, TWO_FOUNDINGS_REMEDY } from '../../founding';
 import type { MemberList } from '../../membership';
 import { decideFounding, isEmpty } from './founders';
-import { foreignness } from './own-cluster';
+import { foreignness, missingToken } from './own-cluster';
 import {
   CONFIRM_MS,
   logsOf,
@@ -124,6 +124,8 @@ function decideRejoining(own: EmptyMember, view: View): Decision {
   const peers = ownPeers(own, view.reports).toSorted((a, b) => b.list.term - a.list.term);
   const dispute = disputeAmong(peers);
   if (dispute !== undefined) return { kind: 'wait', reason: dispute };
+  const lack = peers[0] && missingToken(own, peers[0], peers);
+  if (lack !== undefined) return { kind: 'wait', reason: lack };
   for (const peer of peers) {
     const { members, leaderId } = peer.list;
     const leader = members.find(({ memberId }) => memberId === leaderId);

@@ -4,6 +4,7 @@
  * have the ID that follows from the settings: a recovery changes it, and so does a longer list.
  */
 import { sharesHost } from '../../../base/peer-address';
+import { founderIdOf } from '../../member-id';
 import type { MemberAddress } from '../../membership';
 import { ownEntry, type EmptyMember, type RunningPeer } from './settings';
 
@@ -30,6 +31,31 @@ export function foreignness(own: EmptyMember, peer: RunningPeer): string | undef
   const lacksListed = others.some((each) => !list.members.some((it) => mayBe(each, it)));
   if (!hasUnlisted || !lacksListed) return undefined;
   return `${other}, whose members are ${list.members.map(({ name }) => name).join(', ')}`;
+}
+
+/**
+ * Why a healer without a token may not replace the member that `peer` lists in its place. Only an
+ * added member can have run without its cluster's token, and its settings forbid a founding.
+ * `peers` are all that belong to that cluster, since an added one may not show the token either.
+ */
+export function missingToken(
+  own: EmptyMember,
+  { status: { clusterId }, list, listed }: RunningPeer,
+  peers: readonly RunningPeer[],
+): string | undefined {
+  const isKnown = [own.knownClusterId, own.clusterId, own.healingClusterId].includes(clusterId);
+  if (own.token !== undefined || isKnown) return undefined;
+  const tokens = peers.flatMap(({ status }) => status.founding?.token ?? []);
+  if (tokens.length === 0 || tokens.includes('')) return undefined;
+  const entry = list.members.find((each) => isEntryOf(ownEntry(own), each));
+  if (entry !== undefined) {
+    const isAdded = entry.memberId !== founderIdOf(clusterId, entry.name);
+    if (isAdded && (entry.logId === undefined || !own.mayFound)) return undefined;
+  }
+  return (
+    `${listed.address} belongs to cluster ${clusterId}, which has a token, and ${own.name} has ` +
+    'none. If that is its cluster, give it the same --initial-cluster-token or "cluster"'
+  );
 }
 
 /** etcd's API adds a member under its ID, until it announces a name. */
