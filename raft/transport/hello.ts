@@ -46,6 +46,9 @@ export const CLOSE_CODES = {
   otherFounding: 4016,
 } as const;
 
+/** How the refusal of an `undialled` peer begins, in all releases. */
+export const UNDIALLED = 'Peer handshake rejected: not reached at its address yet';
+
 /** The close code and message for a rejected hello. */
 export interface Refusal {
   readonly code: number;
@@ -100,6 +103,8 @@ interface PeerAdmission {
   readonly fingerprint?: string;
   /** A peer has sent this refusal from its address. Without it, only first contacts are judged. */
   onUndialled?(peerId: string, refusal: string): void;
+  /** A link that this member dialled has ended, or has failed to open. */
+  onDialEnded?(peerId: string, isUndialled: boolean): void;
   /** Called for each accepted hello. */
   onAccepted(hello: Hello): void;
   /** The peer at `address` has rejected this member's proof. True if it will get another. */
@@ -218,7 +223,7 @@ export function checkHello(
   // Last, so that a wiped member or an old copy learns what is wrong with it (R66).
   if (verdict === 'undialled') {
     const key = own.admission?.fingerprint ?? 'none';
-    const message = `Peer handshake rejected: not reached at its address yet, by key ${key}`;
+    const message = `${UNDIALLED}, by key ${key}`;
     return { code: CLOSE_CODES.unknownMember, message };
   }
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;

@@ -34,6 +34,7 @@ import {
   messageBytes,
   encodeHello,
 } from './codec';
+import { reportDial } from './dial-outcome';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
 import type { PeerStatus, TransportReceiver } from './transport';
@@ -355,17 +356,10 @@ export class Peer {
     this.#isReceiving = false;
     if (this.#outbound === undefined) this.#reason = describeClose(reason);
     if (this.#isClosed) return;
-    const isRefusal =
-      reason.code > CLOSE_CODES.frameInvalid && reason.code <= CLOSE_CODES.storeSchema;
-    const admission = link.isClosedHere === true ? undefined : this.#context.own.admission;
-    const { code, message } = reason;
-    if (code === CLOSE_CODES.unknownMember) admission?.onUndialled?.(this.known.id, message);
-    const isHandled = code === CLOSE_CODES.certificate && admission?.onUnproven(this.address);
-    if (isRefusal && isHandled !== true) this.logRefusal(reason.message);
-    const isForLog = code === CLOSE_CODES.otherFounding || code === CLOSE_CODES.otherLog;
-    if (isForLog && link.isClosedHere !== true) {
-      this.#context.own.foundings?.onRejected(this.known.id, this.#dialledAt, message);
-    }
+    const dial = { ...reason, dialledAt: this.#dialledAt, address: this.address };
+    const { own, id: peerId } = this.#context;
+    const isClosedHere = link.isClosedHere === true;
+    if (reportDial(own, { ...dial, peerId, isClosedHere })) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
     if (!wasReceiving) this.#triesAnnounced = !this.#triesAnnounced;
     // A peer that updates its table of members is alive.

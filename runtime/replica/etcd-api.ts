@@ -58,6 +58,9 @@ export class EtcdFace implements WebHandler {
   }
 
   onRequest(request: IncomingMessage, response: ServerResponse): void {
+    // Probes get their response at once.
+    const isCall = request.method === 'POST';
+    if (isCall && this.#holds(request.socket, () => this.onRequest(request, response))) return;
     const server = this.#serving();
     if (server !== undefined) {
       server.onRequest(request, response);
@@ -77,11 +80,21 @@ export class EtcdFace implements WebHandler {
 
   /** A gRPC client moves to another member if it cannot connect, but not if a write is rejected. */
   #taker(): ((socket: Socket) => void) | undefined {
+    if (this.#options?.replica.hearing !== undefined) return undefined;
     const gap = this.#options?.replica.gap;
     // That is no start: it lasts as long as the member is cut off from the leader.
     if (gap === 'missedAuthentication') return (socket) => void socket.destroy();
     const server = gap === undefined ? this.#serving() : undefined;
     return server && ((socket) => server.onHttp2(socket));
+  }
+
+  /** Whether the client must wait until the replica has heard its peers. `serve` runs then. */
+  #holds(socket: Socket, serve: () => void): boolean {
+    const hearing = this.#options?.replica.hearing;
+    if (hearing === undefined) return false;
+    socket.on('error', () => socket.destroy());
+    void hearing.then(() => socket.destroyed || serve());
+    return true;
   }
 
   #serving(): EtcdServer | undefined {

@@ -131,6 +131,53 @@ t.test('a member that knows it missed auth enable serves no keys', async (t) => 
   t.same(cluster.failures, []);
 });
 
+for (const peers of ['running', 'slow to dial back', 'down', 'silent']) {
+  t.test(`a read at the start of a member that missed auth enable: peers ${peers}`, async (t) => {
+    const { cluster, simulator, leader, followers, run, enable } = await started('start');
+    const [late, other] = followers;
+    await cluster.stop(late);
+    await enable();
+    await simulator.runFor(5_000);
+    for (const member of [leader, other]) {
+      if (peers === 'down') cluster.kill(member);
+      if (peers === 'silent') member.process!.pause();
+    }
+    const start = cluster.network.of.bind(cluster.network);
+    let isReachable = peers !== 'slow to dial back';
+    cluster.network.of = (process) => {
+      const network = start(process);
+      return {
+        dial: (...args) => network.dial(...args),
+        listen: (address, accept) =>
+          network.listen(address, (link, protocol) =>
+            protocol === 'kv' || isReachable ? accept(link, protocol) : undefined,
+          ),
+      };
+    };
+    await cluster.start(late);
+    const { clock } = late.process!;
+    const startMs = clock.monotonicMs();
+    clock.after(3_000, () => (isReachable = true));
+    const read = cluster.client([late.address]).kv.get(key, { serializable: true });
+    if (peers === 'down' || peers === 'silent') {
+      t.ok((await run(read)).keyValue);
+      t.ok(clock.monotonicMs() - startMs < (peers === 'down' ? 100 : 2_500));
+    } else await t.rejects(run(read), { code: 'STORE_AUTH_REFUSED' });
+    t.same(cluster.failures, []);
+  });
+}
+
+t.test('a member that hears a leader does not wait for a silent peer', async (t) => {
+  const { cluster, simulator, followers } = await started('leader');
+  const [member, other] = followers;
+  await cluster.stop(member);
+  other.process!.pause();
+  await cluster.start(member);
+  t.notOk(member.replica!.mayServe);
+  await simulator.runUntil('follows', () => member.replica!.knowsLeader);
+  t.ok(member.replica!.mayServe);
+});
+
 t.test('evidence of an auth enable that the cluster has lost does not block it', async (t) => {
   const { cluster, simulator, followers, run } = await started('stale');
   const [member] = followers;

@@ -17,6 +17,7 @@ import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import type { AuthEvidence } from './membership/auth-evidence';
+import { AuthHearing } from './membership/auth-hearing';
 import { AuthSpread } from './membership/auth-spread';
 import type { ClientUrls } from './membership/client-urls';
 import { currentSeeds } from './membership/current-seeds';
@@ -50,6 +51,7 @@ export interface Parts {
   readonly server: KvServer;
   readonly completeness: Completeness;
   readonly spread: AuthSpread;
+  readonly hearing: AuthHearing;
   readonly load: LoadMonitor;
   readonly health: ProposerHealth;
   readonly link: LeaderLink;
@@ -99,8 +101,13 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     peers: () => transport.peers(),
     fail,
   });
-  const admission = keys && new MemberAdmission({ options, state, keys, evidence, spread, fail });
   const seeds = (): typeof config.peers => currentSeeds(state.current.members(), config.peers);
+  const peers = peersOf(state.current.members(), seeds());
+  const mayHaveMissed = keys !== undefined && !state.current.auth().isEnabled;
+  const toHear = peers.flatMap(({ id }) => (mayHaveMissed && id !== memberId ? id : []));
+  const hearing = new AuthHearing(clock, toHear);
+  const admission =
+    keys && new MemberAdmission({ options, state, keys, evidence, spread, hearing, fail });
   const foundings = new FoundingCheck({
     name: config.announcedName ?? config.name,
     identity: wal.identity,
@@ -125,7 +132,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     keys,
     admission,
     identity: wal.identity,
-    peers: peersOf(state.current.members(), seeds()),
+    peers,
     isRemovedMember,
     onDismissed: () => leave(),
     onApplication: (from, data) => {
@@ -162,6 +169,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logger,
     ...(config.retention !== undefined && { retention: config.retention }),
     ...(options.faults !== undefined && { faultPoint: options.faults }),
+  });
+  node.onLeadershipChange(({ leaderId }) => {
+    if (leaderId !== undefined) hearing.end();
   });
   const proposer = new RaftProposer(node);
   const link = new LeaderLink({
@@ -325,6 +335,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     server,
     completeness,
     spread,
+    hearing,
     load,
     health,
     link,

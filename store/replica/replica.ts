@@ -9,7 +9,7 @@
 import { delay } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
-import type { Listener } from '../../base/ports/network';
+import type { LinkHandler, Listener } from '../../base/ports/network';
 import {
   simpleConfState,
   type Index,
@@ -102,7 +102,9 @@ export class Replica {
         const origin = options.originOf?.(link) ?? ANY_ORIGIN;
         if (!origin.mayBePeer && evidence.isAwaiting(state.current)) return undefined;
         if (protocol === 'kv') {
-          return mayServe() && !replay() ? parts.server.accept(link, origin) : undefined;
+          if (!mayServe() || replay()) return undefined;
+          const accept = (): LinkHandler | undefined => parts.server.accept(link, origin);
+          return origin.holder === 'trusted' ? accept() : parts.hearing.hold(link, accept);
         }
         return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
@@ -151,9 +153,14 @@ export class Replica {
     return this.#mayServe() ? this.#parts.completeness.gap() : 'rebuilt';
   }
 
-  /** False while the state has a gap. */
+  /** Set after a start, until its peers could tell of a missed `auth enable`. Clients wait for it. */
+  get hearing(): Promise<void> | undefined {
+    return this.#parts.hearing.pending;
+  }
+
+  /** False while the state has a gap, or may have one. */
   get mayServe(): boolean {
-    return this.gap === undefined;
+    return this.gap === undefined && this.hearing === undefined;
   }
 
   /** Waits until the state has every committed entry. Fails like a linearizable read. */
@@ -285,6 +292,7 @@ function stopServing(parts: Parts): void {
   assembled.stop();
   link.stop();
   server.close();
+  parts.hearing.end();
   load.close();
 }
 

@@ -22,6 +22,7 @@ import { askTicket, withLogin, type MemberKeys } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
 import type { StateStore } from '../../state';
 import type { AuthEvidence } from './auth-evidence';
+import type { AuthHearing } from './auth-hearing';
 import type { AuthSpread } from './auth-spread';
 
 type PeerAdmission = NonNullable<PeerTransportOptions['admission']>;
@@ -42,6 +43,7 @@ interface AdmissionParts {
   readonly keys: MemberKeys;
   readonly evidence: Pick<AuthEvidence, 'index' | 'note' | 'isAwaiting'>;
   readonly spread?: Pick<AuthSpread, 'onHello'>;
+  readonly hearing?: Pick<AuthHearing, 'settle' | 'onRefused'>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -113,6 +115,11 @@ export class MemberAdmission implements PeerAdmission {
     if (this.#peerIds().includes(peerId)) this.#refusals.set(peerId, refusal);
   }
 
+  onDialEnded(peerId: string, isUndialled: boolean): void {
+    if (isUndialled) this.#parts.hearing?.onRefused(peerId);
+    else this.#parts.hearing?.settle(peerId);
+  }
+
   onAccepted({ memberId, logId, proof }: Hello): void {
     this.#accepted.set(memberId, { logId, isOld: proof === undefined });
     const { keys, evidence } = this.#parts;
@@ -120,6 +127,7 @@ export class MemberAdmission implements PeerAdmission {
     const index = Number(proof?.split(' ')[3]);
     evidence.note(index);
     this.#parts.spread?.onHello(memberId, index);
+    this.#parts.hearing?.settle(memberId);
     const listed = this.#peerIds();
     const unlisted = [...this.#accepted.keys()].filter((id) => !listed.includes(id));
     for (const id of unlisted.slice(0, -UNLISTED_KEPT)) {
