@@ -6,7 +6,7 @@
  * This is no defence against Byzantine members; Raft has none. A *leader's* claims about the log
  * are trusted. If they contradict a committed entry (R24), another leader of the same term (R13) or
  * what this member's disk kept across a restart (R23, R65), one of the two has lost durable state.
- * It is impossible to know which, so those cases remain assertions.
+ * It is impossible to know which, so those cases remain assertions. See `lost-state.ts`.
  */
 import { RAFT_LIMITS } from '../limits';
 import type { AppendEntries, InstallSnapshot, Message } from './message';

@@ -27,6 +27,7 @@ import { noteOwnMatch } from './roles';
 import { handleSnapshotReport, type SnapshotOutcome } from './snapshot';
 import { createState, send, type RaftState } from './state';
 import { statusOf, type RaftStatus } from './status';
+import { lostStateShownBy, type LostState } from './lost-state';
 import { missTicks, step, tick } from './step';
 import { beginTransfer, type TransferStart } from './transfer';
 import type { ConfState, Entry, Index, MemberId, SnapshotMeta, Term } from './types';
@@ -229,6 +230,11 @@ export class RawNode {
     const { role, leaderId, isPassive, log, config } = this.#state;
     if (role !== 'follower' || leaderId === undefined) return false;
     return isPassive() && !log.isApplyBacklogFull(config.maxCommittedBytesPerReady);
+  }
+
+  /** @internal What the message proves to be lost, if anything. `step` would throw at it. */
+  lostStateShownBy(message: Message): LostState | undefined {
+    return lostStateShownBy(this.#state, message);
   }
 
   /** Calls of `tick` so far. */

@@ -19,6 +19,7 @@ import {
   type Proposer,
 } from '../service';
 import { PeerTransport, type PeerOptions } from '../transport';
+import { PeerRuns } from '../transport/peer-runs';
 import { describeDispute } from './dispute-text';
 import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';
@@ -162,6 +163,7 @@ function createTransport(
     listenAddress: undefined,
     address: options.members.get(options.name) ?? '',
     identity: wal.identity,
+    runs: new PeerRuns({ log: wal.log, clock, logger }),
     peers: withConfiguredAddresses(options, peersOf(machine.table, configuredMembers(options))),
     isRemovedMember: (id) => machine.table.removed.has(id),
     isMutuallyAuthenticated,

@@ -43,6 +43,8 @@ export interface Hello {
     readonly revision: number;
     readonly keys?: number | undefined;
   };
+  /** The sender's start, and its term and last index then. Releases up to 0.8.0 send none. */
+  readonly run?: { readonly startedMs: number; readonly term: number; readonly index: number };
 }
 
 /** Messages of one sender to one receiver. */
@@ -52,6 +54,8 @@ export interface DecodedBatch {
   readonly messages: readonly Message[];
   /** Application data, carried instead of messages (N10). */
   readonly application: Uint8Array | undefined;
+  /** Up to where a leader's log is durable. Releases up to 0.8.0 send none. */
+  readonly syncedIndex?: number;
 }
 
 /** Every frame starts with `fixed32 crc = 1`: this tag and four bytes. */
@@ -110,14 +114,15 @@ function entriesBytes(entries: readonly Proposal[]): number {
 }
 
 /** Encodes messages that all go from one member to one other. */
-export function encodeBatch(messages: readonly Message[]): Uint8Array {
+export function encodeBatch(messages: readonly Message[], syncedIndex?: number): Uint8Array {
   assert(messages[0] !== undefined, 'a batch is not empty');
   const { from, to } = messages[0];
   const mapped = messages.map((message) => {
     assert(message.from === from && message.to === to, 'a batch has one sender and one receiver');
     return messageToProto(message);
   });
-  return sealFrame(proto.Batch.encodePooled({ crc: 0, from, to, messages: mapped }, 0, framePool));
+  const batch = { crc: 0, from, to, messages: mapped, syncedIndex };
+  return sealFrame(proto.Batch.encodePooled(batch, 0, framePool));
 }
 
 /** Encodes data that the application of one member sends to that of another (N10). */
@@ -128,12 +133,14 @@ export function encodeApplication(from: MemberId, to: MemberId, data: Uint8Array
 
 /** Decodes a batch. Entries are copied (R94); application data is a view on the frame. */
 export function decodeBatch(frame: Uint8Array): DecodedBatch {
-  const { from, to, messages, application } = proto.Batch.decode(openFrame(frame), BATCH_DECODING);
+  const batch = proto.Batch.decode(openFrame(frame), BATCH_DECODING);
+  const { from, to, messages, application, syncedIndex } = batch;
   return {
     from,
     to,
     messages: messages.map((each) => messageFromProto(each, from, to)),
     application,
+    ...(syncedIndex !== undefined && { syncedIndex }),
   };
 }
 

@@ -18,6 +18,7 @@ export function reportDial(own: OwnSide, dial: EndedDial): boolean {
   const isRefusal = code > CLOSE_CODES.frameInvalid && code <= CLOSE_CODES.storeSchema;
   own.admission?.onDialEnded?.(peerId, message.startsWith(UNDIALLED));
   if (dial.isClosedHere) return isRefusal;
+  own.runs?.onRejected(peerId, dial);
   if (code === CLOSE_CODES.unknownMember) own.admission?.onUndialled?.(peerId, message);
   if (code === CLOSE_CODES.otherFounding || code === CLOSE_CODES.otherLog) {
     own.foundings?.onRejected(peerId, dial.dialledAt, message);

@@ -4,7 +4,7 @@
  */
 import { mark } from '../../base/mark';
 import type { MarkName } from '../../base/mark-names';
-import type { MemberId } from '../core';
+import type { MemberId, Message } from '../core';
 import type { WalIdentity } from '../wal';
 import { PROTOCOL_VERSIONS, type Hello } from './codec';
 
@@ -44,6 +44,10 @@ export const CLOSE_CODES = {
   removedMember: 4015,
   /** The two members belong to different foundings of a cluster with the same ID. */
   otherFounding: 4016,
+  /** The member's run began before what an earlier one had made durable (R71). */
+  oldCopy: 4017,
+  /** The member leads with a log that contradicts what this end has committed (R72). */
+  otherHistory: 4018,
 } as const;
 
 /** How the refusal of an `undialled` peer begins, in all releases. */
@@ -122,11 +126,27 @@ interface Foundings {
   onRejected(peerId: string, address: string, message: string): void;
 }
 
+/** Follows the peers' logs from one run to the next. See `peer-runs.ts`. */
+export interface Runs {
+  /** Where this member's run began. */
+  readonly start: NonNullable<Hello['run']>;
+  /** For a frame with a leader's messages: up to where its log is durable. */
+  syncedIndex(messages: readonly Message[]): number | undefined;
+  objection(hello: Hello): Refusal | undefined;
+  onAccepted(hello: Hello): void;
+  onReceived(peerId: string, messages: readonly Message[], syncedIndex?: number): void;
+  /** Objects to the peer until it restarts. */
+  exclude(peerId: string, reason: string): Refusal;
+  /** The peer has closed a link that this member dialled. */
+  onRejected(peerId: string, refusal: Refusal): void;
+}
+
 /** This member's side of a hello. */
 export interface OwnSide extends ClientUrlExchange {
   readonly identity: WalIdentity;
   readonly formerClusters?: FormerClusters | undefined;
   readonly foundings?: Foundings | undefined;
+  readonly runs?: Runs | undefined;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
@@ -157,6 +177,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     address: own.currentAddress?.() ?? own.address,
     ...(own.formerClusters && { formerClusterIds: own.formerClusters.ids() }),
     ...(own.foundings && { founding: own.foundings.announce() }),
+    ...(own.runs && { run: own.runs.start }),
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
@@ -220,6 +241,8 @@ export function checkHello(
     const condition = `stale incarnation: the member has already started ${String(peer.incarnation)} times`;
     return refuse(CLOSE_CODES.oldIncarnation, condition, String(hello.incarnation));
   }
+  const objection = own.runs?.objection(hello);
+  if (objection !== undefined) return objection;
   // Last, so that a wiped member or an old copy learns what is wrong with it (R66).
   if (verdict === 'undialled') {
     const key = own.admission?.fingerprint ?? 'none';
@@ -230,6 +253,7 @@ export function checkHello(
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
   peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
+  own.runs?.onAccepted(hello);
   own.admission?.onAccepted(hello);
   own.formerClusters?.learn(hello.formerClusterIds ?? []);
   own.onClientUrls?.(peer.id, hello.clientUrls ?? [], hello.announcedName);

@@ -33,7 +33,8 @@ import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './tr
 export interface PeerTransportOptions
   extends
     ClientUrlExchange,
-    Pick<OwnSide, 'keys' | 'formerClusters' | 'foundings' | 'admission' | 'currentAddress'> {
+    Pick<OwnSide, 'keys' | 'formerClusters' | 'foundings' | 'admission' | 'currentAddress'>,
+    Pick<OwnSide, 'runs'> {
   readonly network: Network;
   /** `host:port` to listen at; undefined if the owner listens and calls `accept`. */
   readonly listenAddress: string | undefined;
@@ -179,6 +180,12 @@ export class PeerTransport implements Transport {
   ): Promise<SnapshotSendResult> {
     if (this.#streams === undefined) return { kind: 'failed', reason: 'the transport is closed' };
     return this.#streams.send(to, term, snapshot, signal);
+  }
+
+  exclude(id: MemberId, reason: string): boolean {
+    const refusal = this.#own.runs?.exclude(id, reason);
+    if (refusal !== undefined) this.#peers.get(id)?.disconnect(refusal);
+    return refusal !== undefined;
   }
 
   peers(): readonly PeerStatus[] {

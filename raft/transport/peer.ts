@@ -36,6 +36,7 @@ import {
 } from './codec';
 import { reportDial } from './dial-outcome';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';
+import type { Refusal } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
 import type { PeerStatus, TransportReceiver } from './transport';
 
@@ -240,6 +241,11 @@ export class Peer {
     this.#outbound = undefined;
   }
 
+  /** Ends both links, and goes on dialling. */
+  disconnect({ code, message }: Refusal): void {
+    for (const link of [this.#inbound, this.#retiring, this.#outbound]) link?.close(code, message);
+  }
+
   /** Logs why the connection to this peer failed, at most once a minute (N2). */
   logRefusal(message: string): void {
     const { clock, logger, id } = this.#context;
@@ -274,7 +280,7 @@ export class Peer {
   }
 
   #sendFrame(link: Link, messages: readonly Message[]): void {
-    if (link.send(encodeBatch(messages))) return;
+    if (link.send(encodeBatch(messages, this.#context.own.runs?.syncedIndex(messages)))) return;
     this.#dropped += messages.length;
     this.#reportUnreachable();
   }
@@ -320,6 +326,7 @@ export class Peer {
         throw new RangeError(`Misrouted frame from ${batch.from} to ${batch.to}`);
       }
       ({ messages, application } = batch);
+      own.runs?.onReceived(id, messages, batch.syncedIndex);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       mark('frame invalid');

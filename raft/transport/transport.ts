@@ -61,6 +61,8 @@ export interface Transport {
   start(receiver: TransportReceiver): Promise<void>;
   /** Sends all messages of one turn; those to the same peer share a frame (N4). */
   send(messages: readonly Message[]): void;
+  /** @internal Rejects a peer with another history until it restarts (R72). False if it cannot. */
+  exclude?(id: MemberId, reason: string): boolean;
   peers(): readonly PeerStatus[];
   /**
    * Replaces the set of peers, ignoring this member if listed. Closes the links of removed peers,

@@ -5,6 +5,7 @@ import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId, type Wal } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
+import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
 import { isMeantToVote } from '../member-id';
 import { SCHEMA_VERSION } from '../mvcc';
@@ -25,6 +26,7 @@ import { FoundingCheck } from './membership/founding-check';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
+import { writePeerRuns } from './membership/peer-runs-file';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { ReplicaOptions } from './replica-options';
 import { isSoleVoter, type ReplicaState } from './replica-state';
@@ -60,6 +62,8 @@ export interface Parts {
   readonly keys: MemberKeys | undefined;
   readonly evidence: AuthEvidence;
   readonly foundings: FoundingCheck;
+  /** Call it once the transport is closed. */
+  readonly savePeerRuns: () => Promise<void>;
   readonly figures: () => ReplicaFigures;
   readonly jobs: MemberJobs;
   readonly failed: Promise<never>;
@@ -76,6 +80,7 @@ export interface Opened {
   readonly rebuiltMs: number;
   /** The members' logs as they were at this one's first start, if it recorded them. */
   readonly agreedLogs: LogMarks;
+  readonly peerRuns: readonly PeerRun[];
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
   readonly evidence: AuthEvidence;
@@ -117,6 +122,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clock,
     logger,
   });
+  const remembered = opened.peerRuns;
+  const runs = new PeerRuns({ log: wal.log, clock, logger, remembered, onOldCopy: fail });
+  const isKept = (peer: PeerRun): boolean => !isRemovedMember(peer.memberId as MemberId);
 
   const transport: PeerTransport = new PeerTransport({
     network,
@@ -129,6 +137,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     announcedName: config.announcedName,
     formerClusters: config.formerClusters,
     foundings,
+    runs,
     keys,
     admission,
     identity: wal.identity,
@@ -331,6 +340,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     applier,
     assembled,
     foundings,
+    savePeerRuns: () => writePeerRuns(options, runs.records().filter(isKept)),
     figures,
     server,
     completeness,

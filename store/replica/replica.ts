@@ -29,6 +29,7 @@ import { joinParts, type Parts } from './join-parts';
 import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
+import { readPeerRuns } from './membership/peer-runs-file';
 import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
@@ -88,6 +89,7 @@ export class Replica {
         wal,
         rebuiltMs,
         agreedLogs,
+        peerRuns: await readPeerRuns(options),
         clientUrls,
         keys,
         evidence,
@@ -245,6 +247,7 @@ export class Replica {
     await this.#listener.close();
     await this.#parts.clientUrls.saved();
     await this.#parts.evidence.saved();
+    await this.#parts.savePeerRuns();
     // An older release can open the state only without sweeps.
     if (this.#holdsFormat) await state.current.sweeper.finish();
     await this.#shortage.close(state);

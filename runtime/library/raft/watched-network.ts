@@ -11,13 +11,14 @@ import type {
 } from '../../../base/ports/network';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
 
-const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, CLOSE_CODES.oldIncarnation];
+const OLD_COPY: readonly number[] = [CLOSE_CODES.oldIncarnation, CLOSE_CODES.oldCopy];
+const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, ...OLD_COPY];
 
 /** A network for one member. */
 export class WatchedNetwork implements Network {
   /** The last message that rejected this member's log. Empty for another founding. */
   rejection: string | undefined;
-  /** A peer has seen a later start of this very log, so the fault cannot be the peer's. */
+  /** A peer has seen a later state of this very log, so the fault cannot be the peer's. */
   isOldCopy = false;
   /** A caller has claimed to be of another founding. Any program can. */
   hasMetOtherFounding = false;
@@ -90,7 +91,7 @@ export class WatchedNetwork implements Network {
     // A peer of another founding would reject this member too, had it been the first to notice.
     if (!isOtherFounding && (link.isClosedHere === true || !LOG_REJECTED.includes(code))) return;
     this.rejection = isOtherFounding ? '' : message;
-    this.isOldCopy ||= code === CLOSE_CODES.oldIncarnation;
+    this.isOldCopy ||= OLD_COPY.includes(code);
     if (dialled !== undefined) this.rejecters.add(dialled);
     this.onRejection();
   }
