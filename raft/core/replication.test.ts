@@ -129,6 +129,34 @@ t.test('R24 an append that contradicts what is committed stops the process', (t)
   t.end();
 });
 
+t.test('R71 R72 a message that proves lost state is recognized before the step', (t) => {
+  const initial = new Map([[TWO, memberWithLog([1, 2, 2, 2], { commitIndex: 3, term: 3 })]]);
+  const network = new CoreNetwork({ ids: memberIds(3), initial });
+  network.run();
+  const member = network.member(TWO);
+  const shown = (message: Message, { node } = member) => node.lostStateShownBy(message)?.kind;
+  t.equal(shown(append([1, 1], { term: 3, add: [2, 3] })), 'split');
+  t.equal(shown(append([3, 3], { term: 3 })), 'split');
+  t.equal(shown(append([1, 1], { term: 3, add: [2, 2, 3] })), undefined, 'an uncommitted tail');
+  t.equal(shown(append([4, 3], { term: 3 })), undefined);
+  t.equal(shown(append([1, 1], { term: 1, add: [1] })), undefined, 'a deposed leader');
+  t.equal(shown(append([1, 1], { term: 3, add: [4] })), undefined, 'an implausible append');
+  member.release(0);
+  t.equal(member.log.firstIndex(), 4);
+  t.equal(shown(append([1, 3], { term: 3 })), 'split', 'a later term than a released entry has');
+  t.equal(shown(append([1, 1], { term: 3, add: [2] })), undefined);
+
+  const beat = (term: number, commitIndex: number) =>
+    ({ kind: 'heartbeat', from: THREE, to: TWO, term, commitIndex, readBatch: 0 }) as Message;
+  t.equal(shown(beat(3, 5)), 'own');
+  t.equal(shown(beat(3, 4)), undefined);
+  t.equal(shown(beat(4, 5)), undefined, 'it has acknowledged nothing in that term');
+  const leader = elected(3).member(ONE);
+  t.equal(shown({ ...beat(1, 0), to: ONE }, leader), 'split', 'a second leader');
+  t.equal(shown({ ...beat(2, 0), to: ONE }, leader), undefined);
+  t.end();
+});
+
 t.test('R26 responses from an earlier term are ignored', (t) => {
   const network = elected(3);
   const held = network.hold(ofKind('appendEntriesResponse', { from: TWO, to: ONE }));

@@ -1,5 +1,7 @@
 /** Real members with authentication and no peer certificates: who may join, and who is a peer. */
+import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
@@ -244,6 +246,48 @@ t.test('a new member that has no state yet answers only the members that it dial
   await joiner.close();
   const files = readdirSync(join(directory, 'empty'), { recursive: true, encoding: 'utf8' });
   t.equal(files.filter((name) => name.endsWith('auth-seen.json')).length, 2, 'for a restart');
+});
+
+t.test('a member that missed auth enable serves no key at its start', async (t) => {
+  const planned = await planMembers(3);
+  const start = starter(t, 'missed');
+  const [a, , c] = await Promise.all([start(planned, 0), start(planned, 1), start(planned, 2)]);
+  const key = utf8('secret');
+  await a.replica.catchUp();
+  await etcdCaller(t, a.replica.address).ask(KV.put, { key, value: utf8('42') });
+  await secretAt(c);
+  await c.close();
+  await secretAt(a);
+  await enable(t, a);
+  const { replica } = await start(planned, 2);
+  const body = JSON.stringify({ key: btoa('secret'), serializable: true });
+  await Promise.all([
+    t.rejects(etcdCaller(t, replica.address).ask(KV.range, { key, serializable: true })),
+    fetch(`http://${replica.address}/v3/kv/range`, { method: 'POST', body }).then(({ ok }) =>
+      t.notOk(ok),
+    ),
+  ]);
+});
+
+t.test('clients of a member with a silent peer wait, and are then served', async (t) => {
+  const planned = await planMembers(2);
+  const silent = createServer((socket) => t.teardown(() => void socket.destroy()));
+  const [host, port] = planned[1]!.address.split(':');
+  await once(silent.listen(Number(port), host), 'listening');
+  t.teardown(() => void silent.close());
+  const { replica } = await starter(t, 'silent')(planned, 0);
+  const url = `http://${replica.address}`;
+  t.ok((await fetch(`${url}/livez`)).ok);
+  t.ok(replica.hearing, 'a probe does not wait');
+  await using client = connectStore({ endpoints: [replica.address], insecurePlaintext: true });
+  const body = JSON.stringify({ key: btoa('k'), serializable: true });
+  await Promise.all([
+    t.resolves(client.get('k', { serializable: true })),
+    t.resolves(
+      etcdCaller(t, replica.address).ask(KV.range, { key: utf8('k'), serializable: true }),
+    ),
+    fetch(`${url}/v3/kv/range`, { method: 'POST', body }).then(({ ok }) => t.ok(ok)),
+  ]);
 });
 
 t.test('a password that the cluster does not need is no obstacle', async (t) => {
