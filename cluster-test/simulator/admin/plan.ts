@@ -42,17 +42,12 @@ export function drawPlan(seed: string): AdminPlan {
   return { size, pace: random.pick(['busy', 'calm']), home, neighbour };
 }
 
-/**
- * A member without a token belongs to any cluster that lists its name at its address, since the
- * settings of an added member have none. So with the same names, and one token missing, the
- * clusters share only one address.
- */
+/** With the same names, only the token tells the two clusters apart. */
 function drawNeighbour(random: Random, homeNames: string[], homeToken: string): ClusterSettings {
   const hasSameNames = random.unit() < 0.5;
   const token = hasSameNames || random.unit() < 0.5 ? 'neighbour' : homeToken;
-  const maySharePeers = !hasSameNames || homeToken !== DEFAULT_TOKEN;
   const entries = homeNames.slice(0, random.pick([1, 3])).map((name, i): [string, string] => {
-    const isShared = i === 0 || (maySharePeers && random.unit() < 0.6);
+    const isShared = i === 0 || random.unit() < 0.6;
     return [hasSameNames ? name : `n${i + 1}`, isShared ? name : `n${i + 1}`];
   });
   return { ...identitiesOf(new Map(entries), token), isSelfHealing: false, hasBackups: false };
