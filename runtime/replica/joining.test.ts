@@ -14,6 +14,7 @@ import { encodeHello, type Hello } from '../../raft/transport/codec';
 import { CLOSE_CODES } from '../../raft/transport/hello';
 import { SCHEMA_VERSION } from '../../store/mvcc';
 import { Auth, KV } from '../../store/etcd/proto';
+import { enterService } from '../etcd/member/promotion';
 import { memberOptions } from '../library/store/test-support';
 import type { NamedMember } from '../options';
 import { connectStore, openStore } from '../store-entry';
@@ -253,7 +254,11 @@ t.test('a member that missed auth enable serves no key at its start', async (t) 
   const start = starter(t, 'missed');
   const [a, , c] = await Promise.all([start(planned, 0), start(planned, 1), start(planned, 2)]);
   const key = utf8('secret');
-  await a.replica.catchUp();
+  await enterService(
+    a.replica,
+    { clock: new RealClock(), logger: nullLogger },
+    new AbortController().signal,
+  );
   await etcdCaller(t, a.replica.address).ask(KV.put, { key, value: utf8('42') });
   await secretAt(c);
   await c.close();

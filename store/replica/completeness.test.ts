@@ -178,6 +178,15 @@ t.test('a member that hears a leader does not wait for a silent peer', async (t)
   t.ok(member.replica!.mayServe);
 });
 
+t.test('a member that has heard or missed each peer does not wait for a leader', async (t) => {
+  const { cluster, simulator, founders, followers } = await started('heard');
+  for (const member of founders) cluster.kill(member);
+  for (const member of followers) await cluster.start(member);
+  const replica = followers[1].replica!;
+  await simulator.runUntil('serves', () => replica.mayServe);
+  t.notOk(replica.knowsLeader);
+});
+
 t.test('evidence of an auth enable that the cluster has lost does not block it', async (t) => {
   const { cluster, simulator, followers, run } = await started('stale');
   const [member] = followers;
