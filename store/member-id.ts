@@ -3,7 +3,6 @@
  * the last digits of its ID record whether a voter was requested. The request thus reaches the new
  * member without a field in the log, which older releases would reject.
  */
-import { hexDigest } from '../base/digest';
 import { randomHexId } from '../base/encoding/hex-id';
 import type { Random } from '../base/ports/random';
 
@@ -20,9 +19,4 @@ export function newMemberId(random: Random, role: 'voter' | 'learner'): string {
 /** Whether the member was added as a voter. */
 export function isMeantToVote(memberId: string): boolean {
   return memberId.endsWith(VOTER_SUFFIX);
-}
-
-/** The ID of a founding member. All releases must agree. */
-export function founderIdOf(clusterId: string, name: string): string {
-  return hexDigest('sha256', `${clusterId}/${name}`).slice(0, 16);
 }

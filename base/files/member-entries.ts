@@ -3,7 +3,7 @@
 /** macOS ignores the case. */
 const NAMES = [
   /^(lock|state|shared|rejected|removed|never-started|healing-id|wal(\.new|\.damaged-\d+)?)$/i,
-  /^(member|first-start|unproven|rebuilt|auth-seen|client-urls|peers|peer-access|peer-runs)\.json$/i,
+  /^(member|first-start|unproven|rebuilt|auth-seen|client-urls|peers|peer-(access|runs))\.json$/i,
 ];
 const TEMPORARY = /(\.keelson-\d+)?\.tmp$/;
 

@@ -55,7 +55,7 @@ function contradictedIndex({ log }: RaftState, message: AppendEntries): Index | 
   return undefined;
 }
 
-/** Of a released entry, it is only known that its term is at most that of the last released one. */
+/** A released entry's term is unknown, but at most that of the last released one. */
 function contradicts(log: RaftState['log'], index: Index, term: number): boolean {
   const own = log.termAt(index);
   if (own !== undefined) return own !== term;

@@ -18,8 +18,7 @@ import {
   type FailureKind,
   type Proposer,
 } from '../service';
-import { PeerTransport, type PeerOptions } from '../transport';
-import { PeerRuns } from '../transport/peer-runs';
+import { PeerRuns, PeerTransport, type PeerOptions } from '../transport';
 import { describeDispute } from './dispute-text';
 import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';

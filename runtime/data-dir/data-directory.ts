@@ -22,7 +22,7 @@ import { withFileLock } from '../../base/node/file-lock';
 import { HeldDirectory } from '../../base/node/held-directory';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
-import { founderIdOf } from '../../store/member-id';
+import { founderIdOf } from '../../store/replica/membership/founder-id';
 import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
 import { atOwnPath, confirmOwnPath } from './own-directories';
 

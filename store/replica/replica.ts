@@ -155,7 +155,7 @@ export class Replica {
     return this.#mayServe() ? this.#parts.completeness.gap() : 'rebuilt';
   }
 
-  /** Set after a start, until its peers could tell of a missed `auth enable`. Clients wait for it. */
+  /** What clients wait for after a start, until peers could tell of a missed `auth enable`. */
   get hearing(): Promise<void> | undefined {
     return this.#parts.hearing.pending;
   }

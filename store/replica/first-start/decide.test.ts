@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { MemberFounding } from '../../founding';
 import type { MemberStatus } from '../../kv';
-import { founderIdOf } from '../../member-id';
+import { founderIdOf } from '../membership/founder-id';
 import type { MemberAddress, MemberInfo } from '../../membership';
 import { decide } from './decide';
 import { LastingFacts } from './lasting-facts';

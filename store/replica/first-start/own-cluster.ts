@@ -4,7 +4,7 @@
  * have the ID that follows from the settings: a recovery changes it, and so does a longer list.
  */
 import { sharesHost } from '../../../base/peer-address';
-import { founderIdOf } from '../../member-id';
+import { founderIdOf } from '../membership/founder-id';
 import type { MemberAddress } from '../../membership';
 import { ownEntry, type EmptyMember, type RunningPeer } from './settings';
 
