@@ -18,7 +18,8 @@ import {
   type FailureKind,
   type Proposer,
 } from '../service';
-import { PeerRuns, PeerTransport, type PeerOptions } from '../transport';
+import { PeerTransport, type PeerOptions } from '../transport';
+import { PeerRuns } from '../transport/peer-runs';
 import { describeDispute } from './dispute-text';
 import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';

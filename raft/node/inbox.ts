@@ -9,7 +9,8 @@
  *   the leader's window. Dropping them would make the leader send a whole window again and again.
  */
 import type { AppendEntries, MemberId, Message, RawNode } from '../core';
-import { oldCopyError, type Transport } from '../transport';
+import type { Transport } from '../transport';
+import { oldCopyError } from '../transport/peer-runs';
 import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
 import type { CatchUp } from './catch-up';

@@ -1,5 +1,4 @@
 /** The transport between members. */
-export { oldCopyError, PeerRuns, SPLIT_HISTORY_ERROR, type PeerRun } from './peer-runs';
 export { PeerTransport, type PeerTransportOptions } from './peer-transport';
 export {
   DEFAULT_SNAPSHOT_STREAM,

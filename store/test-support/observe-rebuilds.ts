@@ -1,6 +1,6 @@
 /** Reveals rebuilds, which would otherwise hide a state that is corrupt without cause (S3, S7). */
 import { nullLogger, type Logger } from '../../base/ports/logger';
-import { SPLIT_HISTORY_ERROR } from '../../raft';
+import { SPLIT_HISTORY_ERROR } from '../../raft/transport/peer-runs';
 import { REBUILD_WARNING } from '../replica/recovery/state-rebuild';
 
 /**

@@ -114,6 +114,7 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/limits.ts',
   'raft/node/apply-whole-log.ts',
   'raft/service/member-table.ts',
+  'raft/transport/peer-runs.ts',
   'raft/wal/assess.ts',
   'raft/wal/heal.ts',
   'store/engine/level-engine.ts',

@@ -5,7 +5,7 @@
  * moment apart, would reject each other.
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
-import type { PeerRun } from '../../../raft';
+import type { PeerRun } from '../../../raft/transport/peer-runs';
 import type { ReplicaOptions } from '../replica-options';
 
 const FILE = 'peer-runs.json';
