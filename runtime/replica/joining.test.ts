@@ -251,7 +251,7 @@ t.test('a new member that has no state yet answers only the members that it dial
 
 t.test('a member that missed auth enable serves no key at its start', async (t) => {
   const planned = await planMembers(3);
-  const start = starter(t, 'missed');
+  const start = starter(t, 'missed-enable');
   const [a, , c] = await Promise.all([start(planned, 0), start(planned, 1), start(planned, 2)]);
   const key = utf8('secret');
   await enterService(
