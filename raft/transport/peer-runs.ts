@@ -45,7 +45,7 @@ export interface PeerRun extends Reach {
 
 /** This member's log, and where it reports. */
 export interface PeerRunsOptions {
-  readonly log: Pick<Wal['log'], 'initialState' | 'lastIndex'>;
+  readonly log: Pick<Wal['log'], 'initialState' | 'lastIndex' | 'termAt'>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** From `records` in an earlier run. */
@@ -79,7 +79,11 @@ export class PeerRuns implements Runs {
   }
 
   syncedIndex(messages: readonly Message[]): number | undefined {
-    return messages.some(isFromLeader) ? this.#options.log.lastIndex() : undefined;
+    const { log } = this.#options;
+    const term = messages.findLast(isFromLeader)?.term;
+    if (term === undefined) return undefined;
+    // Before a leader's first entry is synced, the WAL may still end in entries that it replaces.
+    return log.termAt(log.lastIndex()) === term ? log.lastIndex() : 0;
   }
 
   objection(hello: Hello): Refusal | undefined {

@@ -16,7 +16,7 @@ const SIZE_MIN = 512 * 1024;
 const SIZE_AT_START = 2 * 1024 * 1024;
 /** The default of `maxInflightBytes`: more would only wait for the followers. */
 const SIZE_MAX = 8 * 1024 * 1024;
-const TARGET_MS_MIN = 150;
+const TARGET_MS_MIN = 300;
 /** Members that share a bottleneck can raise each other's targets, but not beyond this. */
 const TARGET_MS_MAX = 2_000;
 /** The target as a multiple of the base delay: a write may wait for an earlier sync. */
