@@ -1,4 +1,4 @@
-/** The file that says which directory of an engine set is in use: `<generation> <crc32 in hex>\n`. */
+/** The file that names the directory in use of an engine set: `<generation> <crc32 in hex>\n`. */
 import { bytesId, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { damagedState } from '../errors';
