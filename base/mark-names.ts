@@ -41,7 +41,6 @@ export const STORAGE_MARK_NAMES = [
   'background work yielded',
   'sweep waits for space',
   'sweep waits for merges',
-  'pinned tables taken back',
   'past count from the revision log',
   'past count by a scan',
   'past versions from the revision log',

@@ -131,6 +131,11 @@ export class Member {
 
   write(command: Command): void {
     this.log.append(command, this.#options.clock.wallMs());
+    const body = toBytes<CommandBody>(command);
+    if (body.kind !== 'deleteRange' || 'key' in body.range || this.isStopped) return;
+    // As a proposer does (S76), but beside the apply. A failure that matters fails the apply too.
+    const { counter } = this.state;
+    if (!counter.isBuilt) this.spawn(counter.readRange(body.range).catch(() => undefined));
   }
 
   /** Resolves when it has applied the log. If it exits instead, only {@link failure} says so. */

@@ -2,7 +2,6 @@
  * Takes space back from background work before clients' writes run out of it (S78). The table check
  * keeps merged tables for some seconds, and a backup or a scan keeps them until it ends.
  */
-import { mark } from '../../../base/mark';
 import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
@@ -31,7 +30,6 @@ export class TightDiskJob implements Job {
     });
     const spareBytes = await state.reclaimer.lastingSpareBytes();
     if (pinnedBytes <= Math.max(spareBytes, state.tuning.reclaim.spareBytes)) return;
-    mark('pinned tables taken back');
     const cause = `it keeps ${pinnedBytes} bytes of replaced tables on a disk that is nearly full`;
     // A peer that lacks the state matters more, as long as writes have their share.
     const ended = state.exports.closeAll(cause, { sparesPeers: spareBytes >= 0 });
