@@ -160,7 +160,7 @@ module.exports = tseslint.config(
       'base/node/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,keep-owner}.ts',
       'runtime/{data-dir,library/store/shared}/**',
       'runtime/cluster/{up-file,up-members,supervisor/child-process}.ts',
-      'store/engine/level-originals.ts',
+      'store/engine/level/verification/unverified-links.ts',
       // The kernel's files, and keelson's own installation.
       'base/node/{inherited-descriptors,level-descriptors,memory-limit,open-files-limit,process-metrics}.ts',
       'base/node/{api-files,child-process,compiled-code,is-executable,package-info}.ts',

@@ -4,8 +4,8 @@ import { test, type Killer, type Mutant } from './mutant';
 const ENGINE = test('store/engine/engine-files');
 const STATE = test('store/replica/snapshots/snapshot-files');
 
-const PIN = 'store/engine/level-pin.ts';
-const RECEIVE = 'store/engine/level-receive.ts';
+const PIN = 'store/engine/level/transfer/outgoing-files.ts';
+const RECEIVE = 'store/engine/level/transfer/incoming-files.ts';
 const IMPORT = 'store/state/snapshot/file-import.ts';
 const TAKE = 'store/replica/snapshots/take-snapshot.ts';
 
@@ -31,7 +31,7 @@ export const FILE_MUTANTS: readonly Mutant[] = [
     `if (missing.length >= 0) return;`,
   ]),
   mutant('S74', 'files: the manifest keeps the tables that are gone', ENGINE, [
-    'store/engine/level-manifest.ts',
+    'store/engine/level/formats/manifest.ts',
     `else if (tag === TAG.deletedFile) this.#newFiles.delete(number);`,
     `else if (tag === TAG.deletedFile) this.#newFiles.has(number);`,
   ]),
@@ -41,7 +41,7 @@ export const FILE_MUTANTS: readonly Mutant[] = [
     `capture()`,
   ]),
   mutant('S74, S72', 'files: they are sent before the checks of a start', ENGINE, [
-    'store/engine/level-engine-set.ts',
+    'store/engine/level/level-engine-set.ts',
     `abortable(opened.verified(), signal)`,
     `abortable(Promise.resolve(opened), signal)`,
   ]),
@@ -61,7 +61,7 @@ export const FILE_MUTANTS: readonly Mutant[] = [
     `return size > 0;`,
   ]),
   mutant('S74', 'files: the free space is not checked', ENGINE, [
-    'store/engine/level-engine-set.ts',
+    'store/engine/level/level-engine-set.ts',
     `if (freeBytes < neededBytes) {`,
     `if (freeBytes < 0) {`,
   ]),

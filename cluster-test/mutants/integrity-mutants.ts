@@ -44,12 +44,12 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     rule: 'S7',
     patches: [
       {
-        file: 'store/engine/level-prepare.ts',
+        file: 'store/engine/level/recovery/prepare.ts',
         old: `    await files.checkTable(table, () => Promise.resolve());\n`,
         new: '',
       },
     ],
-    killers: [test('store/engine/level-files'), test('store/state/integrity/bit-flips')],
+    killers: [test('store/engine/level/level-files'), test('store/state/integrity/bit-flips')],
   },
   {
     name: 'a restart forgets that the state is damaged',

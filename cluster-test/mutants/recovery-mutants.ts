@@ -8,44 +8,48 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     rule: 'S3',
     patches: [
       {
-        file: 'store/engine/level-recovery.ts',
+        file: 'store/engine/level/recovery/recover-files.ts',
         old: `    await cutFile(files, name, keptBytes, logger);\n`,
         new: '',
       },
     ],
-    killers: [test('store/engine/level-recovery')],
+    killers: [test('store/engine/level/recovery/recover-files')],
   },
   {
     name: 'recovery keeps a log after an incomplete one',
     rule: 'S3',
     patches: [
-      { file: 'store/engine/level-recovery.ts', old: `sequence === next`, new: `sequence >= next` },
+      {
+        file: 'store/engine/level/recovery/recover-files.ts',
+        old: `sequence === next`,
+        new: `sequence >= next`,
+      },
     ],
-    killers: [test('store/engine/level-recovery')],
+    killers: [test('store/engine/level/recovery/recover-files')],
   },
   {
     name: 'recovery trusts an outdated CURRENT',
     rule: 'S3',
     patches: [
       {
-        file: 'store/engine/level-recovery.ts',
+        file: 'store/engine/level/recovery/recover-files.ts',
         old: `newerVersion(files, newer)`,
         new: `newerVersion(files, [])`,
       },
     ],
-    killers: [test('store/engine/level-recovery')],
+    killers: [test('store/engine/level/recovery/recover-files')],
   },
   {
     name: 'recovery drops a synced change of the manifest',
     rule: 'S7',
     patches: [
       {
-        file: 'store/engine/level-recovery.ts',
+        file: 'store/engine/level/recovery/recover-files.ts',
         old: `names.has(fileName(version.manifest.logNumber, 'log')) &&`,
         new: `version.manifest.logNumber > 0 &&`,
       },
     ],
-    killers: [test('store/engine/level-recovery')],
+    killers: [test('store/engine/level/recovery/recover-files')],
   },
   {
     name: 'an engine keeps the batches after a lost one',

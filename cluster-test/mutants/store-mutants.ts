@@ -251,7 +251,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'R43',
     patches: [
       {
-        file: 'store/engine/level-engine-set.ts',
+        file: 'store/engine/level/level-engine-set.ts',
         old: `    await this.#writePointer(generation);\n        this.#pointer = generation;`,
         new: `    this.#pointer = generation;`,
       },

@@ -173,8 +173,12 @@ export const SWEEP_MUTANTS: readonly Mutant[] = [
     name: 'a snapshot outlasts a flush',
     rule: 'S64',
     patches: [
-      { file: 'store/engine/level-snapshots.ts', old: `#writes += 1`, new: `#writes += 0` },
+      {
+        file: 'store/engine/level/read-write/snapshots.ts',
+        old: `#writes += 1`,
+        new: `#writes += 0`,
+      },
     ],
-    killers: [test('store/engine/level-snapshots')],
+    killers: [test('store/engine/level/read-write/snapshots')],
   },
 ];

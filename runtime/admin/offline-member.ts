@@ -15,7 +15,7 @@ import { lockForReading } from '../../base/node/directory-lock';
 import { nullLogger } from '../../base/ports/logger';
 import { inspectLog } from '../../raft';
 import type { OfflineMember } from '../../store/backup/offline-member';
-import { LevelEngineSet } from '../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../store/engine/level/level-engine-set';
 import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
 import { withOwnDirectory } from '../data-dir/own-directories';
 

@@ -6,7 +6,7 @@ import { describeWithCauses } from '../../base/thrown';
 import { cutUnusedTail } from '../../raft/wal/cut-tail';
 import { removeRetained } from '../../raft/wal/retained-log';
 import type { EngineSet } from '../../store/engine';
-import { isShortage } from '../../store/engine/level-errors';
+import { isShortage } from '../../store/engine/level/errors';
 import { Replica } from '../../store/replica';
 
 const RETRY_MS = { first: 500, max: 8_000 } as const;

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { HeldDirectory, RealDisk } from '../../base/node';
-import { levelChecksum } from '../../store/engine/level-checksum';
-import { LevelEngineSet } from '../../store/engine/level-engine-set';
+import { levelChecksum } from '../../store/engine/level/formats/checksum';
+import { LevelEngineSet } from '../../store/engine/level/level-engine-set';
 import { probeLevel } from './probe-level';
 
 // With two tables a scan compares keys and aborts. With one, only a point read does.

@@ -11,7 +11,7 @@ import {
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
-import { LevelEngineSet } from '../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../store/engine/level/level-engine-set';
 import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';

@@ -15,10 +15,10 @@ import {
   type PinnedFiles,
 } from './engine-files';
 import { transferFiles } from './engine-set-conformance';
-import { LevelEngineSet } from './level-engine-set';
-import { POINTER_FILE } from './level-pointer';
-import { nameOfFile } from './level-pin';
-import { fileOfRecord, LevelRecordReader } from './level-records';
+import { LevelEngineSet } from './level/level-engine-set';
+import { POINTER_FILE } from './level/formats/pointer';
+import { nameOfFile } from './level/transfer/outgoing-files';
+import { fileOfRecord, LevelRecordReader } from './level/formats/records';
 
 const ALL = { start: new Uint8Array(0) };
 const random = new SeededRandom('engine files');

@@ -8,9 +8,9 @@ import { utf8 } from '../../base/encoding/bytes';
 import { HeldDirectory, RealClock, RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { engineSetConformance } from './engine-set-conformance';
-import { LevelEngineSet } from './level-engine-set';
-import { POINTER_FILE } from './level-pointer';
-import { LevelSnapshots } from './level-snapshots';
+import { LevelEngineSet } from './level/level-engine-set';
+import { POINTER_FILE } from './level/formats/pointer';
+import { LevelSnapshots } from './level/read-write/snapshots';
 import { MemoryEngineSet } from './memory-engine-set';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-engines-'));

@@ -9,8 +9,8 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../base/node';
 import { engineConformance } from './conformance';
-import { openLevelEngine } from './level-engine';
-import { fileName, LevelFiles } from './level-files';
+import { openLevelEngine } from './level/level-engine';
+import { fileName, LevelFiles } from './level/level-files';
 import { MemoryEngine } from './memory-engine';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-engine-'));

@@ -6,7 +6,7 @@
  *   3. jobs that can wait the copies that a sweep makes, and the tables that readers pin
  *   4. retained history   a share of what is spare
  *
- * The WAL takes its segments in advance, and `level-headroom.ts` holds writes back when even the
+ * The WAL takes its segments in advance, and `space/headroom.ts` holds writes back when even the
  * first share is gone.
  */
 import { assert } from '../../base/assert';

@@ -1,7 +1,7 @@
 /** What a replica does while its state cannot be written: it takes no entries, and waits (S66). */
 import { nullLogger } from '../../base/ports/logger';
 import type { Wal } from '../../raft';
-import { isShortage } from '../engine/level-errors';
+import { isShortage } from '../engine/level/errors';
 import type { ReplicaOptions } from './replica-options';
 
 /** Makes the state's writes wait for space instead of failing, until the replica stops. */

@@ -9,7 +9,7 @@ import { turnUntil } from '../../base/test-support/wait';
 import type { Alarm } from '../alarm';
 import type { CommandBody, CommandResult, OfferedMember } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
-import { openLevelEngine } from '../engine/level-engine';
+import { openLevelEngine } from '../engine/level/level-engine';
 import type { Txn } from '../kv';
 import type { Configuration } from '../mvcc';
 import type { StateEntry } from './apply/batch-result';

@@ -11,9 +11,9 @@ import { salvageDamaged, type SalvageReport } from '../backup/damaged/salvage-da
 import { openSnapshotFile, readState } from '../backup/snapshot-file';
 import { encodeCommand, type CommandBody, type CommandOrigin } from '../command';
 import { MemoryEngine, MemoryEngineSet, type KvEngine } from '../engine';
-import { LevelEngineSet } from '../engine/level-engine-set';
-import { LevelFiles } from '../engine/level-files';
-import type { LevelTable } from '../engine/level-manifest';
+import { LevelEngineSet } from '../engine/level/level-engine-set';
+import { LevelFiles } from '../engine/level/level-files';
+import type { LevelTable } from '../engine/level/formats/manifest';
 import type { KeyValue } from '../kv';
 import { decodeEntry } from '../replica';
 import { StateRestore, StateStore } from '../state';

@@ -19,7 +19,7 @@ export const PROMISES: Readonly<Record<string, readonly string[]>> = {
   'watch cache': ['apiserver/cacher/cacher'],
   'label selectors and `resourceVersion` semantics': ['apiserver/reads', 'apiserver/writes'],
 
-  'Within its fault model': ['raft/wal/damage', 'store/engine/level-recovery'],
+  'Within its fault model': ['raft/wal/damage', 'store/engine/level/recovery/recover-files'],
   'An acknowledged write is on the disks of a majority': ['raft/node/raft-node', 'raft/wal/wal'],
   'Reads are linearizable': ['store/replica/cluster', 'store/replica/lease-read'],
   'Watches deliver every change once and in order': ['store/replica/watch-guarantees'],

@@ -117,18 +117,17 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/transport/peer-runs.ts',
   'raft/wal/assess.ts',
   'raft/wal/heal.ts',
-  'store/engine/level-engine.ts',
-  'store/engine/level-errors.ts',
-  'store/engine/level-engine-set.ts',
-  'store/engine/level-remains.ts',
   'store/wire/server/member-turns.ts',
 ];
 
 /** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^ws$/, /^base\/node\/ws-(network|link|messages)\.ts$/],
-  [/^level$|^classic-level$/, /^store\/engine\/level-(engine|prepare|snapshots|cursor|write)\.ts$/],
-  [/^@node-rs\/crc32$/, /^store\/engine\/level-checksum\.ts$/],
+  [
+    /^level$|^classic-level$/,
+    /^store\/engine\/level\/(level-engine|\S+\/(prepare|snapshots|cursor|write-changes))\.ts$/,
+  ],
+  [/^@node-rs\/crc32$/, /^store\/engine\/level\/formats\/checksum\.ts$/],
   [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/bundled\/salsa\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],

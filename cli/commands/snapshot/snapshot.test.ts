@@ -12,7 +12,7 @@ import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../
 import { SeededRandom } from '../../../base/ports/random';
 import { SimNetwork, Simulator } from '../../../base/test-support/simulator';
 import { createLog, type SnapshotMeta } from '../../../raft';
-import { LevelEngineSet } from '../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import type { Revision } from '../../../store/kv';
 import { Replica } from '../../../store/replica';
 import { StateImport, StateStore } from '../../../store/state';

@@ -19,7 +19,7 @@ import {
 } from '../../../raft';
 import { encodeConfChange } from '../../../raft/core';
 import { openOrHealWal } from '../../../raft/wal/heal';
-import { LevelEngineSet } from '../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { StateStore } from '../../../store/state';
 import { punchHoles } from '../../../raft/test-support/holes';
 import { startRaftNode } from '../../../runtime/raft-entry';

@@ -19,7 +19,7 @@ import type {
   WatchOptions,
 } from '../../../store';
 import { isStoreError } from '../../../store';
-import { openLevelEngine } from '../../../store/engine/level-engine';
+import { openLevelEngine } from '../../../store/engine/level/level-engine';
 import { openLocalStore } from '../../../store/replica';
 import { createKvClient, KvServer, type KvClient } from '../../../store/wire';
 import { startEtcdMember } from '../../../store/test-support/etcd-member';

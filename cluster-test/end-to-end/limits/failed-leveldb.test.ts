@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../base/node';
 import { readAll, type KvEngine } from '../../../store/engine';
-import { LevelEngineSet } from '../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import {
   empty,
   fill,

@@ -9,7 +9,7 @@ import { reserveAddress } from '../../../base/test-support/free-ports';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
 import type { EngineIterateOptions } from '../../../store/engine/engine';
-import { LevelEngineSet } from '../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { startKeelson } from '../../../testing';
 
 const [scene = '', directory = ''] = process.argv.slice(2);

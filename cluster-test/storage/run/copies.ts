@@ -5,7 +5,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import type { SnapshotMeta } from '../../../raft';
 import { planRestore, restoreState, type RestorePlan } from '../../../store/backup/restore';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
-import { LevelEngineSet } from '../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { expectSame } from '../check/violation';
 import { Log } from '../model/log';
 import { ALL } from '../model/plain';

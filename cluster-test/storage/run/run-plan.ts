@@ -7,7 +7,7 @@
  *   anything else ............................ the run fails
  */
 import { hasCode } from '../../../base/error';
-import { isShortage } from '../../../store/engine/level-errors';
+import { isShortage } from '../../../store/engine/level/errors';
 import { checkReach } from '../check/retained';
 import { WrongResult } from '../check/violation';
 import { ALL } from '../model/plain';

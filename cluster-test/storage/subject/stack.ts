@@ -8,7 +8,7 @@ import { ManualClock } from '../../../base/test-support/manual-clock';
 import { openFilesLimit } from '../../../base/node';
 import type { CommandBody } from '../../../store/command';
 import { OverlayEngineSet } from '../../../store/engine';
-import { LevelEngineSet } from '../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { Applier, QUOTA_BYTES } from '../../../store/replica';
 import { assembleStore, type AssembledStore } from '../../../store/replica/assemble-store';
 import { localMembership } from '../../../store/replica/local/local-membership';

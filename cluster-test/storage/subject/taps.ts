@@ -3,9 +3,9 @@
  * have no injected port, and a run must be able to delay them, fail them and see their order.
  */
 import { Level } from 'level';
-import { OriginalTables } from '../../../store/engine/level-originals';
-import { LevelReads } from '../../../store/engine/level-reads';
-import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level-snapshots';
+import { OriginalTables } from '../../../store/engine/level/verification/unverified-links';
+import { LevelReads } from '../../../store/engine/level/read-write/reads';
+import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level/read-write/snapshots';
 
 /** What a run does at those calls. A read is identified by its array of keys. */
 export interface Taps {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import type { OnProgress } from '../../../store/backup/progress';
 import { isEtcdSnapshot, writeSnapshotFile } from '../../../store/backup/snapshot-file';
-import { openLevelEngine } from '../../../store/engine/level-engine';
+import { openLevelEngine } from '../../../store/engine/level/level-engine';
 import { buildSnapshot, type ForeignChange } from '../../../store/state';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import { Bbolt, type BboltFile } from './bbolt';

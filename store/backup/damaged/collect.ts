@@ -4,7 +4,7 @@
  */
 import { bytesId, viewOf } from '../../../base/encoding/bytes';
 import type { EngineRange, KvEngine } from '../../engine';
-import type { LevelChange, LevelLayer, LevelRemains } from '../../engine/level-remains';
+import type { LevelChange, LevelLayer, LevelRemains } from '../../engine/level/recovery/remains';
 import { isCorruption } from '../../errors';
 import { asRange, isInRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';

@@ -10,7 +10,7 @@ import { CommandError } from '../../../base/failure';
 import type { Disk } from '../../../base/ports/disk';
 import { ROOT, type AuthTable } from '../../auth';
 import type { EngineSet, KvEngine } from '../../engine';
-import { LevelRemains } from '../../engine/level-remains';
+import { LevelRemains } from '../../engine/level/recovery/remains';
 import { countBelow, isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
 import { emptyApplied, META_KEYS, type AppliedRecord } from '../../mvcc';

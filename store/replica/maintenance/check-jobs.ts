@@ -3,7 +3,7 @@ import { hasCode } from '../../../base/error';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { describeWithCauses } from '../../../base/thrown';
-import { isShortage } from '../../engine/level-errors';
+import { isShortage } from '../../engine/level/errors';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { ServedState } from '../replica-state';
 import type { Job } from './scheduler';

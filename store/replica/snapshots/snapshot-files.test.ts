@@ -9,7 +9,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { CommandBody } from '../../command';
 import { MemoryEngineSet, OverlayEngineSet, readAll } from '../../engine';
-import { LevelEngineSet } from '../../engine/level-engine-set';
+import { LevelEngineSet } from '../../engine/level/level-engine-set';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { currentKey, META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';

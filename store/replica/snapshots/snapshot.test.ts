@@ -12,7 +12,7 @@ import { KeelsonError } from '../../../base/error';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
-import { LevelEngineSet } from '../../engine/level-engine-set';
+import { LevelEngineSet } from '../../engine/level/level-engine-set';
 import type { StoreError } from '../../errors';
 import type { ListResult, Revision, WatchBatch } from '../../kv';
 import {

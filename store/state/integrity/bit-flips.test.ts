@@ -16,7 +16,7 @@ import { RealClock, RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { MemoryEngine, type EngineSet } from '../../engine';
-import { LevelEngineSet } from '../../engine/level-engine-set';
+import { LevelEngineSet } from '../../engine/level/level-engine-set';
 import { isStoreError } from '../../errors';
 import type { KeyValue } from '../../kv';
 import { tuningWith } from '../../tuning';

@@ -13,7 +13,7 @@ import { forceNewCluster } from '../../../../runtime/etcd/member/new-cluster';
 import { startRaftNode } from '../../../../runtime/raft-entry';
 import { probeLevel } from '../../../../runtime/replica/probe-level';
 import { openStore } from '../../../../runtime/store-entry';
-import { LevelEngineSet } from '../../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set';
 import { newDirectory, Volume } from './volumes';
 
 const logger = nullLogger;

@@ -16,7 +16,7 @@ import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
-import { LevelEngineSet } from '../../../../store/engine/level-engine-set';
+import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set';
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';

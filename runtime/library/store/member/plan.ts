@@ -52,7 +52,7 @@ export const SOLE_ADDRESS = 'localhost:0';
 
 /** A store without peers is often small, and opened by short programs. */
 const SOLE_CONFIG = {
-  // On a full disk, the spare segment must free more than the floor of `level-headroom.ts`.
+  // On a full disk, the spare segment must free more than the floor of `space/headroom.ts`.
   smallWal: { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 },
   tuning: { countedBytesMax: 0 },
 };

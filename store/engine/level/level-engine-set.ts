@@ -1,0 +1,386 @@
+/**
+ * A set of LevelDB directories (R43, R46), one for each generation of the state:
+ *
+ *   state/CURRENT-STATE    "<generation> <crc32, 8 hex digits>\n": which directory is in use
+ *   state/<generation>/    LevelDB, or links to the files that another member is being sent
+ *   state/damaged/         the last one that was found damaged and replaced; nothing reads it
+ *
+ * The pointer is replaced by a rename of a synced file and a sync of the directory; before that,
+ * the new directory and its name are synced. It is written before the very first directory is made,
+ * so that directories without a pointer are never mistaken for leftovers of a crash.
+ */
+import { basename, join } from 'node:path';
+import { assert } from '../../../base/assert';
+import { Serial } from '../../../base/async/serial';
+import { abortable } from '../../../base/async/abortable';
+import { delay } from '../../../base/ports/clock';
+import type { Disk } from '../../../base/ports/disk';
+import { damagedState, storeError } from '../../errors';
+import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
+import type { KvEngine } from '../engine';
+import type { IncomingFiles, PinnedFiles } from '../engine-files';
+import type {
+  BetweenApplies,
+  EngineSet,
+  OpenOptions,
+  OtherFiles,
+  ShortageHandler,
+} from '../engine-set';
+import { FreeSpace } from '../free-space';
+import type { LevelEngineOptions, OpenedLevel } from './contract';
+import { openLevelEngine } from './level-engine';
+import { isShortage } from './errors';
+import { LevelFiles } from './level-files';
+import { linkLevelFiles } from './recovery/link-files';
+import { FOLDER as UNVERIFIED } from './verification/unverified-links';
+import { PatientEngine } from './recovery/reopening-engine';
+import { PinnedLevelFiles } from './transfer/outgoing-files';
+import { decodePointer, encodePointer, FIRST_GENERATION, POINTER_FILE } from './formats/pointer';
+import { IncomingLevelFiles } from './transfer/incoming-files';
+
+const DAMAGED = 'damaged';
+const POINTER_RETRY_MS = 250;
+
+/** The location of an engine set, and the options of its engines. */
+export interface LevelEngineSetOptions extends Omit<
+  LevelEngineOptions,
+  'directory' | 'files' | 'pinned' | 'space' | 'verifiedFirstBytesMax'
+> {
+  /** The disk of the data directory. */
+  readonly disk: Disk;
+  /** The real path of the root of `disk`, because LevelDB opens its files itself. */
+  readonly root: string;
+  /** The engine set's directory on `disk`. Default `state`. */
+  readonly directory?: string;
+}
+
+type OpenChecks = Pick<
+  LevelEngineOptions,
+  'probe' | 'loggedSequence' | 'verifiedFirstBytesMax' | 'isVerified' | 'isOnlyCopy'
+>;
+
+/** Directories of LevelDB, and a pointer file. */
+export class LevelEngineSet implements EngineSet {
+  readonly location: string;
+  readonly #options: LevelEngineSetOptions;
+  readonly #tuning: StoreTuning;
+  readonly #disk: Disk;
+  readonly #directory: string;
+  readonly #space: FreeSpace;
+  readonly #engines = new Map<number, PatientEngine>();
+  /** For a generation that an engine has moved to (S66), the one in which it was opened. */
+  readonly #origins = new Map<number, number>();
+  readonly #pointerChanges = new Serial();
+  /** The removals of links that are running. */
+  readonly #unpinning = new Set<Promise<void>>();
+  #handler: ShortageHandler | undefined;
+  #pointer = 0;
+  /** The newest generation that this process created. */
+  #newest = 0;
+
+  constructor(options: LevelEngineSetOptions) {
+    const { disk, root, directory = 'state' } = options;
+    this.#options = options;
+    this.#tuning = options.tuning ?? DEFAULT_TUNING;
+    this.#disk = disk;
+    this.#directory = directory;
+    this.location = join(root, directory);
+    this.#space = new FreeSpace({
+      freeBytes: () => disk.freeBytes(directory),
+      writesBytes: () =>
+        this.#tuning.reclaim.spareBytes + (this.#engines.get(this.#pointer)?.loggedBytes ?? 0),
+    });
+  }
+
+  async open({ isSuspect = false, isOnlyCopy = false }: OpenOptions = {}): Promise<KvEngine> {
+    assert(this.#pointer === 0, 'an engine set is opened once');
+    await this.#disk.makeDirectory(this.#directory);
+    this.#pointer = (await this.#readPointer()) ?? (await this.#begin());
+    const generations = await this.#generations();
+    for (const generation of generations) {
+      if (generation !== this.#pointer) await this.#remove(generation);
+    }
+    // Only the first generation may be missing, because its pointer is written first.
+    if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
+      throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
+    }
+    const { probe } = this.#options;
+    const { verifiedFirstBytesMax } = this.#tuning;
+    return this.#open(this.#pointer, isSuspect ? { probe } : { verifiedFirstBytesMax, isOnlyCopy });
+  }
+
+  async replaceDamaged(): Promise<KvEngine> {
+    const generations = await this.#generations();
+    // If the pointer itself is corrupt, assume that the newest generation was active.
+    if (this.#pointer === 0) this.#pointer = Math.max(FIRST_GENERATION, ...generations);
+    await this.#engines.get(this.#pointer)?.close();
+    for (const generation of generations) {
+      if (generation > this.#pointer) await this.#remove(generation);
+    }
+    return this.create();
+  }
+
+  async create(): Promise<KvEngine> {
+    assert(this.#pointer > 0, 'an engine set is open before something is created in it');
+    return this.#open(this.#nextGeneration());
+  }
+
+  async pinFiles(
+    engine: KvEngine,
+    betweenApplies: BetweenApplies,
+    signal?: AbortSignal,
+  ): Promise<PinnedFiles> {
+    // Until then, a table may come from the merge of a damaged one (S72).
+    const opened = this.#engines.get(this.#generationOf(engine)) as PatientEngine;
+    await abortable(opened.verified(), signal);
+    const from = this.#generationOf(engine);
+    const to = this.#nextGeneration();
+    const pinned = new PinnedLevelFiles({
+      ...this.#options,
+      source: this.#filesOf(from),
+      from: this.#path(from),
+      to: this.#path(to),
+      onClosed: () => {
+        // If it fails, the next start removes the directory.
+        const forget = (): void => void this.#unpinning.delete(removal);
+        const removal = this.#remove(to).then(forget, forget);
+        this.#unpinning.add(removal);
+      },
+    });
+    try {
+      await pinned.pin(betweenApplies);
+      if (this.#engines.get(from) === engine) return pinned;
+      throw storeError('STORE_STOPPED', 'Snapshot export aborted: the state has moved');
+    } catch (error) {
+      pinned.close();
+      throw error;
+    }
+  }
+
+  async receiveFiles(bytes: number): Promise<IncomingFiles> {
+    assert(this.#pointer > 0, 'an engine set is open before something is created in it');
+    const freeBytes = await this.#space.freeBytes();
+    const neededBytes = bytes + Math.max(this.#tuning.spareBytes, this.#space.claimedBytes);
+    if (freeBytes < neededBytes) {
+      throw storeError(
+        'STORE_NO_SPACE',
+        `The snapshot's files need ${neededBytes} bytes in ${this.location}, and ` +
+          `${freeBytes} are free`,
+      );
+    }
+    const generation = this.#nextGeneration();
+    const files = this.#filesOf(generation);
+    await files.makeDirectory();
+    return new IncomingLevelFiles({
+      disk: this.#disk,
+      directory: this.#path(generation),
+      files,
+      reservation: this.#space.reserve(bytes),
+      open: () => this.#open(generation, { isVerified: true }),
+      remove: () => this.#remove(generation),
+    });
+  }
+
+  async discard(engine: KvEngine): Promise<void> {
+    const generation = this.#generationOf(engine);
+    assert(generation !== this.#pointer, 'the engine in use is not discarded');
+    await this.#remove(generation);
+  }
+
+  async switchTo(engine: KvEngine): Promise<void> {
+    const generation = this.#generationOf(engine);
+    assert(generation > this.#originOf(this.#pointer), 'only what was received later takes over');
+    await this.#pointerChanges.run(() => this.#activate(generation));
+    if (this.#handler) this.waitOnShortage(this.#handler);
+  }
+
+  /** An engine that receives a snapshot fails instead, which frees its space. */
+  waitOnShortage(handler: ShortageHandler): void {
+    this.#handler = handler;
+    this.#engines.get(this.#pointer)?.waitOnShortage(handler);
+  }
+
+  async dropOthers(): Promise<void> {
+    for (const generation of await this.#generations()) {
+      const isReplaced = this.#originOf(generation) < this.#originOf(this.#pointer);
+      if (isReplaced) await this.#remove(generation);
+    }
+  }
+
+  async putAside(): Promise<void> {
+    const older = (await this.#generations()).filter((each) => each < this.#pointer);
+    const isDatabase = new Set<number>();
+    for (const each of older) {
+      if ((await this.#disk.list(this.#path(each))).includes('CURRENT')) isDatabase.add(each);
+    }
+    // The last one stays. That must not be a directory of pinned files.
+    older.sort((a, b) => Number(isDatabase.has(a)) - Number(isDatabase.has(b)));
+    for (const generation of older) {
+      const aside = `${this.#directory}/${DAMAGED}`;
+      await this.#disk.remove(aside);
+      await this.#disk.rename(this.#path(generation), aside);
+      this.#engines.delete(generation);
+    }
+    await this.#disk.syncDirectory(this.#directory);
+  }
+
+  async otherFiles(location: string): Promise<OtherFiles> {
+    const own = basename(location);
+    const links = await this.#disk.list(`${this.#directory}/${own}/${UNVERIFIED}`);
+    const others = (await this.#generations()).map(String).filter((name) => name !== own);
+    if (links.some((name) => name.endsWith('.ldb'))) others.push(`${own}/${UNVERIFIED}`);
+    const kept = (await this.#disk.list(this.#directory)).filter((name) => name === DAMAGED);
+    const pathOf = (name: string): string => join(this.location, name);
+    return { temporary: others.map(pathOf), kept: kept.map(pathOf) };
+  }
+
+  async close(): Promise<void> {
+    for (const engine of this.#engines.values()) await engine.close();
+    await Promise.all(this.#unpinning);
+  }
+
+  async #open(generation: number, checks: OpenChecks = {}): Promise<KvEngine> {
+    const engine = new PatientEngine(await this.#openLevel(generation, checks), {
+      space: this.#space,
+      headroom: this.#tuning.headroom,
+      reopen: (failed) => this.#reopen(failed),
+      discard: async (failed) => {
+        await failed.close();
+        await this.#remove(generationAt(failed));
+      },
+    });
+    this.#engines.set(generation, engine);
+    return engine;
+  }
+
+  /** Moves an engine to a new generation with the same files. A crash leaves either one, whole. */
+  async #reopen(failed: OpenedLevel): Promise<OpenedLevel> {
+    const from = generationAt(failed);
+    const to = this.#nextGeneration();
+    const engine = this.#engines.get(from);
+    assert(engine !== undefined, 'an engine that is written to is open');
+    this.#origins.set(to, this.#originOf(from));
+    const { loggedSequence } = failed;
+    const opened = await linkLevelFiles(this.#options, this.#path(from), this.#path(to))
+      // The new generation lacks the originals of the tables that were merged.
+      .then(() => failed.verifyMerged())
+      // The next check reports a damaged table, as it would have without the failed write (S7).
+      .then(() => this.#openLevel(to, { loggedSequence, isOnlyCopy: true }))
+      .catch(async (error: unknown) => {
+        await this.#remove(to);
+        throw error;
+      });
+    try {
+      // A snapshot may have replaced the engine meanwhile.
+      await this.#pointerChanges.run(() =>
+        from === this.#pointer ? this.#activate(to) : undefined,
+      );
+    } catch (error) {
+      await opened.close();
+      throw error;
+    }
+    this.#engines.delete(from);
+    this.#engines.set(to, engine);
+    this.#options.logger?.info('reopened the state', { directory: opened.location });
+    return opened;
+  }
+
+  /** Once this has begun, the pointer may name the generation even if it fails. */
+  async #activate(generation: number): Promise<void> {
+    for (;;) {
+      try {
+        await this.#disk.syncDirectory(this.#path(generation));
+        await this.#disk.syncDirectory(this.#directory);
+        await this.#writePointer(generation);
+        this.#pointer = generation;
+        return;
+      } catch (error) {
+        const handler = this.#handler;
+        if (handler === undefined || handler.signal.aborted || !isShortage(error)) throw error;
+        await delay(handler.clock, POINTER_RETRY_MS, handler.signal);
+      }
+    }
+  }
+
+  #nextGeneration(): number {
+    return (this.#newest = Math.max(this.#pointer, this.#newest) + 1);
+  }
+
+  #originOf(generation: number): number {
+    return this.#origins.get(generation) ?? generation;
+  }
+
+  async #openLevel(generation: number, checks: OpenChecks): Promise<OpenedLevel> {
+    const location = join(this.location, String(generation));
+    const directory = this.#path(generation);
+    const files = this.#filesOf(generation);
+    const pinned = this.#disk.pin?.(directory);
+    const { probe, verifiedFirstBytesMax } = checks;
+    const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, pinned, files };
+    const options = { ...this.#options, ...own, space: this.#space };
+    return openLevelEngine(options).catch((error: unknown) => {
+      const explained = pinned?.explain(error) ?? error;
+      pinned?.release();
+      throw explained;
+    });
+  }
+
+  async #remove(generation: number): Promise<void> {
+    await this.#engines.get(generation)?.close();
+    this.#engines.delete(generation);
+    await this.#disk.remove(this.#path(generation));
+    await this.#disk.syncDirectory(this.#directory);
+  }
+
+  /** Initializes the engine set at the first start. Fails if the directory holds anything else. */
+  async #begin(): Promise<number> {
+    const names = await this.#disk.list(this.#directory);
+    const found = names.filter((name) => !name.startsWith(POINTER_FILE));
+    if (found.includes('CURRENT')) {
+      throw storeError(
+        'STORE_INVALID',
+        `The store in ${this.location} has an unsupported pre-release layout: move the data ` +
+          'directory aside, and start again',
+        { details: { location: this.location } },
+      );
+    }
+    if (found.length > 0)
+      throw damagedState(this.location, `pointer file ${POINTER_FILE} is missing`);
+    await this.#writePointer(FIRST_GENERATION);
+    return FIRST_GENERATION;
+  }
+
+  async #readPointer(): Promise<number | undefined> {
+    const bytes = await this.#disk.readFile(`${this.#directory}/${POINTER_FILE}`);
+    return bytes && decodePointer(this.location, bytes);
+  }
+
+  async #writePointer(generation: number): Promise<void> {
+    const bytes = encodePointer(generation);
+    await this.#disk.replaceFile(`${this.#directory}/${POINTER_FILE}`, bytes);
+  }
+
+  async #generations(): Promise<number[]> {
+    const names = await this.#disk.list(this.#directory);
+    return names.filter((name) => /^[1-9][0-9]*$/.test(name)).map(Number);
+  }
+
+  #generationOf(engine: KvEngine): number {
+    const found = [...this.#engines].find(([, each]) => each === engine);
+    assert(found !== undefined, 'an engine belongs to the set it came from');
+    return found[0];
+  }
+
+  #filesOf(generation: number): LevelFiles {
+    const location = join(this.location, String(generation));
+    return new LevelFiles({ disk: this.#disk, directory: this.#path(generation), location });
+  }
+
+  #path(generation: number): string {
+    return `${this.#directory}/${generation}`;
+  }
+}
+
+function generationAt({ location }: KvEngine): number {
+  return Number(basename(location));
+}

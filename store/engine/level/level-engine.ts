@@ -1,0 +1,394 @@
+/**
+ * LevelDB as an engine. Only it and `recovery/prepare.ts` load `level`.
+ *
+ * A flush is one synced write and then a compaction of an empty range, which moves the memory table
+ * into a synced table file (S4). The owner flushes while `unflushedBytes` is at most half of
+ * `writeBufferBytes`, so that LevelDB switches logs by itself only during a long merge. After a
+ * power cut, `recovery/recover-files.ts` leaves a prefix of the batches that were not flushed (S3).
+ *
+ * Neither of LevelDB's checksum options can be reached from here: each record carries its own
+ * (`mvcc/checked-record.ts`), and `level-files.ts` verifies LevelDB's.
+ */
+import { Level } from 'level';
+import { assert } from '../../../base/assert';
+import { DEFAULT_TUNING } from '../../tuning';
+import { ChangeBatch, type Changes } from '../change-batch';
+import type {
+  EngineBatch,
+  EngineIterateOptions,
+  EngineIterator,
+  EngineRange,
+  EngineReadOptions,
+  EngineSnapshot,
+  EngineWriteOptions,
+  KvEngine,
+  ReclaimOptions,
+} from '../engine';
+import { spanAt } from './verification/admitted-reads';
+import { shareChecksumAddon } from './formats/checksum';
+import { CacheCoverage, cacheTables } from './read-write/table-cache';
+import type { LevelEngineOptions, OpenedLevel } from './contract';
+import { LevelCursor } from './read-write/cursor';
+import { noNewLog, openError, readError, writeError } from './errors';
+import { LevelGuard } from './verification/used-tables';
+import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './read-write/control-keys';
+import { pollLogs } from './read-write/poll-logs';
+import { LevelManifest } from './formats/manifest';
+import { WritePace } from './read-write/write-pace';
+import { mustCreate, prepareLevelFiles } from './recovery/prepare';
+import { LevelReads } from './read-write/reads';
+import {
+  checkRoomToRewrite,
+  pieceBytesOf,
+  reclaimInPieces,
+  type ReclaimedLevel,
+} from './space/reclaim';
+import { levelSettingsOf, type TunedOptions } from './settings';
+import { LevelSnapshots } from './read-write/snapshots';
+import { repairSplitKeys } from './recovery/split-keys';
+import type { UnverifiedTables } from './verification/unverified-tables';
+import { writeChanges } from './read-write/write-changes';
+import { NativeGarbage } from './read-write/native-garbage';
+import { tableBytesFor } from './table-size';
+
+/** `level` also runs in browsers and so does not declare what only LevelDB has. */
+type Database = Level<Uint8Array, Uint8Array> & {
+  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
+  approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
+  getProperty(name: string): string;
+};
+
+type Flushed = { readonly compacted: Promise<void> };
+
+/** Polls for LevelDB's new log that run without a pause (0.1 s or more), since writes wait. */
+const QUICK_POLLS = 1_000;
+
+/** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
+export async function openLevelEngine(given: LevelEngineOptions): Promise<OpenedLevel> {
+  const { directory, pinned, tuning = DEFAULT_TUNING } = given;
+  const { writeBufferBytes = 2 * tuning.flushBytes } = given;
+  const options = { ...given, tuning, writeBufferBytes };
+  shareChecksumAddon();
+  const { split, unverified } = await prepareLevelFiles(options);
+  const createIfMissing = await mustCreate(options);
+  const database = new Level<Uint8Array, Uint8Array>(pinned?.path ?? directory, {
+    createIfMissing,
+    ...levelSettingsOf(options),
+  }) as Database;
+  try {
+    await database.open();
+  } catch (error) {
+    throw openError(directory, pinned?.explain(error) ?? error);
+  }
+  const engine = new LevelEngine(database, options, unverified);
+  try {
+    await unverified?.start();
+    const manifest = new LevelManifest();
+    await options.files?.tables(manifest);
+    engine.sequence = manifest.lastSequence;
+    if (split.length > 0) {
+      await engine.verified();
+      await repairSplitKeys(engine, new LevelCursor(database, {}), split);
+    }
+    const cached = engine.cacheTables();
+    // If it fails, reads open their tables themselves, and report what is wrong.
+    if (engine.isVerifying) cached.catch(() => undefined);
+    else await cached;
+  } catch (error) {
+    await engine.close();
+    throw readError(directory, error);
+  }
+  return engine;
+}
+
+class LevelEngine implements OpenedLevel {
+  /** The sequence number of the last change that was written. */
+  sequence = 0;
+  loggedSequence = 0;
+  flushBlocker: Promise<void> | undefined;
+  readonly #database: Database;
+  readonly #options: TunedOptions;
+  readonly #guard: LevelGuard | undefined;
+  readonly #unverified: UnverifiedTables | undefined;
+  readonly #coverage: CacheCoverage;
+  readonly #snapshots: LevelSnapshots;
+  readonly #reads: LevelReads;
+  readonly #pace: WritePace | undefined;
+  readonly #reclaimed: ReclaimedLevel;
+  readonly #compactions = new Set<Promise<void>>();
+  readonly #garbage = new NativeGarbage();
+  #unflushedBytes = 0;
+  /** Written before the running flush began, and perhaps not in a table yet. */
+  #flushingBytes = 0;
+  #unsyncedBytes = 0;
+  #writesInFlight = 0;
+  #flushes = 0;
+  #hasNewLog = false;
+  #isFlushing = false;
+
+  constructor(database: Database, options: TunedOptions, unverified?: UnverifiedTables) {
+    const { tuning, files } = options;
+    this.#unverified = unverified;
+    this.#database = database;
+    this.#options = options;
+    this.#coverage = new CacheCoverage(
+      (name) => database.getProperty(name),
+      options.openFilesLimit,
+    );
+    this.#snapshots = new LevelSnapshots(database, {
+      maySkipTables: () => this.#coverage.update(),
+      iteratorBytes: tuning.level.iteratorBytes,
+    });
+    this.#guard = files && new LevelGuard(files, tuning.guard, options.openFilesLimit);
+    this.#reads = new LevelReads({
+      database,
+      snapshots: this.#snapshots,
+      guard: this.#guard,
+      unverified,
+      garbage: this.#garbage,
+      translate: (error) => readError(this.location, this.#explain(error)),
+    });
+    const countLevel0 = (): number => Number(database.getProperty('leveldb.num-files-at-level0'));
+    this.#pace = options.clock && new WritePace(options.clock, countLevel0, tuning.pace);
+    this.#reclaimed = {
+      clock: options.clock,
+      limits: tuning.reclaim,
+      stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
+      sizeBytes: () => this.sizeBytes(),
+      tables: async () => (await files?.tables())?.values() ?? [],
+      tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
+      space: options.space,
+      releaseMerged: () => this.checkMergedFiles(),
+      iterate: (range) => this.iterate(range),
+      flush: (range, onRoom) => this.#flush(range, onRoom),
+    };
+  }
+
+  get location(): string {
+    return this.#options.directory;
+  }
+
+  get unflushedBytes(): number {
+    return this.#unflushedBytes;
+  }
+
+  get loggedBytes(): number {
+    // Of more than its two buffers hold, LevelDB has made tables by itself.
+    const bytesMax = 2 * this.#options.writeBufferBytes;
+    return Math.min(this.#unflushedBytes + this.#flushingBytes, bytesMax);
+  }
+
+  get isBehind(): boolean {
+    return this.#database.status === 'open' && this.#pace?.isBehind === true;
+  }
+
+  get isVerifying(): boolean {
+    return this.#unverified?.isPending === true;
+  }
+
+  get damage(): KvEngine['damage'] {
+    return this.#unverified?.damage;
+  }
+
+  async verified(pause?: (bytes: number) => Promise<void>): Promise<void> {
+    await this.#unverified?.verified(pause);
+  }
+
+  async verifyMerged(): Promise<void> {
+    if (this.isVerifying) await this.#unverified?.admit([]);
+  }
+
+  /** Fills the table cache, once the tables can be trusted. */
+  async cacheTables(): Promise<void> {
+    const { files, openFilesLimit } = this.#options;
+    if (files === undefined || openFilesLimit === undefined) return;
+    await this.verified();
+    await cacheTables(this, files, openFilesLimit);
+    // Beside requests, descriptors can run out, and LevelDB then skips a table without an error.
+    this.#coverage.isFilled = this.#unverified === undefined;
+  }
+
+  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
+    return this.#reads.getSync(key, options);
+  }
+
+  getMany(
+    keys: readonly Uint8Array[],
+    options?: EngineReadOptions,
+  ): ReturnType<KvEngine['getMany']> {
+    return this.#reads.getMany(keys, options);
+  }
+
+  iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator {
+    return this.#reads.iterate(range, options);
+  }
+
+  batch(): EngineBatch {
+    const batch: ChangeBatch = new ChangeBatch({
+      write: (changes, options) => {
+        // LevelDB syncs only with a change.
+        if (options.sync === true && batch.length === 0) batch.delete(flushKey(this.#flushes));
+        return this.#write(changes, options);
+      },
+    });
+    return batch;
+  }
+
+  async #write(
+    batch: Changes,
+    { sync = false, isBulk = false }: EngineWriteOptions,
+  ): Promise<void> {
+    const { changes, bytes } = batch;
+    const { level, write: limits } = this.#options.tuning;
+    this.#unflushedBytes += bytes;
+    this.#unsyncedBytes += bytes;
+    const isSynced = sync || (!isBulk && this.#unsyncedBytes >= level.unsyncedBytesMax);
+    if (isSynced) this.#unsyncedBytes = 0;
+    this.#writesInFlight += 1;
+    const done = this.#options.onWrite?.();
+    try {
+      const write = (): Promise<void> =>
+        writeChanges(this.#database, batch, { sync: isSynced, garbage: this.#garbage, limits });
+      await this.#snapshots.write(write, this.#maySwitchLogs);
+      if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
+      if (sync) await this.#syncSwitchedLogs();
+    } catch (error) {
+      throw writeError(this.location, this.#explain(error));
+    } finally {
+      done?.();
+      this.#writesInFlight -= 1;
+    }
+    // After the write, so that the pause changes no order.
+    if (!isBulk && this.#database.status === 'open') await this.#pace?.after(bytes);
+  }
+
+  /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */
+  get #maySwitchLogs(): boolean {
+    return this.#unflushedBytes > this.#options.writeBufferBytes / 2;
+  }
+
+  async #syncSwitchedLogs(): Promise<void> {
+    if (!this.#hasNewLog && !this.#maySwitchLogs) return;
+    await this.#options.files?.syncLogs();
+    this.#hasNewLog = false;
+  }
+
+  snapshot(): EngineSnapshot {
+    return this.#unlessClosed(() => this.#snapshots.open());
+  }
+
+  async flush(onRoom?: () => void): Promise<void> {
+    await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
+  }
+
+  async reclaim(range: EngineRange, options: ReclaimOptions = {}): Promise<void> {
+    // The links of unverified tables would keep their space, and an erased value.
+    if (this.#unverified) await this.verified();
+    await reclaimInPieces(this.#reclaimed, range, options);
+  }
+
+  checkRoomToRewrite(kept: EngineRange): Promise<void> {
+    return checkRoomToRewrite(this.#reclaimed, kept);
+  }
+
+  async replacedFiles(): Promise<readonly string[]> {
+    return (await this.#guard?.replacedFiles()) ?? [];
+  }
+
+  pieceBytes(): Promise<number> {
+    return pieceBytesOf(this.#reclaimed);
+  }
+
+  /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
+  async #flush(range: EngineRange, onRoom?: () => void): Promise<Flushed> {
+    assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
+    assert(!this.#isFlushing, 'one flush at a time');
+    await this.flushBlocker;
+    await this.#snapshots.convertOutdated();
+    const { files } = this.#options;
+    // Sync the log before it is closed, or a power cut could make the next log useless (S3).
+    const synced = this.#database.del(flushKey(this.#flushes++), { sync: true } as object);
+    await synced.catch((error: unknown) => {
+      throw writeError(this.location, this.#explain(error));
+    });
+    this.#coverage.update();
+    this.sequence += 1;
+    this.loggedSequence = 0;
+    // Listed only now: if the buffer was full, that write has started a log of its own.
+    const before = (await files?.logs()) ?? [];
+    const replace = (): Promise<Flushed> => this.#replaceLogs(before, range, onRoom);
+    return files?.keepOpen(before, replace) ?? replace();
+  }
+
+  /** Makes LevelDB start a new log, and move the logs `before` into a table. */
+  async #replaceLogs(
+    before: readonly string[],
+    { start, end = END_KEY }: EngineRange,
+    onRoom?: () => void,
+  ): Promise<Flushed> {
+    const { files, directory, tuning } = this.#options;
+    const compacted = this.#database
+      .compactRange(start, end)
+      .finally(() => void this.#compactions.delete(compacted));
+    if (this.#compactions.add(compacted).size >= tuning.level.compactionsMax) {
+      const unblock = (): void => (this.flushBlocker = undefined);
+      this.flushBlocker = Promise.race(this.#compactions).then(unblock, unblock);
+    }
+    const isOld = (name: string): boolean => before.includes(name);
+    await pollLogs(this.#options, compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
+    // `compactRange` hides errors. The next write reports a failed table, but not a failed log.
+    const hasEnded = !this.#compactions.has(compacted);
+    if (hasEnded && (await files?.logs())?.every(isOld) === true) throw noNewLog(directory);
+    this.#isFlushing = true;
+    this.#flushingBytes = this.#unflushedBytes;
+    this.#unflushedBytes = 0;
+    this.#unsyncedBytes = 0;
+    this.#hasNewLog = true;
+    onRoom?.();
+    // LevelDB deletes a log when all of it is in synced tables, also in the middle of a merge.
+    await (onRoom ? pollLogs(this.#options, compacted, (logs) => !logs.some(isOld)) : compacted);
+    this.#isFlushing = false;
+    this.#flushingBytes = 0;
+    return { compacted };
+  }
+
+  async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
+    this.#unverified?.throwIfDamaged();
+    return (await (scope === 'all' ? this.#options.files : this.#guard)?.check(pause)) ?? 0;
+  }
+
+  async checkMergedFiles(): Promise<number> {
+    return (await this.#guard?.releaseMerged()) ?? 0;
+  }
+
+  async sizeBytes(range?: EngineRange): Promise<number> {
+    if (range !== undefined) {
+      const ends = [range.start, range.end ?? END_KEY] as const;
+      // An estimate reads the indexes of the tables at both ends.
+      if (this.isVerifying) await this.#unverified?.admit(ends.map(spanAt));
+      return this.#database.approximateSize(...ends);
+    }
+    // Read first: a flush that ends meanwhile must count twice rather than not at all.
+    const inMemory = this.loggedBytes;
+    const tables = await this.#database.approximateSize(new Uint8Array(0), END_KEY);
+    return tables + inMemory;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#database.close(), this.#guard?.close()]);
+    await this.#unverified?.close();
+    this.#options.pinned?.release();
+  }
+
+  #explain(error: unknown): unknown {
+    return this.#options.pinned?.explain(error) ?? error;
+  }
+
+  #unlessClosed<T>(begin: () => T): T {
+    try {
+      return begin();
+    } catch (error) {
+      throw readError(this.location, this.#explain(error));
+    }
+  }
+}

@@ -1,0 +1,427 @@
+/**
+ * Checks files that LevelDB wrote: any flipped bit in a table is detected, and intact files are
+ * never reported as corrupt.
+ */
+import { existsSync, mkdtempSync } from 'node:fs';
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t from 'tap';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import type { Disk } from '../../../base/ports/disk';
+import { RealDisk } from '../../../base/node';
+import { SeededRandom } from '../../../base/ports/random';
+import { DEFAULT_TUNING } from '../../tuning';
+import { readAll, type KvEngine } from '../engine';
+import { openLevelEngine } from './level-engine';
+import { LevelFiles } from './level-files';
+import { LevelManifest } from './formats/manifest';
+import { checksumOfFile, checkTable } from './formats/table';
+import { ReadKeys } from './verification/read-keys';
+
+const root = mkdtempSync(join(tmpdir(), 'keelson-files-'));
+t.teardown(() => rm(root, { recursive: true, force: true }));
+const disk = new RealDisk(root);
+const noPause = (): Promise<void> => Promise.resolve();
+
+const filesIn = (directory: string, on: Disk = disk): LevelFiles =>
+  new LevelFiles({ disk: on, directory, location: join(root, directory) });
+
+const open = (directory: string): Promise<KvEngine> =>
+  openLevelEngine({ directory: join(root, directory), files: filesIn(directory) });
+
+async function write(engine: KvEngine, pairs: Iterable<readonly [string, Uint8Array]>) {
+  const batch = engine.batch();
+  for (const [key, value] of pairs) batch.put(utf8(key), value);
+  await batch.write();
+  await engine.flush();
+}
+
+const namesIn = async (directory: string, what: RegExp): Promise<string[]> =>
+  (await readdir(join(root, directory))).filter((name) => what.test(name));
+
+/** All single bits of `bytes`, one flipped at a time. */
+function* flips(bytes: Uint8Array): Generator<Uint8Array> {
+  for (let bit = 0; bit < bytes.length * 8; bit++) {
+    const flipped = Uint8Array.from(bytes);
+    flipped[bit >> 3] = (flipped[bit >> 3] as number) ^ (1 << (bit & 7));
+    yield flipped;
+  }
+}
+
+t.test('every single flipped bit of a table file is found', async (t) => {
+  const engine = await open('flips');
+  // Three data blocks: two compressed, and one random.
+  const chance = new SeededRandom('table').bytes(60);
+  const pairs = ['a', 'b'].map((key) => [key, new Uint8Array(16_384).fill(7)] as const);
+  await write(engine, [...pairs, ['d', chance]]);
+  await engine.close();
+  const [name] = await namesIn('flips', /\.ldb$/);
+  const table = await readFile(join(root, 'flips', name!));
+  const reader = (bytes: Uint8Array) => (offset: number, length: number) =>
+    Promise.resolve(bytes.subarray(offset, offset + length));
+  const checksum = await checkTable(reader(table), table.length, noPause);
+  const isUnchanged = async (bytes: Uint8Array): Promise<boolean> =>
+    (await checksumOfFile(reader(bytes), table.length, noPause)) === checksum;
+  const check = async (bytes: Uint8Array): Promise<string> => {
+    if (await isUnchanged(bytes)) return 'unchanged';
+    return checkTable(reader(bytes), table.length, noPause).then(
+      () => 'sound',
+      (error: unknown) => (error instanceof RangeError ? 'damaged' : String(error)),
+    );
+  };
+  t.equal(await check(table), 'unchanged');
+  t.ok(table.length > 700 && table.length < 2_000, `${table.length} bytes`);
+  const missed: number[] = [];
+  let bit = 0;
+  for (const flipped of flips(table)) {
+    if ((await check(flipped)) !== 'damaged') missed.push(bit);
+    bit += 1;
+  }
+  // This bit continues the footer's last varint into a zero byte, which leaves its value unchanged.
+  const footerAt = table.length - 48;
+  const harmless = 8 * (footerAt + table.subarray(footerAt).indexOf(0)) - 1;
+  t.same(missed, [harmless]);
+  for (const length of [0, 20, 60, table.length - 1]) {
+    t.equal(await check(table.subarray(0, length)), 'damaged', `${length} bytes are left`);
+  }
+});
+
+t.test('a flipped bit in the manifest is detected, or only truncates it', async (t) => {
+  const engine = await open('list');
+  for (let i = 0; i < 6; i++) await write(engine, [[`key ${i}`, utf8('value')]]);
+  await engine.reclaim({ start: utf8('key') });
+  await engine.close();
+  const [name] = await namesIn('list', /^MANIFEST/);
+  const list = await readFile(join(root, 'list', name!));
+  const tablesIn = (bytes: Uint8Array): string => {
+    const manifest = new LevelManifest();
+    for (const record of manifest.reader.read(bytes)) manifest.apply(record.bytes);
+    if (manifest.reader.isInvalid) throw new RangeError('invalid');
+    return [...manifest.tables.keys()].join(' ');
+  };
+  const now = tablesIn(list);
+  const files = (await namesIn('list', /\.ldb$/)).map((file) => Number.parseInt(file, 10));
+  t.equal(now, files.join(' '));
+  const before = new Set(Array.from(list, (_, length) => tablesIn(list.subarray(0, length))));
+  let found = 0;
+  for (const flipped of flips(list)) {
+    try {
+      if (!before.has(tablesIn(flipped))) t.fail('a set of tables that never was');
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      found += 1;
+    }
+  }
+  t.ok(found > 7 * list.length, `${found} of ${8 * list.length}`);
+  const zeros = new Uint8Array(20);
+  const hole = Buffer.concat([list.subarray(0, -zeros.length), zeros, list]);
+  t.throws(() => tablesIn(hole), RangeError);
+});
+
+t.test('tables of any size pass the check, also during merges', async (t) => {
+  const engine = await open('large');
+  const random = new SeededRandom('large');
+  for (let round = 0; round < 3; round++) {
+    const pairs = Array.from({ length: 3_000 }, (_, i) => {
+      const value = i % 3 === 0 ? random.bytes(400) : utf8('text '.repeat(i % 90));
+      return [`some long prefix/${i * 7 + round}`, value] as const;
+    });
+    await write(engine, pairs);
+  }
+  await write(
+    engine,
+    ['large', 'larger'].map((key) => [key, random.bytes(1_500_000)] as const),
+  );
+  const pieces: number[] = [];
+  const before = await engine.checkFiles((bytes) => {
+    pieces.push(bytes);
+    return Promise.resolve();
+  });
+  t.ok(before > 2_000_000 && pieces.length > 5, `${before} bytes in ${pieces.length} pieces`);
+  const files = filesIn('large');
+  for (const table of (await files.tables()).values()) {
+    const fileChecksum = await files.checkTable(table, noPause);
+    let read = 0;
+    await files.checkTable(table, (bytes) => Promise.resolve(void (read += bytes)), {
+      fileChecksum,
+    });
+    t.equal(read, table.size, 'a repeated check reads a table once');
+  }
+  let isMerged = false;
+  const merge = engine.reclaim({ start: utf8('') }).then(() => (isMerged = true));
+  let checks = 0;
+  for (; !isMerged; checks++) await engine.checkFiles(noPause);
+  await merge;
+  t.ok(checks > 0);
+  await engine.close();
+  await (await open('large')).close();
+});
+
+t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async (t) => {
+  const engine = await open('damaged');
+  await write(engine, [['a', utf8('1')]]);
+  await engine.close();
+  const at = (name: string): string => join(root, 'damaged', name);
+  const before = await namesIn('damaged', /^(?!LOG)/);
+  const [table] = await namesIn('damaged', /\.ldb$/);
+  const refused = async (name: string, bytes: Uint8Array | undefined, what: RegExp) => {
+    const sound = await readFile(at(name));
+    await rm(at(name));
+    if (bytes !== undefined) await writeFile(at(name), bytes);
+    await t.rejects(open('damaged'), { code: 'STORE_CORRUPT', message: what });
+    await writeFile(at(name), sound);
+    t.same(await namesIn('damaged', /^(?!LOG)/), before);
+  };
+  const [flipped] = flips(await readFile(at(table!)));
+  const where = `The store in ${root}/damaged is corrupt:`;
+  const what = `${where} file ${table}: checksum mismatch in the block at byte 0`;
+  await refused(table!, flipped, new RegExp(what));
+  await refused('CURRENT', undefined, /file CURRENT is missing/);
+  await refused('CURRENT', utf8('MANIFEST'), /file CURRENT is invalid/);
+  const broken = {
+    readFile: (path: string) => disk.readFile(path),
+    open: () => Promise.reject(Object.assign(new Error('read'), { code: 'EIO' })),
+  } as unknown as Disk;
+  await t.rejects(filesIn('damaged', broken).check(noPause), {
+    code: 'STORE_CORRUPT',
+    message: /file MANIFEST-\d+: disk read error/,
+  });
+  // A partial table, as left by a crash during a merge.
+  await writeFile(at('000999.ldb'), 'torn');
+  const again = await open('damaged');
+  t.equal(fromUtf8(again.getSync(utf8('a'))!), '1');
+  await again.close();
+});
+
+/** A running engine whose newest table has a flipped bit in the key `m-key`. */
+async function withHiddenUpdate(directory: string, wasChecked: boolean): Promise<KvEngine> {
+  const engine = await open(directory);
+  await write(engine, [['a', utf8('unrelated')]]);
+  await write(engine, [['m-key', utf8('old')]]);
+  await write(engine, [['m-key', utf8('new')]]);
+  // Unlike a get, a scan leaves no block in LevelDB's cache.
+  if (wasChecked) await readAll(engine, { start: utf8('m') });
+  await engine.checkFiles(noPause, 'used');
+  const path = join(root, directory, (await namesIn(directory, /\.ldb$/)).at(-1)!);
+  const table = await readFile(path);
+  table.write('m-kex', table.indexOf('m-key'));
+  await writeFile(path, table, { flag: 'r+' });
+  return engine;
+}
+
+t.test('a table that is corrupted while open is found by the check after its use', async (t) => {
+  const key = utf8('m-key');
+  const uses: Record<string, (engine: KvEngine) => unknown> = {
+    get: (engine) => t.equal(fromUtf8(engine.getSync(key)!), 'old', 'LevelDB notices nothing'),
+    getMany: (engine) => engine.getMany([key]),
+    scan: (engine) => readAll(engine, { start: utf8('b') }),
+    reverse: (engine) => readAll(engine, { start: utf8('a') }, { reverse: true }),
+    many: (engine) => engine.getMany([...Array.from({ length: 600 }, () => utf8('a')), key]),
+    async merge(engine) {
+      await engine.reclaim({ start: utf8('') });
+      await t.resolves(engine.checkFiles(noPause), 'the merged table has valid checksums');
+    },
+  };
+  const cases = Object.entries(uses).flatMap(([name, use]) =>
+    [false, true].map((wasChecked) => ({ name: `${name}-${wasChecked}`, use, wasChecked })),
+  );
+  for (const { name, use, wasChecked } of cases) {
+    const engine = await withHiddenUpdate(`used-${name}`, wasChecked);
+    for (let i = 0; i < 600; i++) engine.getSync(utf8('a'));
+    t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'only the table that was read is checked');
+    t.equal(await engine.checkFiles(noPause, 'used'), 0, 'an idle engine checks nothing');
+    await use(engine);
+    await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'STORE_CORRUPT' }, name);
+    await engine.close();
+  }
+});
+
+t.test('reads beyond those that are recorded exactly still cover their tables', (t) => {
+  const keys = ['', 'a', 'ab', 'b', 'cz', '\x7f'];
+  const spans = keys.flatMap((first, at) => keys.slice(at).map((last) => [first, last] as const));
+  for (const [first, last] of [...spans, ['b', undefined] as const]) {
+    const reads = new ReadKeys(DEFAULT_TUNING.guard.spansMax);
+    const retried = new ReadKeys(DEFAULT_TUNING.guard.spansMax);
+    for (let i = 0; i < 600; i++) reads.add(utf8('ü'), utf8('ü'));
+    reads.add(utf8(first), last === undefined ? undefined : utf8(last));
+    retried.addAll(reads);
+    const missed = spans
+      .filter(([smallest, largest]) => first <= largest && (last ?? smallest) >= smallest)
+      .filter(([smallest, largest]) => !retried.overlaps({ smallest, largest }));
+    t.same(missed, []);
+  }
+  t.end();
+});
+
+t.test('merged tables are checked without pauses, since they still take space', async (t) => {
+  const engine = await open('merged');
+  for (const value of 'ab') {
+    await write(engine, [['key', utf8(value)]]);
+    await engine.checkFiles(noPause, 'used');
+    await engine.reclaim({ start: utf8('') });
+  }
+  const pause = t.captureFn(noPause);
+  t.ok((await engine.checkFiles(pause, 'used')) > 0);
+  t.same(new Set(pause.args().flat()), new Set([0]));
+  await engine.close();
+});
+
+t.test('the tables of a long scan are freed outside of LevelDB, and at a start', async (t) => {
+  const engine = await open('scanned');
+  const links = () => namesIn('scanned/replaced', /ldb/);
+  const replaceUnderScan = async () => {
+    await write(engine, [['key', utf8('old')]]);
+    await engine.reclaim({ start: utf8('') });
+    await engine.checkFiles(noPause, 'used');
+    const scan = engine.iterate({ start: utf8('') });
+    await scan.next(1);
+    await write(engine, [['key', utf8('new')]]);
+    await engine.reclaim({ start: utf8('') });
+    return scan;
+  };
+  const scan = await replaceUnderScan();
+  t.ok((await engine.checkMergedFiles!()) > 0);
+  const [linked = ''] = await links();
+  await scan.close();
+  await engine.flush();
+  t.same(await namesIn('scanned', new RegExp(linked)), [], 'LevelDB has removed only a name');
+  t.same(await links(), [linked]);
+  t.same([await engine.replacedFiles!(), await links()], [[], []]);
+  await replaceUnderScan();
+  await engine.checkMergedFiles!();
+  await cp(join(root, 'scanned'), join(root, 'killed'), { recursive: true });
+  await engine.close();
+  await (await open('killed')).close();
+  t.same(await namesIn('scanned', /replaced/), []);
+  t.same(await namesIn('killed', /replaced/), []);
+});
+
+t.test('a growing manifest is read incrementally, across its blocks', async (t) => {
+  const engine = await open('growing');
+  const files = filesIn('growing');
+  const manifest = new LevelManifest();
+  for (let i = 0; i < 8; i++) {
+    await write(engine, [[String(i % 3).repeat(5_000), utf8('value')]]);
+    await engine.reclaim({ start: utf8('') });
+    t.same(await files.tables(manifest), await files.tables());
+  }
+  t.ok(manifest.reader.offset > 32 * 1024);
+  await engine.close();
+});
+
+t.test('open tables are released when descriptors run out, and at close', async (t) => {
+  let openFiles = 0;
+  let available = 4;
+  const limited = new RealDisk(root);
+  limited.open = async (...args) => {
+    if (openFiles >= available) throw Object.assign(new Error('open'), { code: 'EMFILE' });
+    const file = await disk.open(...args);
+    const close = file.close.bind(file);
+    openFiles += 1;
+    return Object.assign(file, { close: () => close().finally(() => (openFiles -= 1)) });
+  };
+  const files = filesIn('limited', limited);
+  const engine = await openLevelEngine({ directory: join(root, 'limited'), files });
+  for (const key of 'abcdef') {
+    await write(engine, [[key, new SeededRandom(key).bytes(1_100_000)]]);
+  }
+  await engine.reclaim({ start: utf8('') });
+  await engine.checkFiles(noPause, 'used');
+  t.equal(openFiles, 2);
+
+  engine.getSync(utf8('a'));
+  available = 2;
+  await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'EMFILE' });
+  t.equal(openFiles, 1, 'also when connections took the last one');
+  t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'the read is checked later');
+  await engine.close();
+  t.equal(openFiles, 0);
+
+  available = 12;
+  const directory = join(root, 'limited');
+  const again = await openLevelEngine({ directory, files, openFilesLimit: available });
+  await again.checkFiles(noPause, 'used');
+  t.equal(openFiles, 3, 'a quarter of a known limit');
+  await again.close();
+});
+
+t.test('a flush closes the old log only after LevelDB has deleted it', async (t) => {
+  const watched = new RealDisk(root);
+  const files = filesIn('held', watched);
+  const engine = await openLevelEngine({ directory: join(root, 'held'), files });
+  const [log] = await files.logs();
+  const closed: unknown[] = [];
+  watched.open = async (path, options) => {
+    const file = await disk.open(path, options);
+    const close = file.close.bind(file);
+    const record = () => closed.push({ path, exists: existsSync(join(root, path)) });
+    return Object.assign(file, { close: () => close().finally(record) });
+  };
+  await write(engine, [['a', utf8('1')]]);
+  t.strictSame(closed, [{ path: `held/${log}`, exists: false }]);
+  await engine.close();
+});
+
+t.test('the hint of text keys changes no result, whatever the keys are', async (t) => {
+  const engine = await open('text');
+  const suffixes = [
+    '',
+    '00',
+    '61',
+    '61c3a4',
+    '62efbbbf',
+    '63eda080',
+    '64efbfbd',
+    '65c0',
+    '66',
+    'ff',
+  ];
+  const batch = engine.batch();
+  for (const suffix of suffixes) batch.put(Buffer.from(`10${suffix}`, 'hex'), utf8(suffix));
+  await batch.write();
+  const snapshot = engine.snapshot();
+  await write(engine, [['\x10z', utf8('too late')]]);
+  for (const [from, suffix] of suffixes.entries()) {
+    const range = { start: Buffer.from(`10${suffix}`, 'hex'), end: Uint8Array.of(0x11) };
+    const iterator = engine.iterate(range, { snapshot, expectsTextKeys: true });
+    const found = [];
+    for (let chunk = await iterator.next(2); chunk.length > 0; chunk = await iterator.next(2)) {
+      found.push(...chunk.map(({ key }) => Buffer.from(key).toString('hex', 1)));
+    }
+    await iterator.close();
+    t.strictSame(found, suffixes.slice(from));
+  }
+  snapshot.close();
+  await engine.close();
+});
+
+t.test('a larger quota makes larger tables, up to a limit', async (t) => {
+  const value = new SeededRandom('large').bytes(100_000);
+  const pairs = Array.from({ length: 90 }, (_, i) => [`key ${i}`, value] as const);
+  const tablesAt = async (quotaBytes: number | undefined): Promise<number> => {
+    const name = `quota-${String(quotaBytes)}`;
+    const files = filesIn(name);
+    const engine = await openLevelEngine({ directory: join(root, name), files, quotaBytes });
+    await write(engine, pairs);
+    await write(engine, pairs.slice(0, 1));
+    await engine.reclaim({ start: utf8('key') });
+    await engine.close();
+    t.ok((await files.check(noPause)) > 9_000_000);
+    return [...(await files.tables()).values()].filter(({ size }) => size > value.length).length;
+  };
+  t.equal(await tablesAt(undefined), 9);
+  t.equal(await tablesAt(8 * 2 ** 30), 3);
+  t.equal(await tablesAt(Number.MAX_SAFE_INTEGER), 2);
+});
+
+t.test(
+  'a new table ends before the last did, so that a manual merge leaves it alone',
+  async (t) => {
+    const engine = await open('last keys');
+    for (const value of ['1', '2']) await write(engine, [['a', utf8(value)]]);
+    const [older, newer] = (await filesIn('last keys').tables()).values();
+    t.ok(newer!.largest < older!.largest);
+    await engine.close();
+  },
+);

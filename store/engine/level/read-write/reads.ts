@@ -1,0 +1,110 @@
+/** The reads of a LevelDB engine, which keep track of the tables that they use. */
+import { assert } from '../../../../base/assert';
+import type {
+  EngineEntry,
+  EngineIterateOptions,
+  EngineIterator,
+  EngineRange,
+  EngineReadOptions,
+} from '../../engine';
+import { iterateAdmitted, readAdmitted, readAdmittedSync } from '../verification/admitted-reads';
+import type { LevelGuard } from '../verification/used-tables';
+import type { LevelSnapshots } from './snapshots';
+import type { UnverifiedTables } from '../verification/unverified-tables';
+import type { NativeGarbage } from './native-garbage';
+
+/** The parts of the engine that reads use. */
+export interface ReadParts {
+  readonly database: { getSync(key: Uint8Array): Uint8Array | undefined };
+  readonly snapshots: LevelSnapshots;
+  readonly guard: LevelGuard | undefined;
+  readonly unverified: UnverifiedTables | undefined;
+  readonly garbage: NativeGarbage;
+  /** What to throw for an error of LevelDB. */
+  readonly translate: (error: unknown) => unknown;
+}
+
+/** See the methods of `KvEngine`. */
+export class LevelReads {
+  readonly #parts: ReadParts;
+
+  constructor(parts: ReadParts) {
+    this.#parts = parts;
+  }
+
+  getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
+    this.#parts.guard?.recordRead(key, key);
+    const read = (): Uint8Array | undefined =>
+      options.snapshot === undefined
+        ? this.#parts.database.getSync(key)
+        : this.#parts.snapshots.read(options.snapshot, (each) => each.getSync(key));
+    const pending = this.#pending;
+    return this.#unlessClosed(pending ? () => readAdmittedSync(pending, key, read) : read);
+  }
+
+  async getMany(
+    keys: readonly Uint8Array[],
+    options: EngineReadOptions = {},
+  ): Promise<readonly (Uint8Array | undefined)[]> {
+    if (keys.length === 0) return [];
+    try {
+      const pending = this.#pending;
+      const values = await (pending
+        ? this.#parts.snapshots.hold(options.snapshot, (each) =>
+            readAdmitted(pending, keys, () => each.getMany(keys)),
+          )
+        : this.#parts.snapshots.read(options.snapshot, (each) => each.getMany(keys)));
+      for (const key of keys) this.#parts.guard?.recordRead(key, key);
+      return values;
+    } catch (error) {
+      throw this.#parts.translate(error);
+    }
+  }
+
+  iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
+    const { reverse = false, snapshot } = options;
+    // Falling back from text keys reads the snapshot again.
+    const wanted = snapshot === undefined ? { ...options, expectsTextKeys: false } : options;
+    const native = this.#unlessClosed(() =>
+      this.#parts.snapshots.read(snapshot, (each) => each.iterate(range, wanted)),
+    );
+    const pending = this.#pending;
+    const next = pending ? iterateAdmitted(pending, native, range, reverse) : native;
+    let position = range.start;
+    /** The iterator keeps a native copy of its last chunk. */
+    let lastChunk: readonly EngineEntry[] = [];
+    return {
+      next: async (count) => {
+        assert(count >= 1, 'an iterator is asked for at least one pair', { count });
+        try {
+          const entries = await next.next(count);
+          const last = reverse ? undefined : entries.at(-1)?.key;
+          this.#parts.guard?.recordRead(position, last ?? range.end);
+          position = last ?? position;
+          lastChunk = entries;
+          return entries;
+        } catch (error) {
+          throw this.#parts.translate(error);
+        }
+      },
+      close: () => {
+        for (const { key, value } of lastChunk) this.#parts.garbage.add(key.length + value.length);
+        lastChunk = [];
+        return next.close();
+      },
+    };
+  }
+
+  get #pending(): UnverifiedTables | undefined {
+    const { unverified } = this.#parts;
+    return unverified?.isPending === true ? unverified : undefined;
+  }
+
+  #unlessClosed<T>(begin: () => T): T {
+    try {
+      return begin();
+    } catch (error) {
+      throw this.#parts.translate(error);
+    }
+  }
+}

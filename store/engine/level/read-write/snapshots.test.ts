@@ -1,0 +1,155 @@
+/** Snapshots and iterators that outlast LevelDB's merges (S64). */
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Level } from 'level';
+import t, { type Test } from 'tap';
+import { fromUtf8, keyAfter, utf8 } from '../../../../base/encoding/bytes';
+import { RealDisk } from '../../../../base/node';
+import { SeededRandom } from '../../../../base/ports/random';
+import { readAll, type KvEngine } from '../../engine';
+import { CacheCoverage } from './table-cache';
+import { openLevelEngine } from '../level-engine';
+import { LevelFiles } from '../level-files';
+import { splitKeys } from '../recovery/split-keys';
+
+const ALL = { start: new Uint8Array(0) };
+const KEY = utf8('key');
+const random = new SeededRandom('snapshots');
+/** Together they fill several tables. */
+const VERSIONS = Array.from({ length: 12 }, () => Buffer.from(random.bytes(300_000)));
+
+function setUp(t: Test) {
+  const root = t.testdir();
+  const directory = join(root, 'db');
+  const files = new LevelFiles({ disk: new RealDisk(root), directory: 'db', location: directory });
+  const open = (options = {}) => openLevelEngine({ directory, files, ...options });
+  return { directory, open, split: async () => splitKeys((await files.tables()).values()) };
+}
+
+function put(engine: KvEngine, keys: readonly Uint8Array[], value: Uint8Array): Promise<void> {
+  const batch = engine.batch();
+  for (const key of keys) batch.put(key, value);
+  return batch.write();
+}
+
+t.test('no reader makes a merge keep old versions (S64)', async (t) => {
+  const { open, split } = setUp(t);
+  const engine = await open();
+  await put(engine, [KEY], utf8('first'));
+  await engine.flush();
+  const snapshot = engine.snapshot();
+  const iterators = [engine.iterate(ALL), engine.iterate(ALL, { snapshot })];
+  for (const value of VERSIONS) await put(engine, [KEY], value);
+  await engine.reclaim(ALL);
+  t.same(await split(), []);
+  t.ok((await engine.sizeBytes()) < 400_000);
+  for (const iterator of [...iterators, engine.iterate(ALL, { snapshot })]) {
+    t.equal(fromUtf8((await iterator.next(9))[0]!.value), 'first');
+  }
+  await engine.close();
+  await t.rejects(engine.getMany([KEY], { snapshot }), { code: 'STORE_STOPPED' });
+});
+
+t.test(
+  'an iterator replaces a snapshot before LevelDB switches its log by itself (S64)',
+  async (t) => {
+    const engine = await setUp(t).open({ writeBufferBytes: 1_000_000 });
+    const snapshot = engine.snapshot();
+    for (const value of VERSIONS.slice(0, 3)) await put(engine, [KEY], value);
+    t.ok(snapshot.isIteratorBacked);
+    await engine.close();
+  },
+);
+
+t.test('concurrent readers of an iterator-backed snapshot see its state', async (t) => {
+  const engine = await setUp(t).open();
+  const keys = Array.from({ length: 2_500 }, (_, i) => utf8(`k${1_000 + i}`));
+  keys.push(Uint8Array.of(0x6b, 0xff));
+  await put(engine, keys, utf8('old'));
+  const snapshot = engine.snapshot();
+  const ranges = [ALL, { start: keys[7]!, end: keys[1_007] }, { start: utf8('z') }];
+  const read = () =>
+    Promise.all([
+      ...ranges.map((range) => readAll(engine, range, { snapshot })),
+      readAll(engine, { start: keys[3]!, end: keys[9] }, { snapshot, keysOnly: true }),
+      engine.getMany([keys[5]!, keyAfter(keys[5]!), utf8('z'), keys[2]!], { snapshot }),
+    ]).then((results) => JSON.stringify(results));
+  const before = await read();
+  const lastTwo = { start: keys.at(-2)!, end: utf8('l') };
+  const asText = engine.iterate(lastTwo, { snapshot, expectsTextKeys: true });
+  await put(engine, [...keys, utf8('z')], utf8('new'));
+  await engine.reclaim(ALL);
+  t.ok(snapshot.isIteratorBacked);
+  t.equal(await read(), before);
+  t.same(
+    (await asText.next(9)).map(({ value }) => fromUtf8(value)),
+    ['old', 'old'],
+  );
+  await engine.close();
+});
+
+t.test('an iterator-backed snapshot reports a block that LevelDB cannot read (S7)', async (t) => {
+  const { directory, open } = setUp(t);
+  const engine = await open();
+  await put(engine, [KEY, utf8('later')], new Uint8Array(100_000));
+  await engine.flush();
+  const snapshots = [engine.snapshot(), engine.snapshot()];
+  const path = join(
+    directory,
+    (await readdir(directory)).find((name) => name.endsWith('.ldb'))!,
+  );
+  await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
+  await put(engine, [utf8('z')], KEY);
+  await engine.flush();
+  const corrupt = { code: 'STORE_CORRUPT' };
+  await t.rejects(engine.getMany([KEY], { snapshot: snapshots[0] }), corrupt);
+  const iterator = engine.iterate({ start: KEY, end: utf8('l') }, { snapshot: snapshots[1] });
+  await t.rejects(iterator.next(1), corrupt);
+  await engine.close();
+});
+
+t.test('no chunk of an iterator-backed snapshot lacks what LevelDB has skipped', async (t) => {
+  const { directory, open } = setUp(t);
+  const engine = await open();
+  await put(engine, [KEY, utf8('later'), utf8('m')], new Uint8Array(100_000));
+  await engine.flush();
+  const snapshot = engine.snapshot();
+  const name = (await readdir(directory)).find((each) => each.endsWith('.ldb'))!;
+  const path = join(directory, name);
+  await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
+  await put(engine, [utf8('z')], KEY);
+  await engine.flush();
+  t.ok(snapshot.isIteratorBacked);
+  await t.rejects(engine.iterate({ start: KEY }, { snapshot }).next(1), { code: 'STORE_CORRUPT' });
+  await engine.close();
+});
+
+t.test('chunks are checked for good once the tables may have outgrown the cache', (t) => {
+  let perLevel = 17;
+  const coverage = new CacheCoverage(() => String(perLevel), 1024);
+  t.ok(coverage.update(), 'and until it is filled');
+  coverage.isFilled = true;
+  const seen = [17, 18, 1].map((count) => ((perLevel = count), coverage.update()));
+  t.same(seen, [false, true, true]);
+  t.end();
+});
+
+t.test('a key that an earlier release split over tables is written again (S64)', async (t) => {
+  const { directory, open, split } = setUp(t);
+  const old = new Level(directory, { valueEncoding: 'view', maxFileSize: 1 << 20 }) as Level<
+    string,
+    Uint8Array
+  > & { compactRange(start: string, end: string): Promise<void> };
+  await old.put('key', KEY);
+  await old.compactRange('a', 'z');
+  old.snapshot();
+  for (const value of VERSIONS) await old.put('key', value);
+  await old.compactRange('a', 'z');
+  await old.close();
+  t.same((await split()).map(fromUtf8), ['key']);
+  const engine = await open();
+  await engine.reclaim(ALL);
+  t.same(await split(), []);
+  t.ok(VERSIONS.at(-1)!.equals(engine.getSync(KEY)!));
+  await engine.close();
+});

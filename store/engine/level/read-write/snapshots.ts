@@ -1,0 +1,172 @@
+/**
+ * Snapshots that LevelDB's merges never see (S64). For a snapshot, a merge keeps several versions
+ * of a key, and may end a table between two of them. LevelDB 1.20 can later move the newer table
+ * down alone, after which reads return the older version (google/leveldb issue 320).
+ *
+ * So no native snapshot may be older than a table. Before LevelDB makes one, each snapshot that
+ * lacks a write is replaced with an iterator, which pins files instead of versions.
+ */
+import type { Level } from 'level';
+import { assert } from '../../../../base/assert';
+import { mark } from '../../../../base/mark';
+import type {
+  EngineIterateOptions,
+  EngineIterator,
+  EngineRange,
+  EngineSnapshot,
+} from '../../engine';
+import { LevelCursor } from './cursor';
+import { iterateEntries, iterateKeys, iterateTextKeyed } from './iterators';
+
+type Database = Level<Uint8Array, Uint8Array>;
+type Values = readonly (Uint8Array | undefined)[];
+
+/** How the snapshots of one database are read. */
+export interface SnapshotOptions {
+  readonly maySkipTables: () => boolean;
+  readonly iteratorBytes: number;
+}
+
+const ignore = (): void => undefined;
+
+/** The reads of one point in time. */
+export class LevelSnapshot implements EngineSnapshot {
+  readonly #database: Database;
+  readonly #native: ReturnType<Database['snapshot']>;
+  /** Names the encodings, or `getSync` would copy the options to add them. */
+  readonly #getOptions: object;
+  readonly #options: SnapshotOptions;
+  readonly #onReleased: () => void;
+  #cursor: LevelCursor | undefined;
+  #isClosed = false;
+
+  constructor(database: Database, options: SnapshotOptions, onReleased: () => void) {
+    this.#options = options;
+    this.#database = database;
+    this.#native = database.snapshot();
+    this.#getOptions = { snapshot: this.#native, keyEncoding: 'view', valueEncoding: 'view' };
+    this.#onReleased = onReleased;
+  }
+
+  get isIteratorBacked(): boolean {
+    return this.#cursor !== undefined;
+  }
+
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    assert(!this.isIteratorBacked, 'an iterator-backed snapshot is read asynchronously');
+    return this.#database.getSync(key, this.#getOptions);
+  }
+
+  getMany(keys: readonly Uint8Array[]): Promise<Values> {
+    return this.#cursor?.getMany(keys) ?? this.#database.getMany([...keys], this.#getOptions);
+  }
+
+  iterate(range: EngineRange, options: EngineIterateOptions): EngineIterator {
+    assert(!this.#isClosed, 'a closed snapshot is not read');
+    const { reverse = false, keysOnly = false, expectsTextKeys = false } = options;
+    if (this.#cursor !== undefined) {
+      assert(!reverse, 'an iterator-backed snapshot is read forward');
+      return this.#cursor.iterate(range, keysOnly);
+    }
+    const { maySkipTables } = this.#options;
+    const all = { reverse, maySkipTables, ...this.#iteratorOptions() };
+    if (keysOnly) return iterateKeys(this.#database, range, all);
+    if (reverse || !expectsTextKeys) return iterateEntries(this.#database, range, all);
+    return iterateTextKeyed(this.#database, range, all, (rest) => this.iterate(rest, {}));
+  }
+
+  /** Resolves when LevelDB has forgotten the snapshot. */
+  convertToIterator(): Promise<void> {
+    if (!this.#isClosed) {
+      mark('snapshot became an iterator');
+      this.#cursor ??= new LevelCursor(
+        this.#database,
+        this.#iteratorOptions(),
+        this.#options.maySkipTables,
+      );
+    }
+    return this.#release();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cursor?.close();
+    void this.#release();
+  }
+
+  /** Synchronous inside, unless a `getMany` is still running. */
+  #release(): Promise<void> {
+    return this.#native.close().then(this.#onReleased);
+  }
+
+  /**
+   * LevelDB needs the snapshot only to create an iterator. `level` would take a reference for each
+   * chunk, which fails once it is released.
+   */
+  #iteratorOptions(): object {
+    const snapshot = { __proto__: this.#native, ref: ignore, unref: ignore };
+    return { snapshot, highWaterMarkBytes: this.#options.iteratorBytes };
+  }
+}
+
+/** All native snapshots of one database. */
+export class LevelSnapshots {
+  readonly #database: Database;
+  /** With the number of writes that each is known to have. */
+  readonly #native = new Map<LevelSnapshot, number>();
+  readonly #options: SnapshotOptions;
+  #writes = 0;
+  #lastWrite = Promise.resolve();
+
+  constructor(database: Database, options: SnapshotOptions) {
+    this.#options = options;
+    this.#database = database;
+  }
+
+  open(): LevelSnapshot {
+    const forget = (): void => void this.#native.delete(snapshot);
+    const snapshot = new LevelSnapshot(this.#database, this.#options, forget);
+    this.#native.set(snapshot, this.#writes);
+    return snapshot;
+  }
+
+  /** Begins a read. Without a snapshot of ours, `level` would hold one until the read ends. */
+  read<T>(given: EngineSnapshot | undefined, begin: (snapshot: LevelSnapshot) => T): T {
+    const snapshot = given ?? this.open();
+    assert(snapshot instanceof LevelSnapshot, 'a snapshot is used on the engine it came from');
+    try {
+      return begin(snapshot);
+    } finally {
+      if (given === undefined) snapshot.close();
+    }
+  }
+
+  /** Like {@link read}, for a read that waits before it begins. */
+  async hold<T>(
+    given: EngineSnapshot | undefined,
+    read: (snapshot: LevelSnapshot) => Promise<T>,
+  ): Promise<T> {
+    const snapshot = given ?? this.open();
+    try {
+      return await this.read(snapshot, read);
+    } finally {
+      if (given === undefined) snapshot.close();
+    }
+  }
+
+  /** Runs a write. A log that it closes also has the writes that are in flight now. */
+  write(write: () => Promise<void>, maySwitchLogs: boolean): Promise<void> {
+    const convert = (): Promise<void> => this.convertOutdated();
+    const written = maySwitchLogs ? this.#lastWrite.then(convert, convert).then(write) : write();
+    this.#lastWrite = written.then(() => {
+      this.#writes += 1;
+    });
+    return this.#lastWrite;
+  }
+
+  /** Call it before LevelDB may switch its log, whose writes then go into a table. */
+  async convertOutdated(): Promise<void> {
+    const old = [...this.#native].filter(([, writes]) => writes < this.#writes);
+    await Promise.all(old.map(([snapshot]) => snapshot.convertToIterator()));
+  }
+}

@@ -1,0 +1,195 @@
+/** Goal: reclaiming gives way to LevelDB's own merges, but neither forever nor at a stop. */
+import { setImmediate } from 'node:timers/promises';
+import t, { type Test } from 'tap';
+import { deferred } from '../../../../base/async/deferred';
+import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
+import { ManualClock } from '../../../../base/test-support/manual-clock';
+import { DEFAULT_TUNING } from '../../../tuning';
+import { FreeSpace } from '../../free-space';
+import { checkRoomToRewrite, pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './reclaim';
+
+const MIB = 1024 * 1024;
+const BEHIND = ['  0        1       16   0 0 0', '  1       20       41   0 0 0'];
+
+/** So many records of 1 MiB. */
+function recordsOf(mib: number) {
+  const record = { key: utf8(''), value: new Uint8Array(MIB) };
+  return {
+    next: () => Promise.resolve(mib-- > 0 ? [record] : []),
+    close: () => Promise.resolve(),
+  };
+}
+
+/** Five tables of 64 MiB, which make three pieces. */
+function levelWith(rows: string[], bytes = 0) {
+  const table = { number: 1, level: 2, size: 64 * MIB };
+  const tables = ['b', 'c', 'd', 'e', 'f'].map((key) => ({
+    ...table,
+    smallest: key,
+    largest: key,
+  }));
+  const level = {
+    rows,
+    pieces: 0,
+    tableBytes: MIB,
+    clock: new ManualClock(),
+    limits: DEFAULT_TUNING.reclaim,
+    stats: (): string =>
+      ['Level  Files Size(MB) Time(sec) Read(MB) Write(MB)', '-----', ...level.rows].join('\n'),
+    sizeBytes: () => Promise.resolve(bytes),
+    tables: () => Promise.resolve(tables),
+    iterate: () => recordsOf(Infinity),
+    flush: () => {
+      level.pieces += 1;
+      return Promise.resolve({ compacted: Promise.resolve() });
+    },
+  };
+  return level;
+}
+
+async function startBehind(t: Test) {
+  const level = levelWith(BEHIND);
+  const stop = new AbortController();
+  const pass = reclaimInPieces(
+    level,
+    { start: utf8('a') },
+    { isCanceled: () => stop.signal.aborted },
+  );
+  const advance = async (seconds: number) => {
+    for (let step = 0; step < 10 * seconds; step++) {
+      await setImmediate();
+      level.clock.advance(100);
+    }
+  };
+  await advance(10);
+  t.equal(level.pieces, 0, 'it waits');
+  return { level, stop, pass, advance };
+}
+
+t.test('a pass goes on when the merges have caught up', async (t) => {
+  const { level, pass, advance } = await startBehind(t);
+  level.rows = [];
+  await advance(1);
+  await pass;
+  t.equal(level.pieces, 3);
+});
+
+t.test('merges that never catch up only slow a pass', async (t) => {
+  const { level, advance } = await startBehind(t);
+  await advance(60);
+  t.equal(level.pieces, 2);
+});
+
+t.test('a stop ends the wait', async (t) => {
+  const { level, stop, pass, advance } = await startBehind(t);
+  stop.abort();
+  await advance(1);
+  await pass;
+  t.equal(level.pieces, 0);
+});
+
+/** 100 tables of 1 MiB in level 2, on a disk that gets no space back by itself. */
+function onTightDisk(freeMib: number) {
+  const key = (i: number): string => `k${100 + i}`;
+  const tables = Array.from({ length: 100 }, (_, i) => {
+    return { number: i, level: 2, size: MIB, smallest: key(i), largest: `${key(i)}z` };
+  });
+  const disk = { freeBytes: freeMib * MIB, leastBytes: Infinity, merged: [] as string[] };
+  const freeBytes = () => Promise.resolve(disk.freeBytes);
+  const space = new FreeSpace({ freeBytes, writesBytes: () => 16 * MIB });
+  const level: ReclaimedLevel & { clock: ManualClock } = {
+    ...levelWith([]),
+    tables: () => Promise.resolve(tables),
+    space,
+    flush: ({ start, end = utf8('z') }) => {
+      const inside = tables.filter(
+        (it) => it.largest > fromUtf8(start) && it.smallest < fromUtf8(end),
+      );
+      disk.merged.push(...inside.map(({ smallest }) => smallest));
+      disk.freeBytes -= inside.length * MIB;
+      disk.leastBytes = Math.min(disk.leastBytes, disk.freeBytes);
+      return Promise.resolve({ compacted: Promise.resolve() });
+    },
+  };
+  return { level, disk, space, keys: tables.map(({ smallest }) => smallest) };
+}
+
+t.test('a reclaim does not fill a tight disk, but works in pieces that fit (S66)', async (t) => {
+  const { level, disk, keys } = onTightDisk(60);
+  const releaseMerged = () => Promise.resolve((disk.freeBytes = 60 * MIB));
+  const pass = reclaimInPieces({ ...level, releaseMerged }, { start: utf8('a') }, {});
+  for (let polls = 0; polls < 20; polls++) {
+    await setImmediate();
+    level.clock.advance(500);
+  }
+  await pass;
+  t.same(disk.merged, keys);
+  t.ok(disk.leastBytes >= 16 * MIB);
+});
+
+t.test('a reclaim of which no piece fits is refused with the cause (S66)', async (t) => {
+  const { level, disk } = onTightDisk(30);
+  await t.rejects(reclaimInPieces({ ...level, clock: undefined }, { start: utf8('a') }, {}), {
+    code: 'STORE_NO_SPACE',
+    message: `needs ${39 * MIB} free bytes, and the disk has ${30 * MIB}`,
+  });
+  t.same(disk.merged, []);
+});
+
+t.test('tables that are mostly waste need room only for what remains (S66)', async (t) => {
+  const all = { start: utf8('a') };
+  const { level, disk, keys } = onTightDisk(30);
+  const keeping = (mib: number) => ({ ...level, clock: undefined, iterate: () => recordsOf(mib) });
+  await t.rejects(checkRoomToRewrite(keeping(11), all), { message: `needs ${31 * MIB} free` });
+  await t.rejects(reclaimInPieces(keeping(11), all, {}), { code: 'STORE_NO_SPACE' });
+  const unreadable = { ...recordsOf(0), next: () => Promise.reject(new Error('EMFILE')) };
+  await t.rejects(checkRoomToRewrite({ ...level, iterate: () => unreadable }, all), {
+    code: 'STORE_NO_SPACE',
+  });
+  await checkRoomToRewrite(keeping(10), all);
+  await reclaimInPieces(keeping(10), all, {});
+  t.same(disk.merged, keys);
+});
+
+t.test('two jobs do not count on the same space (S78)', async (t) => {
+  const { level, space } = onTightDisk(130);
+  const all = { start: utf8('a') };
+  const merge = deferred();
+  const flush = () => Promise.resolve({ compacted: merge.promise });
+  const first = reclaimInPieces({ ...level, flush }, all, {});
+  await setImmediate();
+  t.equal(await space.spareBytes(), 14 * MIB);
+  await t.rejects(reclaimInPieces({ ...level, clock: undefined }, all, {}), {
+    code: 'STORE_NO_SPACE',
+  });
+  merge.reject(new Error('closed'));
+  await t.rejects(first);
+  const transfer = space.reserve(100 * MIB);
+  transfer.use(30 * MIB);
+  t.equal(space.claimedBytes, 86 * MIB, 'what a job has written counts only as used');
+  transfer.release();
+  transfer.release();
+  t.equal(space.claimedBytes, 16 * MIB);
+});
+
+t.test('a pass pauses between its pieces (S77)', async (t) => {
+  const level = levelWith([]);
+  const pausedAfter: number[] = [];
+  const pause = () => Promise.resolve(void pausedAfter.push(level.pieces));
+  await reclaimInPieces(level, { start: utf8('a') }, { pause });
+  t.same(pausedAfter, [1, 2]);
+});
+
+t.test('a forced reclaim merges a piece that may not fit', async (t) => {
+  const { level, disk, keys } = onTightDisk(30);
+  await reclaimInPieces({ ...level, clock: undefined }, { start: utf8('a') }, { isForced: true });
+  t.same(disk.merged, keys);
+});
+
+t.test('pieces are larger while level 1 is behind, and in a large store', async (t) => {
+  const inTime = ['  1       40        9   90 90 90', '  2    1    99   0 0 0'];
+  t.equal(await pieceBytesOf(levelWith(BEHIND)), 128 * MIB);
+  t.equal(await pieceBytesOf(levelWith(inTime)), 0);
+  t.equal(await pieceBytesOf(levelWith(['  0        1       64   90 90 90'])), 0);
+  t.equal(await pieceBytesOf(levelWith(inTime, 4_096 * MIB)), 64 * MIB);
+});
