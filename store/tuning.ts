@@ -78,7 +78,7 @@ const ENGINE = {
     /** The first pause after a pass that was refused or cut short. */
     retryMs: 60_000,
   },
-  guard: {
+  usedTables: {
     /** A check of a large store takes minutes, and returns to the merged tables this often. */
     mergedIntervalBytes: 64 * MIB,
     /** The most spans of reads that are kept. A further read counts for its whole namespace. */

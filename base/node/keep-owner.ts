@@ -83,8 +83,8 @@ function withEntry<T>(path: string, use: (entry: Entry) => T): T | undefined {
   try {
     fd = openSync(path, constants.O_NOFOLLOW | constants.O_NONBLOCK);
     const stats = fstatSync(fd, { bigint: true });
-    const pinned = existsSync(DESCRIPTORS) ? `${DESCRIPTORS}/${fd}` : path;
-    return use({ fd, path: pinned, id: `${stats.dev} ${stats.ino}`, stats });
+    const heldPath = existsSync(DESCRIPTORS) ? `${DESCRIPTORS}/${fd}` : path;
+    return use({ fd, path: heldPath, id: `${stats.dev} ${stats.ino}`, stats });
   } catch {
     // A link, a socket, a missing file, or a root that may not change owners.
     return undefined;

@@ -12,7 +12,7 @@ import { assert } from '../assert';
 import { compareBytes, utf8 } from '../encoding/bytes';
 import { makeDirectory, replaceFile, syncDirectory } from '../files/durable';
 import type { Cancel } from '../ports/clock';
-import type { DirectoryLock, Disk, DiskFile, PinnedPath } from '../ports/disk';
+import type { DirectoryLock, Disk, DiskFile, HeldPath } from '../ports/disk';
 import { withDescriptors, type DescriptorWait } from './descriptor-wait';
 import { lockDirectory } from './directory-lock';
 import { freeBytesAt } from './free-bytes';
@@ -175,8 +175,8 @@ export class RealDisk implements Disk {
   }
 
   /** @internal */
-  pin(path: string): PinnedPath | undefined {
-    return this.#held && pinned(this.#held, path, true);
+  heldPath(path: string): HeldPath | undefined {
+    return this.#held && pathIn(this.#held, path, true);
   }
 
   /** Stops the log writer thread. Open files keep working for other operations. */
@@ -202,7 +202,7 @@ export class RealDisk implements Disk {
   /** Unlike `HeldDirectory.use`, it goes on after a loss, so that a member can close its files. */
   async #run<T>(path: string, isBelow: boolean, call: (at: string) => Promise<T>): Promise<T> {
     if (this.#held === undefined) return call(join(this.#root, checked(path)));
-    const at = pinned(this.#held, path, isBelow);
+    const at = pathIn(this.#held, path, isBelow);
     try {
       return await call(at.path);
     } catch (error) {
@@ -214,7 +214,7 @@ export class RealDisk implements Disk {
 }
 
 /** `isBelow`: the call works inside the first folder of `path`, and not on its name. */
-function pinned(held: HeldDirectory, path: string, isBelow: boolean): PinnedPath {
+function pathIn(held: HeldDirectory, path: string, isBelow: boolean): HeldPath {
   const [first = '', ...rest] = checked(path).split('/');
   const folder = isBelow && HELD_FOLDERS.includes(first) ? held.subdirectory(first) : undefined;
   return {

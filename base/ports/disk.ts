@@ -30,7 +30,7 @@ export interface DirectoryLock {
 }
 
 /** @internal A real path that stays in its disk's directory, for code that opens files itself. */
-export interface PinnedPath {
+export interface HeldPath {
   readonly path: string;
   /** The error to report for one that was thrown there. It names the user's path. */
   explain(error: unknown): unknown;
@@ -64,7 +64,7 @@ export interface Disk {
   /** Bytes that may still be written on the file system of a path. Infinity if it has no size. */
   freeBytes(path: string): Promise<number>;
   /** @internal Undefined if the ordinary path must do. */
-  pin?(path: string): PinnedPath | undefined;
+  heldPath?(path: string): HeldPath | undefined;
   /** Takes the exclusive lock of a directory, or reports its holder (`undefined` if unknown). */
   lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }>;
 }

@@ -4,7 +4,7 @@ import { test, type Killer, type Mutant } from './mutant';
 const ENGINE = test('store/engine/engine-files');
 const STATE = test('store/replica/snapshots/snapshot-files');
 
-const PIN = 'store/engine/level/transfer/outgoing-files.ts';
+const OUTGOING = 'store/engine/level/transfer/outgoing-files.ts';
 const RECEIVE = 'store/engine/level/transfer/incoming-files.ts';
 const IMPORT = 'store/state/snapshot/file-import.ts';
 const TAKE = 'store/replica/snapshots/take-snapshot.ts';
@@ -20,13 +20,13 @@ function mutant(
 
 export const FILE_MUTANTS: readonly Mutant[] = [
   mutant('S74', 'files: the tables are those from before the capture', ENGINE, [
-    PIN,
+    OUTGOING,
     `logs = await this.#linkLogs();
       await this.#linkTables(manifest);`,
     `logs = await this.#linkLogs();`,
   ]),
   mutant('S74', 'files: a table that was merged away stays in the set', ENGINE, [
-    PIN,
+    OUTGOING,
     `if (missing.length === 0) return;`,
     `if (missing.length >= 0) return;`,
   ]),

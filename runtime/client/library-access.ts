@@ -16,7 +16,7 @@ import type { Network } from '../../base/ports/network';
 import { askEndpoint } from '../../store/wire';
 import { makeScratch } from '../admin/offline-member';
 import { openShared } from '../library/store/shared/open-shared';
-import { otherOwnerOf, pinDirectory } from '../library/store/shared/shared-directory';
+import { otherOwnerOf, holdSharedDirectory } from '../library/store/shared/shared-directory';
 
 /** The program's options are unknown. With these, a command drops no history and no way back. */
 const AS_COMMAND = {
@@ -86,8 +86,8 @@ async function share<T>(directory: string, use: Use<T>): Promise<T> {
 }
 
 async function connect<T>(directory: string, holder: string, use: Use<T>): Promise<T> {
-  const pinned = pinDirectory(directory);
-  const network = new WsNetwork({ security: { kind: 'plaintext' }, socketPath: pinned.socketPath });
+  const shared = holdSharedDirectory(directory);
+  const network = new WsNetwork({ security: { kind: 'plaintext' }, socketPath: shared.socketPath });
   try {
     const host = await askEndpoint({ network, clock: new RealClock() }, directory, HOST_TIMEOUT_MS);
     if (host.reachable) return await use(network);
@@ -96,7 +96,7 @@ async function connect<T>(directory: string, holder: string, use: Use<T>): Promi
         `starting, or may have opened the directory without "shared: true". ${MEMBER_HINT}`,
     );
   } finally {
-    pinned.held.close();
+    shared.held.close();
   }
 }
 

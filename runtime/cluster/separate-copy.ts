@@ -28,7 +28,7 @@ import { addressesOf } from './replica-ports';
  * Makes this directory the only one that runs under its identity, separating it if it is a copy.
  * The lock decides between copies whose original is unknown, even if they start at the same time.
  */
-export async function claimIdentity(
+export async function lockIdentity(
   paths: DataPaths,
   cluster: ClusterFile,
   log: (line: string) => void,
@@ -53,7 +53,7 @@ export async function claimIdentity(
     `${paths.root} is a copy of ${original ?? 'a running cluster'}; it is now independent, ` +
       'with new replica ports and store certificates',
   );
-  return claimIdentity(paths, separated, log);
+  return lockIdentity(paths, separated, log);
 }
 
 /** Replaces former addresses in a running cluster's membership. Idempotent. */

@@ -51,7 +51,7 @@ import {
 } from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
 import { reserveApiPorts, reserveReplicaPorts } from './replica-ports';
-import { claimIdentity, publishAddresses } from './separate-copy';
+import { lockIdentity, publishAddresses } from './separate-copy';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
 
@@ -122,7 +122,7 @@ class SupervisedCluster implements Cluster {
   #cancelRenewal: Cancel | undefined;
   #apiAddresses: readonly string[] = [];
   /** The locks on the cluster's identity and its ports. */
-  readonly #claims: DirectoryLock[] = [];
+  readonly #locks: DirectoryLock[] = [];
   #closing: Promise<void> | undefined;
   /** Why the last update of `up.json` or `cluster.json` failed, so that it is logged only once. */
   #notNoted = '';
@@ -167,19 +167,19 @@ class SupervisedCluster implements Cluster {
     const paths = this.#paths;
     const log = this.#log;
     const hasReplicas = this.#etcd === undefined;
-    if (hasReplicas) this.#claims.push(await claimIdentity(paths, cluster, log));
+    if (hasReplicas) this.#locks.push(await lockIdentity(paths, cluster, log));
     try {
       await awaitFormer(paths, { clock: this.#clock, say: log });
       await checkPorts(this.#options);
-      if (hasReplicas) this.#claims.push(await reserveReplicaPorts(paths, this.#options, log));
+      if (hasReplicas) this.#locks.push(await reserveReplicaPorts(paths, this.#options, log));
       const apiPorts = await reserveApiPorts(this.#options);
-      this.#claims.push(apiPorts);
+      this.#locks.push(apiPorts);
       this.#apiAddresses = apiPorts.addresses;
       this.#members = this.#followMembers(requireClusterFile(paths));
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
     } catch (error) {
-      await Promise.all(this.#claims.map((claim) => claim.release()));
+      await Promise.all(this.#locks.map((lock) => lock.release()));
       throw error;
     }
   }
@@ -210,7 +210,7 @@ class SupervisedCluster implements Cluster {
 
   close(): Promise<void> {
     this.#closing ??= this.#stopAll()
-      .finally(() => Promise.all(this.#claims.map((claim) => claim.release())))
+      .finally(() => Promise.all(this.#locks.map((lock) => lock.release())))
       .finally(() => this.#lock.release());
     return this.#closing;
   }

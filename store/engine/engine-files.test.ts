@@ -12,7 +12,7 @@ import {
   FileStreamParser,
   FileStreamReader,
   type EngineFile,
-  type PinnedFiles,
+  type OutgoingFiles,
 } from './engine-files';
 import { transferFiles } from './engine-set-conformance';
 import { LevelEngineSet } from './level/level-engine-set';
@@ -36,8 +36,8 @@ async function openSet(t: Test) {
   const engine = await engines.open();
   t.teardown(() => engines.close());
   const list = (name = ''): string[] => readdirSync(join(engines.location, name));
-  const pin = (): Promise<PinnedFiles> => engines.pinFiles(engine, (capture) => capture());
-  return { disk, engines, engine, list, pin };
+  const link = (): Promise<OutgoingFiles> => engines.linkFiles(engine, (capture) => capture());
+  return { disk, engines, engine, list, link };
 }
 
 async function put(engine: KvEngine, key: string, value: Uint8Array): Promise<void> {
@@ -46,7 +46,7 @@ async function put(engine: KvEngine, key: string, value: Uint8Array): Promise<vo
   await batch.write();
 }
 
-function pinnedOf(contents: readonly Content[], released: number[] = []): PinnedFiles {
+function pinnedOf(contents: readonly Content[], released: number[] = []): OutgoingFiles {
   const files = contents.map(([file, bytes]) => ({ ...file, size: bytes.length }));
   return {
     files,
@@ -59,26 +59,26 @@ function pinnedOf(contents: readonly Content[], released: number[] = []): Pinned
   };
 }
 
-async function contentsOf(pinned: PinnedFiles): Promise<Content[]> {
+async function contentsOf(outgoing: OutgoingFiles): Promise<Content[]> {
   const contents: Content[] = [];
-  for (const file of pinned.files) {
+  for (const file of outgoing.files) {
     const bytes = new Uint8Array(file.size);
-    await pinned.read(file, 0, bytes);
+    await outgoing.read(file, 0, bytes);
     contents.push([file, bytes]);
   }
-  pinned.close();
+  outgoing.close();
   return contents;
 }
 
 /** A manifest, a log and two tables. */
 async function smallDatabase(t: Test): Promise<Content[]> {
-  const { engine, pin } = await openSet(t);
+  const { engine, link } = await openSet(t);
   for (const key of ['a', 'b']) {
     await put(engine, key, NOISE.subarray(0, 40_000));
     await engine.flush();
   }
   await put(engine, 'c', utf8('logged'));
-  const contents = await contentsOf(await pin());
+  const contents = await contentsOf(await link());
   t.same(
     contents.map(([{ kind }]) => kind),
     ['manifest', 'log', 'table', 'table'],
@@ -147,18 +147,18 @@ t.test('a set is consistent while LevelDB flushes and merges (S74)', async (t) =
   for (let round = 0; round < 6; round++) {
     for (let i = 0; i < 60; i++) await write();
     let expected = model;
-    const pinned = await source.engines.pinFiles(source.engine, async (capture) => {
+    const outgoing = await source.engines.linkFiles(source.engine, async (capture) => {
       for (let i = 0; i < 20; i++) await write();
       expected = new Map(model);
       await capture();
     });
-    const names = pinned.files.slice(1).map(nameOfFile);
-    t.same(source.list(String(round + 2)), names.sort(), 'only the set is pinned');
-    for (const { number } of pinned.files) tables.add(number);
+    const names = outgoing.files.slice(1).map(nameOfFile);
+    t.same(source.list(String(round + 2)), names.sort(), 'only the set is linked');
+    for (const { number } of outgoing.files) tables.add(number);
     for (let i = 0; i < 20; i++) await write();
     if (round % 2 === 0) await source.engine.reclaim(ALL);
-    const received = await transferFiles(pinned, target.engines);
-    pinned.close();
+    const received = await transferFiles(outgoing, target.engines);
+    outgoing.close();
     const found = (await readAll(received, ALL)).map(
       ({ key, value }) => [Buffer.from(key).toString(), viewOf(value).getUint32(0)] as const,
     );
@@ -169,7 +169,7 @@ t.test('a set is consistent while LevelDB flushes and merges (S74)', async (t) =
 });
 
 t.test('a table that a merge deletes before it is linked gives way to its successor', async (t) => {
-  const { disk, engine, pin } = await openSet(t);
+  const { disk, engine, link } = await openSet(t);
   for (const value of ['old', 'new']) {
     await put(engine, 'key', utf8(value));
     await engine.flush();
@@ -184,22 +184,22 @@ t.test('a table that a merge deletes before it is linked gives way to its succes
     file.close = () => engine.reclaim(ALL).then(close);
     return file;
   };
-  const received = await transferFiles(await pin(), (await openSet(t)).engines);
+  const received = await transferFiles(await link(), (await openSet(t)).engines);
   t.same([...received.getSync(utf8('key'))!], [...utf8('new')]);
 });
 
-t.test('a missing table ends the pinning, and leaves no links', async (t) => {
-  const { engines, engine, list, pin } = await openSet(t);
+t.test('a missing table ends the linking, and leaves no links', async (t) => {
+  const { engines, engine, list, link } = await openSet(t);
   await put(engine, 'key', utf8('value'));
   await engine.flush();
   const table = list('1').find((name) => name.endsWith('.ldb'))!;
   rmSync(join(engines.location, '1', table));
-  await t.rejects(pin(), { code: 'STORE_CORRUPT', message: /ldb is missing/ });
+  await t.rejects(link(), { code: 'STORE_CORRUPT', message: /ldb is missing/ });
   await engines.close();
   t.same(list(), ['1', POINTER_FILE]);
 });
 
-t.test('no files are pinned before the checks of a start have passed (S72)', async (t) => {
+t.test('no files are linked before the checks of a start have passed (S72)', async (t) => {
   const { disk, engines, engine, list } = await openSet(t);
   await put(engine, 'key', NOISE.subarray(0, 1_000));
   await engine.flush();
@@ -217,16 +217,16 @@ t.test('no files are pinned before the checks of a start have passed (S72)', asy
   };
   const next = new LevelEngineSet({ ...options, clock: new RealClock() });
   t.teardown(() => next.close());
-  const pinning = next.pinFiles(await next.open(), (capture) => capture());
-  await t.rejects(pinning, { code: 'STORE_CORRUPT' });
+  const linking = next.linkFiles(await next.open(), (capture) => capture());
+  await t.rejects(linking, { code: 'STORE_CORRUPT' });
 });
 
 t.test('no file of a set has a key or value that was rewritten away', async (t) => {
-  const { engine, pin } = await openSet(t);
+  const { engine, link } = await openSet(t);
   await put(engine, 'a secret key', utf8('a secret value'));
   await engine.flush();
   const hasSecret = async (): Promise<boolean> =>
-    (await contentsOf(await pin())).some(([, bytes]) => Buffer.from(bytes).includes('secret'));
+    (await contentsOf(await link())).some(([, bytes]) => Buffer.from(bytes).includes('secret'));
   t.ok(await hasSecret());
   const batch = engine.batch();
   batch.delete(utf8('a secret key'));

@@ -22,7 +22,7 @@ export interface EngineFile {
 }
 
 /** The files of an engine at one moment. They take disk space until they are released. */
-export interface PinnedFiles {
+export interface OutgoingFiles {
   /** The manifest comes first. */
   readonly files: readonly EngineFile[];
   /** Fills `target`. Calls may overlap. */
@@ -49,20 +49,20 @@ interface Piece {
   readonly ended: readonly EngineFile[];
 }
 
-/** Cuts pinned files into the pieces of a stream, and releases each file that has been sent. */
+/** Cuts outgoing files into the pieces of a stream, and releases each file that has been sent. */
 export class FileStreamReader {
   /** The length of the stream. */
   readonly bytes: number;
-  readonly #pinned: PinnedFiles;
+  readonly #outgoing: OutgoingFiles;
   readonly #ahead: Piece[] = [];
   #unreadBytes: number;
   #index = 0;
   /** In the current file's content. It is negative in the head before that. */
   #offset = -HEAD_BYTES;
 
-  constructor(pinned: PinnedFiles) {
-    this.#pinned = pinned;
-    this.bytes = pinned.files.reduce((sum, { size }) => sum + HEAD_BYTES + size, 0);
+  constructor(outgoing: OutgoingFiles) {
+    this.#outgoing = outgoing;
+    this.bytes = outgoing.files.reduce((sum, { size }) => sum + HEAD_BYTES + size, 0);
     this.#unreadBytes = this.bytes;
   }
 
@@ -76,7 +76,7 @@ export class FileStreamReader {
     }
     const piece = this.#ahead.shift();
     const bytes = await piece?.bytes;
-    for (const file of piece?.ended ?? []) this.#pinned.release(file);
+    for (const file of piece?.ended ?? []) this.#outgoing.release(file);
     return bytes;
   }
 
@@ -86,12 +86,12 @@ export class FileStreamReader {
     const ended: EngineFile[] = [];
     let reads = Promise.resolve();
     for (let at = 0; at < length;) {
-      const file = this.#pinned.files[this.#index] as EngineFile;
+      const file = this.#outgoing.files[this.#index] as EngineFile;
       const offset = this.#offset;
       const part = target.subarray(at, at + (offset < 0 ? 0 : file.size) - offset);
       if (offset < 0) part.set(encodeHead(file).subarray(offset).subarray(0, part.length));
       // In turn, since a piece of many small files would take as many descriptors.
-      else reads = reads.then(() => this.#pinned.read(file, offset, part));
+      else reads = reads.then(() => this.#outgoing.read(file, offset, part));
       at += part.length;
       this.#offset += part.length;
       if (this.#offset < file.size) continue;

@@ -2,7 +2,7 @@
 import type { Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { KvEngine } from './engine';
-import { FileStreamParser, FileStreamReader, type PinnedFiles } from './engine-files';
+import { FileStreamParser, FileStreamReader, type OutgoingFiles } from './engine-files';
 import type { EngineSet } from './engine-set';
 
 /** Makes engine sets for the suite. */
@@ -88,37 +88,40 @@ export async function engineSetConformance<Engines extends EngineSet>(
     await after.close();
   });
 
-  await t.test('pinned files hold the writes up to their capture, and no more (S74)', async (t) => {
-    const source = create();
-    const engine = await source.open();
-    await write(engine, 'flushed');
-    await engine.flush();
-    const pinned = await source.pinFiles(engine, async (capture) => {
-      await write(engine, 'captured');
-      await capture();
-    });
-    await write(engine, 'later');
-    await engine.reclaim({ start: new Uint8Array(0) });
-    const target = create();
-    await write(await target.open(), 'old');
-    const received = await transferFiles(pinned, target);
-    t.equal(read(received), 'captured');
-    await target.switchTo(received);
-    const after = await next(target);
-    t.equal(read(await after.open()), 'captured');
-    t.equal(await count(source), 2);
-    pinned.close();
-    await source.close();
-    t.equal(await count(source), 1, 'the pins are gone');
-    await after.close();
-  });
+  await t.test(
+    'outgoing files hold the writes up to their capture, and no more (S74)',
+    async (t) => {
+      const source = create();
+      const engine = await source.open();
+      await write(engine, 'flushed');
+      await engine.flush();
+      const outgoing = await source.linkFiles(engine, async (capture) => {
+        await write(engine, 'captured');
+        await capture();
+      });
+      await write(engine, 'later');
+      await engine.reclaim({ start: new Uint8Array(0) });
+      const target = create();
+      await write(await target.open(), 'old');
+      const received = await transferFiles(outgoing, target);
+      t.equal(read(received), 'captured');
+      await target.switchTo(received);
+      const after = await next(target);
+      t.equal(read(await after.open()), 'captured');
+      t.equal(await count(source), 2);
+      outgoing.close();
+      await source.close();
+      t.equal(await count(source), 1, 'the links are gone');
+      await after.close();
+    },
+  );
 
-  await t.test('a restart removes pinned files and partly received ones (S74)', async (t) => {
+  await t.test('a restart removes outgoing files and partly received ones (S74)', async (t) => {
     const engines = create();
     const engine = await engines.open();
     await write(engine, 'own');
     await engine.flush();
-    await engines.pinFiles(engine, (capture) => capture());
+    await engines.linkFiles(engine, (capture) => capture());
     await engines.receiveFiles(1);
     const discarded = await engines.receiveFiles(1);
     await t.rejects(discarded.open(), /files are missing/);
@@ -156,8 +159,8 @@ export async function engineSetConformance<Engines extends EngineSet>(
 }
 
 /** Streams the files to an open engine set, which discards them if that fails. */
-export async function transferFiles(pinned: PinnedFiles, to: EngineSet): Promise<KvEngine> {
-  const reader = new FileStreamReader(pinned);
+export async function transferFiles(outgoing: OutgoingFiles, to: EngineSet): Promise<KvEngine> {
+  const reader = new FileStreamReader(outgoing);
   const parser = new FileStreamParser(reader.bytes);
   const incoming = await to.receiveFiles(reader.bytes);
   try {

@@ -167,7 +167,7 @@ t.test('the files beside an engine are those of transfers, links and damaged sta
   await engines.putAside();
   const at = (name: string): string => join(engines.location, name);
   t.strictSame(await engines.otherFiles(engine.location), { temporary: [], kept: [at('damaged')] });
-  await engines.pinFiles(engine, (capture) => capture());
+  await engines.linkFiles(engine, (capture) => capture());
   await engines.receiveFiles(1);
   await disk.makeDirectory('state/2/unverified');
   await disk.replaceFile('state/2/unverified/000005.ldb', utf8('table'));

@@ -8,7 +8,7 @@
  */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { KvEngine } from './engine';
-import type { IncomingFiles, PinnedFiles } from './engine-files';
+import type { IncomingFiles, OutgoingFiles } from './engine-files';
 
 /** Runs `capture` once, while the owner of an engine applies nothing. */
 export type BetweenApplies = (capture: () => Promise<void>) => Promise<void>;
@@ -55,14 +55,14 @@ export interface EngineSet {
   /** Creates an empty engine beside the active one. A restart discards it. */
   create(): Promise<KvEngine>;
   /**
-   * Pins the files that hold an engine's writes up to the capture. A restart releases them. It
+   * Links the files that hold an engine's writes up to the capture. A restart removes the links. It
    * first waits for the checks that a start has left, unless `signal` aborts.
    */
-  pinFiles(
+  linkFiles(
     engine: KvEngine,
     betweenApplies: BetweenApplies,
     signal?: AbortSignal,
-  ): Promise<PinnedFiles>;
+  ): Promise<OutgoingFiles>;
   /** Like {@link create}, for another engine's files. Fails if `bytes` of them would not fit. */
   receiveFiles(bytes: number): Promise<IncomingFiles>;
   /** Closes and removes an engine that was created and is not in use. */

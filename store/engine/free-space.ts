@@ -26,43 +26,43 @@ export interface Reservation {
 }
 
 /** What background work may know of the space. */
-export type SpareSpace = Pick<FreeSpace, 'spareBytes' | 'reservedBytes'>;
+export type SpareSpace = Pick<FreeSpace, 'spareBytes' | 'jobsBytes'>;
 
 /** The free space of one disk. */
 export class FreeSpace {
   readonly #options: FreeSpaceOptions;
-  #reservedBytes = 0;
+  #jobsBytes = 0;
 
   constructor(options: FreeSpaceOptions) {
     this.#options = options;
   }
 
   /** The part of the free space that writes and running jobs count on. */
-  get claimedBytes(): number {
-    return this.#options.writesBytes() + this.#reservedBytes;
+  get reservedBytes(): number {
+    return this.#options.writesBytes() + this.#jobsBytes;
   }
 
   /** The part that running jobs count on. It is their worst case, and returns within seconds. */
-  get reservedBytes(): number {
-    return this.#reservedBytes;
+  get jobsBytes(): number {
+    return this.#jobsBytes;
   }
 
   freeBytes(): Promise<number> {
     return this.#options.freeBytes();
   }
 
-  /** What no one has claimed. It is negative if the claims exceed the free space. */
+  /** What is not reserved. It is negative if the reservations exceed the free space. */
   async spareBytes(): Promise<number> {
-    return (await this.freeBytes()) - this.claimedBytes;
+    return (await this.freeBytes()) - this.reservedBytes;
   }
 
-  /** Call it in the turn in which {@link claimedBytes} has shown that there is room. */
+  /** Call it in the turn in which {@link reservedBytes} has shown that there is room. */
   reserve(bytes: number): Reservation {
     assert(bytes >= 0 && Number.isFinite(bytes), 'a reservation has a size', { bytes });
     let left = bytes;
-    this.#reservedBytes += bytes;
+    this.#jobsBytes += bytes;
     const use = (used: number): void => {
-      this.#reservedBytes -= Math.min(used, left);
+      this.#jobsBytes -= Math.min(used, left);
       left = Math.max(0, left - used);
     };
     return { use, release: () => use(left) };

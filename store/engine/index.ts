@@ -23,7 +23,7 @@ export {
   FileStreamParser,
   FileStreamReader,
   type IncomingFiles,
-  type PinnedFiles,
+  type OutgoingFiles,
 } from './engine-files';
 export type { EngineSet, OtherFiles } from './engine-set';
 export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memory-engine';

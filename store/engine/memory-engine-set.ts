@@ -7,10 +7,10 @@
 import { assert } from '../../base/assert';
 import type { Random } from '../../base/ports/random';
 import { readAll, type EngineEntry, type KvEngine } from './engine';
-import type { IncomingFiles, PinnedFiles } from './engine-files';
+import type { IncomingFiles, OutgoingFiles } from './engine-files';
 import type { BetweenApplies, EngineSet, OpenOptions } from './engine-set';
 import { MemoryEngine, type MemoryEngineOptions } from './memory-engine';
-import { pinMemoryFiles, receiveMemoryFiles } from './memory-files';
+import { linkMemoryFiles, receiveMemoryFiles } from './memory-files';
 
 /** What outlives a process. */
 interface Remains {
@@ -27,7 +27,7 @@ export class MemoryEngineSet implements EngineSet {
   beforeChange: (operation: string, location: string) => void = () => undefined;
   readonly #options: MemoryEngineOptions;
   readonly #engines: Map<number, MemoryEngine>;
-  readonly #pins = new Set<PinnedFiles>();
+  readonly #outgoing = new Set<OutgoingFiles>();
   #pointer: number;
   /** What a power cut may go back to, while the switch is not synced. */
   #durablePointer: number;
@@ -47,9 +47,9 @@ export class MemoryEngineSet implements EngineSet {
     return this.#engines.get(this.#pointer) as MemoryEngine;
   }
 
-  /** How many engines and sets of pinned files take up space. */
+  /** How many engines and sets of outgoing files take up space. */
   get count(): number {
-    return this.#engines.size + this.#pins.size;
+    return this.#engines.size + this.#outgoing.size;
   }
 
   /** Whether `engine` is one of its own. */
@@ -97,16 +97,18 @@ export class MemoryEngineSet implements EngineSet {
     return engine;
   }
 
-  async pinFiles(engine: KvEngine, betweenApplies: BetweenApplies): Promise<PinnedFiles> {
+  async linkFiles(engine: KvEngine, betweenApplies: BetweenApplies): Promise<OutgoingFiles> {
     const source = this.#engines.get(this.#generationOf(engine)) as MemoryEngine;
     let pairs: readonly EngineEntry[] = [];
-    await this.#step('pin');
+    await this.#step('link');
     await betweenApplies(async () => {
       pairs = await readAll(source, { start: new Uint8Array(0) });
     });
-    const pinned = pinMemoryFiles(pairs, source.hasBadBlock, () => this.#pins.delete(pinned));
-    this.#pins.add(pinned);
-    return pinned;
+    const outgoing = linkMemoryFiles(pairs, source.hasBadBlock, () =>
+      this.#outgoing.delete(outgoing),
+    );
+    this.#outgoing.add(outgoing);
+    return outgoing;
   }
 
   async receiveFiles(): Promise<IncomingFiles> {

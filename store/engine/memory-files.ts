@@ -5,17 +5,17 @@
 import { copyBytes, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import type { EngineEntry, KvEngine } from './engine';
-import type { EngineFile, IncomingFiles, PinnedFiles } from './engine-files';
+import type { EngineFile, IncomingFiles, OutgoingFiles } from './engine-files';
 
 const PAIRS_PER_TABLE = 50;
 const U32_BYTES = 4;
 
 /** With `hasBadBlock`, the last table fails its check. */
-export function pinMemoryFiles(
+export function linkMemoryFiles(
   pairs: readonly EngineEntry[],
   hasBadBlock: boolean,
   onClosed: () => void,
-): PinnedFiles {
+): OutgoingFiles {
   const tables: Uint8Array[] = [];
   for (let at = 0; at < pairs.length; at += PAIRS_PER_TABLE) {
     const fields = pairs.slice(at, at + PAIRS_PER_TABLE).flatMap(({ key, value }) => [key, value]);

@@ -71,7 +71,7 @@ export class Reclaimer {
 
   /** With what running jobs have reserved: for decisions that cannot be taken back. */
   async lastingSpareBytes(): Promise<number> {
-    return (await this.spareBytes()) + (this.#options.engine.space?.reservedBytes ?? 0);
+    return (await this.spareBytes()) + (this.#options.engine.space?.jobsBytes ?? 0);
   }
 
   /** See `KvEngine.checkRoomToRewrite`. */

@@ -17,7 +17,7 @@ const EXPECTED = [
   'healBeforePromote',
   'founded',
   'healed',
-  'claimed',
+  'adopted',
   'refusedToStartEmpty',
   'dismissed',
   'lostDisk',

@@ -69,7 +69,7 @@ export class MemberProcess implements ProcessView {
     const { machine, volume } = this;
     const { settings, listed, isExisting, site } = machine;
     const { clusterId, members, token } = settings;
-    const withoutHealing = isExisting ? 'claim' : 'found';
+    const withoutHealing = isExisting ? 'adopt' : 'found';
     const found = await firstStart(
       {
         intent: settings.isSelfHealing ? 'heal' : withoutHealing,
@@ -104,7 +104,7 @@ export class MemberProcess implements ProcessView {
     };
     checkChange(site, volume, 'write member.json');
     volume.identity = identity;
-    if (isJoining) site.count(isExisting ? 'claimed' : 'healed', machine.name);
+    if (isJoining) site.count(isExisting ? 'adopted' : 'healed', machine.name);
     else checkFounder(site, volume);
     await machine.step('healAfterIdentity');
     return identity;

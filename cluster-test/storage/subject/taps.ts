@@ -3,7 +3,7 @@
  * have no injected port, and a run must be able to delay them, fail them and see their order.
  */
 import { Level } from 'level';
-import { OriginalTables } from '../../../store/engine/level/verification/unverified-links';
+import { UnverifiedLinks } from '../../../store/engine/level/verification/unverified-links';
 import { LevelReads } from '../../../store/engine/level/read-write/reads';
 import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level/read-write/snapshots';
 
@@ -69,12 +69,12 @@ export function installTaps(taps: Taps): () => void {
       taps.afterRead(keys);
       return values;
     }),
-    wrap(OriginalTables.prototype, 'check', async (call, { number }) => {
+    wrap(UnverifiedLinks.prototype, 'check', async (call, { number }) => {
       await taps.beforeVerifying();
       await call();
       taps.verified(number);
     }),
-    wrap(OriginalTables.prototype, 'checkSync', (call, { number }) => {
+    wrap(UnverifiedLinks.prototype, 'checkSync', (call, { number }) => {
       call();
       taps.verified(number);
     }),

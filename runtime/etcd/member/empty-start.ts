@@ -45,7 +45,7 @@ export async function identifyEmptyMember(
 ): Promise<MemberFile> {
   const { selfHeal, isExisting, isForced, backupDir } = bootstrap;
   const stored = directory.useSync(readMemberFile);
-  const withoutHealing = isExisting ? 'claim' : 'found';
+  const withoutHealing = isExisting ? 'adopt' : 'found';
   const settings: EmptyStartOptions = {
     intent: selfHeal ? 'heal' : withoutHealing,
     name: listed.name,

@@ -18,7 +18,7 @@ import type { Disk } from '../../../base/ports/disk';
 import { damagedState, storeError } from '../../errors';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import type { KvEngine } from '../engine';
-import type { IncomingFiles, PinnedFiles } from '../engine-files';
+import type { IncomingFiles, OutgoingFiles } from '../engine-files';
 import type {
   BetweenApplies,
   EngineSet,
@@ -33,8 +33,8 @@ import { isShortage } from './errors';
 import { LevelFiles } from './level-files';
 import { linkLevelFiles } from './recovery/link-files';
 import { FOLDER as UNVERIFIED } from './verification/unverified-links';
-import { PatientEngine } from './recovery/reopening-engine';
-import { PinnedLevelFiles } from './transfer/outgoing-files';
+import { ReopeningEngine } from './recovery/reopening-engine';
+import { OutgoingLevelFiles } from './transfer/outgoing-files';
 import { decodePointer, encodePointer, FIRST_GENERATION, POINTER_FILE } from './formats/pointer';
 import { IncomingLevelFiles } from './transfer/incoming-files';
 
@@ -44,7 +44,7 @@ const POINTER_RETRY_MS = 250;
 /** The location of an engine set, and the options of its engines. */
 export interface LevelEngineSetOptions extends Omit<
   LevelEngineOptions,
-  'directory' | 'files' | 'pinned' | 'space' | 'verifiedFirstBytesMax'
+  'directory' | 'files' | 'heldPath' | 'space' | 'verifiedFirstBytesMax'
 > {
   /** The disk of the data directory. */
   readonly disk: Disk;
@@ -67,12 +67,12 @@ export class LevelEngineSet implements EngineSet {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #space: FreeSpace;
-  readonly #engines = new Map<number, PatientEngine>();
+  readonly #engines = new Map<number, ReopeningEngine>();
   /** For a generation that an engine has moved to (S66), the one in which it was opened. */
   readonly #origins = new Map<number, number>();
   readonly #pointerChanges = new Serial();
   /** The removals of links that are running. */
-  readonly #unpinning = new Set<Promise<void>>();
+  readonly #unlinking = new Set<Promise<void>>();
   #handler: ShortageHandler | undefined;
   #pointer = 0;
   /** The newest generation that this process created. */
@@ -125,34 +125,34 @@ export class LevelEngineSet implements EngineSet {
     return this.#open(this.#nextGeneration());
   }
 
-  async pinFiles(
+  async linkFiles(
     engine: KvEngine,
     betweenApplies: BetweenApplies,
     signal?: AbortSignal,
-  ): Promise<PinnedFiles> {
+  ): Promise<OutgoingFiles> {
     // Until then, a table may come from the merge of a damaged one (S72).
-    const opened = this.#engines.get(this.#generationOf(engine)) as PatientEngine;
+    const opened = this.#engines.get(this.#generationOf(engine)) as ReopeningEngine;
     await abortable(opened.verified(), signal);
     const from = this.#generationOf(engine);
     const to = this.#nextGeneration();
-    const pinned = new PinnedLevelFiles({
+    const outgoing = new OutgoingLevelFiles({
       ...this.#options,
       source: this.#filesOf(from),
       from: this.#path(from),
       to: this.#path(to),
       onClosed: () => {
         // If it fails, the next start removes the directory.
-        const forget = (): void => void this.#unpinning.delete(removal);
+        const forget = (): void => void this.#unlinking.delete(removal);
         const removal = this.#remove(to).then(forget, forget);
-        this.#unpinning.add(removal);
+        this.#unlinking.add(removal);
       },
     });
     try {
-      await pinned.pin(betweenApplies);
-      if (this.#engines.get(from) === engine) return pinned;
+      await outgoing.link(betweenApplies);
+      if (this.#engines.get(from) === engine) return outgoing;
       throw storeError('STORE_STOPPED', 'Snapshot export aborted: the state has moved');
     } catch (error) {
-      pinned.close();
+      outgoing.close();
       throw error;
     }
   }
@@ -160,7 +160,7 @@ export class LevelEngineSet implements EngineSet {
   async receiveFiles(bytes: number): Promise<IncomingFiles> {
     assert(this.#pointer > 0, 'an engine set is open before something is created in it');
     const freeBytes = await this.#space.freeBytes();
-    const neededBytes = bytes + Math.max(this.#tuning.spareBytes, this.#space.claimedBytes);
+    const neededBytes = bytes + Math.max(this.#tuning.spareBytes, this.#space.reservedBytes);
     if (freeBytes < neededBytes) {
       throw storeError(
         'STORE_NO_SPACE',
@@ -213,7 +213,7 @@ export class LevelEngineSet implements EngineSet {
     for (const each of older) {
       if ((await this.#disk.list(this.#path(each))).includes('CURRENT')) isDatabase.add(each);
     }
-    // The last one stays. That must not be a directory of pinned files.
+    // The last one stays. That must not be a directory of outgoing files.
     older.sort((a, b) => Number(isDatabase.has(a)) - Number(isDatabase.has(b)));
     for (const generation of older) {
       const aside = `${this.#directory}/${DAMAGED}`;
@@ -236,11 +236,11 @@ export class LevelEngineSet implements EngineSet {
 
   async close(): Promise<void> {
     for (const engine of this.#engines.values()) await engine.close();
-    await Promise.all(this.#unpinning);
+    await Promise.all(this.#unlinking);
   }
 
   async #open(generation: number, checks: OpenChecks = {}): Promise<KvEngine> {
-    const engine = new PatientEngine(await this.#openLevel(generation, checks), {
+    const engine = new ReopeningEngine(await this.#openLevel(generation, checks), {
       space: this.#space,
       headroom: this.#tuning.headroom,
       reopen: (failed) => this.#reopen(failed),
@@ -314,13 +314,13 @@ export class LevelEngineSet implements EngineSet {
     const location = join(this.location, String(generation));
     const directory = this.#path(generation);
     const files = this.#filesOf(generation);
-    const pinned = this.#disk.pin?.(directory);
+    const heldPath = this.#disk.heldPath?.(directory);
     const { probe, verifiedFirstBytesMax } = checks;
-    const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, pinned, files };
+    const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, heldPath, files };
     const options = { ...this.#options, ...own, space: this.#space };
     return openLevelEngine(options).catch((error: unknown) => {
-      const explained = pinned?.explain(error) ?? error;
-      pinned?.release();
+      const explained = heldPath?.explain(error) ?? error;
+      heldPath?.release();
       throw explained;
     });
   }

@@ -30,7 +30,7 @@ import { CacheCoverage, cacheTables } from './read-write/table-cache';
 import type { LevelEngineOptions, OpenedLevel } from './contract';
 import { LevelCursor } from './read-write/cursor';
 import { noNewLog, openError, readError, writeError } from './errors';
-import { LevelGuard } from './verification/used-tables';
+import { UsedTables } from './verification/used-tables';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './read-write/control-keys';
 import { pollLogs } from './read-write/poll-logs';
 import { LevelManifest } from './formats/manifest';
@@ -65,20 +65,20 @@ const QUICK_POLLS = 1_000;
 
 /** Opens or creates a LevelDB directory. Fails with a message that names directory and remedy. */
 export async function openLevelEngine(given: LevelEngineOptions): Promise<OpenedLevel> {
-  const { directory, pinned, tuning = DEFAULT_TUNING } = given;
+  const { directory, heldPath, tuning = DEFAULT_TUNING } = given;
   const { writeBufferBytes = 2 * tuning.flushBytes } = given;
   const options = { ...given, tuning, writeBufferBytes };
   shareChecksumAddon();
   const { split, unverified } = await prepareLevelFiles(options);
   const createIfMissing = await mustCreate(options);
-  const database = new Level<Uint8Array, Uint8Array>(pinned?.path ?? directory, {
+  const database = new Level<Uint8Array, Uint8Array>(heldPath?.path ?? directory, {
     createIfMissing,
     ...levelSettingsOf(options),
   }) as Database;
   try {
     await database.open();
   } catch (error) {
-    throw openError(directory, pinned?.explain(error) ?? error);
+    throw openError(directory, heldPath?.explain(error) ?? error);
   }
   const engine = new LevelEngine(database, options, unverified);
   try {
@@ -108,7 +108,7 @@ class LevelEngine implements OpenedLevel {
   flushBlocker: Promise<void> | undefined;
   readonly #database: Database;
   readonly #options: TunedOptions;
-  readonly #guard: LevelGuard | undefined;
+  readonly #usedTables: UsedTables | undefined;
   readonly #unverified: UnverifiedTables | undefined;
   readonly #coverage: CacheCoverage;
   readonly #snapshots: LevelSnapshots;
@@ -139,11 +139,11 @@ class LevelEngine implements OpenedLevel {
       maySkipTables: () => this.#coverage.update(),
       iteratorBytes: tuning.level.iteratorBytes,
     });
-    this.#guard = files && new LevelGuard(files, tuning.guard, options.openFilesLimit);
+    this.#usedTables = files && new UsedTables(files, tuning.usedTables, options.openFilesLimit);
     this.#reads = new LevelReads({
       database,
       snapshots: this.#snapshots,
-      guard: this.#guard,
+      usedTables: this.#usedTables,
       unverified,
       garbage: this.#garbage,
       translate: (error) => readError(this.location, this.#explain(error)),
@@ -292,7 +292,7 @@ class LevelEngine implements OpenedLevel {
   }
 
   async replacedFiles(): Promise<readonly string[]> {
-    return (await this.#guard?.replacedFiles()) ?? [];
+    return (await this.#usedTables?.replacedFiles()) ?? [];
   }
 
   pieceBytes(): Promise<number> {
@@ -354,11 +354,11 @@ class LevelEngine implements OpenedLevel {
 
   async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
     this.#unverified?.throwIfDamaged();
-    return (await (scope === 'all' ? this.#options.files : this.#guard)?.check(pause)) ?? 0;
+    return (await (scope === 'all' ? this.#options.files : this.#usedTables)?.check(pause)) ?? 0;
   }
 
   async checkMergedFiles(): Promise<number> {
-    return (await this.#guard?.releaseMerged()) ?? 0;
+    return (await this.#usedTables?.releaseMerged()) ?? 0;
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {
@@ -375,13 +375,13 @@ class LevelEngine implements OpenedLevel {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#database.close(), this.#guard?.close()]);
+    await Promise.all([this.#database.close(), this.#usedTables?.close()]);
     await this.#unverified?.close();
-    this.#options.pinned?.release();
+    this.#options.heldPath?.release();
   }
 
   #explain(error: unknown): unknown {
-    return this.#options.pinned?.explain(error) ?? error;
+    return this.#options.heldPath?.explain(error) ?? error;
   }
 
   #unlessClosed<T>(begin: () => T): T {

@@ -241,8 +241,8 @@ t.test('reads beyond those that are recorded exactly still cover their tables', 
   const keys = ['', 'a', 'ab', 'b', 'cz', '\x7f'];
   const spans = keys.flatMap((first, at) => keys.slice(at).map((last) => [first, last] as const));
   for (const [first, last] of [...spans, ['b', undefined] as const]) {
-    const reads = new ReadKeys(DEFAULT_TUNING.guard.spansMax);
-    const retried = new ReadKeys(DEFAULT_TUNING.guard.spansMax);
+    const reads = new ReadKeys(DEFAULT_TUNING.usedTables.spansMax);
+    const retried = new ReadKeys(DEFAULT_TUNING.usedTables.spansMax);
     for (let i = 0; i < 600; i++) reads.add(utf8('ü'), utf8('ü'));
     reads.add(utf8(first), last === undefined ? undefined : utf8(last));
     retried.addAll(reads);

@@ -1,7 +1,7 @@
 /** Gives each engine of a set an overlay, and drains it before the set closes the engine. */
 import { assert } from '../../../base/assert';
 import type { KvEngine } from '../engine';
-import type { IncomingFiles, PinnedFiles } from '../engine-files';
+import type { IncomingFiles, OutgoingFiles } from '../engine-files';
 import type { BetweenApplies, EngineSet, OpenOptions, OtherFiles } from '../engine-set';
 import { OverlayEngine, type OverlayOptions } from './overlay-engine';
 
@@ -36,15 +36,15 @@ export class OverlayEngineSet implements EngineSet {
     return this.#add(await this.#base.create());
   }
 
-  pinFiles(
+  linkFiles(
     engine: KvEngine,
     betweenApplies: BetweenApplies,
     signal?: AbortSignal,
-  ): Promise<PinnedFiles> {
+  ): Promise<OutgoingFiles> {
     const overlay = asOverlay(engine);
     const drained: BetweenApplies = (capture) =>
       betweenApplies(() => overlay.settle().then(capture));
-    return this.#base.pinFiles(overlay.base, drained, signal);
+    return this.#base.linkFiles(overlay.base, drained, signal);
   }
 
   async receiveFiles(bytes: number): Promise<IncomingFiles> {

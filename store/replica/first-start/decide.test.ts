@@ -275,16 +275,16 @@ t.test('without self-healing, a founder stops if a running member contradicts it
 });
 
 t.test('an added member takes the ID that the cluster has for its address', (t) => {
-  const claim = (...reports: PeerReport[]) => decision(reports, { intent: 'claim' });
+  const adopt = (...reports: PeerReport[]) => decision(reports, { intent: 'adopt' });
   const added = { ...A, memberId: 'x', logId: undefined };
   const neighbour = running(C, { clusterId: 'other' }, [C]);
-  t.match(claim(neighbour, running(B, {}, [added, B])), { kind: 'claim', entry: added });
-  t.match(claim(neighbour), { kind: 'stop', reason: /member add first/ });
-  t.match(claim(running(B)), { kind: 'stop', reason: /already started once/ });
+  t.match(adopt(neighbour, running(B, {}, [added, B])), { kind: 'adopt', entry: added });
+  t.match(adopt(neighbour), { kind: 'stop', reason: /member add first/ });
+  t.match(adopt(running(B)), { kind: 'stop', reason: /already started once/ });
   const rival = running(C, { clusterId: 'other' }, [added, C]);
-  t.match(claim(running(B, {}, [added, B]), rival), { kind: 'stop', reason: /different clusters/ });
-  t.match(claim(silent(B)), { kind: 'stop', reason: /Cannot fetch/, once: { forMs: 10_000 } });
-  t.match(claim(), { kind: 'stop', reason: /needs the other members/ });
+  t.match(adopt(running(B, {}, [added, B]), rival), { kind: 'stop', reason: /different clusters/ });
+  t.match(adopt(silent(B)), { kind: 'stop', reason: /Cannot fetch/, once: { forMs: 10_000 } });
+  t.match(adopt(), { kind: 'stop', reason: /needs the other members/ });
   t.end();
 });
 

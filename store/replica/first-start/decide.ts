@@ -7,7 +7,7 @@ import { sharesHost } from '../../../base/peer-address';
 import { compareFoundings, describeSize, TWO_FOUNDINGS_REMEDY } from '../../founding';
 import type { MemberList } from '../../membership';
 import { decideFounding, isEmpty } from './founders';
-import { foreignness, missingToken } from './own-cluster';
+import { missingToken, whyForeign } from './own-cluster';
 import {
   CONFIRM_MS,
   logsOf,
@@ -21,7 +21,7 @@ import {
 } from './settings';
 
 /** How long an added member waits for a cluster with a leader. */
-const CLAIM_MS = 10_000;
+const ADOPT_MS = 10_000;
 
 /** The next step of a first start. */
 export function decide(own: EmptyMember, view: View): Decision {
@@ -30,8 +30,8 @@ export function decide(own: EmptyMember, view: View): Decision {
   switch (own.intent) {
     case 'found':
       return decideWithoutWaiting(own, reports);
-    case 'claim':
-      return decideClaim(own, reports);
+    case 'adopt':
+      return decideAdoption(own, reports);
     case 'join':
       return decideJoin(own, reports);
     case 'heal':
@@ -42,9 +42,9 @@ export function decide(own: EmptyMember, view: View): Decision {
 function decideWithoutWaiting(own: EmptyMember, reports: readonly PeerReport[]): Decision {
   for (const peer of runningPeers(reports)) {
     if (peer.list.members.length === 0) continue;
-    const claim = claimAt(own, peer);
-    if (claim.kind !== 'claim') return claim;
-    if (claim.entry.memberId === ownEntry(own).memberId) continue;
+    const adoption = adoptionAt(own, peer);
+    if (adoption.kind !== 'adopt') return adoption;
+    if (adoption.entry.memberId === ownEntry(own).memberId) continue;
     const reason =
       'The running members belong to a cluster with another --initial-cluster or ' +
       '--initial-cluster-token. To join it, set --initial-cluster-state=existing.';
@@ -54,7 +54,7 @@ function decideWithoutWaiting(own: EmptyMember, reports: readonly PeerReport[]):
 }
 
 /** The lists were read after a read barrier, so they have every addition. */
-function decideClaim(own: EmptyMember, reports: readonly PeerReport[]): Decision {
+function decideAdoption(own: EmptyMember, reports: readonly PeerReport[]): Decision {
   if (reports.length === 0) {
     const reason = '--initial-cluster-state=existing needs the other members in --initial-cluster.';
     return { kind: 'stop', reason };
@@ -67,22 +67,22 @@ function decideClaim(own: EmptyMember, reports: readonly PeerReport[]): Decision
   const dispute = disputeAmong(listing);
   if (dispute !== undefined) return { kind: 'stop', reason: `Cannot join: ${dispute}.` };
   const [peer = running[0]] = listing;
-  if (peer !== undefined) return claimAt(own, peer);
+  if (peer !== undefined) return adoptionAt(own, peer);
   const silence = describeAll(own, reports);
   const reason =
     `Cannot fetch the members: ${silence}. The cluster must have a leader, and run keelson: a ` +
     'cluster of etcd cannot be joined.';
-  return { kind: 'stop', reason, once: { fact: 'no list', forMs: CLAIM_MS, reason: silence } };
+  return { kind: 'stop', reason, once: { fact: 'no list', forMs: ADOPT_MS, reason: silence } };
 }
 
-function claimAt(own: EmptyMember, peer: RunningPeer): Decision {
+function adoptionAt(own: EmptyMember, peer: RunningPeer): Decision {
   const { address } = ownEntry(own);
   const entry = peer.list.members.find((each) => sharesHost(each.address, address));
   if (entry === undefined) {
     const reason = `The running cluster has no member with the peer address ${address}. Run etcdctl member add first.`;
     return { kind: 'stop', reason };
   }
-  if (entry.logId === undefined) return { kind: 'claim', peer, entry };
+  if (entry.logId === undefined) return { kind: 'adopt', peer, entry };
   const reason =
     `Member ${entry.memberId} has already started once, but ${own.location} has no data. It ` +
     'could vote twice, so it cannot rejoin. If its volume is missing, mount it. Otherwise run ' +
@@ -143,7 +143,7 @@ export function cannotHeal({ name }: EmptyMember, why: string): Decision & { kin
 }
 
 function ownPeers(own: EmptyMember, reports: readonly PeerReport[]): readonly RunningPeer[] {
-  return runningPeers(reports).filter((peer) => foreignness(own, peer) === undefined);
+  return runningPeers(reports).filter((peer) => whyForeign(own, peer) === undefined);
 }
 
 /** Only an administrator can choose between two clusters that both fit the settings. */
@@ -218,5 +218,5 @@ function describe(own: EmptyMember, report: PeerReport): string {
       : 'is empty, and expects another cluster';
   }
   const [peer] = runningPeers([report]);
-  return (peer && foreignness(own, peer)) ?? 'has no leader';
+  return (peer && whyForeign(own, peer)) ?? 'has no leader';
 }

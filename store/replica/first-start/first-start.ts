@@ -5,7 +5,7 @@
  *   ask all peers ─┬─ wait ────────────────────────────────┐
  *         ▲        ├─ propose a founding ──────────────────┤
  *         │        ├─ found ─────────── a founder's ID     │
- *         │        ├─ claim ─────────── the added ID       │
+ *         │        ├─ adopt ─────────── the added ID       │
  *         │        ├─ join ──────────── the cluster's ID   │
  *         │        ├─ replace ─ ask the leader ─┬──────────┤
  *         │        │                            └ a new ID │
@@ -197,7 +197,7 @@ class FirstStart {
   }
 
   async #report(listed: MemberAddress): Promise<PeerReport> {
-    const report = await (this.#own.intent === 'claim'
+    const report = await (this.#own.intent === 'adopt'
       ? this.#ask.currentReport(listed)
       : this.#ask.report(listed));
     if (report.status?.role === 'empty') this.#emptied.add(listed.address);
@@ -221,7 +221,7 @@ class FirstStart {
         if (this.#own.intent === 'heal') await this.#found(action.logs, view);
         else this.#warnOfBackups();
         return { kind: 'founder' };
-      case 'claim': {
+      case 'adopt': {
         const { status, list } = action.peer;
         return added(status.clusterId, action.entry, list.members);
       }

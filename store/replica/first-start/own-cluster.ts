@@ -9,7 +9,7 @@ import type { MemberAddress } from '../../membership';
 import { ownEntry, type EmptyMember, type RunningPeer } from './settings';
 
 /** Why the peer belongs to another cluster, as the end of a sentence. Undefined if it does not. */
-export function foreignness(own: EmptyMember, peer: RunningPeer): string | undefined {
+export function whyForeign(own: EmptyMember, peer: RunningPeer): string | undefined {
   const { status, list, listed } = peer;
   if (status.clusterId === (own.knownClusterId ?? own.clusterId)) return undefined;
   const other = `belongs to another cluster, ${status.clusterId}`;

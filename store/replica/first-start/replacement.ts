@@ -4,7 +4,7 @@ import { compareFoundings } from '../../founding';
 import { isMeantToVote } from '../../member-id';
 import type { MemberInfo } from '../../membership';
 import { cannotHeal } from './decide';
-import { foreignness, mayBeNamed } from './own-cluster';
+import { mayBeNamed, whyForeign } from './own-cluster';
 import {
   CONFIRM_MS,
   logsOf,
@@ -36,7 +36,7 @@ export function decideReplacement(
   const { list } = leader;
   if (list.leaderId !== list.memberId) return { kind: 'wait', reason: 'the leader has changed' };
   const isOther = compareFoundings(logsOf(peer), logsOf(leader)) === 'other';
-  const foreign = isOther ? 'belongs to another founding' : foreignness(own, leader);
+  const foreign = isOther ? 'belongs to another founding' : whyForeign(own, leader);
   if (foreign !== undefined) return { kind: 'wait', reason: `${leader.listed.address} ${foreign}` };
   const { address } = ownEntry(own);
   const former = list.members.find((each) => sharesHost(each.address, address));

@@ -8,11 +8,11 @@ import type { MemberAddress, MemberList } from '../../membership';
  * What the settings ask of a member without data.
  *
  *   found   found the listed cluster without waiting, unless a running member contradicts that
- *   claim   take the ID that an administrator has added for its address
+ *   adopt   take the ID that an administrator has added for its address
  *   join    learn the cluster's ID, and then add itself
  *   heal    found the cluster with all others, or replace its former self, as the peers show
  */
-export type Intent = 'found' | 'claim' | 'join' | 'heal';
+export type Intent = 'found' | 'adopt' | 'join' | 'heal';
 
 /** A member without data, as its settings describe it. */
 export interface EmptyMember {
@@ -80,7 +80,7 @@ export type Action =
   /** Offer to found the cluster with these logs, and ask again. */
   | { readonly kind: 'propose'; readonly logs: LogMarks; readonly reason: string }
   | { readonly kind: 'found'; readonly logs: LogMarks }
-  | { readonly kind: 'claim'; readonly peer: RunningPeer; readonly entry: MemberAddress }
+  | { readonly kind: 'adopt'; readonly peer: RunningPeer; readonly entry: MemberAddress }
   | { readonly kind: 'join'; readonly clusterId: string }
   | { readonly kind: 'replace'; readonly peer: RunningPeer; readonly leaderAddress: string };
 

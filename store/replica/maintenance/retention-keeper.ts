@@ -40,7 +40,7 @@ export class RetentionKeeper implements Job {
     const oldest = Math.max(expired, retention.retainedRevision);
     const fitting = oldest < state.compactRevision() ? await this.#oldestFitting(state) : 0;
     await retention.release(Math.max(expired, fitting));
-    if (fitting > oldest) this.#gaveWay(state);
+    if (fitting > oldest) this.#releasedEarly(state);
   }
 
   async #oldestFitting(state: StateStore): Promise<number> {
@@ -53,7 +53,7 @@ export class RetentionKeeper implements Job {
     return oldestWithin(state.retention.timeline(), state.compactRevision(), bytesMax);
   }
 
-  #gaveWay({ retention, tuning }: StateStore): void {
+  #releasedEarly({ retention, tuning }: StateStore): void {
     const { clock, logger } = this.#options;
     mark('retained history gave way');
     // Only a pass frees the space. A limit that merely holds the size steady needs none.

@@ -18,7 +18,7 @@ async function setUp(t: Test, spareBytes: number) {
   const { clock } = simulator.process('a');
   const disk = { spareBytes, pinnedBytes: 0 };
   const engine = Object.assign(new MemoryEngine(), {
-    space: { spareBytes: () => Promise.resolve(disk.spareBytes - 50_000), reservedBytes: 50_000 },
+    space: { spareBytes: () => Promise.resolve(disk.spareBytes - 50_000), jobsBytes: 50_000 },
     checkMergedFiles: t.captureFn(() => Promise.resolve(disk.pinnedBytes)),
   });
   const fail = (error: unknown) => t.error(error);

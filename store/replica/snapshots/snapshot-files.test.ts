@@ -126,7 +126,7 @@ t.test('a small state, a fallback and a state under a corrupt alarm go as record
 
 t.test('files that cannot be pinned go as records, and applies go on', async (t) => {
   const { source } = await snapshotWorld('no links', 110, FILES);
-  source.engines.pinFiles = async (_engine, betweenApplies) => {
+  source.engines.linkFiles = async (_engine, betweenApplies) => {
     await betweenApplies(() => Promise.reject(new Error('EPERM')));
     throw new Error('unreachable');
   };
@@ -153,12 +153,12 @@ t.test('files are rejected unless they hold the announced, openable state', asyn
   earlier.close();
 
   // The engine moves on between the header and the capture.
-  const pinFiles = source.engines.pinFiles.bind(source.engines);
-  source.engines.pinFiles = async (engine, betweenApplies) => {
-    source.engines.pinFiles = pinFiles;
+  const linkFiles = source.engines.linkFiles.bind(source.engines);
+  source.engines.linkFiles = async (engine, betweenApplies) => {
+    source.engines.linkFiles = linkFiles;
     await betweenApplies(noPause);
     await source.apply(put('one', 'more'));
-    return pinFiles(engine, (capture) => capture());
+    return linkFiles(engine, (capture) => capture());
   };
   await t.rejects(source.send(away), /applied position does not match/);
 

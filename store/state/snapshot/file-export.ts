@@ -1,5 +1,5 @@
 /** Streams a state as its engine's files, while applies continue (S74). */
-import { FileStreamReader, type EngineSet, type KvEngine, type PinnedFiles } from '../../engine';
+import { FileStreamReader, type EngineSet, type KvEngine, type OutgoingFiles } from '../../engine';
 import { storeError } from '../../errors';
 import { corrupt, decodeClusterId, decodeMetaCounter, META_KEYS } from '../../mvcc';
 import type { ChoreQueue } from '../chore-queue';
@@ -24,7 +24,7 @@ export class FileExport {
   /** What the receiver needs before the first piece. */
   readonly header: Uint8Array;
   readonly described: FilesHeader;
-  readonly #pinned: PinnedFiles;
+  readonly #outgoing: OutgoingFiles;
   readonly #reader: FileStreamReader;
   readonly #erasing: AbortSignal;
   #isClosed = false;
@@ -46,22 +46,22 @@ export class FileExport {
       const [outcome] = await serial.run(() => Promise.allSettled([captured()]));
       if (outcome.status === 'rejected') throw outcome.reason;
     };
-    const pinned = await engines.pinFiles(engine, betweenApplies, signal);
+    const outgoing = await engines.linkFiles(engine, betweenApplies, signal);
     try {
-      return new FileExport(pinned, state as NonNullable<typeof state>, erasing);
+      return new FileExport(outgoing, state as NonNullable<typeof state>, erasing);
     } catch (error) {
-      pinned.close();
+      outgoing.close();
       throw error;
     }
   }
 
   private constructor(
-    pinned: PinnedFiles,
+    outgoing: OutgoingFiles,
     state: Omit<SnapshotHeader, 'applied'>,
     erasing: AbortSignal,
   ) {
-    this.#pinned = pinned;
-    this.#reader = new FileStreamReader(pinned);
+    this.#outgoing = outgoing;
+    this.#reader = new FileStreamReader(outgoing);
     this.#erasing = erasing;
     this.header = encodeFilesHeader({ ...state, bytes: this.#reader.bytes });
     this.described = decodeFilesHeader('a snapshot', this.header) as FilesHeader;
@@ -79,7 +79,7 @@ export class FileExport {
   readonly close = (): void => {
     this.#isClosed = true;
     this.#erasing.removeEventListener('abort', this.close);
-    this.#pinned.close();
+    this.#outgoing.close();
   };
 
   #checkOpen(): void {

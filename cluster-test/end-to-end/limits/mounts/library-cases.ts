@@ -52,9 +52,9 @@ for (const over of ['..', '.', 'state']) {
       await write('new');
       await engine.reclaim({ start: utf8('a'), end: utf8('z') });
       await engines.close();
-      const pinned = disk.pin('state/1');
-      await probeLevel(pinned?.path ?? '');
-      pinned?.release();
+      const heldPath = disk.heldPath('state/1');
+      await probeLevel(heldPath?.path ?? '');
+      heldPath?.release();
       t.throws(() => disk.directory.confirm(), lossOf(over === 'state' ? join(root, over) : root));
       await lock.release();
       volume.checkUnchanged(t);

@@ -59,7 +59,7 @@ export async function openSharedDirectory(path: string): Promise<SharedDirectory
   } catch (error) {
     throw raftError('RAFT_DIRECTORY_UNUSABLE', describeWithCauses(error));
   }
-  return pinDirectory(path);
+  return holdSharedDirectory(path);
 }
 
 /** The id of the user whose store is in `path`, unless this process runs as that user. */
@@ -75,7 +75,7 @@ function hasProc(): boolean {
 }
 
 /** Opens an existing directory, and changes nothing in it. */
-export function pinDirectory(path: string): SharedDirectory {
+export function holdSharedDirectory(path: string): SharedDirectory {
   const held = HeldDirectory.hold(path);
   // This path is short enough for a socket, and never leads to a directory that replaces this one.
   const folder = join(held.anchored, FOLDER);

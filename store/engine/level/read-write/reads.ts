@@ -8,7 +8,7 @@ import type {
   EngineReadOptions,
 } from '../../engine';
 import { iterateAdmitted, readAdmitted, readAdmittedSync } from '../verification/admitted-reads';
-import type { LevelGuard } from '../verification/used-tables';
+import type { UsedTables } from '../verification/used-tables';
 import type { LevelSnapshots } from './snapshots';
 import type { UnverifiedTables } from '../verification/unverified-tables';
 import type { NativeGarbage } from './native-garbage';
@@ -17,7 +17,7 @@ import type { NativeGarbage } from './native-garbage';
 export interface ReadParts {
   readonly database: { getSync(key: Uint8Array): Uint8Array | undefined };
   readonly snapshots: LevelSnapshots;
-  readonly guard: LevelGuard | undefined;
+  readonly usedTables: UsedTables | undefined;
   readonly unverified: UnverifiedTables | undefined;
   readonly garbage: NativeGarbage;
   /** What to throw for an error of LevelDB. */
@@ -33,7 +33,7 @@ export class LevelReads {
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
-    this.#parts.guard?.recordRead(key, key);
+    this.#parts.usedTables?.recordRead(key, key);
     const read = (): Uint8Array | undefined =>
       options.snapshot === undefined
         ? this.#parts.database.getSync(key)
@@ -54,7 +54,7 @@ export class LevelReads {
             readAdmitted(pending, keys, () => each.getMany(keys)),
           )
         : this.#parts.snapshots.read(options.snapshot, (each) => each.getMany(keys)));
-      for (const key of keys) this.#parts.guard?.recordRead(key, key);
+      for (const key of keys) this.#parts.usedTables?.recordRead(key, key);
       return values;
     } catch (error) {
       throw this.#parts.translate(error);
@@ -79,7 +79,7 @@ export class LevelReads {
         try {
           const entries = await next.next(count);
           const last = reverse ? undefined : entries.at(-1)?.key;
-          this.#parts.guard?.recordRead(position, last ?? range.end);
+          this.#parts.usedTables?.recordRead(position, last ?? range.end);
           position = last ?? position;
           lastChunk = entries;
           return entries;

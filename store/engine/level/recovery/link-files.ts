@@ -50,8 +50,8 @@ async function link(
   to: string,
   makeLink: typeof linkOrCopy,
 ): Promise<void> {
-  const source = disk.pin?.(from);
-  const target = disk.pin?.(to);
+  const source = disk.heldPath?.(from);
+  const target = disk.heldPath?.(to);
   try {
     await makeLink(source?.path ?? join(root, from), target?.path ?? join(root, to));
   } catch (error) {

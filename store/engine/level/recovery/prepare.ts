@@ -1,13 +1,13 @@
 /** What happens to a directory before LevelDB opens it. */
 import { Level } from 'level';
 import type { Clock } from '../../../../base/ports/clock';
-import type { PinnedPath } from '../../../../base/ports/disk';
+import type { HeldPath } from '../../../../base/ports/disk';
 import { nullLogger, type Logger } from '../../../../base/ports/logger';
 import { damagedState, isCorruption, storeError } from '../../../errors';
 import { openError } from '../errors';
 import { codeOf, type LevelFiles } from '../level-files';
 import type { LevelTable } from '../formats/manifest';
-import { OriginalTables } from '../verification/unverified-links';
+import { UnverifiedLinks } from '../verification/unverified-links';
 import { logVerification } from '../verification/log-progress';
 import { recoverLevelFiles } from './recover-files';
 import { removeReplaced } from '../space/replaced-tables';
@@ -18,7 +18,7 @@ import { UnverifiedTables } from '../verification/unverified-tables';
 export interface PrepareOptions {
   readonly directory: string;
   /** The path that LevelDB gets in place of `directory`. The engine releases it. */
-  readonly pinned?: PinnedPath | undefined;
+  readonly heldPath?: HeldPath | undefined;
   /**
    * Direct access to the same directory, for recovery and table checks. With it, a flush lets
    * writes resume once LevelDB has started a new log.
@@ -52,7 +52,7 @@ export interface Prepared {
 /** Recovers and checks the files. */
 export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepared> {
   const { directory, files, logger = nullLogger, loggedSequence = 0 } = options;
-  const path = options.pinned?.path ?? directory;
+  const path = options.heldPath?.path ?? directory;
   let prepared: Prepared = { split: [] };
   if (files) {
     await files.makeDirectory();
@@ -68,7 +68,7 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
     }
     const unverified = options.isVerified
       ? undefined
-      : await verifyTables(options, files, new OriginalTables(files, path), tables);
+      : await verifyTables(options, files, new UnverifiedLinks(files, path), tables);
     prepared = { split: splitKeys(tables.values()), unverified };
   }
   const signal = await options.probe?.(path);
@@ -83,14 +83,14 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
 async function verifyTables(
   { clock, logger = nullLogger, verifiedFirstBytesMax = Infinity, isOnlyCopy }: PrepareOptions,
   files: LevelFiles,
-  originals: OriginalTables,
+  links: UnverifiedLinks,
   live: ReadonlyMap<number, LevelTable>,
 ): Promise<UnverifiedTables | undefined> {
-  const mayDefer = await originals.checkLeftovers(live);
+  const mayDefer = await links.checkLeftovers(live);
   const all = [...live.values()];
   const tables = all.filter(({ level }) => level > 0);
   const isLarge = tables.reduce((sum, { size }) => sum + size, 0) > verifiedFirstBytesMax;
-  const isDeferred = mayDefer && isLarge && clock !== undefined && (await originals.link(tables));
+  const isDeferred = mayDefer && isLarge && clock !== undefined && (await links.link(tables));
   const newest = all.filter(({ level }) => level === 0);
   const first = isDeferred ? newest : [...newest, ...tables];
   const onChecked = logVerification(first, { clock, logger });
@@ -99,13 +99,13 @@ async function verifyTables(
       await files.checkTable(table, () => Promise.resolve());
     } catch (error) {
       const mayServe = isOnlyCopy === true && table.level > 0 && clock !== undefined;
-      if (!isCorruption(error) || !mayServe || !(await originals.link(tables))) throw error;
-      return new UnverifiedTables({ tables, originals, clock, logger, damage: error });
+      if (!isCorruption(error) || !mayServe || !(await links.link(tables))) throw error;
+      return new UnverifiedTables({ tables, links, clock, logger, damage: error });
     }
     onChecked(table);
   }
-  if (isDeferred) return new UnverifiedTables({ tables, originals, clock, logger });
-  await originals.remove();
+  if (isDeferred) return new UnverifiedTables({ tables, links, clock, logger });
+  await links.remove();
   return undefined;
 }
 

@@ -7,7 +7,7 @@ import type { KvEngine } from '../../engine';
 import { FreeSpace } from '../../free-space';
 import type { OpenedLevel } from '../contract';
 import { openLevelEngine } from '../level-engine';
-import { PatientEngine, type PatientOptions } from './reopening-engine';
+import { ReopeningEngine, type ReopeningOptions } from './reopening-engine';
 import { reclaimInPieces } from '../space/reclaim';
 import { MemoryEngine } from '../../memory-engine';
 
@@ -16,8 +16,8 @@ const MIB = 1024 * 1024;
 const spaceOf = (bytes: number) =>
   new FreeSpace({ freeBytes: () => Promise.resolve(bytes), writesBytes: () => 0 });
 
-function patient(t: Test, first: OpenedLevel, options: PatientOptions) {
-  const engine = new PatientEngine(first, options);
+function reopening(t: Test, first: OpenedLevel, options: ReopeningOptions) {
+  const engine = new ReopeningEngine(first, options);
   const stop = new AbortController();
   const shortages: string[] = [];
   const begin = (cause: string) => {
@@ -65,7 +65,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
     return Object.assign(new MemoryEngine(), { flush, reclaim, ...opened });
   };
   const discard = t.captureFn(() => Promise.resolve());
-  const { engine, shortages } = patient(t, open(), {
+  const { engine, shortages } = reopening(t, open(), {
     headroom: DEFAULT_TUNING.headroom,
     space: spaceOf(100 * MIB),
     reopen: () => Promise.resolve(open()),
@@ -85,7 +85,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
 
 t.test('a postponed flush needs no space for what is in tables already', async (t) => {
   const level = await openLevelEngine({ directory: t.testdir(), writeBufferBytes: MIB / 4 });
-  const { engine, shortages } = patient(t, level, {
+  const { engine, shortages } = reopening(t, level, {
     headroom: DEFAULT_TUNING.headroom,
     space: spaceOf(4 * MIB),
     reopen: () => Promise.reject(new Error('no write fails')),

@@ -37,8 +37,8 @@ import { Headroom } from '../space/headroom';
 /** The backoff between reopens: each verifies every table, and the failed merge may fail again. */
 const REOPEN_MS = { first: 100, max: 8_000 } as const;
 
-/** What a {@link PatientEngine} needs of its engine set. */
-export interface PatientOptions {
+/** What a {@link ReopeningEngine} needs of its engine set. */
+export interface ReopeningOptions {
   readonly space: FreeSpace;
   readonly headroom: StoreTuning['headroom'];
   /** Opens another database with all that the failed one has written. */
@@ -79,9 +79,9 @@ class HeldSnapshot implements EngineSnapshot {
   }
 }
 
-/** Until {@link PatientEngine.waitOnShortage}, it only passes calls on. */
-export class PatientEngine implements KvEngine {
-  readonly #options: PatientOptions;
+/** Until {@link ReopeningEngine.waitOnShortage}, it only passes calls on. */
+export class ReopeningEngine implements KvEngine {
+  readonly #options: ReopeningOptions;
   readonly #writes = new Serial();
   /** The replaced databases, each with its removal once that has begun. */
   readonly #failed = new Map<Database, Promise<void> | undefined>();
@@ -89,7 +89,7 @@ export class PatientEngine implements KvEngine {
   #patience: Patience | undefined;
   #postponed: Promise<void> | undefined;
 
-  constructor(engine: OpenedLevel, options: PatientOptions) {
+  constructor(engine: OpenedLevel, options: ReopeningOptions) {
     this.#current = { engine, users: 0 };
     this.#options = options;
   }

@@ -20,7 +20,7 @@ export interface LevelSpace {
   /** The size of the tables that a merge writes. */
   readonly tableBytes: number;
   readonly freeBytes: number;
-  /** The part of the free space that clients' writes and other jobs have claimed. */
+  /** The part of the free space that clients' writes and other jobs have reserved. */
   readonly reservedBytes: number;
   /** An upper bound on the size of the records that a merge keeps, if one is known. */
   readonly liveBytes?: number | undefined;

@@ -166,10 +166,10 @@ t.test('two jobs do not count on the same space (S78)', async (t) => {
   await t.rejects(first);
   const transfer = space.reserve(100 * MIB);
   transfer.use(30 * MIB);
-  t.equal(space.claimedBytes, 86 * MIB, 'what a job has written counts only as used');
+  t.equal(space.reservedBytes, 86 * MIB, 'what a job has written counts only as used');
   transfer.release();
   transfer.release();
-  t.equal(space.claimedBytes, 16 * MIB);
+  t.equal(space.reservedBytes, 16 * MIB);
 });
 
 t.test('a pass pauses between its pieces (S77)', async (t) => {

@@ -103,7 +103,7 @@ async function spaceOf(level: ReclaimedLevel): Promise<LevelSpace | undefined> {
   if (space === undefined) return undefined;
   const tables = [...(await level.tables())];
   const freeBytes = await space.freeBytes();
-  return { tables, tableBytes, freeBytes, reservedBytes: space.claimedBytes };
+  return { tables, tableBytes, freeBytes, reservedBytes: space.reservedBytes };
 }
 
 /** Undefined once the reclaim is canceled. */
@@ -121,7 +121,7 @@ async function reserveFittingPart(
     if (fittingPart(found, piece) instanceof Error) {
       liveBytes ??= await measureLive(level.iterate({ start: EMPTY_BYTES }), found.freeBytes);
     }
-    const space = { ...found, liveBytes, reservedBytes: owner.claimedBytes };
+    const space = { ...found, liveBytes, reservedBytes: owner.reservedBytes };
     const part = fittingPart(space, piece);
     if (isCanceled()) break;
     if (!(part instanceof Error)) {

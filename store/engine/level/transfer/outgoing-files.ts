@@ -1,5 +1,5 @@
 /**
- * Pins the files of a database in use, for another member (S74). Hard links in a directory of their
+ * Keeps the files of a database in use for another member (S74). Hard links in a directory of their
  * own keep them while LevelDB merges and deletes the originals.
  *
  * Tables never change, and a log only grows. So the set is the tables of one version of the
@@ -7,7 +7,7 @@
  */
 import type { Disk } from '../../../../base/ports/disk';
 import { storeError } from '../../../errors';
-import type { EngineFile, PinnedFiles } from '../../engine-files';
+import type { EngineFile, OutgoingFiles } from '../../engine-files';
 import type { BetweenApplies } from '../../engine-set';
 import { codeOf, fileName, type LevelFiles } from '../level-files';
 import { linkUnsynced } from '../recovery/link-files';
@@ -17,7 +17,7 @@ import { RestatedManifest } from '../formats/manifest';
 const LINKS_AT_ONCE = 32;
 
 /** The directories are on `disk`, whose real path is `root`. */
-export interface PinOptions {
+export interface OutgoingOptions {
   readonly disk: Disk;
   readonly root: string;
   /** The database, and its directory. */
@@ -36,19 +36,19 @@ export function nameOfFile({ kind, number }: EngineFile): string {
 }
 
 /** A consistent set of a database's files. */
-export class PinnedLevelFiles implements PinnedFiles {
+export class OutgoingLevelFiles implements OutgoingFiles {
   files: readonly EngineFile[] = [];
-  readonly #options: PinOptions;
+  readonly #options: OutgoingOptions;
   readonly #linked = new Set<string>();
   #manifest: Uint8Array = new Uint8Array(0);
   #isClosed = false;
 
-  constructor(options: PinOptions) {
+  constructor(options: OutgoingOptions) {
     this.#options = options;
   }
 
   /** Most tables are linked while applies go on. Fails on a file system without hard links. */
-  async pin(betweenApplies: BetweenApplies): Promise<void> {
+  async link(betweenApplies: BetweenApplies): Promise<void> {
     const { disk, source, to } = this.#options;
     const manifest = new RestatedManifest();
     await disk.makeDirectory(to);

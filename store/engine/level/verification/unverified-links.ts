@@ -26,7 +26,7 @@ const UNFINISHED_STARTS_MAX = 3;
 const noPause = (): Promise<void> => Promise.resolve();
 
 /** The links of one database. Their synchronous reads use its real path, as LevelDB does. */
-export class OriginalTables {
+export class UnverifiedLinks {
   readonly #files: LevelFiles;
   readonly #links: LevelFiles;
   readonly #path: string;

@@ -15,7 +15,7 @@ import type { Logger } from '../../../../base/ports/logger';
 import { describeWithCauses } from '../../../../base/thrown';
 import { isCorruption, storeError, type StoreError } from '../../../errors';
 import type { LevelTable } from '../formats/manifest';
-import type { OriginalTables } from './unverified-links';
+import type { UnverifiedLinks } from './unverified-links';
 import { logVerification } from './log-progress';
 import { inLevels, tablesRead, type ReadSpan } from './read-spans';
 
@@ -25,7 +25,7 @@ const RETRY_MS = 1_000;
 /** The linked tables, none of level 0, and what verifying them needs. */
 export interface UnverifiedOptions {
   readonly tables: readonly LevelTable[];
-  readonly originals: OriginalTables;
+  readonly links: UnverifiedLinks;
   readonly clock: Clock;
   readonly logger: Logger;
   /** What the start has already found in one of them. */
@@ -78,7 +78,7 @@ export class UnverifiedTables {
 
   /** Starts the background work. LevelDB must be open. */
   async start(): Promise<void> {
-    await this.#options.originals.followManifest();
+    await this.#options.links.followManifest();
     mark('start before verification');
     this.#background = this.#checkAll();
   }
@@ -95,7 +95,7 @@ export class UnverifiedTables {
       if (damage !== undefined) throw damage;
       mark('table verified on this thread');
       try {
-        this.#options.originals.checkSync(table);
+        this.#options.links.checkSync(table);
       } catch (error) {
         this.#fail(table, error);
       }
@@ -113,20 +113,20 @@ export class UnverifiedTables {
   }
 
   async #close(): Promise<void> {
-    const { originals } = this.#options;
+    const { links } = this.#options;
     this.#stop.abort();
     this.#outcome.reject(stopped());
     await this.#background;
     const [merged] = await Promise.allSettled([this.admit([]), ...this.#running.values()]);
     this.#isClosed = true;
     const isSound = merged.status === 'fulfilled' && this.#firstDamage === undefined;
-    if (isSound && this.#background !== undefined) this.#cleanUp(() => originals.remove());
-    originals.close();
+    if (isSound && this.#background !== undefined) this.#cleanUp(() => links.remove());
+    links.close();
     await this.#cleanup;
   }
 
   async #checkAll(): Promise<void> {
-    const { tables, originals, clock, logger } = this.#options;
+    const { tables, links, clock, logger } = this.#options;
     const { signal } = this.#stop;
     const onChecked = logVerification(tables, { clock, logger });
     for (const table of tables) {
@@ -147,8 +147,8 @@ export class UnverifiedTables {
       }
       onChecked(table);
     }
-    originals.close();
-    this.#cleanUp(() => originals.remove());
+    links.close();
+    this.#cleanUp(() => links.remove());
     await this.#cleanup;
     this.#outcome.resolve();
   }
@@ -166,7 +166,7 @@ export class UnverifiedTables {
   }
 
   #followMerges(): void {
-    const live = this.#options.originals.changedTables();
+    const live = this.#options.links.changedTables();
     if (live === undefined) return;
     const isInPlace = ({ number, level }: LevelTable): boolean => live.get(number)?.level === level;
     for (const table of this.#pending) {
@@ -189,7 +189,7 @@ export class UnverifiedTables {
     if (damage !== undefined) throw damage;
     if (this.#isClosed) throw stopped();
     try {
-      await this.#options.originals.check(table);
+      await this.#options.links.check(table);
     } catch (error) {
       // A close or a synchronous check may have removed the link meanwhile.
       if (this.#stop.signal.aborted && !this.#displaced.has(table)) throw stopped();
@@ -200,7 +200,7 @@ export class UnverifiedTables {
 
   #pass(table: LevelTable): void {
     this.#displaced.delete(table);
-    if (this.#pending.delete(table)) this.#cleanUp(() => this.#options.originals.release(table));
+    if (this.#pending.delete(table)) this.#cleanUp(() => this.#options.links.release(table));
   }
 
   #fail(table: LevelTable, error: unknown): never {
@@ -214,7 +214,7 @@ export class UnverifiedTables {
     if (this.#firstDamage !== undefined) return;
     mark('damage found after the start');
     this.#firstDamage = error;
-    this.#options.originals.markDamaged();
+    this.#options.links.markDamaged();
     this.#outcome.reject(error);
   }
 

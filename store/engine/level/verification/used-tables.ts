@@ -18,9 +18,9 @@ import { ReadKeys } from './read-keys';
 type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskFile }>;
 
 /** Tracks the use of one open database. */
-export class LevelGuard {
+export class UsedTables {
   readonly #files: LevelFiles;
-  readonly #limits: StoreTuning['guard'];
+  readonly #limits: StoreTuning['usedTables'];
   readonly #manifest = new LevelManifest();
   readonly #open: OpenTables = new Map();
   readonly #replaced: ReplacedTables;
@@ -31,7 +31,7 @@ export class LevelGuard {
   #isClosed = false;
   #checkingMerged: Promise<number> | undefined;
 
-  constructor(files: LevelFiles, limits: StoreTuning['guard'], openFilesLimit = Infinity) {
+  constructor(files: LevelFiles, limits: StoreTuning['usedTables'], openFilesLimit = Infinity) {
     this.#openMax = descriptorShares(openFilesLimit).working;
     this.#files = files;
     this.#replaced = new ReplacedTables(files);
@@ -143,7 +143,7 @@ export class LevelGuard {
       if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
       else if (codeOf(error) !== 'ENOENT') throw error;
     }
-    // The guard may have been closed meanwhile.
+    // This may have been closed meanwhile.
     await this.#limitOpenTables(this.#openMax);
   }
 
