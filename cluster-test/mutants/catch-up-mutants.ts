@@ -3,7 +3,7 @@ import { test, type Mutant } from './mutant';
 
 const KILLERS = {
   wal: [test('raft/wal/retained-log')],
-  node: [test('raft/node/catch-up'), test('raft/node/retention')],
+  node: [test('raft/node/catch-up'), test('raft/node/log-retention')],
 } as const;
 
 const READER = 'raft/wal/read-committed.ts';

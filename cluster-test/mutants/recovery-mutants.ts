@@ -109,7 +109,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     rule: 'S62',
     patches: [
       {
-        file: 'runtime/etcd/member/first-start.ts',
+        file: 'runtime/etcd/member/establish-identity.ts',
         old: `stored.members.length !== 1`,
         new: `stored.members.length === 0`,
       },

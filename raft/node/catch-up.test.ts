@@ -5,7 +5,7 @@ import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { MemberId } from '../core';
 import { RaftCluster, type MemberLife } from '../test-support/raft-cluster';
 import { Laggards } from './laggards';
-import { budgetOf, DEFAULT_LOG_RETENTION } from './retention';
+import { budgetOf, DEFAULT_LOG_RETENTION } from './log-retention';
 import { WritePause } from './write-pause';
 
 async function setUp(seed: string, retainedBytes: number, size = 3) {

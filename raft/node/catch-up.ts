@@ -11,7 +11,12 @@ import type { ConfChange, ProposeConfChangeResult } from '../core';
 import { Laggards, SAMPLE_MS } from './laggards';
 import type { RaftNodeOptions } from './options';
 import { wouldStall } from './promotion';
-import { budgetOf, DEFAULT_LOG_RETENTION, releasableIndex, type LogRetention } from './retention';
+import {
+  budgetOf,
+  DEFAULT_LOG_RETENTION,
+  releasableIndex,
+  type LogRetention,
+} from './log-retention';
 import type { SnapshotSender } from './snapshot-sender';
 import { WritePause } from './write-pause';
 

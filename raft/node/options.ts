@@ -7,7 +7,7 @@ import type { Index, MemberId, RaftSettings, RaftStatus } from '../core';
 import type { Transport } from '../transport';
 import type { Wal } from '../wal';
 import type { DiskState } from './disk-health';
-import type { LogRetention } from './retention';
+import type { LogRetention } from './log-retention';
 import type { AnyStateMachine } from './state-machine';
 
 /** The identity, settings and injected dependencies of a `RaftNode`. */

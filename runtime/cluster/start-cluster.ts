@@ -30,7 +30,7 @@ import type { StartResult, SupervisedChild } from './supervisor/supervised-child
 import { Supervisor } from './supervisor/supervisor';
 import { writeAdminKubeconfig, type ClusterAccess } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
-import { awaitFirstStart } from './first-start';
+import { awaitFirstStart } from './await-processes';
 import { openFrontPort, type FrontPort } from './front-port';
 import {
   apiServerNames,

@@ -14,7 +14,7 @@ import { enterService } from '../etcd/member/promotion';
 import { loadOnce } from '../pki/certificate-reloader';
 import { pkiPaths } from '../pki/pki';
 import type { ServiceContext } from '../service';
-import { startEmpty, type EmptyStartOptions } from './first-start';
+import { startEmpty, type EmptyStartOptions } from './start-empty';
 import { sharedPort } from './member-network';
 import { isUnusedRestore, setAsideIfReused } from './reused-bundle';
 import { startReplica, type RunningReplica, type StartReplicaOptions } from './start-replica';

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { Operation } from '../../store';
 import type { ReplicaConfig } from '../../store/replica';
-import { RetentionKeeper } from '../../store/replica/maintenance/retention-keeper';
+import { RetentionKeeper } from '../../store/replica/maintenance/release-job';
 import { Reclaimer } from '../../store/state/reclaimer';
 import { ALL, at, put, remove } from '../../store/state/test-support';
 import { SimReplicas } from '../../store/test-support/sim-replicas';

@@ -14,7 +14,7 @@
  *                  received as, until Raft's log has its mark (R44)
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
  *   00 sweeping    see `sweep-queue.ts`
- *   00 retention   see `retention-record.ts`
+ *   00 retention   see `retained-record.ts`
  *   00 counts      see `counts-record.ts`
  *   00 unchecked   varint index: the state came as files then, and awaits its check (S75)
  *

@@ -48,7 +48,7 @@ import { DEFAULT_TUNING } from '../tuning';
 import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
 import { openCounts, type OpenedCounts } from './read/open-counts';
-import { openRetention } from './retention/open-retention';
+import { openRetention } from './retained/open-retained';
 import type { StateStoreOptions } from './state-options';
 
 /** The parts of a state that are loaded into memory at open. */

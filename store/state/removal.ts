@@ -5,7 +5,7 @@ import type { ChoreQueue } from './chore-queue';
 import type { Compactor } from './compactor';
 import type { Flusher } from './flusher';
 import type { KeyCounter } from './read/key-counter';
-import type { Retention } from './retention/retention';
+import type { Retention } from './retained/retained-history';
 import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */

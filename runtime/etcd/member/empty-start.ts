@@ -5,8 +5,8 @@ import { CommandError } from '../../../base/failure';
 import type { HeldDirectory } from '../../../base/node/held-directory';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
 import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
-import { startEmpty, type EmptyStartOptions } from '../../replica/first-start';
-import type { EmptyStartPorts } from '../../replica/first-start';
+import { startEmpty, type EmptyStartOptions } from '../../replica/start-empty';
+import type { EmptyStartPorts } from '../../replica/start-empty';
 import { joinLoginOf } from '../../replica/join-login';
 import { clusterIdOf, DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from './identity';
 

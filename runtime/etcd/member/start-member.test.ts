@@ -28,7 +28,7 @@ import { ensureClusterFile } from '../../cluster/preparation';
 import { dataPaths } from '../../data-dir/data-directory';
 import { requireMemberFile, writeMemberFile } from '../../data-dir/member-file';
 import { etcdCaller, newAuthority, planMembers } from '../../replica/test-support/real-members';
-import type { Bootstrap } from './first-start';
+import type { Bootstrap } from './establish-identity';
 import { etcdDigestOf } from './other-data';
 import { startEtcdMember } from './start-member';
 

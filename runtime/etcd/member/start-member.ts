@@ -11,7 +11,7 @@ import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { shownToken } from './empty-start';
-import { establishIdentity, type Bootstrap, type IdentifiedMember } from './first-start';
+import { establishIdentity, type Bootstrap, type IdentifiedMember } from './establish-identity';
 import { DEFAULT_NAME, etcdPaths } from './identity';
 import { writePeerAccess, type PeerAccess } from './peer-access';
 import { enterService } from './promotion';

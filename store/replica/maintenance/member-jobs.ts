@@ -17,7 +17,7 @@ import {
   type CheckOptions,
 } from './check-jobs';
 import type { FindOtherCopies } from './other-copies';
-import { RetentionKeeper } from './retention-keeper';
+import { RetentionKeeper } from './release-job';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';

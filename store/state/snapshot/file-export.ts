@@ -3,7 +3,7 @@ import { FileStreamReader, type EngineSet, type KvEngine, type OutgoingFiles } f
 import { storeError } from '../../errors';
 import { corrupt, decodeClusterId, decodeMetaCounter, META_KEYS } from '../../mvcc';
 import type { ChoreQueue } from '../chore-queue';
-import type { Retention } from '../retention/retention';
+import type { Retention } from '../retained/retained-history';
 import {
   decodeFilesHeader,
   encodeFilesHeader,

@@ -35,7 +35,7 @@ import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
 import type { Reclaimer } from '../reclaimer';
-import type { Retention } from '../retention/retention';
+import type { Retention } from '../retained/retained-history';
 import { logCrcSlice } from './log-crc-slice';
 import { copyObstacle, unsweptBytes } from './sweep-room';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';

@@ -20,7 +20,7 @@ import type { ChoreQueue } from '../chore-queue';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
 import type { ReclaimMode } from '../reclaimer';
-import { PAST_BOUNDS, sweepMarkOf, wholeMs } from './open-retention';
+import { PAST_BOUNDS, sweepMarkOf, wholeMs } from './open-retained';
 
 /** The parts of a state that it works on. */
 export interface RetentionOptions {

@@ -1,8 +1,8 @@
 /** Bugs in the history that is retained below the compact revision. */
 import { test, type Mutant } from './mutant';
 
-const RETENTION = 'store/state/retention/retention.ts';
-const KEEPER = 'store/replica/maintenance/retention-keeper.ts';
+const RETENTION = 'store/state/retained/retained-history.ts';
+const KEEPER = 'store/replica/maintenance/release-job.ts';
 
 type Row = readonly [name: string, file: string, old: string, changed: string];
 
@@ -15,19 +15,19 @@ const OF_STATE: readonly Row[] = [
   ],
   [
     'a delete that an older release has swept in part is offered',
-    'store/state/retention/open-retention.ts',
+    'store/state/retained/open-retained.ts',
     `!equalBytes(sweepMark, stored.sweepMark)`,
     `!equalBytes(sweepMark, sweepMark)`,
   ],
   [
     'history that an older release has removed in part is offered',
-    'store/state/retention/open-retention.ts',
+    'store/state/retained/open-retained.ts',
     `isWhole ? 0 : compactRevision`,
     `0`,
   ],
   [
     'the history of a received snapshot is offered',
-    'store/state/retention/open-retention.ts',
+    'store/state/retained/open-retained.ts',
     `{ releasedRevision: revision,`,
     `{ releasedRevision: 0,`,
   ],
@@ -76,6 +76,6 @@ function mutantsOf(rows: readonly Row[], killer: string): Mutant[] {
 
 /** Bugs in retained history. */
 export const RETENTION_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf(OF_STATE, 'store/state/retention/retention'),
+  ...mutantsOf(OF_STATE, 'store/state/retained/retained-history'),
   ...mutantsOf(OF_MEMBER, 'runtime/undelete/retained'),
 ];

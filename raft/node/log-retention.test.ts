@@ -3,7 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RaftCluster as Cluster } from '../test-support/raft-cluster';
 import type { Index } from '../core';
-import { releasableIndex, type LogRetention } from './retention';
+import { releasableIndex, type LogRetention } from './log-retention';
 
 t.test('the log is released by count and by bytes, never beyond what is durable (R40)', (t) => {
   const retention: LogRetention = {
