@@ -11,13 +11,13 @@ import type {
   SERVER_SETTINGS,
   WORKLOAD_SETTINGS,
 } from './settings';
-import type { RETENTION_SETTINGS, SLOW_SETTINGS, STORE_CLIENT_SETTINGS } from './store-settings';
+import type { DATA_SETTINGS, SLOW_SETTINGS, STORE_CLIENT_SETTINGS } from './store-settings';
 
 /** Log level and format. */
 export type LogOptions = OptionsOf<typeof LOG_SETTINGS>;
 
 /** A replica's storage quota, history retention and storage format. */
-export type RetentionOptions = OptionsOf<typeof RETENTION_SETTINGS>;
+export type DataOptions = OptionsOf<typeof DATA_SETTINGS>;
 
 /** The thresholds of a replica's log of slow requests. */
 export type SlowOptions = OptionsOf<typeof SLOW_SETTINGS>;

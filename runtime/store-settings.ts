@@ -2,7 +2,7 @@
 import type { Settings } from '../base/arguments/settings';
 
 /** A replica's storage quota, history retention, storage format and self-healing. */
-export const RETENTION_SETTINGS = {
+export const DATA_SETTINGS = {
   quotaBytes: {
     kind: 'bytes',
     help: 'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',

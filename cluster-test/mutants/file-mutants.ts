@@ -86,7 +86,7 @@ export const FILE_MUTANTS: readonly Mutant[] = [
     `,`,
   ]),
   mutant('S74', 'files: a defrag does not end the transfer', STATE, [
-    'store/state/retained/retained-history.ts',
+    'store/state/retained/wanted-passes.ts',
     `this.#erasing.abort();`,
     ``,
   ]),

@@ -18,7 +18,7 @@ import { PROGRESS_MUTANTS } from './progress-mutants';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { READ_MUTANTS } from './read-mutants';
 import { RECOVERY_MUTANTS } from './recovery-mutants';
-import { RETENTION_MUTANTS } from './retained-mutants';
+import { RETAINED_MUTANTS } from './retained-mutants';
 import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
@@ -40,7 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...LEASE_MUTANTS,
   ...SWEEP_MUTANTS,
-  ...RETENTION_MUTANTS,
+  ...RETAINED_MUTANTS,
   ...OVERLAY_MUTANTS,
   ...HOT_RANGE_MUTANTS,
   ...AUTH_MUTANTS,

@@ -1,8 +1,8 @@
 /** Bugs in the history that is retained below the compact revision. */
 import { test, type Mutant } from './mutant';
 
-const RETENTION = 'store/state/retained/retained-history.ts';
-const KEEPER = 'store/replica/maintenance/release-job.ts';
+const HISTORY = 'store/state/retained/retainer.ts';
+const RELEASE = 'store/replica/maintenance/release-job.ts';
 
 type Row = readonly [name: string, file: string, old: string, changed: string];
 
@@ -33,11 +33,11 @@ const OF_STATE: readonly Row[] = [
   ],
   [
     'the oldest retained change is removed',
-    RETENTION,
+    HISTORY,
     `retainedRevision + 1,`,
     `retainedRevision + 2,`,
   ],
-  ['an erasure is not synced', RETENTION, `revision, { sync: true })`, `revision)`],
+  ['an erasure is not synced', HISTORY, `revision, { sync: true })`, `revision)`],
   [
     'a backup has the retained history',
     'store/state/snapshot/state-export.ts',
@@ -47,14 +47,14 @@ const OF_STATE: readonly Row[] = [
 ];
 
 const OF_MEMBER: readonly Row[] = [
-  ['retained history is never released', KEEPER, `clock.wallMs() - undeleteKeptMs)`, `-1)`],
-  ['retained history takes any share of the quota', KEEPER, `QUOTA_SHARE * quotaBytes, `, ``],
-  ['retained history does not give way to data', KEEPER, `, room,`, `,`],
-  ['retained history does not give way to the disk', KEEPER, `, diskRoom)`, `)`],
+  ['retained history is never released', RELEASE, `clock.wallMs() - undeleteKeptMs)`, `-1)`],
+  ['retained history takes any share of the quota', RELEASE, `QUOTA_SHARE * quotaBytes, `, ``],
+  ['retained history does not give way to data', RELEASE, `, room,`, `,`],
+  ['retained history does not give way to the disk', RELEASE, `, diskRoom)`, `)`],
   [
     'retained history counts against the quota',
     'store/replica/maintenance/space-keeper.ts',
-    `(await retention.hiddenBytes())`,
+    `(await retainer.size.hiddenBytes())`,
     `0`,
   ],
   [
@@ -75,7 +75,7 @@ function mutantsOf(rows: readonly Row[], killer: string): Mutant[] {
 }
 
 /** Bugs in retained history. */
-export const RETENTION_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf(OF_STATE, 'store/state/retained/retained-history'),
+export const RETAINED_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf(OF_STATE, 'store/state/retained/retainer'),
   ...mutantsOf(OF_MEMBER, 'runtime/undelete/retained'),
 ];

@@ -9,7 +9,7 @@ type Start = Promise<StartResult>;
  * configuration or the data, and no restart removes it. Exactly half of the replicas may fail,
  * because one of them can be a learner, which does not count towards quorum.
  */
-export async function awaitFirstStart(
+export async function awaitProcesses(
   replicas: readonly Start[],
   apiServers: readonly Start[],
 ): Promise<void> {

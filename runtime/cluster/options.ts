@@ -6,14 +6,14 @@ import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import type { BackupOptions } from './backups/options';
 import { LOG_SETTINGS, type SERVING_SETTINGS, type UP_SETTINGS } from '../cluster-settings';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
-import type { LogOptions, RetentionOptions, SlowOptions } from '../options';
+import type { LogOptions, DataOptions, SlowOptions } from '../options';
 import { API_SETTINGS } from '../settings';
 
 /** Options of a supervised cluster; `keelson up` has a flag for each. */
 export type ClusterOptions = OptionsOf<typeof UP_SETTINGS & typeof SERVING_SETTINGS> &
   OptionsOf<typeof API_SETTINGS> &
   LogOptions &
-  RetentionOptions &
+  DataOptions &
   SlowOptions &
   BackupOptions &
   StorageOptions;

@@ -8,7 +8,7 @@ import type { DataPaths } from '../data-dir/data-directory';
 import { API_SERVER_MALLOC_ENV, REPLICA_MALLOC_ENV } from '../malloc-tuning';
 import { API_SERVER_FLAGS, replicaFlags } from '../process-tuning';
 import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
-import { REPLICA_NETWORK_SETTINGS, RETENTION_SETTINGS, SLOW_SETTINGS } from '../store-settings';
+import { REPLICA_NETWORK_SETTINGS, DATA_SETTINGS, SLOW_SETTINGS } from '../store-settings';
 import { DIRECTORY_VARIABLE } from './supervisor/child-channel';
 import type { ChildSpec } from './supervisor/child-process';
 import type { ClusterHost } from './cluster';
@@ -43,7 +43,7 @@ export function replicaSpec(
     ...(hasStarted() ? ['--existing'] : []),
     ...(backupDir === undefined ? [] : [`--backup-dir=${resolve(backupDir)}`]),
     ...argumentsOf(REPLICA_NETWORK_SETTINGS, network),
-    ...argumentsOf(RETENTION_SETTINGS, context.options),
+    ...argumentsOf(DATA_SETTINGS, context.options),
     ...argumentsOf(SLOW_SETTINGS, context.options),
   ]);
 }

@@ -30,7 +30,7 @@ import type { StartResult, SupervisedChild } from './supervisor/supervised-child
 import { Supervisor } from './supervisor/supervisor';
 import { writeAdminKubeconfig, type ClusterAccess } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
-import { awaitFirstStart } from './await-processes';
+import { awaitProcesses } from './await-processes';
 import { openFrontPort, type FrontPort } from './front-port';
 import {
   apiServerNames,
@@ -227,7 +227,7 @@ class SupervisedCluster implements Cluster {
       this.#supervisor.start(apiServerSpec(this.#context, { name, listen: address }), [address]),
     );
     try {
-      await awaitFirstStart(replicas, apiServers);
+      await awaitProcesses(replicas, apiServers);
       if (this.#etcd === undefined) await publishAddresses(this.#paths, this.#cluster);
     } catch (error) {
       if (!this.#isStopping()) throw error;

@@ -2,7 +2,7 @@
 import { parseDurationNanos } from '../../base/encoding/go-duration';
 import { CommandError } from '../../base/failure';
 import type { ReplicaConfig } from '../../store/replica';
-import type { RetentionOptions } from '../options';
+import type { DataOptions } from '../options';
 
 type History = Pick<ReplicaConfig, 'historyKeptMs' | 'historyKeptRevisions' | 'compactEveryMs'>;
 
@@ -15,7 +15,7 @@ const KEPT_MS_MIN = 1_000;
 export const UNDELETE_KEPT_MS = HOUR_MS;
 
 /** Reads mode and retention as etcd does. Throws a `CommandError` if the settings conflict. */
-export function historyOf(options: RetentionOptions): History {
+export function historyOf(options: DataOptions): History {
   const { autoCompactionMode: mode, autoCompactionRetention: retention } = options;
   const { compactionKeepRevisions } = options;
   if (retention === undefined) {

@@ -19,7 +19,7 @@ import { dataPaths, holdDirectory } from '../data-dir/data-directory';
 import { checkMemberFile } from '../data-dir/member-file';
 import { ownDirectory } from '../data-dir/own-directories';
 import { followMembership } from '../cluster/machines/membership';
-import type { RetentionOptions, SlowOptions } from '../options';
+import type { DataOptions, SlowOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
@@ -44,7 +44,7 @@ import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
 import { SlowStart } from './slow-start';
 
-export interface StartReplicaOptions extends IdentityOptions, RetentionOptions, SlowOptions {
+export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowOptions {
   readonly existing?: boolean;
   /** The `id` of the member's directory, if the caller has looked at it and still holds it. */
   readonly directoryId?: string | undefined;
@@ -261,7 +261,7 @@ function openPorts(
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
 
-function keptBy(options: RetentionOptions): Partial<ReplicaConfig> {
+function keptBy(options: DataOptions): Partial<ReplicaConfig> {
   const { holdFormat, quotaBytes, watchProgressNotifyInterval } = options;
   return {
     holdFormat,

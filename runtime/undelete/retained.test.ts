@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import type { Operation } from '../../store';
 import type { ReplicaConfig } from '../../store/replica';
-import { RetentionKeeper } from '../../store/replica/maintenance/release-job';
+import { ReleaseJob } from '../../store/replica/maintenance/release-job';
 import { Reclaimer } from '../../store/state/reclaimer';
 import { ALL, at, put, remove } from '../../store/state/test-support';
 import { SimReplicas } from '../../store/test-support/sim-replicas';
@@ -147,7 +147,7 @@ t.test('it raises no alarm while it has yet to give way', async (t) => {
   const { cluster, wait, write, lose, has } = await setUp(t, 1, { quotaBytes: 4_000_000 });
   const value = 'x'.repeat(900_000);
   const revision = await lose('lost', value);
-  t.capture(RetentionKeeper.prototype, 'step', () => Promise.resolve());
+  t.capture(ReleaseJob.prototype, 'step', () => Promise.resolve());
   for (const key of 'abcd') await write(put(key, value));
   await wait(10_000);
   t.ok((await cluster.members[0]!.engines.current.sizeBytes()) > 4_000_000);

@@ -25,7 +25,7 @@ export {
   removeFromStateHash,
   type CurrentRecord,
 } from './current-column';
-export { decodeRetention, putRetention, type RetentionRecord } from './retained-record';
+export { decodeRetained, putRetained, type RetainedRecord } from './retained-record';
 export { decodeHistory, putSuperseded, type HistoryRecord } from './history';
 export { beginJournal, decodeJournal } from './journal';
 export {

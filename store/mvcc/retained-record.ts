@@ -13,8 +13,8 @@ import { corrupt, decodeBody, type RecordSink, type RecordWriter } from './check
 import { NAMESPACE } from './keyspace';
 import { META_KEYS } from './meta';
 
-/** The stored part of a member's retention. */
-export interface RetentionRecord {
+/** The stored part of a member's retained history. */
+export interface RetainedRecord {
   /** The changes up to this revision may be removed once they are compacted. */
   readonly releasedRevision: number;
   readonly timeline: Timeline;
@@ -25,10 +25,10 @@ export interface RetentionRecord {
 const ZERO: Period = { revision: 0, timeMs: 0, bytes: 0 };
 
 /** Writes `retention`. */
-export function putRetention(
+export function putRetained(
   writer: RecordWriter,
   sink: RecordSink,
-  { releasedRevision, timeline, sweepMark }: RetentionRecord,
+  { releasedRevision, timeline, sweepMark }: RetainedRecord,
 ): void {
   writer.key(NAMESPACE.meta).raw(META_KEYS.retention.subarray(1)).body();
   writer.varint(releasedRevision).varint(timeline.length);
@@ -42,7 +42,7 @@ export function putRetention(
 }
 
 /** Checks and reads `retention`. */
-export function decodeRetention(location: string, value: Uint8Array): RetentionRecord {
+export function decodeRetained(location: string, value: Uint8Array): RetainedRecord {
   return decodeBody(location, META_KEYS.retention, value, (body) => {
     const releasedRevision = body.next();
     let previous = ZERO;

@@ -9,5 +9,5 @@ export async function defragment(state: ServedState): Promise<void> {
   const damage = state.damage?.found;
   if (damage !== undefined) throw damage;
   await state.current.reclaimer.checkRoom();
-  await state.current.retention.erase();
+  await state.current.retainer.erase();
 }

@@ -50,7 +50,7 @@ export async function memberStatus(
     address,
     alarms: state.current.alarms(),
     rebuiltMs,
-    undeleteFromMs: state.current.retention.reachMs(),
+    undeleteFromMs: state.current.retainer.reachMs(),
     format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASES[version] ?? '' },
     founding: {
       logs,

@@ -314,7 +314,7 @@ export class ReplicatedStore implements ServedStore {
 
   get retained(): RetainedHistory {
     return {
-      reach: () => this.#read({}, ({ retention }) => Promise.resolve(retention.reach())),
+      reach: () => this.#read({}, ({ retainer }) => Promise.resolve(retainer.reach())),
       list: (request) => this.#read({}, ({ retained }) => retained.list(request)),
       events: (request) => this.#read({}, ({ retained }) => retained.events(request)),
       erase: () => defragment(this.#options.state),

@@ -42,13 +42,13 @@ import {
   type LeaseRecord,
   type MemberTable,
   type PeerAddress,
-  type RetentionRecord,
+  type RetainedRecord,
 } from '../mvcc';
 import { DEFAULT_TUNING } from '../tuning';
 import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
 import { openCounts, type OpenedCounts } from './read/open-counts';
-import { openRetention } from './retained/open-retained';
+import { openRetained } from './retained/open-retained';
 import type { StateStoreOptions } from './state-options';
 
 /** The parts of a state that are loaded into memory at open. */
@@ -69,7 +69,7 @@ export interface OpenedState {
 
 /** What a state that is to serve loads too. */
 export interface LoadedState extends OpenedState {
-  readonly retained: RetentionRecord;
+  readonly retained: RetainedRecord;
   readonly counts: OpenedCounts;
 }
 
@@ -77,7 +77,7 @@ export interface LoadedState extends OpenedState {
 export async function loadState(options: StateStoreOptions): Promise<LoadedState> {
   const { engine, clusterId, initialMembers = [], clock, tuning = DEFAULT_TUNING } = options;
   const opened = await openState(engine, clusterId, initialMembers);
-  const retained = await openRetention(engine, opened, clock);
+  const retained = await openRetained(engine, opened, clock);
   return { ...opened, retained, counts: await openCounts(engine, opened, tuning) };
 }
 

@@ -5,7 +5,7 @@ import type { ChoreQueue } from './chore-queue';
 import type { Compactor } from './compactor';
 import type { Flusher } from './flusher';
 import type { KeyCounter } from './read/key-counter';
-import type { Retention } from './retained/retained-history';
+import type { Retainer } from './retained/retainer';
 import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */
@@ -15,7 +15,7 @@ export interface RemovalOptions {
   readonly compactor: Compactor;
   readonly counter: KeyCounter;
   readonly sweeper: Sweeper;
-  readonly retention: Retention;
+  readonly retainer: Retainer;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
 }
@@ -69,7 +69,7 @@ export class Removal {
 
   /** Sweeps, and the log CRCs that they make stale, need the revision log from there on. */
   get #target(): Revision {
-    const { retention, sweeper } = this.#options;
-    return Math.min(retention.removableBelow, sweeper.nextRevision) as Revision;
+    const { retainer, sweeper } = this.#options;
+    return Math.min(retainer.removableBelow, sweeper.nextRevision) as Revision;
   }
 }

@@ -18,7 +18,7 @@ export interface StateStoreOptions {
   readonly syncEveryBatch?: boolean;
   /** The thresholds, which the engine must share. */
   readonly tuning?: StoreTuning;
-  /** Whether compacted history stays until `retention` releases it (S71). */
+  /** Whether compacted history stays until `retainer` releases it (S71). */
   readonly retainsHistory?: boolean;
   /** Without it, no keys are prefetched, and revisions have no times. */
   readonly clock?: Clock | undefined;

@@ -39,7 +39,7 @@ import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
 import { Removal } from './removal';
 import { RetainedReader } from './retained/retained-reader';
-import { Retention } from './retained/retained-history';
+import { Retainer } from './retained/retainer';
 import type { FileSource } from './snapshot/file-export';
 import { OpenExports } from './snapshot/open-exports';
 import type { ExportContent, StateExport } from './snapshot/state-export';
@@ -80,7 +80,7 @@ export class StateStore {
   /** Finishes large deletes. */
   readonly sweeper: Sweeper;
   readonly compactor: Compactor;
-  readonly retention: Retention;
+  readonly retainer: Retainer;
   /** Reads below the compact revision. */
   readonly retained: RetainedReader;
   readonly removal: Removal;
@@ -118,7 +118,7 @@ export class StateStore {
     this.compactor = new Compactor({ engine, compactDone, faults, tuning });
     this.#views = new ReadViews(engine, () => {
       const { revision, compactRevision } = this.#applied;
-      const { retainedRevision } = this.retention;
+      const { retainedRevision } = this.retainer;
       return { revision, compactRevision, retainedRevision, sweeps: sweeps(), tuning };
     });
     const applied = () => this.#applied;
@@ -129,13 +129,13 @@ export class StateStore {
     const flusher = new Flusher({ ...common, counter, onFlushDamage }, opened.flushed);
     this.flusher = flusher;
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
-    this.retention = new Retention({ ...common, flusher, clock, isOn: retainsHistory }, retained);
-    const { retention, compactor } = this;
+    this.retainer = new Retainer({ ...common, flusher, clock, isOn: retainsHistory }, retained);
+    const { retainer, compactor } = this;
     this.sweeper = new Sweeper({
       ...common,
       clock,
       flusher,
-      retention,
+      retainer,
       reclaimer,
       hashes: this.hashes,
       position: () => this.#position,
@@ -146,12 +146,12 @@ export class StateStore {
     this.events = new EventReader(engine, this.#views, this.sweeper);
     const { sweeper } = this;
     this.retained = new RetainedReader({ ...common, counter, sweeper });
-    this.removal = new Removal({ ...common, flusher, compactor, counter, sweeper, retention });
+    this.removal = new Removal({ ...common, flusher, compactor, counter, sweeper, retainer });
     this.exports = new OpenExports({ ...common, reclaimer });
-    this.fileSource = { ...common, retention };
+    this.fileSource = { ...common, retainer };
     this.checks = new StateChecks({
       ...common,
-      retainedRevision: () => retention.retainedRevision,
+      retainedRevision: () => retainer.retainedRevision,
       export: () => this.export('whole', false),
       onExcess: (bytes) => this.removal.noteExcess(bytes),
     });
@@ -264,7 +264,7 @@ export class StateStore {
 
   /** The size that clients are told: without retained history. */
   visibleBytes(): Promise<number> {
-    return this.retention.visibleBytes();
+    return this.retainer.size.visibleBytes();
   }
 
   /**
@@ -310,7 +310,7 @@ export class StateStore {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.exports.closeAll();
-    await this.#serial.run(() => this.retention.saveLast());
+    await this.#serial.run(() => this.retainer.saveLast());
     await this.flusher.last();
     this.#views.close();
   }
@@ -321,7 +321,7 @@ export class StateStore {
     for (let rest = entries; ;) {
       const batch = yield* stageBatch(rest, confState, this.#batchBase());
       const { records, outcome } = batch;
-      if (outcome.sweeps.length > 0) this.retention.putSweepMark(records, batch.position.sweeps);
+      if (outcome.sweeps.length > 0) this.retainer.putSweepMark(records, batch.position.sweeps);
       const stall = faults('applyBeforeBatch');
       if (stall) yield () => stall;
       const sync = this.syncEveryBatch && (batch.changesRules || !this.#engine.syncSoon);
@@ -384,7 +384,7 @@ export class StateStore {
     this.grownBytes += staged.grownBytes;
     for (const { events } of outcome.changes) {
       this.compactor.changesSinceSlice += events.length;
-      this.retention.applied(events);
+      this.retainer.size.applied(events);
     }
     this.sweeper.applied(outcome);
     this.#views.endWrite();

@@ -3,7 +3,7 @@ import { parseDurationNanos } from '../../../base/encoding/go-duration';
 import { CommandError } from '../../../base/failure';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
-import type { LogOptions, RetentionOptions } from '../../../runtime/options';
+import type { LogOptions, DataOptions } from '../../../runtime/options';
 import { historyOf } from '../../../runtime/replica/history';
 import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
@@ -73,7 +73,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
     selfHeal: flags.bool('self-heal') === true,
     holdFormat: flags.bool('hold-format') === true,
     tuning: { raft: raftOf(flags), limits, login: auth.login, slowThresholds },
-    ...retentionOf(flags),
+    ...dataOptionsOf(flags),
   };
   const unused = [...flags.unmet('ignored'), ...unusedTlsFlags(flags, ports), ...unread];
   const others = [...fileWarnings, ...tlsWarnings(flags, ports), ...surprisesOf(flags, isFromFile)];
@@ -156,14 +156,14 @@ function limitsOf(flags: GoFlags): { limits: RequestLimits; warnings: readonly s
   return { limits, warnings };
 }
 
-function retentionOf(flags: GoFlags): RetentionOptions {
+function dataOptionsOf(flags: GoFlags): DataOptions {
   // Zero selects the default, and a negative quota disables it.
   const quota = Number(flags.text('quota-backend-bytes'));
   const progress = flags.text(spellingOf(flags, 'watch-progress-notify-interval')) ?? '0';
   const progressMs = Math.ceil(Number(parseDurationNanos(progress)) / 1e6);
   const modes = { periodic: 'periodic', revision: 'revision' } as const;
   const retained = flags.text('retained-log-bytes');
-  const retention = {
+  const options = {
     ...(retained !== undefined && { retainedLogBytes: Math.max(0, Number(retained)) }),
     ...(quota !== 0 && { quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota }),
     undeleteRetention: undeleteRetentionMs(flags),
@@ -173,8 +173,8 @@ function retentionOf(flags: GoFlags): RetentionOptions {
       progressMs > 0 ? Math.max(progressMs, WATCH_PROGRESS_MS_MIN) : WATCH_PROGRESS_MS,
   };
   // Fails before the data directory is created.
-  historyOf(retention);
-  return retention;
+  historyOf(options);
+  return options;
 }
 
 function undeleteRetentionMs(flags: GoFlags): number {

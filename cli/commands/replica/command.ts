@@ -6,7 +6,7 @@ import type { StartReplicaOptions } from '../../../runtime/replica/start-replica
 import {
   MEMBER_SETTINGS,
   REPLICA_NETWORK_SETTINGS,
-  RETENTION_SETTINGS,
+  DATA_SETTINGS,
   SLOW_SETTINGS,
 } from '../../../runtime/store-settings';
 import { dataDirOption } from '../../flags/flags';
@@ -38,7 +38,7 @@ export function registerReplica(program: Command): void {
   const tables = [
     MEMBER_SETTINGS,
     REPLICA_NETWORK_SETTINGS,
-    RETENTION_SETTINGS,
+    DATA_SETTINGS,
     LOG_SETTINGS,
     SLOW_SETTINGS,
   ];

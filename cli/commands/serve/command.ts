@@ -4,7 +4,7 @@ import type { MachineOptions } from '../../../runtime/cluster/machines/machine-p
 import { BACKUP_SETTINGS, LOG_SETTINGS } from '../../../runtime/cluster-settings';
 import {
   REPLICA_NETWORK_SETTINGS,
-  RETENTION_SETTINGS,
+  DATA_SETTINGS,
   SLOW_SETTINGS,
 } from '../../../runtime/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
@@ -43,7 +43,7 @@ export function registerServe(program: Command): void {
   addOptionGroups(command, {
     Replica: flagsOf(REPLICA_NETWORK_SETTINGS),
     Backups: flagsOf(BACKUP_SETTINGS),
-    'Quota, history and format': flagsOf(RETENTION_SETTINGS),
+    'Quota, history and format': flagsOf(DATA_SETTINGS),
     ...apiOptionGroups(),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });

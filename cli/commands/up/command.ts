@@ -7,7 +7,7 @@ import {
   UP_SETTINGS,
 } from '../../../runtime/cluster-settings';
 import { STORAGE_SETTINGS } from '../../../runtime/settings';
-import { RETENTION_SETTINGS, SLOW_SETTINGS } from '../../../runtime/store-settings';
+import { DATA_SETTINGS, SLOW_SETTINGS } from '../../../runtime/store-settings';
 import { apiOptionGroups, imageOptions } from '../../flags/api-flags';
 import { manifestsOption } from '../../flags/flags';
 import { withPullVariable } from '../../flags/pull-variable';
@@ -44,7 +44,7 @@ export function registerUp(program: Command): void {
   addOptionGroups(command, {
     'In memory': memoryOptions(),
     Backups: flagsOf(BACKUP_SETTINGS),
-    'Quota, history and format': flagsOf(RETENTION_SETTINGS),
+    'Quota, history and format': flagsOf(DATA_SETTINGS),
     ...apiOptionGroups(),
     'External etcd': flagsOf(STORAGE_SETTINGS),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
@@ -54,7 +54,7 @@ export function registerUp(program: Command): void {
 function memoryOptions(): readonly Option[] {
   const durable = Object.keys({
     ...STORAGE_SETTINGS,
-    ...RETENTION_SETTINGS,
+    ...DATA_SETTINGS,
     ...SLOW_SETTINGS,
     ...BACKUP_SETTINGS,
   });

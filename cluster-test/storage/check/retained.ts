@@ -14,7 +14,7 @@ const SEARCHED = { bytes: 24, values: 40 } as const;
 
 /** The member must keep what is neither old, erased nor in the way, and offer nothing else. */
 export function checkReach(member: Member, settings: Settings, wallMs: number): void {
-  const { retainedRevision } = member.state.retention.reach();
+  const { retainedRevision } = member.state.retainer.reach();
   const { compactRevision } = member.position;
   const { keptFrom = Infinity, erasedBelow } = member.home;
   const expired = member.log.revisionBy(wallMs - settings.undeleteKeptMs);
@@ -38,7 +38,7 @@ export async function checkRetainedList(
   member: Member,
   read: Extract<Read, { kind: 'retainedList' }>,
 ): Promise<void> {
-  const oldest = (): number => member.state.retention.reach().retainedRevision;
+  const oldest = (): number => member.state.retainer.reach().retainedRevision;
   const { revision: current } = member.position;
   const revision = revisionAt(member, oldest(), read.age);
   const isOffered = revision >= oldest() || revision === current;
@@ -59,7 +59,7 @@ export async function checkRetainedEvents(
   member: Member,
   read: Extract<Read, { kind: 'retainedEvents' }>,
 ): Promise<void> {
-  const oldest = (): number => member.state.retention.reach().eventsRevision;
+  const oldest = (): number => member.state.retainer.reach().eventsRevision;
   const { model } = member.log;
   const { revision: last } = member.position;
   const request = { range: toBytes<KeyRange>(read.range), noPuts: read.noPuts };

@@ -4,7 +4,7 @@ import { realCredentials } from '../../../base/node';
 import type { BackupSchedule } from '../../cluster/backups/options';
 import type { RunningBackups } from '../../cluster/backups/start-backups';
 import { updateMemberFile } from '../../data-dir/member-file';
-import type { RetentionOptions } from '../../options';
+import type { DataOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
@@ -19,7 +19,7 @@ import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
 import { enableAuthentication, withRootPassword } from './root-password';
 import { notifySystemd } from './systemd';
 
-export interface EtcdMemberOptions extends RetentionOptions {
+export interface EtcdMemberOptions extends DataOptions {
   readonly bootstrap: Bootstrap;
   readonly ports: ReplicaPorts;
   readonly tuning: ReplicaTuning;

@@ -17,7 +17,7 @@ import {
   type CheckOptions,
 } from './check-jobs';
 import type { FindOtherCopies } from './other-copies';
-import { RetentionKeeper } from './release-job';
+import { ReleaseJob } from './release-job';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
@@ -73,7 +73,7 @@ export function addMemberJobs(
     alarmCompaction: new AlarmCompactor({ ...options, alarms: automatic }),
     // A comparison that a sole voter makes with itself would clear its alarm.
     comparison: { step: () => (damage.isSuspected ? damage.review() : comparison.step()) },
-    retention: new RetentionKeeper(options),
+    release: new ReleaseJob(options),
     tightDisk: new TightDiskJob(state, options.logger),
     verification: verificationJob(options),
     idleFlush: idleFlushJob(state),

@@ -7,8 +7,8 @@ import { oldestWithin, revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
 import type { Job } from './scheduler';
 
-/** The limits and dependencies of a {@link RetentionKeeper}. */
-export interface RetentionKeeperOptions {
+/** The limits and dependencies of a {@link ReleaseJob}. */
+export interface ReleaseJobOptions {
   readonly state: ServedState;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -24,22 +24,22 @@ const FREE_SHARE = 0.25;
 const LOG_EVERY_MS = 60 * 60_000;
 
 /** Each step also ends a period of the timeline. */
-export class RetentionKeeper implements Job {
-  readonly #options: RetentionKeeperOptions;
+export class ReleaseJob implements Job {
+  readonly #options: ReleaseJobOptions;
   #nextLogMs = 0;
 
-  constructor(options: RetentionKeeperOptions) {
+  constructor(options: ReleaseJobOptions) {
     this.#options = options;
   }
 
   async step(): Promise<void> {
     const { clock, undeleteKeptMs } = this.#options;
     const state = this.#options.state.current;
-    const { retention } = state;
-    const expired = revisionBy(retention.timeline(), clock.wallMs() - undeleteKeptMs);
-    const oldest = Math.max(expired, retention.retainedRevision);
+    const { retainer } = state;
+    const expired = revisionBy(retainer.timeline(), clock.wallMs() - undeleteKeptMs);
+    const oldest = Math.max(expired, retainer.retainedRevision);
     const fitting = oldest < state.compactRevision() ? await this.#oldestFitting(state) : 0;
-    await retention.release(Math.max(expired, fitting));
+    await retainer.release(Math.max(expired, fitting));
     if (fitting > oldest) this.#releasedEarly(state);
   }
 
@@ -47,23 +47,25 @@ export class RetentionKeeper implements Job {
     const { quotaBytes } = this.#options;
     const free = await state.reclaimer.lastingSpareBytes();
     if (state !== this.#options.state.current) return 0;
-    const room = FILLED_SHARE * quotaBytes - (await state.retention.ownBytes());
+    const room = FILLED_SHARE * quotaBytes - (await state.retainer.size.ownBytes());
     const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);
     const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom);
-    return oldestWithin(state.retention.timeline(), state.compactRevision(), bytesMax);
+    return oldestWithin(state.retainer.timeline(), state.compactRevision(), bytesMax);
   }
 
-  #releasedEarly({ retention, tuning }: StateStore): void {
+  #releasedEarly({ retainer, tuning }: StateStore): void {
     const { clock, logger } = this.#options;
     mark('retained history gave way');
     // Only a pass frees the space. A limit that merely holds the size steady needs none.
-    if (retention.peakBytes >= Math.max(tuning.retained.passBytesMin, 2 * retention.bytes)) {
-      retention.wantedPass ??= { mode: 'reclaim', revision: retention.removableBelow };
+    if (
+      retainer.size.peakBytes >= Math.max(tuning.retained.passBytesMin, 2 * retainer.size.bytes)
+    ) {
+      retainer.passes.wanted ??= { mode: 'reclaim', revision: retainer.removableBelow };
     }
     if (clock.monotonicMs() < this.#nextLogMs) return;
     this.#nextLogMs = clock.monotonicMs() + LOG_EVERY_MS;
     logger.info('keeping deleted data for less than the set time, to spare the quota or the disk', {
-      reachSeconds: Math.round((clock.wallMs() - retention.reachMs()) / 1_000),
+      reachSeconds: Math.round((clock.wallMs() - retainer.reachMs()) / 1_000),
     });
   }
 }

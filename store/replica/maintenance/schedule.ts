@@ -5,7 +5,7 @@ export type JobName =
   | 'quota'
   | 'alarmCompaction'
   | 'comparison'
-  | 'retention'
+  | 'release'
   | 'tightDisk'
   | 'verification'
   | 'quotaReclaim'
@@ -51,7 +51,7 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   quota: { delayMs: SECOND_MS },
   alarmCompaction: { delayMs: SECOND_MS },
   comparison: { delayMs: SECOND_MS, runsWhenDamaged: true },
-  retention: { delayMs: SECOND_MS },
+  release: { delayMs: SECOND_MS },
   tightDisk: { delayMs: SECOND_MS, retryMs: SECOND_MS },
   // The engine begins it at the start. A reclaim waits for it, since its links keep old tables.
   verification: { delayMs: 0, retryMs: SECOND_MS },

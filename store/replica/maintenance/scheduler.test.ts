@@ -13,7 +13,7 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     quota: { ms: 1_000 },
     alarmCompaction: { ms: 1_000 },
     comparison: { ms: 1_000 },
-    retention: { ms: 1_000 },
+    release: { ms: 1_000 },
     tightDisk: { ms: 1_000, retryMs: 1_000 },
     verification: { ms: 0, retryMs: 1_000 },
     quotaReclaim: { ms: 0, waitsFor: 'wasteReclaim' },

@@ -75,7 +75,11 @@ t.test('a state that was filled since its start is rewritten only for waste', as
       tuning: DEFAULT_TUNING,
       grownBytes: 0,
       removal: { removedBytes: () => removedBytes },
-      retention: { bytes: 0, hiddenBytes: () => Promise.resolve(0), reclaimed: () => undefined },
+      retainer: {
+        size: { bytes: 0, hiddenBytes: () => Promise.resolve(0) },
+        passes: {},
+        reclaimed: () => undefined,
+      },
       revision: () => 1,
       sizeBytes: () => Promise.resolve(diskBytes),
       compactor: { compactDone: 0 },
@@ -113,7 +117,7 @@ t.test('a state that was filled since its start is rewritten only for waste', as
   await passesAfter({ disk: 1 });
   [state.current, removedBytes] = [{ ...state.current, grownBytes: 0 }, 0];
   t.equal(await passesAfter({ put: 9, removed: 9, disk: 5_000 }), 2, 'a snapshot is no waste');
-  state.current.retention.bytes = 4_000 * MB;
+  state.current.retainer.size.bytes = 4_000 * MB;
   t.equal(await passesAfter({ disk: 9_000 }), 3, 'most is deleted and retained');
   t.equal(await passesAfter({ disk: 5_000 }), 3, 'that counts once');
   state.current.sweeper.nextRevision = 1;

@@ -62,7 +62,7 @@ interface Retry {
   readonly mode: ReclaimMode;
   readonly atMs: number;
   readonly failures: number;
-  /** What retention wanted then. A newer wish does not wait. */
+  /** What the retainer wanted then. A newer wish does not wait. */
   readonly wanted: unknown;
 }
 
@@ -106,10 +106,10 @@ export class SpaceKeeper {
   async #look(signal: AbortSignal): Promise<void> {
     const { memberId, alarms, quotaBytes } = this.#options;
     const state = this.#options.state.current;
-    const { grownBytes, sweeper, retention } = state;
+    const { grownBytes, sweeper, retainer } = state;
     const isReclaimed = this.#pass === 'ended';
     const diskBytes = await state.sizeBytes();
-    const deadBytes = (await sweeper.unsweptBytes()) + (await retention.hiddenBytes());
+    const deadBytes = (await sweeper.unsweptBytes()) + (await retainer.size.hiddenBytes());
     const sample = { grownBytes, diskBytes, deadBytes };
     if (signal.aborted || state !== this.#options.state.current) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
@@ -154,12 +154,12 @@ export class SpaceKeeper {
     { limit, isUp }: { limit: number; isUp: boolean },
   ): ReclaimMode | undefined {
     const { state, clock, quotaBytes } = this.#options;
-    const { compactor, retention } = state.current;
+    const { compactor, retainer } = state.current;
     const retry = this.#retry;
     const isPostponed =
       retry !== undefined &&
       clock.monotonicMs() < retry.atMs &&
-      retry.wanted === retention.wantedPass;
+      retry.wanted === retainer.passes.wanted;
     if (isPostponed && !isUp) return undefined;
     const wanted = isPostponed ? undefined : (wantedPassOf(state.current) ?? retry?.mode);
     if (wanted !== undefined) return wanted;
@@ -185,7 +185,7 @@ export class SpaceKeeper {
 
   /** A compaction that is retained has removed nothing, but its changes have left old copies. */
   get #newlyRetainedBytes(): number {
-    return Math.max(0, this.#options.state.current.retention.bytes - this.#retainedBytes);
+    return Math.max(0, this.#options.state.current.retainer.size.bytes - this.#retainedBytes);
   }
 
   async #run({ mode, isForced }: Pass, { signal, pause }: StepControl): Promise<void> {
@@ -196,10 +196,10 @@ export class SpaceKeeper {
     this.#compactDone = compactDone;
     this.#removedBytes = state.current.removal.removedBytes();
     this.#grownBytes = state.current.grownBytes;
-    const { retention, reclaimer, tuning } = state.current;
-    this.#retainedBytes = retention.bytes;
-    const wanted = wantedPassOf(state.current) === mode ? retention.wantedPass : undefined;
-    if (wanted) retention.wantedPass = undefined;
+    const { retainer, reclaimer, tuning } = state.current;
+    this.#retainedBytes = retainer.size.bytes;
+    const wanted = wantedPassOf(state.current) === mode ? retainer.passes.wanted : undefined;
+    if (wanted) retainer.passes.wanted = undefined;
     // Under the alarm, clients wait for this very pass.
     const betweenPieces = isForced ? undefined : () => pause(0, Infinity);
     const obstacle = await obstacleOf(reclaimer.pass(mode, { isForced, pause: betweenPieces }));
@@ -212,16 +212,16 @@ export class SpaceKeeper {
     const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
     this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
     if (obstacle !== undefined) {
-      if (wanted && retention.wantedPass?.mode !== 'rewrite') retention.wantedPass = wanted;
+      if (wanted && retainer.passes.wanted?.mode !== 'rewrite') retainer.passes.wanted = wanted;
       if (!this.#retry) logger.warn('postponed the rewrite of the tables', { cause: obstacle });
       const { retryMs } = tuning.reclaim;
       const failures = this.#retry?.failures ?? 0;
       const atMs = endMs + backoff({ first: retryMs, max: RETRY_FACTOR_MAX * retryMs }, failures);
-      this.#retry = { mode, atMs, failures: failures + 1, wanted: retention.wantedPass };
+      this.#retry = { mode, atMs, failures: failures + 1, wanted: retainer.passes.wanted };
       return;
     }
     this.#retry = undefined;
-    retention.reclaimed();
+    retainer.reclaimed();
     mark('pass over the files');
     if (wanted?.mode === 'rewrite') this.#erasure.rewritten(compactDone);
   }
@@ -237,10 +237,8 @@ async function obstacleOf(pass: Promise<boolean>): Promise<string | undefined> {
   }
 }
 
-/** The pass that retention wants, once the records that it is meant to drop are removed. */
-function wantedPassOf({
-  retention: { wantedPass },
-  compactor,
-}: StateStore): ReclaimMode | undefined {
-  return wantedPass && compactor.compactDone >= wantedPass.revision ? wantedPass.mode : undefined;
+/** The pass that the retainer wants, once the records that it is meant to drop are removed. */
+function wantedPassOf({ retainer, compactor }: StateStore): ReclaimMode | undefined {
+  const { wanted } = retainer.passes;
+  return wanted && compactor.compactDone >= wanted.revision ? wanted.mode : undefined;
 }

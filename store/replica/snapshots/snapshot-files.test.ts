@@ -94,9 +94,9 @@ t.test("the receiver keeps no record of the sender's engine", async (t) => {
   const options = { ...FILES, clock: new ManualClock(), retainsHistory: true };
   const { source, away } = await snapshotWorld('own records', 200, options);
   await source.apply({ kind: 'compact', revision: 150 as Revision });
-  await source.state.current.retention.erase();
-  source.state.current.retention.wantedPass = undefined;
-  source.state.current.retention.reclaimed();
+  await source.state.current.retainer.erase();
+  source.state.current.retainer.passes.wanted = undefined;
+  source.state.current.retainer.reclaimed();
   const unknown = Uint8Array.of(NAMESPACE.meta, ...utf8('of a later release'));
   source.engines.current.corrupt(unknown, utf8('value'));
   t.ok(source.engines.current.getSync(META_KEYS.retention));
@@ -169,17 +169,17 @@ t.test('files are rejected unless they hold the announced, openable state', asyn
 
 t.test('a defrag releases the files, and none are sent until it has ended', async (t) => {
   const { source } = await snapshotWorld('erase', 110, FILES);
-  const { retention } = source.state.current;
+  const { retainer } = source.state.current;
   const snapshot = await source.applier.snapshot();
   t.equal(source.engines.count, 2);
-  await retention.erase();
+  await retainer.erase();
   t.equal(source.engines.count, 1);
   await t.rejects(snapshot.next(100), /being defragmented/);
-  retention.reclaimed();
+  retainer.reclaimed();
   t.notOk(await sendsFiles(source), 'an earlier pass has ended');
-  retention.wantedPass = undefined;
+  retainer.passes.wanted = undefined;
   t.notOk(await sendsFiles(source), 'its pass runs');
-  retention.reclaimed();
+  retainer.reclaimed();
   t.ok(await sendsFiles(source));
 });
 

@@ -50,7 +50,7 @@ async function filesOf(
   signal?.throwIfAborted();
   // Records are verified before they replace a state, and carry nothing that was removed.
   const isSuspect = state.alarms().some(({ kind }) => kind === 'corrupt');
-  if (isSuspect || state.retention.erasing.aborted) return undefined;
+  if (isSuspect || state.retainer.passes.erasing.aborted) return undefined;
   const { filesBytesMin } = state.tuning;
   if (filesBytesMin > 0 && (await state.sizeBytes()) < filesBytesMin) return undefined;
   try {

@@ -3,14 +3,14 @@ import { EMPTY_BYTES, equalBytes, utf8 } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
 import type { KvEngine } from '../../engine';
 import {
-  decodeRetention,
+  decodeRetained,
   FIRST_REVISION,
   META_KEYS,
   NAMESPACE,
   namespaceBounds,
   revisionLogKey,
   type Bounds,
-  type RetentionRecord,
+  type RetainedRecord,
   type SweepQueue,
 } from '../../mvcc';
 import { notAfter, withPeriod, type Period } from '../../timeline';
@@ -39,11 +39,11 @@ export function sweepMarkOf({ sweeps, cursor, staleCrcs }: SweepQueue): Uint8Arr
  * A state without the record was written by an older release, or received as a snapshot. Below its
  * compact revision, records may be missing and deleted values may have been dropped.
  */
-export async function openRetention(
+export async function openRetained(
   engine: KvEngine,
   { applied: { revision, compactRevision }, sweeps }: SweepPosition,
   clock: Clock | undefined,
-): Promise<RetentionRecord> {
+): Promise<RetainedRecord> {
   const nowMs = wholeMs(clock);
   const sweepMark = sweepMarkOf(sweeps);
   const value = engine.getSync(META_KEYS.retention);
@@ -51,7 +51,7 @@ export async function openRetention(
     const timeline = [{ revision, timeMs: nowMs, bytes: 0 }] as const;
     return { releasedRevision: revision, timeline, sweepMark };
   }
-  const stored = decodeRetention(engine.location, value);
+  const stored = decodeRetained(engine.location, value);
   // An older release may have run since. It removes in order, so this record would be gone.
   const oldest = Math.max(stored.releasedRevision, FIRST_REVISION) + 1;
   const hasOldest = engine.getSync(revisionLogKey(oldest, 0)) !== undefined;

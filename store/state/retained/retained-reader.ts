@@ -12,7 +12,7 @@ import type { KeyCounter } from '../read/key-counter';
 import { RangeReader } from '../read/range-reader';
 import type { ReadView, ViewSource } from '../read/read-view';
 import type { Sweeper } from '../sweep/sweeper';
-import { eventsRevisionOf } from './retained-history';
+import { eventsRevisionOf } from './retainer';
 
 /** The parts of a state that it reads. */
 export interface RetainedReaderOptions {

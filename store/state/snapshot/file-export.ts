@@ -3,7 +3,7 @@ import { FileStreamReader, type EngineSet, type KvEngine, type OutgoingFiles } f
 import { storeError } from '../../errors';
 import { corrupt, decodeClusterId, decodeMetaCounter, META_KEYS } from '../../mvcc';
 import type { ChoreQueue } from '../chore-queue';
-import type { Retention } from '../retained/retained-history';
+import type { Retainer } from '../retained/retainer';
 import {
   decodeFilesHeader,
   encodeFilesHeader,
@@ -16,7 +16,7 @@ export interface FileSource {
   readonly engine: KvEngine;
   readonly serial: ChoreQueue;
   /** Files that hold erased data must not be kept or sent on. */
-  readonly retention: Pick<Retention, 'erasing'>;
+  readonly retainer: Pick<Retainer, 'passes'>;
 }
 
 /** A single-use stream of one state's files. One call at a time. */
@@ -35,7 +35,7 @@ export class FileExport {
     signal?: AbortSignal,
   ): Promise<FileExport> {
     const { engine, serial } = source;
-    const { erasing } = source.retention;
+    const { erasing } = source.retainer.passes;
     let state: Omit<SnapshotHeader, 'applied'> | undefined;
     const betweenApplies = async (capture: () => Promise<void>): Promise<void> => {
       const captured = async (): Promise<void> => {

@@ -46,7 +46,7 @@ export interface Slice extends SweepPosition {
   readonly writer: RecordWriter;
   readonly sink: RecordSink;
   readonly limits: BatchLimits;
-  /** See `Retention.removableBelow`. */
+  /** See `Retainer.removableBelow`. */
   readonly removableBelow: Revision;
 }
 

@@ -35,7 +35,7 @@ import type { Flusher } from '../flusher';
 import type { StateHashes } from '../integrity/state-hashes';
 import type { ReadView, ReadViews } from '../read/read-view';
 import type { Reclaimer } from '../reclaimer';
-import type { Retention } from '../retained/retained-history';
+import type { Retainer } from '../retained/retainer';
 import { logCrcSlice } from './log-crc-slice';
 import { copyObstacle, unsweptBytes } from './sweep-room';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
@@ -60,7 +60,7 @@ export interface SweeperOptions {
   readonly clock: Clock | undefined;
   readonly tuning: StoreTuning;
   readonly hashes: StateHashes;
-  readonly retention: Retention;
+  readonly retainer: Retainer;
   /** The position that reads see. */
   readonly position: () => StoredPosition;
   readonly publish: (position: StoredPosition) => void;
@@ -246,10 +246,10 @@ export class Sweeper {
 
   /** Sets {@link obstacle}. What the sweep has passed is then reclaimed, which may make room. */
   async #checkRoom(clock: Clock): Promise<void> {
-    const { reclaimer, retention, position, tuning } = this.#options;
+    const { reclaimer, retainer, position, tuning } = this.#options;
     const spareBytes = await reclaimer.spareBytes();
     const [first] = position().sweeps.sweeps;
-    const copies = first?.main === this.nextRevision && first.main >= retention.removableBelow;
+    const copies = first?.main === this.nextRevision && first.main >= retainer.removableBelow;
     const isTight = copies && spareBytes < tuning.spareBytes;
     this.obstacle = copyObstacle(
       isTight ? await this.#unsweptBytes([first]) : 0,
@@ -267,7 +267,7 @@ export class Sweeper {
     const { sweptBytes, sweptKeys, ...after } = await sweepSlice(sweep, slice);
     this.#options.hashes.sweep(slice, after);
     if (slice.removableBelow > sweep.main) this.removedBytes += sweptBytes;
-    else this.#options.retention.swept(sweep.main, sweptBytes, sweptKeys);
+    else this.#options.retainer.size.swept(sweep.main, sweptBytes, sweptKeys);
     const { sweeps, cursor } = after.sweeps;
     const { start = slice.sweeps.cursor.key, bytes = 0 } = this.#passed ?? {};
     const [first] = sweep.ranges;
@@ -286,9 +286,9 @@ export class Sweeper {
   }
 
   async #write(before: StoredPosition, isLast: boolean): Promise<StoredPosition> {
-    const { engine, faults, retention } = this.#options;
+    const { engine, faults, retainer } = this.#options;
     this.obstacle = undefined;
-    const { removableBelow } = retention;
+    const { removableBelow } = retainer;
     const writer = this.#writer;
     const sink = engine.batch();
     const slice = { ...before, engine, writer, sink, removableBelow, limits: this.#nextLimits() };
@@ -302,7 +302,7 @@ export class Sweeper {
     } else mark('sweep finished');
     putApplied(writer, sink, after.applied);
     putPosition(writer, sink, before, after);
-    retention.putSweepMark(sink, after.sweeps);
+    retainer.putSweepMark(sink, after.sweeps);
     await faults('sweepBeforeBatch');
     await sink.write();
     return after;

@@ -18,7 +18,7 @@ import { adaptLogger } from '../../raft/adapt-logger';
 import { warnOfEmptyStart, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
-import type * as FirstStart from './identify-member';
+import type * as Identify from './identify-member';
 import { addMember, join } from './join';
 import { isGrowing, watchJoin } from './join-watch';
 import { startMemberThread, type MemberThread } from './member-thread';
@@ -79,7 +79,7 @@ async function identifyIfEmpty(
 ): Promise<HeldDirectory | undefined> {
   const { directory, selfHeal = false, join = false } = options;
   if (!(selfHeal || join) || !lacksData(directory)) return undefined;
-  const { identifyMember } = require('./identify-member') as typeof FirstStart;
+  const { identifyMember } = require('./identify-member') as typeof Identify;
   const ports = { ...edges, logger: adaptLogger(sink, new Map(), {}) };
   if (selfHeal) return identifyMember('heal', options, ports);
   if (existsSync(`${directory}/member.json`)) return undefined;

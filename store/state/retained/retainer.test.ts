@@ -77,15 +77,14 @@ async function runSeed(seed: number): Promise<number> {
     log.push(...changes.flatMap(({ events }) => events));
     commands.revision = plain.store.revision();
     for (let i = random.below(3); i > 0; i--) await own.store.compactSlice(2);
-    const { retention } = own.store;
-    retention.timeline();
-    if (random.below(8) === 0)
-      await retention.release(retention.retainedRevision + random.below(4));
+    const { retainer } = own.store;
+    retainer.timeline();
+    if (random.below(8) === 0) await retainer.release(retainer.retainedRevision + random.below(4));
     if (random.below(15) === 0) {
-      await retention.release(0);
-      const before = retention.retainedRevision;
+      await retainer.release(0);
+      const before = retainer.retainedRevision;
       own = await Bench.open(own.engine.fork(), RETAINS);
-      expectSame('the reach', own.store.retention.retainedRevision, before);
+      expectSame('the reach', own.store.retainer.retainedRevision, before);
     }
     if (random.below(4) > 0) continue;
     const { store } = own;
@@ -97,7 +96,7 @@ async function runSeed(seed: number): Promise<number> {
     await both('a hash', (each) => each.events.historyHash(revision));
     await both('sizes', (each) => each.events.sizes({ range, isHistory: true, startRevision: 0 }));
     await both('a watch', (each) => each.events.read(revision).then(() => 'starts'));
-    const { retainedRevision, eventsRevision } = store.retention.reach();
+    const { retainedRevision, eventsRevision } = store.retainer.reach();
     await both('a backup', backupOf);
     const list = store.retained.list({ range, revision, limit: 0 }).then((it) => it.keyValues);
     const pairs = revision < retainedRevision ? 'STORE_COMPACTED' : pairsAt(log, range, revision);
@@ -135,8 +134,8 @@ t.test('a sweep keeps the values of a compacted delete until it is released', as
   const events = await eventsOf(store, ALL, 8);
   t.equal(fromUtf8(events[5]!.previous!.value), 'value');
   t.equal(store.removal.removedBytes(), 0);
-  store.retention.timeline();
-  await store.retention.release(8);
+  store.retainer.timeline();
+  await store.retainer.release(8);
   t.match(await outcome(eventsOf(store, ALL, 8)), { details: { compactRevision: 9 } });
   await settle(store);
   t.ok(store.removal.removedBytes() > 0);
@@ -150,12 +149,12 @@ t.test('a backup lacks what is retained', async (t) => {
 
 t.test('history that a process without retention has touched is not offered', async (t) => {
   const { store, engine } = await deleted();
-  t.equal((await exported(store)).store.retention.retainedRevision, 9, 'a received snapshot');
+  t.equal((await exported(store)).store.retainer.retainedRevision, 9, 'a received snapshot');
   const pending = engine.fork();
   await settle(store);
   await store.close();
   const reach = async (from: MemoryEngine) =>
-    (await Bench.open(from.fork(), RETAINS)).store.retention.retainedRevision;
+    (await Bench.open(from.fork(), RETAINS)).store.retainer.retainedRevision;
   t.equal(await reach(engine), 1);
   // As an older release does, it drops the swept values, and leaves the record alone.
   const older = await Bench.open(pending, { tuning: RETAINS.tuning });
@@ -170,11 +169,11 @@ t.test('history that a process without retention has touched is not offered', as
 
 t.test('a kill after any slice of a sweep loses nothing that is retained', async (t) => {
   const first = await deleted();
-  await first.store.retention.saveLast();
+  await first.store.retainer.saveLast();
   const reopen = ({ engine }: Bench) => Bench.open(engine.fork(), RETAINS);
   let bench = await reopen(first);
   for (; bench.store.sweeper.isDue; bench = await reopen(bench)) {
-    t.equal(bench.store.retention.retainedRevision, 1);
+    t.equal(bench.store.retainer.retainedRevision, 1);
     const { sweeper } = bench.store;
     await (sweeper.count > 0 ? sweeper.step() : sweeper.finish());
   }
@@ -187,10 +186,10 @@ t.test('a kill after any slice of a sweep loses nothing that is retained', async
 
 t.test('a restart keeps a large delete that is the oldest retained change', async (t) => {
   const { store, engine } = await deleted();
-  store.retention.timeline();
-  await store.retention.release(7);
+  store.retainer.timeline();
+  await store.retainer.release(7);
   const restarted = (await Bench.open(engine.fork(), RETAINS)).store;
-  t.equal(restarted.retention.retainedRevision, 7);
+  t.equal(restarted.retainer.retainedRevision, 7);
   await settle(restarted);
   t.equal(fromUtf8((await eventsOf(restarted, ALL, 8))[5]!.previous!.value), 'value');
 });
@@ -200,7 +199,7 @@ t.test('a slice after one of an older release does not vouch for it', async (t) 
   await bench.store.sweeper.step();
   for (const options of [{ tuning: RETAINS.tuning }, RETAINS, RETAINS]) {
     bench = await Bench.open(bench.engine.fork(), options);
-    t.equal(bench.store.retention.retainedRevision, 9);
+    t.equal(bench.store.retainer.retainedRevision, 9);
     await bench.store.sweeper.step();
   }
 });
@@ -209,11 +208,11 @@ t.test('a delete that was swept while retention was off is not offered later', a
   const clock = new ManualClock();
   const on = await Bench.open(undefined, { ...RETAINS, clock });
   await on.apply(...'abcdef'.split('').map((key) => put(key, 'value')));
-  await on.store.retention.saveLast();
+  await on.store.retainer.saveLast();
   const off = await Bench.open(on.engine.fork(), { tuning: RETAINS.tuning, clock });
   await off.apply(remove('a', 'z'), put('z', '1'), compact(9));
   await off.store.sweeper.finish();
-  t.equal((await Bench.open(off.engine.fork(), RETAINS)).store.retention.retainedRevision, 9);
+  t.equal((await Bench.open(off.engine.fork(), RETAINS)).store.retainer.retainedRevision, 9);
 });
 
 t.test('events of a future revision are rejected', async (t) => {
@@ -232,19 +231,19 @@ t.test('a step of the clock changes no age', async (t) => {
   await bench.apply(put('a', '1'));
   for (const hours of [0, 5, -50, 45]) {
     wallMs += hours * 3_600_000;
-    t.equal(appliedBy(bench.store.retention.timeline(), 2), wallMs);
+    t.equal(appliedBy(bench.store.retainer.timeline(), 2), wallMs);
   }
 });
 
 t.test('an erasure survives a power cut', async (t) => {
   const { store, engine } = await deleted();
   await settle(store);
-  store.retention.timeline();
-  await store.retention.release(0);
+  store.retainer.timeline();
+  await store.retainer.release(0);
   await store.flush();
-  t.equal((await Bench.open(engine.fork(), RETAINS)).store.retention.retainedRevision, 1);
-  await store.retention.erase();
-  t.equal((await Bench.open(engine.crash(0), RETAINS)).store.retention.retainedRevision, 9);
+  t.equal((await Bench.open(engine.fork(), RETAINS)).store.retainer.retainedRevision, 1);
+  await store.retainer.erase();
+  t.equal((await Bench.open(engine.crash(0), RETAINS)).store.retainer.retainedRevision, 9);
 });
 
 t.test('a backup that skips much history still hands out bytes', async (t) => {

@@ -1,0 +1,169 @@
+/**
+ * Lets the removal of compacted history lag, so that `keelson undelete` can still read it (S71).
+ * History is removed once it is both compacted and *released*. Each member releases on its own, and
+ * stores that revision before it removes anything.
+ *
+ *   removed ─┤ retainedRevision ── retained ──┤ compactRevision ── readable by all ──┤ revision
+ */
+import { mark } from '../../../base/mark';
+import type { Clock } from '../../../base/ports/clock';
+import type { EngineWriteOptions, KvEngine } from '../../engine';
+import type { Revision } from '../../kv';
+import { putRetained, RecordWriter, type AppliedRecord, type RetainedRecord } from '../../mvcc';
+import type { RecordSink, SweepQueue } from '../../mvcc';
+import type { Reach } from '../../retained';
+import { appliedBy, type Timeline } from '../../timeline';
+import type { StoreTuning } from '../../tuning';
+import type { ChoreQueue } from '../chore-queue';
+import type { Flusher } from '../flusher';
+import type { ReadViews } from '../read/read-view';
+import { HistoryTimes, type HistoryBounds } from './history-times';
+import { sweepMarkOf } from './open-retained';
+import { RetainedSize } from './retained-size';
+import { WantedPasses } from './wanted-passes';
+
+/** The parts of a state that it works on. */
+export interface RetainerOptions {
+  readonly engine: KvEngine;
+  readonly serial: ChoreQueue;
+  readonly views: ReadViews;
+  readonly flusher: Flusher;
+  readonly tuning: StoreTuning;
+  readonly applied: () => AppliedRecord;
+  readonly isClosed: () => boolean;
+  /** Without it, the timeline is not stored. */
+  readonly clock: Clock | undefined;
+  /** If false, compacted history counts as released, and only the times are kept. */
+  readonly isOn: boolean;
+}
+
+/** Decides how far one state's history is retained, and stores that. */
+export class Retainer {
+  readonly size: RetainedSize;
+  readonly passes = new WantedPasses();
+  readonly #options: RetainerOptions;
+  readonly #times: HistoryTimes;
+  #releasedRevision: number;
+  #sweepMark: Uint8Array;
+
+  constructor(options: RetainerOptions, stored: RetainedRecord) {
+    this.#options = options;
+    this.#releasedRevision = stored.releasedRevision;
+    this.#sweepMark = stored.sweepMark;
+    this.#times = new HistoryTimes(options.clock, stored.timeline);
+    this.size = new RetainedSize({ ...options, times: this.#times, bounds: () => this.#bounds });
+  }
+
+  /** The oldest revision at which the keys can be read. */
+  get retainedRevision(): Revision {
+    const { compactRevision } = this.#options.applied();
+    if (!this.#options.isOn) return compactRevision;
+    return Math.min(this.#releasedRevision, compactRevision) as Revision;
+  }
+
+  /** The changes below this revision may be removed, with the versions that they superseded. */
+  get removableBelow(): Revision {
+    return eventsRevisionOf({
+      ...this.#options.applied(),
+      retainedRevision: this.retainedRevision,
+    });
+  }
+
+  /** Adds to a batch that changes the sweeps the proof that this build has written it. */
+  putSweepMark(sink: RecordSink, sweeps: SweepQueue): void {
+    const { isOn, clock } = this.#options;
+    if (!isOn && clock === undefined) return;
+    this.#sweepMark = sweepMarkOf(sweeps);
+    const releasedRevision = Math.max(this.#releasedRevision, this.retainedRevision);
+    putRetained(new RecordWriter(), sink, this.#recordOf(releasedRevision));
+  }
+
+  /** The timeline, after ending its last period at the current revision. */
+  timeline(): Timeline {
+    return this.#times.endPeriod(this.#bounds);
+  }
+
+  reach(): Reach {
+    const { retainedRevision, removableBelow } = this;
+    return { retainedRevision, eventsRevision: removableBelow, periods: this.timeline() };
+  }
+
+  /** The time since which every change can be read; 0 if no change was ever removed. */
+  reachMs(): number {
+    if (this.removableBelow <= 2) return 0;
+    return appliedBy(this.timeline(), this.removableBelow - 1) ?? this.#times.nowMs;
+  }
+
+  /** Allows the removal of the changes up to `revision`, and stores the timeline if that is due. */
+  async release(revision: number): Promise<void> {
+    const { saveEveryMs } = this.#options.tuning.retained;
+    const isDue = this.#times.hasUnsaved && this.#times.sinceSavedMs >= saveEveryMs;
+    // What is not compacted yet can be released with the next timeline.
+    const isUrgent = revision > this.retainedRevision && this.#retainsAny;
+    if (isUrgent) mark('retained history released');
+    if (isDue || isUrgent) await this.#saveInTurn(revision);
+    this.size.notePeak();
+  }
+
+  /** Releases all compacted history for good, and has the files rewritten without it. */
+  async erase(): Promise<void> {
+    const { compactRevision: revision } = this.#options.applied();
+    if (this.#options.isOn) await this.#saveInTurn(revision, { sync: true });
+    this.passes.erase(revision);
+  }
+
+  /** Stores the newest times before a stop. The caller holds the state's queue. */
+  async saveLast(): Promise<void> {
+    if (this.#options.clock === undefined) return;
+    this.timeline();
+    if (this.#times.hasUnsaved) await this.#save(0);
+  }
+
+  /** Called when a pass has dropped from the files what was removed. */
+  reclaimed(): void {
+    this.passes.reclaimed();
+    this.size.reclaimed();
+  }
+
+  async #saveInTurn(revision: number, options?: EngineWriteOptions): Promise<void> {
+    const { serial, flusher, views, isClosed } = this.#options;
+    await flusher.room();
+    await serial.run(async () => {
+      if (isClosed()) return;
+      await this.#save(revision, options);
+      // The cached view would still offer what was released.
+      views.close();
+    });
+  }
+
+  async #save(revision: number, options?: EngineWriteOptions): Promise<void> {
+    const { engine } = this.#options;
+    const releasedRevision = Math.max(revision, this.#releasedRevision, this.retainedRevision);
+    const batch = engine.batch();
+    putRetained(new RecordWriter(), batch, this.#recordOf(releasedRevision));
+    this.#times.saved();
+    await batch.write(options);
+    this.#releasedRevision = releasedRevision;
+  }
+
+  #recordOf(releasedRevision: number): RetainedRecord {
+    return { releasedRevision, timeline: this.#times.periods, sweepMark: this.#sweepMark };
+  }
+
+  get #bounds(): HistoryBounds {
+    const { revision, compactRevision } = this.#options.applied();
+    return { retainedRevision: this.retainedRevision, compactRevision, revision };
+  }
+
+  get #retainsAny(): boolean {
+    return this.retainedRevision < this.#options.applied().compactRevision;
+  }
+}
+
+/** The oldest revision whose events are there. A compaction keeps those of its own (S30). */
+export function eventsRevisionOf(known: {
+  readonly retainedRevision: Revision;
+  readonly compactRevision: Revision;
+}): Revision {
+  return Math.min(known.retainedRevision + 1, known.compactRevision) as Revision;
+}
