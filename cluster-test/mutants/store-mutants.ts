@@ -252,7 +252,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/engine/level/level-engine-set.ts',
-        old: `    await this.#writePointer(generation);\n        this.#pointer = generation;`,
+        old: `    await this.#directories.pointTo(generation);\n        this.#pointer = generation;`,
         new: `    this.#pointer = generation;`,
       },
     ],

@@ -1,15 +1,8 @@
 /**
- * A set of LevelDB directories (R43, R46), one for each generation of the state:
- *
- *   state/CURRENT-STATE    "<generation> <crc32, 8 hex digits>\n": which directory is in use
- *   state/<generation>/    LevelDB, or links to the files that another member is being sent
- *   state/damaged/         the last one that was found damaged and replaced; nothing reads it
- *
- * The pointer is replaced by a rename of a synced file and a sync of the directory; before that,
- * the new directory and its name are synced. It is written before the very first directory is made,
- * so that directories without a pointer are never mistaken for leftovers of a crash.
+ * Opens the LevelDB engines of a replica in its `directories.ts`, and switches between them (R43,
+ * R46): after a snapshot was received, or when a failed write makes an engine reopen its files.
  */
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { assert } from '../../../base/assert';
 import { Serial } from '../../../base/async/serial';
 import { abortable } from '../../../base/async/abortable';
@@ -28,17 +21,15 @@ import type {
 } from '../engine-set';
 import { FreeSpace } from '../free-space';
 import type { LevelEngineOptions, OpenedLevel } from './contract';
+import { StateDirectories } from './directories';
 import { openLevelEngine } from './level-engine';
 import { isShortage } from './errors';
-import { LevelFiles } from './level-files';
 import { linkLevelFiles } from './recovery/link-files';
-import { FOLDER as UNVERIFIED } from './verification/unverified-links';
 import { ReopeningEngine } from './recovery/reopening-engine';
 import { OutgoingLevelFiles } from './transfer/outgoing-files';
-import { decodePointer, encodePointer, FIRST_GENERATION, POINTER_FILE } from './formats/pointer';
+import { FIRST_GENERATION } from './formats/pointer';
 import { IncomingLevelFiles } from './transfer/incoming-files';
 
-const DAMAGED = 'damaged';
 const POINTER_RETRY_MS = 250;
 
 /** The location of an engine set, and the options of its engines. */
@@ -64,8 +55,7 @@ export class LevelEngineSet implements EngineSet {
   readonly location: string;
   readonly #options: LevelEngineSetOptions;
   readonly #tuning: StoreTuning;
-  readonly #disk: Disk;
-  readonly #directory: string;
+  readonly #directories: StateDirectories;
   readonly #space: FreeSpace;
   readonly #engines = new Map<number, ReopeningEngine>();
   /** For a generation that an engine has moved to (S66), the one in which it was opened. */
@@ -82,9 +72,8 @@ export class LevelEngineSet implements EngineSet {
     const { disk, root, directory = 'state' } = options;
     this.#options = options;
     this.#tuning = options.tuning ?? DEFAULT_TUNING;
-    this.#disk = disk;
-    this.#directory = directory;
-    this.location = join(root, directory);
+    this.#directories = new StateDirectories({ disk, root, directory });
+    this.location = this.#directories.location;
     this.#space = new FreeSpace({
       freeBytes: () => disk.freeBytes(directory),
       writesBytes: () =>
@@ -94,9 +83,8 @@ export class LevelEngineSet implements EngineSet {
 
   async open({ isSuspect = false, isOnlyCopy = false }: OpenOptions = {}): Promise<KvEngine> {
     assert(this.#pointer === 0, 'an engine set is opened once');
-    await this.#disk.makeDirectory(this.#directory);
-    this.#pointer = (await this.#readPointer()) ?? (await this.#begin());
-    const generations = await this.#generations();
+    this.#pointer = await this.#directories.readPointer();
+    const generations = await this.#directories.generations();
     for (const generation of generations) {
       if (generation !== this.#pointer) await this.#remove(generation);
     }
@@ -110,7 +98,7 @@ export class LevelEngineSet implements EngineSet {
   }
 
   async replaceDamaged(): Promise<KvEngine> {
-    const generations = await this.#generations();
+    const generations = await this.#directories.generations();
     // If the pointer itself is corrupt, assume that the newest generation was active.
     if (this.#pointer === 0) this.#pointer = Math.max(FIRST_GENERATION, ...generations);
     await this.#engines.get(this.#pointer)?.close();
@@ -137,9 +125,9 @@ export class LevelEngineSet implements EngineSet {
     const to = this.#nextGeneration();
     const outgoing = new OutgoingLevelFiles({
       ...this.#options,
-      source: this.#filesOf(from),
-      from: this.#path(from),
-      to: this.#path(to),
+      source: this.#directories.filesOf(from),
+      from: this.#directories.pathOf(from),
+      to: this.#directories.pathOf(to),
       onClosed: () => {
         // If it fails, the next start removes the directory.
         const forget = (): void => void this.#unlinking.delete(removal);
@@ -169,11 +157,11 @@ export class LevelEngineSet implements EngineSet {
       );
     }
     const generation = this.#nextGeneration();
-    const files = this.#filesOf(generation);
+    const files = this.#directories.filesOf(generation);
     await files.makeDirectory();
     return new IncomingLevelFiles({
-      disk: this.#disk,
-      directory: this.#path(generation),
+      disk: this.#options.disk,
+      directory: this.#directories.pathOf(generation),
       files,
       reservation: this.#space.reserve(bytes),
       open: () => this.#open(generation, { isVerified: true }),
@@ -201,37 +189,20 @@ export class LevelEngineSet implements EngineSet {
   }
 
   async dropOthers(): Promise<void> {
-    for (const generation of await this.#generations()) {
+    for (const generation of await this.#directories.generations()) {
       const isReplaced = this.#originOf(generation) < this.#originOf(this.#pointer);
       if (isReplaced) await this.#remove(generation);
     }
   }
 
   async putAside(): Promise<void> {
-    const older = (await this.#generations()).filter((each) => each < this.#pointer);
-    const isDatabase = new Set<number>();
-    for (const each of older) {
-      if ((await this.#disk.list(this.#path(each))).includes('CURRENT')) isDatabase.add(each);
-    }
-    // The last one stays. That must not be a directory of outgoing files.
-    older.sort((a, b) => Number(isDatabase.has(a)) - Number(isDatabase.has(b)));
-    for (const generation of older) {
-      const aside = `${this.#directory}/${DAMAGED}`;
-      await this.#disk.remove(aside);
-      await this.#disk.rename(this.#path(generation), aside);
+    for (const generation of await this.#directories.putAsideBelow(this.#pointer)) {
       this.#engines.delete(generation);
     }
-    await this.#disk.syncDirectory(this.#directory);
   }
 
-  async otherFiles(location: string): Promise<OtherFiles> {
-    const own = basename(location);
-    const links = await this.#disk.list(`${this.#directory}/${own}/${UNVERIFIED}`);
-    const others = (await this.#generations()).map(String).filter((name) => name !== own);
-    if (links.some((name) => name.endsWith('.ldb'))) others.push(`${own}/${UNVERIFIED}`);
-    const kept = (await this.#disk.list(this.#directory)).filter((name) => name === DAMAGED);
-    const pathOf = (name: string): string => join(this.location, name);
-    return { temporary: others.map(pathOf), kept: kept.map(pathOf) };
+  otherFiles(location: string): Promise<OtherFiles> {
+    return this.#directories.otherThan(generationAt({ location }));
   }
 
   async close(): Promise<void> {
@@ -261,7 +232,11 @@ export class LevelEngineSet implements EngineSet {
     assert(engine !== undefined, 'an engine that is written to is open');
     this.#origins.set(to, this.#originOf(from));
     const { loggedSequence } = failed;
-    const opened = await linkLevelFiles(this.#options, this.#path(from), this.#path(to))
+    const opened = await linkLevelFiles(
+      this.#options,
+      this.#directories.pathOf(from),
+      this.#directories.pathOf(to),
+    )
       // The new generation lacks the originals of the tables that were merged.
       .then(() => failed.verifyMerged())
       // The next check reports a damaged table, as it would have without the failed write (S7).
@@ -289,9 +264,7 @@ export class LevelEngineSet implements EngineSet {
   async #activate(generation: number): Promise<void> {
     for (;;) {
       try {
-        await this.#disk.syncDirectory(this.#path(generation));
-        await this.#disk.syncDirectory(this.#directory);
-        await this.#writePointer(generation);
+        await this.#directories.pointTo(generation);
         this.#pointer = generation;
         return;
       } catch (error) {
@@ -311,10 +284,10 @@ export class LevelEngineSet implements EngineSet {
   }
 
   async #openLevel(generation: number, checks: OpenChecks): Promise<OpenedLevel> {
-    const location = join(this.location, String(generation));
-    const directory = this.#path(generation);
-    const files = this.#filesOf(generation);
-    const heldPath = this.#disk.heldPath?.(directory);
+    const location = this.#directories.locationOf(generation);
+    const directory = this.#directories.pathOf(generation);
+    const files = this.#directories.filesOf(generation);
+    const heldPath = this.#options.disk.heldPath?.(directory);
     const { probe, verifiedFirstBytesMax } = checks;
     const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, heldPath, files };
     const options = { ...this.#options, ...own, space: this.#space };
@@ -328,41 +301,7 @@ export class LevelEngineSet implements EngineSet {
   async #remove(generation: number): Promise<void> {
     await this.#engines.get(generation)?.close();
     this.#engines.delete(generation);
-    await this.#disk.remove(this.#path(generation));
-    await this.#disk.syncDirectory(this.#directory);
-  }
-
-  /** Initializes the engine set at the first start. Fails if the directory holds anything else. */
-  async #begin(): Promise<number> {
-    const names = await this.#disk.list(this.#directory);
-    const found = names.filter((name) => !name.startsWith(POINTER_FILE));
-    if (found.includes('CURRENT')) {
-      throw storeError(
-        'STORE_INVALID',
-        `The store in ${this.location} has an unsupported pre-release layout: move the data ` +
-          'directory aside, and start again',
-        { details: { location: this.location } },
-      );
-    }
-    if (found.length > 0)
-      throw damagedState(this.location, `pointer file ${POINTER_FILE} is missing`);
-    await this.#writePointer(FIRST_GENERATION);
-    return FIRST_GENERATION;
-  }
-
-  async #readPointer(): Promise<number | undefined> {
-    const bytes = await this.#disk.readFile(`${this.#directory}/${POINTER_FILE}`);
-    return bytes && decodePointer(this.location, bytes);
-  }
-
-  async #writePointer(generation: number): Promise<void> {
-    const bytes = encodePointer(generation);
-    await this.#disk.replaceFile(`${this.#directory}/${POINTER_FILE}`, bytes);
-  }
-
-  async #generations(): Promise<number[]> {
-    const names = await this.#disk.list(this.#directory);
-    return names.filter((name) => /^[1-9][0-9]*$/.test(name)).map(Number);
+    await this.#directories.remove(generation);
   }
 
   #generationOf(engine: KvEngine): number {
@@ -370,17 +309,8 @@ export class LevelEngineSet implements EngineSet {
     assert(found !== undefined, 'an engine belongs to the set it came from');
     return found[0];
   }
-
-  #filesOf(generation: number): LevelFiles {
-    const location = join(this.location, String(generation));
-    return new LevelFiles({ disk: this.#disk, directory: this.#path(generation), location });
-  }
-
-  #path(generation: number): string {
-    return `${this.#directory}/${generation}`;
-  }
 }
 
-function generationAt({ location }: KvEngine): number {
+function generationAt({ location }: Pick<KvEngine, 'location'>): number {
   return Number(basename(location));
 }

@@ -16,7 +16,7 @@ import { readAll, type KvEngine } from '../engine';
 import { openLevelEngine } from './level-engine';
 import { LevelFiles } from './level-files';
 import { LevelManifest } from './formats/manifest';
-import { checksumOfFile, checkTable } from './formats/table';
+import { checksumOfFile, checkTable } from './verification/check-table';
 import { ReadKeys } from './verification/read-keys';
 
 const root = mkdtempSync(join(tmpdir(), 'keelson-files-'));

@@ -12,7 +12,7 @@ import type { Disk, DiskFile } from '../../../base/ports/disk';
 import { damagedState, type StoreError } from '../../errors';
 import { LevelManifest, type LevelTable } from './formats/manifest';
 import { LevelRecordReader, RECORDS_READ_BYTES, type LevelRecord } from './formats/records';
-import { checksumOfFile, checkTable, PIECE_BYTES, type ReadAt } from './formats/table';
+import { checksumOfFile, checkTable, PIECE_BYTES, type ReadAt } from './verification/check-table';
 
 /** The location of a LevelDB directory. */
 export interface LevelFilesOptions {

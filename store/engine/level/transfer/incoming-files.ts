@@ -12,7 +12,7 @@ import type { Reservation } from '../../free-space';
 import type { LevelFiles } from '../level-files';
 import { LevelManifest } from '../formats/manifest';
 import { nameOfFile } from './outgoing-files';
-import { checkTable, PIECE_BYTES, type ReadAt } from '../formats/table';
+import { checkTable, PIECE_BYTES, type ReadAt } from '../verification/check-table';
 
 /** Files that are verified and synced while the next is written. This bounds the dirty pages. */
 const FINISHING_MAX = 4;

@@ -15,7 +15,7 @@ import { mark } from '../../../../base/mark';
 import { codeOf, fileName, type LevelFiles } from '../level-files';
 import { LevelManifest, type LevelTable } from '../formats/manifest';
 import { RECORDS_READ_BYTES } from '../formats/records';
-import { checkTableSync, PIECE_BYTES } from '../formats/table';
+import { checkTableSync, PIECE_BYTES } from './check-table';
 
 /** The folder of the links. */
 export const FOLDER = 'unverified';
