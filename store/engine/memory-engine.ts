@@ -137,7 +137,7 @@ export class MemoryEngine implements KvEngine {
     }
   }
 
-  /** Loses an unsynced batch. Like `recovery/recover-files.ts`, it then drops all later ones (S3). */
+  /** Loses an unsynced batch. Like `recovery/recover-files.ts`, it drops all later ones (S3). */
   loseBatch(index: number): void {
     this.#unsynced.splice(index);
     this.#pairs = this.#durable.fork();

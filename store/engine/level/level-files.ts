@@ -1,7 +1,7 @@
 /**
  * Reads LevelDB's files directly. Its reads and merges skip the table checksums, and classic-level
  * has no option to enable them. All tables are therefore verified at a start, before their data is
- * trusted (S72), and again by the scrubber. `verification/used-tables.ts` verifies those in use far more often.
+ * trusted (S72), and again by the scrubber. Those in use are verified far more often.
  *
  * It also syncs what LevelDB does not, and changes files for `recovery/recover-files.ts` (S3).
  */

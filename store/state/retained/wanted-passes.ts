@@ -1,4 +1,4 @@
-/** The pass over the files that released history calls for, and whether an erasure is under way. */
+/** The pass over the files that released history calls for, and whether an erasure is running. */
 import type { ReclaimMode } from '../reclaimer';
 
 /** A pass over the files that is wanted once the history below `revision` is removed. */
