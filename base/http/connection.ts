@@ -15,6 +15,7 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
+import { assert } from '../assert';
 import { TokenBucket } from '../async/token-bucket';
 import type { Cancel, Clock } from '../ports/clock';
 import { HEADER_BYTES_MAX, headerListBytes, requestHeaders, type Http2Headers } from './headers';
@@ -44,6 +45,10 @@ const HELD_HEADER_BYTES_MAX = 16 * 1024 * 1024;
  * client both sides deadlock unless all that the client may send fits into the TCP buffers.
  */
 const WINDOW_BYTES = 256 * 1024;
+/** The TCP buffers may be smaller than this window, so the relay reads ahead in their place. */
+const WIDE_WINDOW_BYTES = 4 * 1024 * 1024;
+/** The headers and the framing come on top of what a window counts. */
+const READ_AHEAD_BYTES = 1.25 * WIDE_WINDOW_BYTES;
 /** Time for a client to read the last responses, and then to close its side. */
 const FLUSH_MS = 30_000;
 const LINGER_MS = 1_000;
@@ -93,6 +98,17 @@ export class Http2Connection {
       options.onClose();
     });
     this.#checkIdle();
+  }
+
+  /**
+   * Lets the client send many large requests at once. The connection may then hold 5 MiB more until
+   * it closes, so the caller bounds the number of such connections. It needs a wrapped socket.
+   */
+  widen(): void {
+    assert(this.#socket instanceof SocketRelay, 'only a relay can read ahead');
+    if (this.#session.destroyed) return;
+    this.#socket.readAhead(READ_AHEAD_BYTES);
+    this.#session.setLocalWindowSize(WIDE_WINDOW_BYTES);
   }
 
   /** Sends GOAWAY, and closes when the open requests have ended. */

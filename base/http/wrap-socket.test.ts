@@ -116,6 +116,29 @@ t.test('backpressure passes through in both directions', async (t) => {
   t.equal(events.join(''), 'sentab');
 });
 
+t.test('a paused relay reads ahead up to its limit, and keeps the order', async (t) => {
+  for (const [chunkBytes, expected] of [
+    [4_096, 3],
+    [1, 10],
+  ] as const) {
+    const socket = recordingSocket();
+    const chunks = Array.from({ length: 20 }, (_, i) => Buffer.alloc(chunkBytes, i));
+    const received: Buffer[] = [];
+    const relay = new SocketRelay(socket).on('data', (chunk) => received.push(chunk));
+    relay.readAhead(10_000);
+    for (const round of [1, 2]) {
+      relay.pause();
+      for (const chunk of chunks) socket.push(chunk);
+      await setImmediate();
+      t.equal(socket.readableLength, (20 - expected) * chunkBytes, `round ${round}`);
+      t.equal(received.length, 0);
+      relay.resume();
+      await setImmediate();
+      t.same(received.splice(0), chunks);
+    }
+  }
+});
+
 function masked(bytes: Buffer, chunkBytes: number): Buffer {
   const masker = new AuthorityMasker();
   const output: Buffer[] = [];

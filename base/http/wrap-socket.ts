@@ -26,6 +26,8 @@ const HOLD_TURNS_MAX = 5;
  */
 const PROBE_ACK = Buffer.from('00000806010000000002041010090e0707', 'hex');
 const PROBE_DELAY_MS = 20;
+/** A chunk that is read ahead counts as at least this, for the memory that its buffer takes. */
+const CHUNK_BYTES_MIN = 1024;
 
 type Done = (error?: Error | null) => void;
 
@@ -53,6 +55,10 @@ export class SocketRelay extends Duplex {
   readonly #chunks: Buffer[] = [];
   #bytes = 0;
   readonly #callbacks: Done[] = [];
+  /** Chunks that have arrived since Node paused, and what they count as. */
+  readonly #readAhead: Buffer[] = [];
+  #readAheadBytes = 0;
+  #readAheadBytesMax = 0;
   #holdTimer: NodeJS.Immediate | undefined;
   #probeTimer: NodeJS.Timeout | undefined;
 
@@ -68,6 +74,11 @@ export class SocketRelay extends Duplex {
       bursts?.beginTurn();
     };
     socket.on('data', (chunk: Buffer) => {
+      if (this.#isPaused && this.#readAheadBytes < this.#readAheadBytesMax) {
+        this.#readAhead.push(chunk);
+        this.#readAheadBytes += Math.max(chunk.length, CHUNK_BYTES_MIN);
+        return;
+      }
       if (this.#isPaused || this.#awaitsTurn || gate?.mayRead(retry) === false) {
         socket.pause().unshift(chunk);
         return;
@@ -86,6 +97,11 @@ export class SocketRelay extends Duplex {
     this.#expectsTrailers = true;
   }
 
+  /** From now on, takes so many bytes from the socket while it is paused. */
+  readAhead(bytesMax: number): void {
+    this.#readAheadBytesMax = bytesMax;
+  }
+
   override pause(): this {
     this.#isPaused = true;
     return this;
@@ -93,6 +109,10 @@ export class SocketRelay extends Duplex {
 
   override resume(): this {
     this.#isPaused = false;
+    if (this.#readAhead.length > 0) this.#socket.pause();
+    // They are read again, so that the gate paces them too.
+    for (const chunk of this.#readAhead.splice(0).reverse()) this.#socket.unshift(chunk);
+    this.#readAheadBytes = 0;
     this.#socket.resume();
     return this;
   }

@@ -1,8 +1,15 @@
-/** The gRPC parts that server and client share: frames, status and timeouts. */
+/** The gRPC parts: frames, status, timeouts and flow control. */
+import { once } from 'node:events';
+import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
+import { connect, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import fc from 'fast-check';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Http2Stream } from '../../../base/http';
+import { RealClock } from '../../../base/node';
+import { destroyLater } from '../../../base/test-support/destroy-later';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { HeldMemory } from '../held-memory';
 import { KV, Watch } from '../proto';
@@ -10,9 +17,11 @@ import {
   errorOfTrailers,
   formatTimeout,
   GrpcError,
+  GrpcServer,
   frameMessage,
   MessageReader,
   onServerStream,
+  onUnary,
   parseTimeoutMs,
   trailersOf,
 } from '.';
@@ -180,4 +189,73 @@ t.test('a watch stream buffers a short burst only while the member holds little 
   memory.hold(32 * 2 ** 20);
   t.strictSame([1, 8, 9].map(isCongested), [false, true, true]);
   t.end();
+});
+
+/** Serves puts that return their value, on a Unix socket, whose buffers are far below a window. */
+async function startEcho(t: Test) {
+  const grpc = new GrpcServer({
+    clock: new RealClock(),
+    implementations: [onUnary(KV.put, ({ value }) => Promise.resolve({ prevKv: { value } }))],
+    toGrpcError: (error) => new GrpcError('internal', String(error)),
+    isOverload: () => false,
+    messageBytesMax: 2 ** 21,
+    memory: new HeldMemory(),
+    meterCall: undefined,
+    onRequest: () => undefined,
+  });
+  const path = join(tmpdir(), `keelson-grpc-${process.pid}.sock`);
+  const server = createServer((socket) => grpc.accept(socket));
+  await once(server.listen(path), 'listening');
+  t.teardown(async () => {
+    await grpc.close(0, new GrpcError('unavailable', 'stopped'));
+    await new Promise((resolve) => server.close(resolve));
+  });
+  return async () => {
+    const accepted = once(server, 'connection');
+    const session = connectHttp2('http://localhost', {
+      createConnection: () => connect(path),
+      maxSessionMemory: 500,
+      settings: { initialWindowSize: 2 ** 24 },
+    });
+    session.on('error', () => undefined);
+    t.teardown(() => destroyLater(session));
+    const [[socket]] = await Promise.all([accepted, once(session, 'connect')]);
+    session.setLocalWindowSize(2 ** 30);
+    return { session, socket };
+  };
+}
+
+async function echo(session: ClientHttp2Session, value: Buffer): Promise<boolean> {
+  const headers = { ':method': 'POST', ':path': KV.put.path, 'content-type': 'application/grpc' };
+  const stream = session.request(headers).end(frameMessage(KV.put.request, { value }));
+  const response = KV.put.response.decode(Buffer.concat(await stream.toArray()).subarray(5));
+  return value.equals(response.prevKv!.value);
+}
+
+t.test(
+  'a wide window does not deadlock with a client that reads only between writes',
+  async (t) => {
+    const { session } = await (await startEcho(t))();
+    await echo(session, Buffer.alloc(40_000));
+    const values = Array.from({ length: 100 }, (_, i) => Buffer.alloc(100_000 + 5_000 * i, i));
+    const echoed = await Promise.all(values.map((value) => echo(session, value)));
+    t.same(new Set(echoed), new Set([true]));
+  },
+);
+
+t.test('only eight connections with large requests have a wide window at a time', async (t) => {
+  const open = await startEcho(t);
+  const isWideAfter = async (session: ClientHttp2Session, bytes: number) => {
+    await echo(session, Buffer.alloc(bytes));
+    return session.state.remoteWindowSize! > 2 ** 20;
+  };
+  const clients = [];
+  for (let i = 0; i < 9; i++) clients.push(await open());
+  t.notOk(await isWideAfter(clients[0]!.session, 8_000));
+  const areWide = [];
+  for (const { session } of clients) areWide.push(await isWideAfter(session, 40_000));
+  t.same(areWide, [...Array(8).fill(true), false]);
+  await once(clients[0]!.socket.destroy(), 'close');
+  await new Promise(setImmediate);
+  t.ok(await isWideAfter(clients[8]!.session, 40_000), 'a closed one frees its place');
 });

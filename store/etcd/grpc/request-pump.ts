@@ -18,6 +18,8 @@ export interface RequestPumpOptions {
   readonly receiver: Receiver<object>;
   readonly messageBytesMax: number;
   readonly memory: HeldBytes;
+  /** Called with the size of each request. */
+  readonly onMessage: (bytes: number) => void;
   readonly onClose: () => void;
 }
 
@@ -88,6 +90,7 @@ export class RequestPump implements StreamReader {
       const bytes = this.#waiting.shift();
       if (bytes === undefined) break;
       call.received(bytes.length);
+      this.#options.onMessage(bytes.length);
       const taken = this.#try(() => receiver.receive(type.decode(bytes)));
       if (taken === undefined) continue;
       this.#isBusy = true;

@@ -36,6 +36,11 @@ export interface GrpcServerOptions {
   readonly onRequest: (exchange: WebExchange) => void;
 }
 
+/** A connection that sends a request of this size gets a wide window, so that more share a sync. */
+const LARGE_REQUEST_BYTES = 32 * 1024;
+/** Further connections keep the ordinary window. This bounds what they read ahead at 40 MiB. */
+const WIDE_CONNECTIONS_MAX = 8;
+
 const nothing = (): void => undefined;
 /** Discards a stream's data. */
 const DISCARDING_READER: StreamReader = {
@@ -53,6 +58,7 @@ export class GrpcServer {
   readonly #implementations: ReadonlyMap<string, Implementation>;
   /** Each connection, with the callback for its close. */
   readonly #connections = new Map<Http2Connection, () => void>();
+  readonly #wideConnections = new Set<Http2Connection>();
   readonly #calls = new Set<ServerCall>();
   #isStopping = false;
 
@@ -79,15 +85,19 @@ export class GrpcServer {
       address: clientAddress(socket),
       gate,
     };
-    const connection = new Http2Connection(withMaskedAuthority(socket, gate), {
+    const onMessage = (bytes: number): void => {
+      if (bytes >= LARGE_REQUEST_BYTES) this.#widen(connection);
+    };
+    const connection: Http2Connection = new Http2Connection(withMaskedAuthority(socket, gate), {
       clock: this.#options.clock,
       // More than a member applies meanwhile, or watches would fall behind the writes.
       batchBytes: 1024 * 1024,
-      onStream: (stream, headers) => this.#serve(stream, headers, callOptions),
+      onStream: (stream, headers) => this.#serve(stream, headers, callOptions, onMessage),
       onQueued: (bytes) => this.#options.memory.hold(bytes),
       onClose: () => {
         this.#connections.get(connection)?.();
         this.#connections.delete(connection);
+        this.#wideConnections.delete(connection);
       },
     });
     this.#connections.set(connection, nothing);
@@ -108,7 +118,21 @@ export class GrpcServer {
     for (const connection of this.#connections.keys()) connection.destroy();
   }
 
-  #serve(stream: Http2Stream, headers: Http2Headers, callOptions: ServerCallOptions): StreamReader {
+  #widen(connection: Http2Connection): void {
+    const wide = this.#wideConnections;
+    if (wide.size >= WIDE_CONNECTIONS_MAX || wide.has(connection)) return;
+    // A busy call may deliver a request after its connection has closed.
+    if (!this.#connections.has(connection)) return;
+    wide.add(connection);
+    connection.widen();
+  }
+
+  #serve(
+    stream: Http2Stream,
+    headers: Http2Headers,
+    callOptions: ServerCallOptions,
+    onMessage: (bytes: number) => void,
+  ): StreamReader {
     if (headers['content-type']?.startsWith('application/grpc') !== true) {
       const exchange = exchangeOfHttp2(stream, headers, callOptions.address);
       this.#options.onRequest(exchange);
@@ -133,6 +157,7 @@ export class GrpcServer {
       receiver,
       messageBytesMax,
       memory,
+      onMessage,
       onClose,
     });
   }
