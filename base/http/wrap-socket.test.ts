@@ -124,7 +124,7 @@ t.test('a paused relay reads ahead up to its limit, and keeps the order', async 
     const socket = recordingSocket();
     const chunks = Array.from({ length: 20 }, (_, i) => Buffer.alloc(chunkBytes, i));
     const received: Buffer[] = [];
-    const relay = new SocketRelay(socket).on('data', (chunk) => received.push(chunk));
+    const relay = new SocketRelay(socket).on('data', (chunk: Buffer) => received.push(chunk));
     relay.readAhead(10_000);
     for (const round of [1, 2]) {
       relay.pause();

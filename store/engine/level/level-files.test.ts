@@ -2,43 +2,20 @@
  * Checks files that LevelDB wrote: any flipped bit in a table is detected, and intact files are
  * never reported as corrupt.
  */
-import { existsSync, mkdtempSync } from 'node:fs';
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Disk } from '../../../base/ports/disk';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
-import { DEFAULT_TUNING } from '../../tuning';
-import { readAll, type KvEngine } from '../engine';
 import { openLevelEngine } from './level-engine';
-import { LevelFiles } from './level-files';
 import { LevelManifest } from './formats/manifest';
+import { levelDirectories, noPause, write } from './test-support';
 import { checksumOfFile, checkTable } from './verification/check-table';
-import { ReadKeys } from './verification/read-keys';
 
-const root = mkdtempSync(join(tmpdir(), 'keelson-files-'));
-t.teardown(() => rm(root, { recursive: true, force: true }));
-const disk = new RealDisk(root);
-const noPause = (): Promise<void> => Promise.resolve();
-
-const filesIn = (directory: string, on: Disk = disk): LevelFiles =>
-  new LevelFiles({ disk: on, directory, location: join(root, directory) });
-
-const open = (directory: string): Promise<KvEngine> =>
-  openLevelEngine({ directory: join(root, directory), files: filesIn(directory) });
-
-async function write(engine: KvEngine, pairs: Iterable<readonly [string, Uint8Array]>) {
-  const batch = engine.batch();
-  for (const [key, value] of pairs) batch.put(utf8(key), value);
-  await batch.write();
-  await engine.flush();
-}
-
-const namesIn = async (directory: string, what: RegExp): Promise<string[]> =>
-  (await readdir(join(root, directory))).filter((name) => what.test(name));
+const { root, disk, filesIn, open, namesIn } = levelDirectories(t);
 
 /** All single bits of `bytes`, one flipped at a time. */
 function* flips(bytes: Uint8Array): Generator<Uint8Array> {
@@ -194,109 +171,6 @@ t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async 
   await again.close();
 });
 
-/** A running engine whose newest table has a flipped bit in the key `m-key`. */
-async function withHiddenUpdate(directory: string, wasChecked: boolean): Promise<KvEngine> {
-  const engine = await open(directory);
-  await write(engine, [['a', utf8('unrelated')]]);
-  await write(engine, [['m-key', utf8('old')]]);
-  await write(engine, [['m-key', utf8('new')]]);
-  // Unlike a get, a scan leaves no block in LevelDB's cache.
-  if (wasChecked) await readAll(engine, { start: utf8('m') });
-  await engine.checkFiles(noPause, 'used');
-  const path = join(root, directory, (await namesIn(directory, /\.ldb$/)).at(-1)!);
-  const table = await readFile(path);
-  table.write('m-kex', table.indexOf('m-key'));
-  await writeFile(path, table, { flag: 'r+' });
-  return engine;
-}
-
-t.test('a table that is corrupted while open is found by the check after its use', async (t) => {
-  const key = utf8('m-key');
-  const uses: Record<string, (engine: KvEngine) => unknown> = {
-    get: (engine) => t.equal(fromUtf8(engine.getSync(key)!), 'old', 'LevelDB notices nothing'),
-    getMany: (engine) => engine.getMany([key]),
-    scan: (engine) => readAll(engine, { start: utf8('b') }),
-    reverse: (engine) => readAll(engine, { start: utf8('a') }, { reverse: true }),
-    many: (engine) => engine.getMany([...Array.from({ length: 600 }, () => utf8('a')), key]),
-    async merge(engine) {
-      await engine.reclaim({ start: utf8('') });
-      await t.resolves(engine.checkFiles(noPause), 'the merged table has valid checksums');
-    },
-  };
-  const cases = Object.entries(uses).flatMap(([name, use]) =>
-    [false, true].map((wasChecked) => ({ name: `${name}-${wasChecked}`, use, wasChecked })),
-  );
-  for (const { name, use, wasChecked } of cases) {
-    const engine = await withHiddenUpdate(`used-${name}`, wasChecked);
-    for (let i = 0; i < 600; i++) engine.getSync(utf8('a'));
-    t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'only the table that was read is checked');
-    t.equal(await engine.checkFiles(noPause, 'used'), 0, 'an idle engine checks nothing');
-    await use(engine);
-    await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'STORE_CORRUPT' }, name);
-    await engine.close();
-  }
-});
-
-t.test('reads beyond those that are recorded exactly still cover their tables', (t) => {
-  const keys = ['', 'a', 'ab', 'b', 'cz', '\x7f'];
-  const spans = keys.flatMap((first, at) => keys.slice(at).map((last) => [first, last] as const));
-  for (const [first, last] of [...spans, ['b', undefined] as const]) {
-    const reads = new ReadKeys(DEFAULT_TUNING.usedTables.spansMax);
-    const retried = new ReadKeys(DEFAULT_TUNING.usedTables.spansMax);
-    for (let i = 0; i < 600; i++) reads.add(utf8('ü'), utf8('ü'));
-    reads.add(utf8(first), last === undefined ? undefined : utf8(last));
-    retried.addAll(reads);
-    const missed = spans
-      .filter(([smallest, largest]) => first <= largest && (last ?? smallest) >= smallest)
-      .filter(([smallest, largest]) => !retried.overlaps({ smallest, largest }));
-    t.same(missed, []);
-  }
-  t.end();
-});
-
-t.test('merged tables are checked without pauses, since they still take space', async (t) => {
-  const engine = await open('merged');
-  for (const value of 'ab') {
-    await write(engine, [['key', utf8(value)]]);
-    await engine.checkFiles(noPause, 'used');
-    await engine.reclaim({ start: utf8('') });
-  }
-  const pause = t.captureFn(noPause);
-  t.ok((await engine.checkFiles(pause, 'used')) > 0);
-  t.same(new Set(pause.args().flat()), new Set([0]));
-  await engine.close();
-});
-
-t.test('the tables of a long scan are freed outside of LevelDB, and at a start', async (t) => {
-  const engine = await open('scanned');
-  const links = () => namesIn('scanned/replaced', /ldb/);
-  const replaceUnderScan = async () => {
-    await write(engine, [['key', utf8('old')]]);
-    await engine.reclaim({ start: utf8('') });
-    await engine.checkFiles(noPause, 'used');
-    const scan = engine.iterate({ start: utf8('') });
-    await scan.next(1);
-    await write(engine, [['key', utf8('new')]]);
-    await engine.reclaim({ start: utf8('') });
-    return scan;
-  };
-  const scan = await replaceUnderScan();
-  t.ok((await engine.checkMergedFiles!()) > 0);
-  const [linked = ''] = await links();
-  await scan.close();
-  await engine.flush();
-  t.same(await namesIn('scanned', new RegExp(linked)), [], 'LevelDB has removed only a name');
-  t.same(await links(), [linked]);
-  t.same([await engine.replacedFiles!(), await links()], [[], []]);
-  await replaceUnderScan();
-  await engine.checkMergedFiles!();
-  await cp(join(root, 'scanned'), join(root, 'killed'), { recursive: true });
-  await engine.close();
-  await (await open('killed')).close();
-  t.same(await namesIn('scanned', /replaced/), []);
-  t.same(await namesIn('killed', /replaced/), []);
-});
-
 t.test('a growing manifest is read incrementally, across its blocks', async (t) => {
   const engine = await open('growing');
   const files = filesIn('growing');
@@ -308,42 +182,6 @@ t.test('a growing manifest is read incrementally, across its blocks', async (t) 
   }
   t.ok(manifest.reader.offset > 32 * 1024);
   await engine.close();
-});
-
-t.test('open tables are released when descriptors run out, and at close', async (t) => {
-  let openFiles = 0;
-  let available = 4;
-  const limited = new RealDisk(root);
-  limited.open = async (...args) => {
-    if (openFiles >= available) throw Object.assign(new Error('open'), { code: 'EMFILE' });
-    const file = await disk.open(...args);
-    const close = file.close.bind(file);
-    openFiles += 1;
-    return Object.assign(file, { close: () => close().finally(() => (openFiles -= 1)) });
-  };
-  const files = filesIn('limited', limited);
-  const engine = await openLevelEngine({ directory: join(root, 'limited'), files });
-  for (const key of 'abcdef') {
-    await write(engine, [[key, new SeededRandom(key).bytes(1_100_000)]]);
-  }
-  await engine.reclaim({ start: utf8('') });
-  await engine.checkFiles(noPause, 'used');
-  t.equal(openFiles, 2);
-
-  engine.getSync(utf8('a'));
-  available = 2;
-  await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'EMFILE' });
-  t.equal(openFiles, 1, 'also when connections took the last one');
-  t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'the read is checked later');
-  await engine.close();
-  t.equal(openFiles, 0);
-
-  available = 12;
-  const directory = join(root, 'limited');
-  const again = await openLevelEngine({ directory, files, openFilesLimit: available });
-  await again.checkFiles(noPause, 'used');
-  t.equal(openFiles, 3, 'a quarter of a known limit');
-  await again.close();
 });
 
 t.test('a flush closes the old log only after LevelDB has deleted it', async (t) => {

@@ -1,7 +1,7 @@
 /** The gRPC parts: frames, status, timeouts and flow control. */
 import { once } from 'node:events';
 import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -211,7 +211,7 @@ async function startEcho(t: Test) {
     await new Promise((resolve) => server.close(resolve));
   });
   return async () => {
-    const accepted = once(server, 'connection');
+    const accepted = once(server, 'connection') as Promise<[Socket]>;
     const session = connectHttp2('http://localhost', {
       createConnection: () => connect(path),
       maxSessionMemory: 500,
@@ -254,7 +254,7 @@ t.test('only eight connections with large requests have a wide window at a time'
   t.notOk(await isWideAfter(clients[0]!.session, 8_000));
   const areWide = [];
   for (const { session } of clients) areWide.push(await isWideAfter(session, 40_000));
-  t.same(areWide, [...Array(8).fill(true), false]);
+  t.same(areWide, [...Array<boolean>(8).fill(true), false]);
   await once(clients[0]!.socket.destroy(), 'close');
   await new Promise(setImmediate);
   t.ok(await isWideAfter(clients[8]!.session, 40_000), 'a closed one frees its place');
