@@ -103,6 +103,7 @@ t.test('probes that are written for etcd work', async (t) => {
   now.alarms = [{ kind: 'corrupt', memberId: '0000000000000001' }];
   t.match(await ask('/readyz/data_corruption'), /^503 .*ALARM CORRUPT/);
   t.strictSame(now.results, [true, false, false, false, true], 'only /health is counted');
+  t.equal(await ask('/health?exclude=NOSPACE&exclude=CORRUPT&serializable=true'), healthy);
 });
 
 t.test('/health fails while no write can succeed, but liveness probes pass', async (t) => {

@@ -100,6 +100,8 @@ async function verifyTables(
     } catch (error) {
       const mayServe = isOnlyCopy === true && table.level > 0 && clock !== undefined;
       if (!isCorruption(error) || !mayServe || !(await links.link(tables))) throw error;
+      // A merge of that table can abort the process before anything else is logged.
+      logger.error('opening a damaged state, which may end the process', { cause: error.message });
       return new UnverifiedTables({ tables, links, clock, logger, damage: error });
     }
     onChecked(table);

@@ -22,6 +22,7 @@ import { deferred } from '../../../../base/async/deferred';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../../base/node';
 import type { Disk } from '../../../../base/ports/disk';
+import { nullLogger } from '../../../../base/ports/logger';
 import { SeededRandom } from '../../../../base/ports/random';
 import { allowsSync, readAll, type KvEngine } from '../../engine';
 import { openLevelEngine } from '../level-engine';
@@ -179,8 +180,12 @@ t.test('the only copy opens again despite a damaged table, and serves the others
   const directory = await copy('e');
   const location = { directory: join(root, directory), files: filesOf(directory) };
   for (let start = 0; start < 5; start++) {
-    const engine = await openLevelEngine({ ...location, clock: new RealClock(), isOnlyCopy: true });
+    const error = t.captureFn(() => undefined);
+    const logger = { ...nullLogger, error };
+    const options = { ...location, clock: new RealClock(), logger, isOnlyCopy: true };
+    const engine = await openLevelEngine(options);
     t.match(engine.damage, CORRUPT);
+    t.match(error.args(), [[String, { cause: /checksum mismatch.*snapshot salvage/ }]]);
     t.same(engine.getSync(utf8('c3')), Buffer.from(valueOf('c3')));
     t.throws(() => engine.getSync(utf8('e0')), CORRUPT);
     await engine.close();
