@@ -13,7 +13,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Message } from '../core';
 import { isAtLeast, type Position } from '../core/position';
-import { raftError } from '../errors';
+import { isRaftError, raftError } from '../errors';
 import type { Wal } from '../wal';
 import type { Hello } from './codec';
 import { CLOSE_CODES, type Refusal, type Runs } from './hello';
@@ -144,7 +144,13 @@ export function oldCopyError(evidence: string): Error {
     'RAFT_DIRECTORY_UNUSABLE',
     `This member runs on an old copy of its directory, or its disk has lost synced writes: ` +
       `${evidence}. It could vote twice, and lose acknowledged writes. ${OLD_COPY_REMEDY}`,
+    { details: { isOldCopy: true } },
   );
+}
+
+/** Whether {@link oldCopyError} has made the error. */
+export function isOldCopyError(error: unknown): error is Error {
+  return isRaftError(error) && error.details['isOldCopy'] === true;
 }
 
 /** Undefined unless the message is sent only once its term is durable (R1, R2). */

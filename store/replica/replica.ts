@@ -17,6 +17,7 @@ import {
   type SnapshotMeta,
   type Wal,
 } from '../../raft';
+import { isOldCopyError } from '../../raft/transport/peer-runs';
 import { peersOf } from '../../raft/service';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
@@ -30,6 +31,7 @@ import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
 import { readPeerRuns } from './membership/peer-runs-file';
+import { requireNotRejected, saveRejection } from './membership/rejected-file';
 import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
@@ -69,6 +71,7 @@ export class Replica {
   static async open(options: ReplicaOptions): Promise<Replica> {
     const { config, credentials } = options;
     const opened: { parts?: Parts } = {};
+    await requireNotRejected(options);
     const { state, mayServe } = await openReplicaState(options, opened);
     let wal: Wal | undefined;
     try {
@@ -126,7 +129,7 @@ export class Replica {
 
   private constructor(
     parts: Parts,
-    { disk, config }: ReplicaOptions,
+    { disk, config, logger }: ReplicaOptions,
     {
       listener,
       mayServe,
@@ -144,7 +147,14 @@ export class Replica {
     this.health = parts.health;
     this.load = parts.load;
     this.address = listener.address;
-    this.#ended = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);
+    const running = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);
+    this.#ended = running.catch(async (error: unknown) => {
+      if (!isOldCopyError(error)) throw error;
+      // It must not vote while the file is written.
+      this.#stop.abort();
+      await saveRejection({ disk, logger }, error);
+      throw error;
+    });
     // `run` reports the failure.
     this.#ended.catch(() => undefined);
     void parts.removed.then(() => this.#leave());

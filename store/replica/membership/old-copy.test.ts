@@ -64,6 +64,7 @@ for (const kind of ['follower', 'leader', 'stopped follower', 'follower of a sto
       await simulator.runUntil('stops', () => cluster.failures.length === starts);
       t.match(cluster.failures.at(-1), OLD_COPY);
       cluster.kill(member);
+      await run(member.disk.of(simulator.process('operator')).remove('rejected'));
     }
     t.match(errors[0], /rejected a member that runs on an old copy.*remove the member/);
     await write();
@@ -73,7 +74,7 @@ for (const kind of ['follower', 'leader', 'stopped follower', 'follower of a sto
 }
 
 t.test('the latest directory is accepted after its copy was rejected', async (t) => {
-  const { cluster, simulator, followers, run, write, copy } = await started('back');
+  const { cluster, simulator, leader, followers, run, write, copy } = await started('back');
   const [member] = followers;
   const putBack = copy(member);
   await write();
@@ -83,10 +84,17 @@ t.test('the latest directory is accepted after its copy was rejected', async (t)
   await cluster.start(member);
   await simulator.runUntil('stops', () => cluster.failures.length === 1);
   cluster.kill(member);
+  // As a service manager would. The other follower cannot tell that the copy is old.
+  for (let starts = 0; starts < 3; starts++) {
+    await t.rejects(cluster.start(member), { message: /seen it further.*delete the file/ });
+    cluster.kill(member);
+  }
   putLatestBack();
   await cluster.start(member);
   await write();
-  t.equal(await run(member.replica!.kv.currentRevision()), 16);
+  cluster.kill(leader);
+  await write();
+  t.equal(await run(member.replica!.kv.currentRevision()), 21);
   t.equal(cluster.failures.length, 1);
 });
 
