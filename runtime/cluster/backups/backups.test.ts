@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import fs, { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { CommandError } from '../../../base/failure';
 import type { Clock } from '../../../base/ports/clock';
@@ -13,6 +14,7 @@ import type { MemberStatus } from '../../../store';
 import { Bench, CLUSTER, put } from '../../../store/state/test-support';
 import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
 import { earlierBackupFinder } from './earlier-backups';
+import { leavingRoom } from './leave-room';
 import { displacedBy } from './own-backups';
 import { backupScheduleOf } from './options';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
@@ -372,4 +374,19 @@ t.test('options have defaults, and conflicts are errors', (t) => {
   t.throws(() => backupScheduleOf({ backupDir: '' }), /must not be empty/);
   t.throws(() => backupScheduleOf({ backupDir: 'b', storage: 'etcd' }), /etcdctl snapshot save/);
   t.end();
+});
+
+t.test("a backup leaves room on the store's disk, and may fill another (S78)", async (t) => {
+  const directory = t.testdir();
+  const MIB = 2 ** 20;
+  const save = (dataDir: string, mib: number, freeMib: number) => {
+    const pieces = Readable.from(Array.from({ length: mib }, () => new Uint8Array(MIB)));
+    const write = leavingRoom(dataDir, () => Promise.resolve(freeMib * MIB));
+    return write(join(directory, 'backup'), { madeMs: 0, header: new Uint8Array(1) }, pieces);
+  };
+  await t.rejects(save(directory, 8, 48), { message: /would fill the disk of the store/ });
+  t.same(readdirSync(directory), []);
+  await t.resolves(save(directory, 8, 49));
+  await t.resolves(save(directory, 2, 17), 'a small one');
+  await t.resolves(save('/dev', 8, 0), 'the data is on another file system');
 });

@@ -13,6 +13,7 @@ import { requireClusterFile, type DataPaths } from '../../data-dir/data-director
 import { confirmOwnPath } from '../../data-dir/own-directories';
 import { openStoreAccess, type StoreAccess } from '../../client/store-access';
 import { BackupDirectory } from './backup-directory';
+import { leavingRoom } from './leave-room';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 
 export interface StartBackupsOptions extends Omit<BackupSchedulerOptions, 'files'> {
@@ -53,8 +54,10 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
       const client = createKvClient({ ...(await access()), clock, random: systemRandom().random });
       return logsOf(client).finally(() => client.close());
     },
-    download: async (path, onProgress) =>
-      downloadSnapshot(path, { ...(await access()), clock, serializable: false, onProgress }),
+    download: async (path, onProgress) => {
+      const saving = { clock, serializable: false, onProgress, write: leavingRoom(paths.root) };
+      return downloadSnapshot(path, { ...(await access()), ...saving });
+    },
     warn: (line) => options.log('warn', line),
   });
   return runScheduler({ ...options, files });
@@ -66,9 +69,17 @@ export function backupSources(own: EndpointStatus, all: readonly string[]): read
   return hasConflict ? [own.address] : [...new Set([own.address, ...all])];
 }
 
+/** A member of `keelson etcd`. */
+export interface BackedUpMember {
+  readonly replica: Replica;
+  readonly clusterId: string;
+  readonly name: string;
+  readonly dataDir: string;
+}
+
 /** Starts the schedule in a member's own process, where it needs no certificate or password. */
 export function startMemberBackups(
-  { replica, clusterId, name }: { replica: Replica; clusterId: string; name: string },
+  { replica, clusterId, name, dataDir }: BackedUpMember,
   options: Omit<BackupSchedulerOptions, 'files'>,
 ): RunningBackups {
   const files = new BackupDirectory({
@@ -80,7 +91,8 @@ export function startMemberBackups(
     warn: (line) => options.log('warn', line),
     download: async (path, onProgress) => {
       const reading = await replica.kv.openSnapshot({ serializable: false });
-      return saveReading(reading, path, { clock: options.clock, onProgress });
+      const write = leavingRoom(dataDir);
+      return saveReading(reading, path, { clock: options.clock, onProgress, write });
     },
   });
   return runScheduler({ ...options, files });

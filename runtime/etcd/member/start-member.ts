@@ -134,14 +134,15 @@ async function recordPeerAccess(
 function maybeStartBackups(
   service: RunningReplica,
   clusterId: string,
-  { backups: schedule, bootstrap: { name = DEFAULT_NAME } }: EtcdMemberOptions,
+  { backups: schedule, bootstrap }: EtcdMemberOptions,
   { clock, logger }: ServiceContext,
 ): RunningBackups | undefined {
   if (schedule === undefined) return undefined;
   const { startMemberBackups } =
     require('../../cluster/backups/start-backups') as typeof import('../../cluster/backups/start-backups');
+  const { name = DEFAULT_NAME } = bootstrap;
   return startMemberBackups(
-    { replica: service.replica, clusterId, name },
+    { replica: service.replica, clusterId, name, dataDir: etcdPaths(bootstrap).dataDir },
     {
       schedule,
       clock,

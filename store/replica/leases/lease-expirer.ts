@@ -9,8 +9,10 @@
 import { assert } from '../../../base/assert';
 import { Serial } from '../../../base/async/serial';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
+import { storeError } from '../../errors';
 import type { Lessor } from '../../lease';
 import type { ServedState } from '../replica-state';
+import { isTight, neededToExpire } from './expiry-room';
 
 /** The work of a step, in bytes of keys: at most 1,000 keys, or 200 leases. */
 const STEP_COST = 256_000;
@@ -21,6 +23,8 @@ const SWEEPS_MAX = 200;
 const ROUND_LEASES_MAX = 10_000;
 const RETRY_MS = 100;
 const RETRY_AFTER_ERROR_MS = 1_000;
+const RETRY_FOR_SPACE_MS = 5_000;
+const NO_ROOM = 'The expiry of large leases waits for room: compact, or free disk space';
 
 /** The timers, state and log of one leader's term. */
 export interface LeaseExpirerOptions {
@@ -90,14 +94,32 @@ export class LeaseExpirer {
       const step = due.slice(0, await this.#countFitting(due));
       assert(step.length > 0 || signal.aborted, 'a step takes a lease, so that its round ends');
       assert(step.length <= SWEEPS_MAX, 'a step is bounded', { leases: step.length });
+      const waiting = await this.#lackingRoom(step, due.length);
+      const fitting = step.filter((id) => !waiting.includes(id));
       // A lease may have been renewed, or replaced under its id, since it fell due.
-      const ending = step.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
+      const ending = fitting.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
       if (ending.length > 0) await expire(ending);
-      this.#retry(due.splice(0, step.length), RETRY_MS);
+      due.splice(0, step.length);
+      this.#retry(fitting, RETRY_MS);
+      if (waiting.length === 0) return;
+      this.#retry(waiting, RETRY_FOR_SPACE_MS);
+      onError(storeError('STORE_NO_SPACE', NO_ROOM));
     } catch (error) {
       this.#retry(due.splice(0), RETRY_AFTER_ERROR_MS);
       if (!signal.aborted) onError(error);
     }
+  }
+
+  async #lackingRoom(leaseIds: readonly string[], leasesDue: number): Promise<readonly string[]> {
+    const state = this.#options.state.current;
+    const spareBytes = await state.reclaimer.lastingSpareBytes();
+    if (!isTight(spareBytes, state.tuning)) return [];
+    const lacking: string[] = [];
+    for (const leaseId of leaseIds) {
+      const keys = await state.attachedKeys(leaseId, { bytesMax: STEP_COST });
+      if (spareBytes < (await neededToExpire(state, keys, leasesDue))) lacking.push(leaseId);
+    }
+    return lacking;
   }
 
   /** Schedules another attempt for those of these leases that are still overdue. */
