@@ -200,6 +200,18 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
   t.match(await run(kv.get(utf8('a'), { serializable: true })), { keyValue: { version: 1 } });
 });
 
+t.test('the alarm of a member that knows its damage cannot be disarmed (S7)', async (t) => {
+  const { cluster, member, engine, own, run, put } = await setUp('disarm', 1);
+  const alarm = { kind: 'corrupt', memberId: member.memberId } as const;
+  for (const isRaised of [true, false])
+    t.equal(await run(own.setAlarm(alarm, isRaised)), undefined);
+  failScans(engine, NAMESPACE.current);
+  await run(own.list(KEYS));
+  await cluster.simulator.runFor(1_000);
+  t.match(await run(own.setAlarm(alarm, false)), { message: /bad block/ });
+  t.match(await put('b'), CORRUPT);
+});
+
 t.test("a single member's alarm outlasts a restart, until a scrub has passed (S7)", async (t) => {
   const { cluster, member, engine, own, run, put } = await setUp('earlier alarm', 1);
   failScans(engine, NAMESPACE.current);

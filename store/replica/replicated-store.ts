@@ -322,6 +322,9 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {
+    // A write before the alarm's return could act on a hidden key, or end the member (S7).
+    const damage = this.#options.state.damage?.found;
+    if (kind === 'corrupt' && !isRaised && damage !== undefined) throw damage;
     await this.#writes.submit({ kind: 'alarm', alarm: complementOf({ kind, memberId }), isRaised });
     if (!isRaised)
       await this.#writes.submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised });

@@ -159,6 +159,7 @@ class LevelEngine implements OpenedLevel {
       tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
       space: options.space,
       releaseMerged: () => this.checkMergedFiles(),
+      checkTables: (range) => this.#usedTables?.checkBeforeMerge(range),
       iterate: (range) => this.iterate(range),
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };
@@ -354,7 +355,8 @@ class LevelEngine implements OpenedLevel {
 
   async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
     this.#unverified?.throwIfDamaged();
-    return (await (scope === 'all' ? this.#options.files : this.#usedTables)?.check(pause)) ?? 0;
+    const tables = this.#usedTables;
+    return (await (scope === 'all' ? tables?.checkAll(pause) : tables?.check(pause))) ?? 0;
   }
 
   async checkMergedFiles(): Promise<number> {

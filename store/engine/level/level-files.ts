@@ -55,10 +55,16 @@ export class LevelFiles {
    * Verifies all live tables, and fails with `STORE_CORRUPT` on a mismatch. Tables are immutable,
    * so LevelDB may be running. Calls `pause` after each piece, and resolves with the bytes read.
    */
-  async check(pause: (bytes: number) => Promise<void>): Promise<number> {
+  async check(
+    pause: (bytes: number) => Promise<void>,
+    onFailed?: (table: LevelTable, error: unknown) => Promise<void>,
+  ): Promise<number> {
     let bytes = 0;
     for (const table of (await this.tables()).values()) {
-      await this.checkTable(table, pause);
+      await this.checkTable(table, pause).catch(async (error: unknown) => {
+        await onFailed?.(table, error);
+        throw error;
+      });
       bytes += table.size;
     }
     return bytes;

@@ -41,6 +41,8 @@ export interface ReclaimedLevel {
   readonly space?: FreeSpace | undefined;
   /** Has the table check free the merged tables that it keeps. */
   releaseMerged?(): Promise<unknown>;
+  /** Rejects if a table of the range is damaged, which a merge would hide. */
+  checkTables?(range: EngineRange): Promise<unknown> | undefined;
   iterate(range: EngineRange): EngineIterator;
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   flush(range: EngineRange, onRoom?: () => void): Promise<{ readonly compacted: Promise<void> }>;
@@ -85,6 +87,8 @@ export async function reclaimInPieces(
     // Later flushes, and so applies, do not wait for its merges, which can take many seconds.
     let compacted = Promise.resolve();
     try {
+      await level.checkTables?.(piece);
+      if (isCanceled()) return;
       await runFlush(
         async (onRoom) => void ({ compacted } = await level.flush(piece, onRoom)),
         piece,

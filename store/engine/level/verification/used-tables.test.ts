@@ -5,8 +5,9 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealDisk } from '../../../../base/node';
 import { SeededRandom } from '../../../../base/ports/random';
+import { SeededRandom } from '../../../../base/ports/random';
 import { DEFAULT_TUNING } from '../../../tuning';
-import { readAll, type KvEngine } from '../../engine';
+import { readAll, type Flush, type KvEngine } from '../../engine';
 import { openLevelEngine } from '../level-engine';
 import { levelDirectories, noPause, write } from '../test-support';
 import { ReadKeys } from './read-keys';
@@ -14,7 +15,7 @@ import { ReadKeys } from './read-keys';
 const { root, disk, filesIn, open, namesIn } = levelDirectories(t);
 
 /** A running engine whose newest table has a flipped bit in the key `m-key`. */
-async function withHiddenUpdate(directory: string, wasChecked: boolean): Promise<KvEngine> {
+async function withHiddenUpdate(directory: string, wasChecked: boolean) {
   const engine = await open(directory);
   await write(engine, [['a', utf8('unrelated')]]);
   await write(engine, [['m-key', utf8('old')]]);
@@ -24,21 +25,64 @@ async function withHiddenUpdate(directory: string, wasChecked: boolean): Promise
   await engine.checkFiles(noPause, 'used');
   const path = join(root, directory, (await namesIn(directory, /\.ldb$/)).at(-1)!);
   const table = await readFile(path);
-  table.write('m-kex', table.indexOf('m-key'));
-  await writeFile(path, table, { flag: 'r+' });
-  return engine;
+  const at = table.indexOf('m-key');
+  const setKey = async (key: string) => {
+    table.write(key, at);
+    await writeFile(path, table, { flag: 'r+' });
+  };
+  await setKey('m-kex');
+  return { engine, setKey };
 }
+
+t.test('once a check has found a bad block, the reads of that block fail (S7)', async (t) => {
+  const CORRUPT = { code: 'STORE_CORRUPT', message: /checksum mismatch in the block/ };
+  for (const scope of ['used', 'all'] as const) {
+    const engine = await open(`found-${scope}`);
+    const random = new SeededRandom(scope);
+    // A block for each key.
+    await write(
+      engine,
+      ['a-key', 'm-key', 'z-key'].map((key) => [key, random.bytes(20_000)]),
+    );
+    const path = join(root, `found-${scope}`, (await namesIn(`found-${scope}`, /\.ldb$/))[0]!);
+    const table = await readFile(path);
+    table.write('m-kex', table.indexOf('m-key'));
+    await writeFile(path, table, { flag: 'r+' });
+    const key = utf8('m-key');
+    t.equal(engine.getSync(key), undefined, 'LevelDB notices nothing');
+    await t.rejects(engine.checkFiles(noPause, scope), CORRUPT);
+    t.throws(() => engine.getSync(key), CORRUPT);
+    await t.rejects(engine.getMany([key]), CORRUPT);
+    for (const reverse of [false, true]) {
+      await t.rejects(readAll(engine, { start: key, end: utf8('m-kez') }, { reverse }), CORRUPT);
+    }
+    for (const other of ['a-key', 'z-key']) t.ok(engine.getSync(utf8(other)), other);
+    await engine.close();
+  }
+});
+
+t.test('a reclaim leaves a damaged table where it is', async (t) => {
+  const { engine } = await withHiddenUpdate('kept', true);
+  await t.resolves(engine.reclaim({ start: utf8('a'), end: utf8('b') }), 'another range');
+  await t.rejects(engine.reclaim({ start: utf8('') }), { code: 'STORE_CORRUPT' });
+  await t.rejects(engine.checkFiles(noPause), { code: 'STORE_CORRUPT' }, 'it is still there');
+  await engine.close();
+});
 
 t.test('a table that is corrupted while open is found by the check after its use', async (t) => {
   const key = utf8('m-key');
-  const uses: Record<string, (engine: KvEngine) => unknown> = {
+  type Use = (engine: KvEngine, setKey: (key: string) => Promise<void>) => unknown;
+  const uses: Record<string, Use> = {
     get: (engine) => t.equal(fromUtf8(engine.getSync(key)!), 'old', 'LevelDB notices nothing'),
     getMany: (engine) => engine.getMany([key]),
     scan: (engine) => readAll(engine, { start: utf8('b') }),
     reverse: (engine) => readAll(engine, { start: utf8('a') }, { reverse: true }),
     many: (engine) => engine.getMany([...Array.from({ length: 600 }, () => utf8('a')), key]),
-    async merge(engine) {
-      await engine.reclaim({ start: utf8('') });
+    async merge(engine, setKey) {
+      // The bit flips after the reclaim's own check.
+      await setKey('m-key');
+      const runFlush = (flush: Flush) => setKey('m-kex').then(() => flush());
+      await engine.reclaim({ start: utf8('') }, { runFlush });
       await t.resolves(engine.checkFiles(noPause), 'the merged table has valid checksums');
     },
   };
@@ -46,11 +90,11 @@ t.test('a table that is corrupted while open is found by the check after its use
     [false, true].map((wasChecked) => ({ name: `${name}-${wasChecked}`, use, wasChecked })),
   );
   for (const { name, use, wasChecked } of cases) {
-    const engine = await withHiddenUpdate(`used-${name}`, wasChecked);
+    const { engine, setKey } = await withHiddenUpdate(`used-${name}`, wasChecked);
     for (let i = 0; i < 600; i++) engine.getSync(utf8('a'));
     t.ok((await engine.checkFiles(noPause, 'used')) > 0, 'only the table that was read is checked');
     t.equal(await engine.checkFiles(noPause, 'used'), 0, 'an idle engine checks nothing');
-    await use(engine);
+    await use(engine, setKey);
     await t.rejects(engine.checkFiles(noPause, 'used'), { code: 'STORE_CORRUPT' }, name);
     await engine.close();
   }
@@ -133,7 +177,8 @@ t.test('open tables are released when descriptors run out, and at close', async 
     await write(engine, [[key, new SeededRandom(key).bytes(1_100_000)]]);
   }
   await engine.reclaim({ start: utf8('') });
-  await engine.checkFiles(noPause, 'used');
+  // The first check closes the tables that the reclaim has merged.
+  for (let checks = 0; checks < 2; checks++) await engine.checkFiles(noPause, 'used');
   t.equal(openFiles, 2);
 
   engine.getSync(utf8('a'));

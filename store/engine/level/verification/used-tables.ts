@@ -10,9 +10,12 @@ import { descriptorShares, isOutOfDescriptors } from '../../../../base/descripto
 import { mark } from '../../../../base/mark';
 import type { DiskFile } from '../../../../base/ports/disk';
 import type { StoreTuning } from '../../../tuning';
-import { codeOf, type LevelFiles } from '../level-files';
+import type { EngineRange } from '../../engine';
+import { isCorruption } from '../../../errors';
+import { codeOf, fileName, type LevelFiles } from '../level-files';
 import { LevelManifest, type LevelTable } from '../formats/manifest';
 import { ReplacedTables } from '../space/replaced-tables';
+import { DamagedKeys } from './damaged-keys';
 import { ReadKeys } from './read-keys';
 
 type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskFile }>;
@@ -26,6 +29,7 @@ export class UsedTables {
   readonly #replaced: ReplacedTables;
   /** The checksums of the live tables that have passed a check, by table number. */
   readonly #fileChecksums = new Map<number, number | undefined>();
+  readonly #damaged = new DamagedKeys();
   #openMax: number;
   #reads: ReadKeys;
   #isClosed = false;
@@ -39,8 +43,12 @@ export class UsedTables {
     this.#reads = new ReadKeys(limits.spansMax);
   }
 
-  /** Records a read of the keys from `first` to `last`, whether or not it found any. */
+  /**
+   * Records a read of the keys from `first` to `last`, whether or not it found any. Throws
+   * `STORE_CORRUPT` if a check has found damage there.
+   */
   recordRead(first: Uint8Array, last: Uint8Array | undefined): void {
+    this.#damaged.reject(first, last);
     this.#reads.add(first, last);
   }
 
@@ -71,6 +79,30 @@ export class UsedTables {
       mergedAtBytes = bytes;
     }
     return bytes;
+  }
+
+  /** Verifies all live tables, and returns their size. It may overlap a {@link check}. */
+  checkAll(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.#files.check(pause, (table, error) => this.#noteDamage(table, error));
+  }
+
+  /**
+   * Verifies the tables of a range before a merge of it. Afterwards their damage could no longer be
+   * located. It may overlap a {@link check}.
+   */
+  async checkBeforeMerge({ start, end }: EngineRange): Promise<void> {
+    const merged = new ReadKeys(1);
+    merged.add(start, end);
+    try {
+      // This also opens the tables that the merge may take in beyond the range.
+      await this.releaseMerged();
+      for (const table of (await this.#files.tables()).values()) {
+        if (merged.overlaps(table)) await this.#checkTable(table, () => Promise.resolve());
+      }
+    } catch (error) {
+      // A closed database may be half removed.
+      if (!this.#isClosed) throw error;
+    }
   }
 
   /** See `KvEngine.checkMergedFiles`. It may overlap a {@link check}. */
@@ -122,9 +154,20 @@ export class UsedTables {
     opened?: DiskFile,
   ): Promise<number> {
     const fileChecksum = this.#fileChecksums.get(table.number);
-    const found = await this.#files.checkTable(table, pause, { opened, fileChecksum });
-    this.#fileChecksums.set(table.number, found);
+    try {
+      const found = await this.#files.checkTable(table, pause, { opened, fileChecksum });
+      this.#fileChecksums.set(table.number, found);
+    } catch (error) {
+      await this.#noteDamage(table, error);
+      throw error;
+    }
     return table.size;
+  }
+
+  async #noteDamage(table: LevelTable, error: unknown): Promise<void> {
+    if (!isCorruption(error) || this.#damaged.has(table)) return;
+    const bytes = await this.#files.readFile(fileName(table.number, 'ldb')).catch(() => undefined);
+    this.#damaged.add(table, error, bytes);
   }
 
   /** Links that remain are removed at the next start. */
