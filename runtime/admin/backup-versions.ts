@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32 } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
-import { checkSnapshotFile, openSnapshotFile, readState } from '../../store/backup/snapshot-file';
+import { checkSnapshotFile, openSnapshotFile, readState, writeSnapshotFile } from '../../store/backup/snapshot-file';
 import { isInRange } from '../../store/key-range';
 import type { KeyRange, Revision } from '../../store/kv';
 import { decodeCurrent, decodeHistory, NAMESPACE } from '../../store/mvcc';
@@ -30,6 +30,8 @@ export interface BackupVersions {
   versions(part: 'current' | 'history', range: KeyRange): AsyncGenerator<readonly StoredVersion[]>;
 }
 
+type BackupFile = Pick<BackupVersions, 'warnings'> & { readonly path: string };
+
 /** Verifies the backup, and runs `use`. gzip and etcd's format are first converted, in `TMPDIR`. */
 export async function withBackupVersions<T>(
   source: string,
@@ -52,7 +54,14 @@ export async function withBackupVersions<T>(
   };
   const copy = join(scratch, 'unpacked');
   const named = (text: string): string => text.replaceAll(copy, () => source);
-  const read = async ({ path, warnings }: SnapshotSource): Promise<T> => {
+  // A file is faster to read again than a conversion, and does not depend on its source.
+  const toFile = async ({ snapshot, warnings }: SnapshotSource): Promise<BackupFile> => {
+    if (typeof snapshot === 'string') return { path: snapshot, warnings };
+    const path = join(scratch, 'snapshot');
+    await writeSnapshotFile(path, snapshot, counted(snapshot.pieces(), onProgress));
+    return { path, warnings };
+  };
+  const read = async ({ path, warnings }: BackupFile): Promise<T> => {
     const file = await openSnapshotFile(path);
     const { clusterId, applied } = (await checkSnapshotFile(file, onProgress)).header;
     const { revision, compactRevision } = applied;
@@ -81,12 +90,23 @@ export async function withBackupVersions<T>(
     });
   };
   try {
-    return await withKeelsonSnapshot(await unpacked(source, copy), options, read);
+    return await read(await withKeelsonSnapshot(await unpacked(source, copy), options, toFile));
   } catch (error) {
     if (error instanceof CommandError) error.message = named(error.message);
     throw error;
   } finally {
     process.off('exit', remove);
     remove();
+  }
+}
+
+async function* counted(
+  pieces: AsyncIterable<Uint8Array>,
+  onProgress?: OnProgress,
+): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const piece of pieces) {
+    onProgress?.('sorting', (bytes += piece.length));
+    yield piece;
   }
 }

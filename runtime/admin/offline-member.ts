@@ -19,6 +19,8 @@ import { LevelEngineSet } from '../../store/engine/level/level-engine-set';
 import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
 import { withOwnDirectory } from '../data-dir/own-directories';
 
+type Storage = Omit<OfflineMember, 'clusterId' | 'memberId'>;
+
 /** Locks an existing member's directory while `use` runs. `verb` names the operation in errors. */
 export async function withStoppedMember<T>(
   root: string,
@@ -32,7 +34,8 @@ export async function withStoppedMember<T>(
     const disk = RealDisk.on(held);
     const lock = await lockMemberDirectory(disk, root, verb);
     try {
-      return await withStorage(disk, root, identity, (member) => use(member, held), logger);
+      const open = (storage: Storage): Promise<T> => use(memberOf(storage, identity), held);
+      return await withStorage(disk, root, open, logger);
     } finally {
       await lock.release();
     }
@@ -86,14 +89,22 @@ export function withMemberStorage<T>(
   use: (member: OfflineMember) => Promise<T>,
   logger = nullLogger,
 ): Promise<T> {
-  return withStorage(new RealDisk(root), root, identity, use, logger);
+  return withStorage(new RealDisk(root), root, (each) => use(memberOf(each, identity)), logger);
+}
+
+/** Like {@link withMemberStorage}, for a new member whose IDs are not known yet. */
+export function withNewStorage<T>(root: string, use: (storage: Storage) => Promise<T>): Promise<T> {
+  return withStorage(new RealDisk(root), root, use);
+}
+
+function memberOf(storage: Storage, { clusterId, memberId }: MemberFile): OfflineMember {
+  return { ...storage, clusterId, memberId };
 }
 
 async function withStorage<T>(
   disk: RealDisk,
   root: string,
-  { clusterId, memberId }: MemberFile,
-  use: (member: OfflineMember) => Promise<T>,
+  use: (storage: Storage) => Promise<T>,
   logger = nullLogger,
 ): Promise<T> {
   installNativeCrc32();
@@ -101,7 +112,7 @@ async function withStorage<T>(
   const clock = new RealClock();
   const { random } = systemRandom();
   try {
-    return await use({ clusterId, memberId, location: root, disk, engines, clock, random });
+    return await use({ location: root, disk, engines, clock, random });
   } finally {
     await engines.close();
     await disk.close();

@@ -12,12 +12,13 @@ import { createLog } from '../../raft';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
 import {
+  digesting,
   planRestore,
   restoreState,
+  type NewCluster,
   type RestoredState,
   type RestorePlan,
 } from '../../store/backup/restore';
-import { readDigest } from '../../store/backup/snapshot-file';
 import { deferLog } from '../../store/replica';
 import { LOOPBACK } from '../cluster/options';
 import { buildDirectory } from '../data-dir/build-directory';
@@ -37,15 +38,11 @@ import {
   type EtcdIdentity,
 } from '../etcd/member/identity';
 import { etcdDigestOf } from '../etcd/member/other-data';
-import {
-  withKeelsonSnapshot,
-  type ConvertOptions,
-  type SnapshotSource,
-} from '../etcd/snapshot/convert';
+import { withKeelsonSnapshot, type ConvertOptions, type SnapshotSource } from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
 import { withMemberSnapshot } from './member-snapshot';
-import { withMemberStorage, withStoppedMember } from './offline-member';
+import { withNewStorage, withStoppedMember } from './offline-member';
 import { findMemberDirectory } from './restore-source';
 
 export interface RestoreSettings {
@@ -64,10 +61,19 @@ export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions
 }
 
 /** What was restored. */
-export interface Restored extends RestoredState, Omit<SnapshotSource, 'path' | 'writtenKeys'> {
+export interface Restored extends RestoredState, Omit<SnapshotSource, 'snapshot'> {
   readonly root: string;
   readonly keys: number;
   readonly revision: number;
+}
+
+type MemberIds = Pick<EtcdIdentity, 'clusterId' | 'memberId' | 'members'>;
+
+/** A member that is to be restored. */
+export interface NewMember extends NewCluster {
+  readonly name: string;
+  readonly directory: string;
+  readonly identify: () => MemberIds;
 }
 
 /** Restores a file into a directory that is empty or not there. */
@@ -86,7 +92,7 @@ export async function restoreCluster(
     let state: RestoredState | undefined;
     for (const { memberId, name } of cluster.members) {
       const parent = isLocal ? building : dataPaths(bundleDirectory(building.root, name));
-      const member = { ...cluster, memberId, name, directory: parent.member(name) };
+      const member = knownMember({ ...cluster, memberId, name }, parent.member(name));
       state = await writeMember(member, plan, isLocal ? 'now' : 'deferred', onProgress);
     }
     return { ...(state as RestoredState), cluster };
@@ -102,7 +108,7 @@ export async function restoreMember(
   options: RestoreSettings & BootstrapFlags,
   onProgress?: OnProgress,
 ): Promise<Restored & { readonly identity: EtcdIdentity }> {
-  const { dataDir, directory } = etcdIdentityOf(options);
+  const { dataDir, directory, name, members: founders } = etcdIdentityOf(options);
   const { initialClusterToken: token = DEFAULT_TOKEN } = options;
   const isNew = !existsSync(dataDir);
   const etcdDigest = await etcdDigestOf(dataDir);
@@ -110,11 +116,16 @@ export async function restoreMember(
     return await restoreInto(
       directory,
       { path, ...options, tokenSeed: token, onProgress },
-      async ({ root }, plan) => {
-        const initialClusterToken = [token, plan.revision, await readDigest(plan.file)].join(' ');
-        const identity = etcdIdentityOf({ ...options, initialClusterToken });
-        const state = await writeMember({ ...identity, directory: root }, plan, 'now', onProgress);
-        const { clusterId, memberId, name, members } = identity;
+      async ({ root }, planned) => {
+        const { plan, digest } = digesting(planned);
+        const identify = (): EtcdIdentity => {
+          const initialClusterToken = [token, plan.revision, digest()].join(' ');
+          return etcdIdentityOf({ ...options, initialClusterToken });
+        };
+        const member = { name, directory: root, memberCount: founders.length, identify };
+        const state = await writeMember(member, plan, 'now', onProgress);
+        const identity = identify();
+        const { clusterId, memberId, members } = identity;
         // It dismisses no old members, which may be a healthy cluster.
         writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest });
         return { ...state, identity };
@@ -127,7 +138,7 @@ export async function restoreMember(
   }
 }
 
-/** Verifies the snapshot, and lets `fill` write the directory that becomes `root`. */
+/** Opens the snapshot, and lets `fill` write the directory that becomes `root`. */
 function restoreInto<T>(
   root: string,
   options: RestoreSettings &
@@ -154,8 +165,8 @@ function restoreInto<T>(
       onProgress,
       requestBytesMax,
     };
-    return withSnapshot(path, settings, async ({ path: file, writtenKeys, ...source }) => {
-      const plan = await planRestore(file, bumpRevision, onProgress, writtenKeys);
+    return withSnapshot(path, settings, async ({ snapshot, ...source }) => {
+      const plan = await planRestore(snapshot, bumpRevision, onProgress);
       const { keys, revision } = plan;
       return { ...(await fill(building, plan)), ...source, root, keys, revision };
     });
@@ -173,29 +184,39 @@ async function withSnapshot<T>(
   const lag = `The data is that of ${directory}. It lacks any writes that did not reach this member.`;
   return withStoppedMember(directory, 'restore', (_member, held) =>
     withMemberSnapshot(held, options, ({ path, warnings }) =>
-      use({ path, isFromEtcd: false, warnings: [...warnings, lag] }),
+      use({ snapshot: path, isFromEtcd: false, warnings: [...warnings, lag] }),
     ),
   );
 }
 
-/** Fills a new member's directory from a verified snapshot. */
-export async function writeMember(
-  { clusterId, memberId, name, members, directory }: Omit<EtcdIdentity, 'dataDir'>,
+/** A new member whose IDs do not depend on the snapshot. */
+export function knownMember(
+  identity: MemberIds & Pick<NewMember, 'name'>,
+  directory: string,
+): NewMember {
+  const { name, members } = identity;
+  return { name, directory, memberCount: members.length, identify: () => identity };
+}
+
+/** Fills a new member's directory from a snapshot. */
+export function writeMember(
+  member: NewMember,
   plan: RestorePlan,
   log: 'now' | 'deferred',
   onProgress?: OnProgress,
 ): Promise<RestoredState> {
-  const identity = { clusterId, memberId, name };
+  const { name, directory } = member;
   makePrivateDirectory(directory);
-  const restored = await withMemberStorage(directory, identity, async (member) => {
-    const state = await restoreState(member, plan, members, (step, bytes) =>
+  return withNewStorage(directory, async (storage) => {
+    const state = await restoreState(storage, plan, member, (step, bytes) =>
       onProgress?.(`${step} ${name}`, bytes),
     );
-    await (log === 'now' ? createLog(walOptions(member), state.position) : deferLog(member.disk));
+    const { clusterId, memberId } = member.identify();
+    const wal = walOptions({ ...storage, clusterId, memberId });
+    await (log === 'now' ? createLog(wal, state.position) : deferLog(storage.disk));
+    writeMemberFile(directory, { clusterId, memberId, name });
     return state;
   });
-  writeMemberFile(directory, identity);
-  return restored;
 }
 
 async function restoredCluster(options: RestoreOptions): Promise<ClusterFile> {

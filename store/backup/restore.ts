@@ -1,19 +1,42 @@
-/** Builds the state of a new cluster's members from a snapshot file. */
+/** Builds the state of a new cluster's members from a snapshot. */
+import { assert } from '../../base/assert';
 import { CommandError } from '../../base/failure';
 import type { SnapshotMeta } from '../../raft';
 import type { Revision } from '..';
 import type { AuthTable } from '../auth';
 import { REGISTRY } from '../migrate/migration';
-import { SnapshotCheck, StateRestore, StateStore } from '../state';
+import { SnapshotCheck, StateRestore, StateStore, type RestoredCluster } from '../state';
 import type { OfflineMember } from './offline-member';
-import { checkSnapshotFile, openSnapshotFile, readState, type SnapshotFile } from './snapshot-file';
+import {
+  beginDigest,
+  checkSnapshotFile,
+  hashed,
+  openSnapshotFile,
+  readDigest,
+  readState,
+  type SnapshotFileHead,
+} from './snapshot-file';
 import type { OnProgress } from './progress';
 
-/** A verified snapshot, and the revision at which the new cluster starts. */
-export interface RestorePlan {
-  readonly file: SnapshotFile;
+/** The content of a snapshot file, which need not exist. */
+export interface StreamedSnapshot extends SnapshotFileHead {
   readonly keys: number;
+  /** The SHA-256 at the end of the file, in hex, if there is a file. */
+  readonly digest?: string;
+  /** Each call reads the state from its start. */
+  readonly pieces: () => AsyncIterable<Uint8Array>;
+}
+
+/** A snapshot, and the revision at which the new cluster starts. */
+export interface RestorePlan extends StreamedSnapshot {
   readonly revision: Revision;
+}
+
+/** The cluster that a member is restored for. */
+export interface NewCluster {
+  readonly memberCount: number;
+  /** Called after the whole snapshot was read, so that the IDs may depend on its digest. */
+  readonly identify: () => RestoredCluster;
 }
 
 /** What a restored member holds besides its keys. */
@@ -27,18 +50,16 @@ export interface RestoredState {
 }
 
 /**
- * Verifies the whole file before anything is written, unless the caller has just written it, with
- * `writtenKeys` keys. The restore itself checks every record in either case.
+ * `source` is a snapshot, or the path of a file, which is then verified before anything is written.
+ * The restore itself checks every record in either case.
  */
 export async function planRestore(
-  path: string,
+  source: StreamedSnapshot | string,
   bumpRevision: number,
   onProgress?: OnProgress,
-  writtenKeys?: number,
 ): Promise<RestorePlan> {
-  const file = await openSnapshotFile(path);
-  const keys = writtenKeys ?? (await checkSnapshotFile(file, onProgress)).keys;
-  const { header } = new SnapshotCheck(file.header);
+  const snapshot = typeof source === 'string' ? await verifiedFile(source, onProgress) : source;
+  const { header } = new SnapshotCheck(snapshot.header);
   const revision = header.applied.revision + bumpRevision;
   if (!Number.isSafeInteger(revision)) {
     throw new CommandError(
@@ -46,33 +67,56 @@ export async function planRestore(
         'choose a lower --bump-revision.',
     );
   }
-  return { file, keys, revision: revision as Revision };
+  return { ...snapshot, revision: revision as Revision };
 }
 
-/** Fills the empty state of `member`, one of `members`. */
+async function verifiedFile(path: string, onProgress?: OnProgress): Promise<StreamedSnapshot> {
+  const file = await openSnapshotFile(path);
+  const { keys } = await checkSnapshotFile(file, onProgress);
+  const { madeMs, header } = file;
+  return { madeMs, header, keys, digest: await readDigest(file), pieces: () => readState(file) };
+}
+
+/**
+ * A plan for one restore, after which `digest` returns the SHA-256 of the snapshot's file. Without
+ * a file, it is computed on the way.
+ */
+export function digesting(plan: RestorePlan): {
+  readonly plan: RestorePlan;
+  readonly digest: () => string;
+} {
+  let { digest } = plan;
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    const hash = beginDigest(plan);
+    yield* hashed(plan.pieces(), hash);
+    digest = hash.digest('hex');
+  }
+  return {
+    plan: digest === undefined ? { ...plan, pieces } : plan,
+    digest: () => {
+      assert(digest !== undefined, 'a snapshot is read to its end before its digest is used');
+      return digest;
+    },
+  };
+}
+
+/** Fills the empty state of one member of `cluster`. */
 export async function restoreState(
-  member: OfflineMember,
-  { file, revision }: RestorePlan,
-  members: ConstructorParameters<typeof StateRestore>[0]['members'],
+  { engines, tuning }: Pick<OfflineMember, 'engines' | 'tuning'>,
+  { header, pieces, revision }: RestorePlan,
+  { memberCount, identify }: NewCluster,
   onProgress?: OnProgress,
 ): Promise<RestoredState> {
-  const { clusterId, tuning } = member;
-  const engine = await member.engines.open();
-  const restore = new StateRestore({
-    engine,
-    header: file.header,
-    clusterId,
-    members,
-    revision,
-    tuning,
-  });
+  const engine = await engines.open();
+  const restore = new StateRestore({ engine, header, memberCount, revision, tuning });
   let bytes = 0;
-  for await (const piece of readState(file)) {
+  for await (const piece of pieces()) {
     await restore.write(piece);
     bytes += piece.length;
     onProgress?.('restoring', bytes);
   }
-  const position = (await restore.finish()) as SnapshotMeta;
+  const { clusterId, members } = identify();
+  const position = (await restore.finish({ clusterId, members })) as SnapshotMeta;
   const store = await StateStore.open({ engine, clusterId });
   const { keyValues } = await store.ranges.list(REGISTRY, { limit: 1 });
   return {

@@ -14,7 +14,7 @@
  * The file is renamed into place once it is complete and synced, so an interrupted transfer never
  * leaves a file under the final name.
  */
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash, randomBytes, type Hash } from 'node:crypto';
 import { open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
@@ -99,14 +99,21 @@ async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256');
-  const hashed = (piece: Uint8Array): Uint8Array => {
-    hash.update(piece);
-    return piece;
-  };
-  yield hashed(encodeHead(head, VERSION));
-  for await (const piece of pieces) yield hashed(piece);
+  const hash = beginDigest(head);
+  yield encodeHead(head, VERSION);
+  yield* hashed(pieces, hash);
   yield hash.digest();
+}
+
+/** Passes the pieces on, and adds each to `hash`. */
+export async function* hashed(
+  pieces: AsyncIterable<Uint8Array>,
+  hash: Hash,
+): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    hash.update(piece);
+    yield piece;
+  }
 }
 
 /** Whether a file starts like a snapshot of etcd. */
@@ -214,6 +221,11 @@ export async function checkSnapshotFile(
     throw damaged(path, bytes - TRAILER_BYTES, 'SHA-256 checksum mismatch');
   }
   return check;
+}
+
+/** Begins the SHA-256 of a file with this head. Continued over the state, it is the digest. */
+export function beginDigest(head: SnapshotFileHead): Hash {
+  return createHash('sha256').update(encodeHead(head, VERSION));
 }
 
 /** The SHA-256 at the end of a file, in hex. */

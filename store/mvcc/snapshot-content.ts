@@ -93,10 +93,15 @@ export function snapshotParts(): SnapshotPart[] {
     .sort((a, b) => a.namespace - b.namespace);
 }
 
+const RESTORED_NAMESPACES: ReadonlySet<number> = new Set(
+  Object.entries(RESTORED_CONTENT)
+    .filter(([, isKept]) => isKept)
+    .map(([name]) => NAMESPACE[name as keyof typeof NAMESPACE]),
+);
+
 /** Whether a restored cluster keeps the records of `namespace`. */
 export function isRestored(namespace: number): boolean {
-  const names = Object.entries(NAMESPACE) as [keyof typeof NAMESPACE, number][];
-  return names.some(([name, each]) => each === namespace && RESTORED_CONTENT[name]);
+  return RESTORED_NAMESPACES.has(namespace);
 }
 
 /** The keys of the meta records that a snapshot includes, in key order. */

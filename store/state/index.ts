@@ -7,7 +7,7 @@ export { RangeReader } from './read/range-reader';
 export { FileExport } from './snapshot/file-export';
 export { FileImport } from './snapshot/file-import';
 export type { ForeignChange } from './snapshot/foreign-replay';
-export { buildSnapshot, type ForeignState } from './snapshot/snapshot-builder';
+export { buildSnapshot, type BuiltSnapshot, type ForeignState } from './snapshot/snapshot-builder';
 export { BulkWriter } from './snapshot/bulk-writer';
 export { SnapshotCheck } from './snapshot/snapshot-check';
 export {
@@ -22,7 +22,7 @@ export { StateExport } from './snapshot/state-export';
 export type { HashPoint, StateHashes } from './integrity/state-hashes';
 export type { ReclaimMode } from './reclaimer';
 export { StateImport } from './snapshot/state-import';
-export { StateRestore } from './snapshot/state-restore';
+export { StateRestore, type RestoredCluster } from './snapshot/state-restore';
 export type { StateStoreOptions } from './state-options';
 export { StateStore } from './state-store';
 export { evaluateTxnAt, verdictAt, type HistoricalState } from './read/read-txn';

@@ -59,16 +59,15 @@ async function copy(
     await sink.write(piece);
   }
   source.close();
-  await sink.finish();
+  const members = [{ memberId: '00000000000000aa', name: 'a', address: 'a:1' }];
+  await sink.finish({ clusterId: CLUSTER, members });
   return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER }));
 }
 
 const asMember = (engine: MemoryEngine, header: Uint8Array) =>
   new StateImport({ engine, header, clusterId: CLUSTER });
-const asNewCluster = (engine: MemoryEngine, header: Uint8Array) => {
-  const members = [{ memberId: '00000000000000aa', name: 'a', address: 'a:1' }];
-  return new StateRestore({ engine, header, clusterId: CLUSTER, members, revision: at(1_000) });
-};
+const asNewCluster = (engine: MemoryEngine, header: Uint8Array) =>
+  new StateRestore({ engine, header, memberCount: 1, revision: at(1_000) });
 
 t.test('a repeat changes nothing, in the same batch or a later one (S54)', async (t) => {
   const bench = await Bench.open();

@@ -173,9 +173,10 @@ export class MemberCopy {
     const file = await openSnapshotFile(target);
     const engine = new MemoryEngine();
     const revision = report.revision as KeyValue['modRevision'];
-    const restore = new StateRestore({ engine, header: file.header, clusterId, members, revision });
+    const memberCount = members.length;
+    const restore = new StateRestore({ engine, header: file.header, memberCount, revision });
     for await (const piece of readState(file)) await restore.write(piece);
-    await restore.finish();
+    await restore.finish({ clusterId, members });
     return { ...(await contentOf(await StateStore.open({ engine, clusterId }))), report };
   }
 }

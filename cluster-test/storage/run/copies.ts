@@ -1,7 +1,6 @@
 /** Transfers, backups and restores. Writes go on between the pieces of each. */
 import { RealDisk } from '../../../base/node';
 import { hasCode } from '../../../base/error';
-import { SeededRandom } from '../../../base/ports/random';
 import type { SnapshotMeta } from '../../../raft';
 import { planRestore, restoreState, type RestorePlan } from '../../../store/backup/restore';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
@@ -11,7 +10,7 @@ import { Log } from '../model/log';
 import { ALL } from '../model/plain';
 import type { Copy, Step } from '../plan/plan';
 import type { Home, Member } from '../subject/member';
-import { CLUSTER_ID, MEMBER_ID, peersOf } from '../subject/stack';
+import { CLUSTER_ID, peersOf } from '../subject/stack';
 import { read, unlessExplained, watch, write } from './client-steps';
 import type { World } from './world';
 
@@ -141,13 +140,14 @@ async function save(
 }
 
 async function restore(
-  { settings, clock }: World,
+  { settings }: World,
   { root, tuning }: Home,
   plan: RestorePlan,
 ): Promise<void> {
   const disk = new RealDisk(root);
   const engines = new LevelEngineSet({ disk, root, tuning });
-  const identity = { clusterId: CLUSTER_ID, memberId: MEMBER_ID, location: root };
-  const member = { ...identity, disk, engines, tuning, clock, random: new SeededRandom(root) };
-  await restoreState(member, plan, peersOf(settings)).finally(() => engines.close());
+  const members = peersOf(settings);
+  const identify = () => ({ clusterId: CLUSTER_ID, members });
+  const cluster = { memberCount: members.length, identify };
+  await restoreState({ engines, tuning }, plan, cluster).finally(() => engines.close());
 }

@@ -19,7 +19,7 @@ import { planRestore } from '../../../store/backup/restore';
 import type { MemberAddress } from '../../../store/membership';
 import { withMemberSnapshot } from '../../admin/member-snapshot';
 import { hasRun, withStoppedMember } from '../../admin/offline-member';
-import { writeMember } from '../../admin/restore';
+import { knownMember, writeMember } from '../../admin/restore';
 import { buildDirectory } from '../../data-dir/build-directory';
 import { dataPaths, readClusterFile, unusedPath } from '../../data-dir/data-directory';
 import {
@@ -178,7 +178,7 @@ function foundCluster(
         const identity = identityOf(snapshot.members);
         const { clusterId, members = [] } = identity;
         const plan = await planRestore(snapshot.path, 0, onProgress);
-        await writeMember({ ...identity, members, directory: root }, plan, 'now', onProgress);
+        await writeMember(knownMember({ ...identity, members }, root), plan, 'now', onProgress);
         writeMemberFile(root, identity);
         for (const warning of snapshot.warnings) logger.warn(warning);
         logger.info('copied the data', { clusterId, keys: plan.keys, revision: plan.revision });

@@ -77,7 +77,7 @@ async function convert(bytes: Buffer): Promise<SnapshotCheck> {
   const state = readEtcdState(new Bbolt({ size: bytes.length, read }), true, '');
   const { header, pieces } = await buildSnapshot(state, new MemoryEngine(), true);
   const check = new SnapshotCheck(header);
-  for await (const piece of pieces) check.look(piece);
+  for await (const piece of pieces()) check.look(piece);
   check.finish();
   return check;
 }

@@ -1,15 +1,17 @@
 /**
- * Converts etcd's database to a keelson snapshot. A file from `etcdctl snapshot save` is the
- * database followed by its SHA-256; a member's `db` has no checksum.
+ * Reads etcd's database as a keelson snapshot. A file from `etcdctl snapshot save` is the database
+ * followed by its SHA-256; a member's `db` has no checksum.
  */
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import type { OnProgress } from '../../../store/backup/progress';
-import { isEtcdSnapshot, writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import type { StreamedSnapshot } from '../../../store/backup/restore';
+import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
+import type { KvEngine } from '../../../store/engine';
 import { openLevelEngine } from '../../../store/engine/level/level-engine';
-import { buildSnapshot, type ForeignChange } from '../../../store/state';
+import { buildSnapshot, type BuiltSnapshot, type ForeignChange } from '../../../store/state';
 import { makePrivateDirectory } from '../../data-dir/data-directory';
 import { Bbolt, type BboltFile } from './bbolt';
 import { checkOrigin, HASH_BYTES, hasRightChecksum } from './etcd-file-check';
@@ -30,16 +32,15 @@ export interface ConvertOptions {
 
 /** A keelson snapshot, and what the user must know about its source. */
 export interface SnapshotSource {
-  readonly path: string;
+  /** The path of keelson's file, or the content of etcd's. Neither has its records verified. */
+  readonly snapshot: string | StreamedSnapshot;
   readonly isFromEtcd: boolean;
-  /** The number of keys, if this process has just written the file. */
-  readonly writtenKeys?: number;
   readonly warnings: readonly string[];
 }
 
 const SECTOR_BYTES = 512;
 
-/** Runs `use` on `source`, or on a temporary keelson snapshot with its content if it is etcd's. */
+/** Runs `use` on the snapshot in `source`. That of etcd's database is readable until it ends. */
 export async function withKeelsonSnapshot<T>(
   source: string,
   options: ConvertOptions,
@@ -47,28 +48,59 @@ export async function withKeelsonSnapshot<T>(
 ): Promise<T> {
   const isDirectory = existsSync(source) && statSync(source).isDirectory();
   const path = isDirectory ? findDatabase(source) : source;
-  if (!(await isEtcdSnapshot(path))) return use({ path, isFromEtcd: false, warnings: [] });
+  if (!(await isEtcdSnapshot(path))) return use({ snapshot: path, isFromEtcd: false, warnings: [] });
   const { mtimeMs } = statSync(path);
   const origin = await checkOrigin(path, options);
   const doubt = origin === undefined ? await checkSource(path, options) : undefined;
-  makePrivateDirectory(options.scratch);
-  try {
-    const converted = join(options.scratch, 'snapshot');
-    const { warnings, writtenKeys } = await convert(
-      path,
-      converted,
-      { isUnverified: doubt !== undefined, origin },
+  return withWorkspace(path, options.scratch, async (workspace) => {
+    const isUnverified = doubt !== undefined;
+    const { header, keys, pieces, warnings } = await convert(
+      workspace,
+      { isUnverified, origin },
       options,
-    );
-    if (doubt !== undefined && statSync(path).mtimeMs !== mtimeMs) {
-      throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
+    ).catch((error: unknown) => {
+      throw explained(path, error);
+    });
+    async function* checkedPieces(): AsyncGenerator<Uint8Array> {
+      try {
+        yield* pieces();
+      } catch (error) {
+        throw explained(path, error);
+      }
+      if (isUnverified && statSync(path).mtimeMs !== mtimeMs) {
+        throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
+      }
     }
     if (doubt !== undefined) warnings.push(doubt);
     if (origin?.mayBeStale === true)
       warnings.push(`${path} was saved without a leader, so it may be stale.`);
-    return await use({ path: converted, isFromEtcd: origin === undefined, warnings, writtenKeys });
+    // Equal sources must give equal snapshots, from which members derive their cluster id.
+    const snapshot = { madeMs: origin?.madeMs ?? 0, header, keys, pieces: checkedPieces };
+    return use({ snapshot, isFromEtcd: origin === undefined, warnings });
+  });
+}
+
+/** etcd's open database, and an empty engine that sorts its changes. */
+interface Workspace {
+  readonly file: BboltFile;
+  readonly engine: KvEngine;
+}
+
+async function withWorkspace<T>(
+  path: string,
+  scratch: string,
+  use: (workspace: Workspace) => Promise<T>,
+): Promise<T> {
+  const descriptor = openSync(path, 'r');
+  try {
+    makePrivateDirectory(scratch);
+    const file = fileOf(descriptor, statSync(path).size);
+    const directory = join(scratch, 'state');
+    const engine = await openLevelEngine({ directory, isCompressed: false });
+    return await use({ file, engine }).finally(() => engine.close());
   } finally {
-    rmSync(options.scratch, { recursive: true, force: true });
+    closeSync(descriptor);
+    rmSync(scratch, { recursive: true, force: true });
   }
 }
 
@@ -95,49 +127,30 @@ async function checkSource(path: string, options: ConvertOptions): Promise<strin
   );
 }
 
-/** Writes the snapshot `target`. */
 async function convert(
-  path: string,
-  target: string,
+  { file, engine }: Workspace,
   { isUnverified, origin }: { readonly isUnverified: boolean; readonly origin: Origin | undefined },
-  { scratch, keepsHistory, tokenSeed, onProgress, requestBytesMax }: ConvertOptions,
-): Promise<{ readonly warnings: string[]; readonly writtenKeys: number }> {
-  const engine = await openLevelEngine({ directory: join(scratch, 'state'), isCompressed: false });
-  const descriptor = openSync(path, 'r');
-  try {
-    const database = new Bbolt(fileOf(descriptor, statSync(path).size));
-    const state = readEtcdState(database, isUnverified || keepsHistory, tokenSeed);
-    // Once etcd has run on a database, what keelson noted about its leases is out of date.
-    const exact = origin && { revision: origin.revision, elapsedSeconds: state.notedSeconds };
-    const { header, pieces, missingLeases, largeKeys, keys } = await buildSnapshot(
-      { ...state, ...exact, changes: countedChanges(state.changes, onProgress) },
-      engine,
-      keepsHistory,
-      requestBytesMax,
-    );
-    // Equal sources must give equal files, from which members derive their cluster id.
-    await writeSnapshotFile(
-      target,
-      { madeMs: origin?.madeMs ?? 0, header },
-      counted(pieces, onProgress),
-    );
-    const warnings = [
-      ...(origin === undefined ? state.alarms : []).map(
-        (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
-      ),
-      ...missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
-      ...largeKeys.map(
-        (key) =>
-          `Key ${key} can be read, but written again only with a higher --max-request-bytes.`,
-      ),
-    ];
-    return { warnings, writtenKeys: keys };
-  } catch (error) {
-    throw error instanceof RangeError ? corrupt(path, error.message) : error;
-  } finally {
-    closeSync(descriptor);
-    await engine.close();
-  }
+  { keepsHistory, tokenSeed, onProgress, requestBytesMax }: ConvertOptions,
+): Promise<BuiltSnapshot & { readonly warnings: string[] }> {
+  const state = readEtcdState(new Bbolt(file), isUnverified || keepsHistory, tokenSeed);
+  // Once etcd has run on a database, what keelson noted about its leases is out of date.
+  const exact = origin && { revision: origin.revision, elapsedSeconds: state.notedSeconds };
+  const built = await buildSnapshot(
+    { ...state, ...exact, changes: countedChanges(state.changes, onProgress) },
+    engine,
+    keepsHistory,
+    requestBytesMax,
+  );
+  const warnings = [
+    ...(origin === undefined ? state.alarms : []).map(
+      (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
+    ),
+    ...built.missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
+    ...built.largeKeys.map(
+      (key) => `Key ${key} can be read, but written again only with a higher --max-request-bytes.`,
+    ),
+  ];
+  return { ...built, warnings };
 }
 
 function* countedChanges(
@@ -151,17 +164,6 @@ function* countedChanges(
   }
 }
 
-async function* counted(
-  pieces: AsyncIterable<Uint8Array>,
-  onProgress?: OnProgress,
-): AsyncGenerator<Uint8Array> {
-  let bytes = 0;
-  for await (const piece of pieces) {
-    onProgress?.('sorting', (bytes += piece.length));
-    yield piece;
-  }
-}
-
 /** An open database, for `Bbolt`. */
 export function fileOf(descriptor: number, size: number): BboltFile {
   const read = (offset: number, length: number): Buffer => {
@@ -171,6 +173,11 @@ export function fileOf(descriptor: number, size: number): BboltFile {
     return bytes;
   };
   return { size, read };
+}
+
+/** The readers of etcd's database report corruption as a `RangeError`. */
+function explained(path: string, error: unknown): unknown {
+  return error instanceof RangeError ? corrupt(path, error.message) : error;
 }
 
 function corrupt(path: string, what: string): CommandError {

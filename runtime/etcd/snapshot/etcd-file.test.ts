@@ -10,11 +10,11 @@ import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { complementOf } from '../../../store/alarm';
-import { openSnapshotFile, readState } from '../../../store/backup/snapshot-file';
+import { planRestore } from '../../../store/backup/restore';
 import { MemoryEngine } from '../../../store/engine';
 import type { SnapshotPiece } from '../../../store/etcd/served-member';
 import { SnapshotReadings } from '../../../store/replica/snapshots/snapshot-readings';
-import { SnapshotCheck, StateRestore, type StateStore } from '../../../store/state';
+import { StateRestore, type StateStore } from '../../../store/state';
 import { Commands, expectSame } from '../../../store/state/sweep/test-support';
 import {
   ALL,
@@ -88,15 +88,13 @@ function memberOf(t: Test, store: StateStore) {
 function restore(source: string, skipHashCheck = false): Promise<StateStore> {
   const settings = { skipHashCheck, keepsHistory: true, tokenSeed: '' };
   const options = { ...settings, scratch: `${source}.scratch`, onProgress: undefined };
-  return withKeelsonSnapshot(source, options, async ({ path }) => {
-    const file = await openSnapshotFile(path);
+  return withKeelsonSnapshot(source, options, async ({ snapshot }) => {
+    const { header, revision, pieces } = await planRestore(snapshot, 0);
     const engine = new MemoryEngine();
-    const { header } = file;
-    const { revision } = new SnapshotCheck(header).header.applied;
     const members = [{ memberId: CLUSTER, name: 'a', address: 'a:1' }];
-    const target = new StateRestore({ engine, header, clusterId: CLUSTER, members, revision });
-    for await (const piece of readState(file)) await target.write(piece);
-    await target.finish();
+    const target = new StateRestore({ engine, header, memberCount: 1, revision });
+    for await (const piece of pieces()) await target.write(piece);
+    await target.finish({ clusterId: CLUSTER, members });
     return (await Bench.open(engine)).store;
   });
 }

@@ -28,7 +28,7 @@ t.test('a value that changes during a conversion is rejected', async (t) => {
     const readValue = (at: Uint8Array) => (fromUtf8(at) === changed ? utf8('bad') : at);
     const state = { ...stateOf(NO_ID, 'old', 'new'), readValue };
     const built = buildSnapshot(state, new MemoryEngine(), true);
-    const read = built.then(({ pieces }) => buffer(pieces));
+    const read = built.then(({ pieces }) => buffer(pieces()));
     await t.rejects(read, /changed while it was read/, changed);
   }
 });
@@ -38,7 +38,7 @@ t.test('keys outlive a lease that is missing, as in etcd', async (t) => {
   const state = stateOf(leaseId, 'a');
   const { header, pieces, missingLeases } = await buildSnapshot(state, new MemoryEngine(), false);
   const check = new SnapshotCheck(header);
-  for await (const piece of pieces) check.look(piece);
+  for await (const piece of pieces()) check.look(piece);
   check.finish();
   t.same([check.keys, missingLeases], [1, [leaseId]]);
 });
@@ -53,7 +53,7 @@ t.test('the longest key is converted with its history, and a longer one is rejec
       key,
       pair: change.pair && { ...change.pair, key },
     }));
-    return buffer((await buildSnapshot({ ...state, changes }, new MemoryEngine(), true)).pieces);
+    return buffer((await buildSnapshot({ ...state, changes }, new MemoryEngine(), true)).pieces());
   };
   await t.resolves(convert(STORE_LIMITS.keyBytesMax, 'old', 'new'));
   await t.rejects(convert(STORE_LIMITS.keyBytesMax + 1, 'new'), { code: 'STORE_TOO_LARGE' });

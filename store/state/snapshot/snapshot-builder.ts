@@ -58,7 +58,8 @@ export interface ForeignState {
 /** A snapshot as `snapshot-format.ts` describes it. */
 export interface BuiltSnapshot {
   readonly header: Uint8Array;
-  readonly pieces: AsyncIterable<Uint8Array>;
+  /** Each call reads the values again. */
+  readonly pieces: () => AsyncIterable<Uint8Array>;
   readonly keys: number;
   /** Leases that keys name and the state lacks. They get the longest TTL. */
   readonly missingLeases: readonly string[];
@@ -112,7 +113,7 @@ export async function buildSnapshot(
   await bulk.write();
   const appliedValue = engine.getSync(META_KEYS.applied) as Uint8Array;
   const header = encodeSnapshotHeader({ schema: SCHEMA_VERSION, clusterId: NO_ID, appliedValue });
-  return { header, pieces: encodeStream(engine, values), missingLeases, largeKeys, keys };
+  return { header, pieces: () => encodeStream(engine, values), missingLeases, largeKeys, keys };
 }
 
 /** Hashes the current keys, and attaches them to their leases. */
@@ -159,6 +160,8 @@ async function* encodeStream(engine: KvEngine, values: ForeignValues): AsyncGene
     for (const entry of chunk) {
       const { key, value } = values.complete(entry);
       if (isTooLarge(key, value)) tooLarge.push(describeRecord(engine.location, key, value));
+      // The reader would call such a record corrupt. The rest is read only to name them all.
+      if (tooLarge.length > 0) continue;
       const namespace = key[0] as number;
       counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
       records.push({ key, value });

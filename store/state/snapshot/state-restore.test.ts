@@ -30,15 +30,14 @@ async function restoreOf(source: Bench, revision: typeof BASE, pieceBytes: numbe
   const reading = source.store.export();
   const engine = new MemoryEngine();
   const { header } = await reading.meta();
-  const options = { engine, header, clusterId: NEW_CLUSTER, members: MEMBERS, revision };
-  const restore = new StateRestore(options);
+  const restore = new StateRestore({ engine, header, memberCount: MEMBERS.length, revision });
   for (;;) {
     const piece = await reading.next(pieceBytes);
     if (piece === undefined) break;
     await restore.write(piece);
   }
   reading.close();
-  const position = await restore.finish();
+  const position = await restore.finish({ clusterId: NEW_CLUSTER, members: MEMBERS });
   t.same(position.confState.voters, ['00000000000000aa', '00000000000000bb', '00000000000000cc']);
   const store = await StateStore.open({ engine, clusterId: NEW_CLUSTER });
   return { source, engine, bench: new Bench(engine, store) };

@@ -41,18 +41,22 @@ import { SnapshotCheck } from './snapshot-check';
 /** The meta records that say where the history begins. */
 const HISTORY_META = [META_KEYS.baseRevision, META_KEYS.compactDone];
 
-/** The snapshot to restore, and the identity of the new cluster. */
+/** The snapshot to restore, and how the new cluster begins. */
 export interface StateRestoreOptions {
   /** Must be empty. */
   readonly engine: KvEngine;
   /** The snapshot's header. */
   readonly header: Uint8Array;
-  /** The new cluster's ID. */
-  readonly clusterId: string;
-  readonly members: readonly PeerAddress[];
+  readonly memberCount: number;
   /** Above the revision of the snapshot, or equal to it to keep the history. */
   readonly revision: Revision;
   readonly tuning?: StoreTuning | undefined;
+}
+
+/** The new cluster. It is needed only at the end, because its IDs may depend on the records. */
+export interface RestoredCluster {
+  readonly clusterId: string;
+  readonly members: readonly PeerAddress[];
 }
 
 /** Writes the state that every member of the new cluster begins with. */
@@ -81,7 +85,7 @@ export class StateRestore {
     this.#counts = new CountsBuilder((options.tuning ?? DEFAULT_TUNING).countBlocks);
   }
 
-  /** Writes the next piece. Pieces may be split anywhere. One call at a time. */
+  /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
@@ -90,14 +94,14 @@ export class StateRestore {
       if (exceedsOldLimits({ key, value })) this.#schema = LATEST_SCHEMA_VERSION;
       if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
       else this.#writer.put(key, value);
-      if (this.#writer.isDue) await this.#writer.write();
+      if (this.#writer.isDue) await this.#writer.startWrite();
     }
   }
 
   /** Only a sole member frees the locks of dead processes, so in a cluster they get a TTL. */
   #putLease(key: Uint8Array, value: Uint8Array): void {
     const lease = decodeLease('the snapshot', key, value);
-    if (lease.ttlSeconds === LIFELONG_TTL_SECONDS && this.#options.members.length > 1) {
+    if (lease.ttlSeconds === LIFELONG_TTL_SECONDS && this.#options.memberCount > 1) {
       putLease(new RecordWriter(), this.#writer, {
         ...lease,
         ttlSeconds: LOCK_TTL_SECONDS,
@@ -109,9 +113,10 @@ export class StateRestore {
   }
 
   /** Makes the state durable. Each member's log must start after the returned position. */
-  async finish(): Promise<AppliedPosition> {
+  async finish({ clusterId, members }: RestoredCluster): Promise<AppliedPosition> {
     this.#check.finish();
-    const { clusterId, members, revision } = this.#options;
+    const { memberCount, revision } = this.#options;
+    assert(members.length === memberCount, 'the leases were written for these members');
     const { stateHash, compactRevision, logCrc } = this.#check.header.applied;
     const applied: AppliedRecord = {
       // Not 0, so that a member that joins later gets a snapshot and not only the log.
