@@ -1,0 +1,79 @@
+/**
+ * Goal: members that different releases restore from one backup of etcd form one cluster.
+ * Method: the last release and the current code each restore it, with and without its history.
+ * They must print the same cluster ID, and write the same records.
+ */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import t from 'tap';
+import { EMPTY_BYTES, equalBytes } from '../../base/encoding/bytes';
+import { withStoppedMember } from '../../runtime/admin/offline-member';
+import { chunksOf, type EngineEntry } from '../../store/engine';
+import { META_KEYS } from '../../store/mvcc';
+import { startEtcd } from '../launch/etcd-process';
+import { KEELSON } from '../launch/process-cluster';
+import { missingPrograms } from '../launch/programs';
+import { outputOf } from './command';
+import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
+
+t.setTimeout(600_000);
+
+/** Saves a backup with history, a lease, users, and values of several sizes. */
+async function saveBackup(file: string): Promise<void> {
+  const etcd = await startEtcd('etcd', ['--bcrypt-cost=4']);
+  const etcdctl = (line: string, input = ''): string =>
+    String(execFileSync('etcdctl', ['--endpoints', etcd.url, ...line.split(' ')], { input }));
+  try {
+    const [leaseId] = /[0-9a-f]{16}/.exec(etcdctl('lease grant 3600'))!;
+    for (const [index, bytes] of [1, 100, 9_000, 700_000, 700_000, 20].entries()) {
+      etcdctl(`put key-${index}`, 'k'.repeat(bytes));
+      etcdctl(`put --lease=${leaseId} changed`, 'c'.repeat(bytes));
+    }
+    for (const line of [
+      'del key-0 key-2',
+      'compact --physical 5',
+      'user add root:secret',
+      'role add root',
+      'user grant-role root root',
+      'auth enable',
+      `--user=root:secret snapshot save ${file}`,
+    ]) {
+      etcdctl(line);
+    }
+  } finally {
+    await etcd.close();
+  }
+}
+
+/** The records of a member's engine, but for the count index, which 0.8.0 does not store. */
+function recordsOf(directory: string): Promise<readonly string[]> {
+  return withStoppedMember(directory, 'read', async ({ engines }) => {
+    const all = (await engines.open()).iterate({ start: EMPTY_BYTES });
+    const records: EngineEntry[] = [];
+    for await (const chunk of chunksOf(all)) records.push(...chunk);
+    return records
+      .filter(({ key }) => !equalBytes(key, META_KEYS.counts))
+      .map(({ key, value }) => Buffer.concat([key, value]).toString('hex'));
+  });
+}
+
+t.test(
+  `a backup of etcd gives the same member as with ${LAST_RELEASE}`,
+  { skip: whyUnavailable(LAST_RELEASE) || missingPrograms('etcd', 'etcdctl') },
+  async (t) => {
+    const folder = t.testdir();
+    const file = join(folder, 'backup');
+    await saveBackup(file);
+    const restore = async (command: string, name: string, bump: number) => {
+      const dataDir = join(folder, `${name}-${bump}`);
+      const flags = ['--name=default', `--data-dir=${dataDir}`, `--bump-revision=${bump}`];
+      const printed = await outputOf(command, 'snapshot', 'restore', file, ...flags);
+      const [clusterId] = /(?<=of cluster )\w+/.exec(printed)!;
+      return { clusterId, records: await recordsOf(join(dataDir, 'keelson')) };
+    };
+    for (const bump of [0, 100]) {
+      const released = await restore(releasedCommand(LAST_RELEASE), 'released', bump);
+      t.strictSame(await restore(KEELSON, 'current', bump), released, `a bump of ${bump}`);
+    }
+  },
+);
