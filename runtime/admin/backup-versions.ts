@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32 } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
-import { checkSnapshotFile, openSnapshotFile, readState, writeSnapshotFile } from '../../store/backup/snapshot-file';
+import {
+  checkSnapshotFile,
+  openSnapshotFile,
+  readState,
+  writeSnapshotFile,
+} from '../../store/backup/snapshot-file';
 import { isInRange } from '../../store/key-range';
 import type { KeyRange, Revision } from '../../store/kv';
 import { decodeCurrent, decodeHistory, NAMESPACE } from '../../store/mvcc';

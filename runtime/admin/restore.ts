@@ -38,7 +38,11 @@ import {
   type EtcdIdentity,
 } from '../etcd/member/identity';
 import { etcdDigestOf } from '../etcd/member/other-data';
-import { withKeelsonSnapshot, type ConvertOptions, type SnapshotSource } from '../etcd/snapshot/convert';
+import {
+  withKeelsonSnapshot,
+  type ConvertOptions,
+  type SnapshotSource,
+} from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
 import { withMemberSnapshot } from './member-snapshot';

@@ -4,14 +4,15 @@
  * table file's flipped byte as a valid value.
  */
 import { assert } from '../../base/assert';
-import { bytesId } from '../../base/encoding/bytes';
+import { bytesId, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/encoding/hex-id';
 import { writeU64 } from '../../base/encoding/safe-integer';
 import { VarintReader, writeVarint } from '../../base/encoding/varint';
 import { DAMAGED_STATE_REMEDY, storeError, type StoreError } from '../errors';
 
-const CRC_BYTES = 4;
+/** The checksum at the end of each value. */
+export const CRC_BYTES = 4;
 const SLAB_BYTES = 32 * 1024;
 /** Room for 16 numbers of any type. */
 const NUMBERS_BYTES = 16 * 8;
@@ -135,6 +136,12 @@ export class RecordWriter {
     this.#end = begun.length;
     return this;
   }
+}
+
+/** Completes a value whose body was written in place, with room for the checksum after it. */
+export function sealRecord(key: Uint8Array, value: Uint8Array): void {
+  const length = value.length - CRC_BYTES;
+  viewOf(value).setUint32(length, crc32(value.subarray(0, length), crc32(key)));
 }
 
 /** Reads fields of a body, in the order they were written. */

@@ -7,7 +7,13 @@
  */
 import { assert } from '../../base/assert';
 import { crc32 } from '../../base/encoding/crc32';
-import { addHash128, hash128, subtractHash128, type Hash128 } from '../../base/encoding/hash128';
+import {
+  addHash128,
+  emptyHash128,
+  hash128,
+  subtractHash128,
+  type Hash128,
+} from '../../base/encoding/hash128';
 import { NO_ID, writeHexId } from '../../base/encoding/hex-id';
 import { writeVarint } from '../../base/encoding/varint';
 import type { KeyValue, Revision } from '../kv';
@@ -36,46 +42,12 @@ export class CurrentRecordMaker {
   #used = 0;
 
   make(fields: KeyValue, modSub: number): CurrentRecord {
-    const { key, value } = fields;
-    const most = 1 + key.length + OVERHEAD_BYTES_MAX + value.length;
-    const isLarge = most > SLAB_BYTES / 4;
-    if (!isLarge) this.#makeRoom(most);
-    const bytes = isLarge ? new Uint8Array(most) : this.#slab;
-    const start = isLarge ? 0 : this.#used;
-    bytes[start] = NAMESPACE.current;
-    const keyStart = start + 1;
-    bytes.set(key, keyStart);
-    const bodyStart = keyStart + key.length;
-    let at = writeVarint(bytes, bodyStart, fields.createRevision);
-    at = writeVarint(bytes, at, fields.modRevision);
-    at = writeVarint(bytes, at, modSub);
-    at = writeVarint(bytes, at, fields.version);
-    if (fields.leaseId === NO_ID) bytes[at++] = 0;
-    else {
-      bytes[at++] = 1;
-      writeHexId(bytes, at, fields.leaseId);
-      at += 8;
-    }
-    const valueStart = at;
-    bytes.set(value, at);
-    at += value.length;
-    writeU32(bytes, at, crc32(bytes.subarray(start, at)));
-    at += 4;
-    assert(at <= start + most, 'a record fits into what was reserved for it', { at, most });
-    if (!isLarge) this.#used = at;
-    return {
-      keyValue: {
-        key: bytes.subarray(keyStart, bodyStart),
-        value: bytes.subarray(valueStart, valueStart + value.length),
-        createRevision: fields.createRevision,
-        modRevision: fields.modRevision,
-        version: fields.version,
-        leaseId: fields.leaseId,
-      },
-      modSub,
-      engineKey: bytes.subarray(start, bodyStart),
-      engineValue: bytes.subarray(bodyStart, at),
-    };
+    const most = bytesMaxOf(fields);
+    if (most > SLAB_BYTES / 4) return encodeCurrent(new Uint8Array(most), 0, fields, modSub);
+    this.#makeRoom(most);
+    const record = encodeCurrent(this.#slab, this.#used, fields, modSub);
+    this.#used += record.engineKey.length + record.engineValue.length;
+    return record;
   }
 
   #makeRoom(bytes: number): void {
@@ -83,6 +55,66 @@ export class CurrentRecordMaker {
     this.#slab = new Uint8Array(SLAB_BYTES);
     this.#used = 0;
   }
+}
+
+/** Hashes the records that pairs would have, in one buffer that it reuses. */
+export class CurrentRecordHasher {
+  #bytes = new Uint8Array(0);
+
+  /** What the pair adds to a state hash. */
+  hash(fields: KeyValue, modSub: number): Hash128 {
+    const most = bytesMaxOf(fields);
+    if (most > this.#bytes.length) this.#bytes = new Uint8Array(most + SLAB_BYTES);
+    const lanes = emptyHash128();
+    hashRecord(encodeCurrent(this.#bytes, 0, fields, modSub), lanes);
+    return lanes;
+  }
+}
+
+function bytesMaxOf({ key, value }: KeyValue): number {
+  return 1 + key.length + OVERHEAD_BYTES_MAX + value.length;
+}
+
+function encodeCurrent(
+  bytes: Uint8Array,
+  start: number,
+  fields: KeyValue,
+  modSub: number,
+): CurrentRecord {
+  const { key, value } = fields;
+  bytes[start] = NAMESPACE.current;
+  const keyStart = start + 1;
+  bytes.set(key, keyStart);
+  const bodyStart = keyStart + key.length;
+  let at = writeVarint(bytes, bodyStart, fields.createRevision);
+  at = writeVarint(bytes, at, fields.modRevision);
+  at = writeVarint(bytes, at, modSub);
+  at = writeVarint(bytes, at, fields.version);
+  if (fields.leaseId === NO_ID) bytes[at++] = 0;
+  else {
+    bytes[at++] = 1;
+    writeHexId(bytes, at, fields.leaseId);
+    at += 8;
+  }
+  const valueStart = at;
+  bytes.set(value, at);
+  at += value.length;
+  writeU32(bytes, at, crc32(bytes.subarray(start, at)));
+  at += 4;
+  assert(at <= bytes.length, 'a record fits into what was reserved for it', { at });
+  return {
+    keyValue: {
+      key: bytes.subarray(keyStart, bodyStart),
+      value: bytes.subarray(valueStart, valueStart + value.length),
+      createRevision: fields.createRevision,
+      modRevision: fields.modRevision,
+      version: fields.version,
+      leaseId: fields.leaseId,
+    },
+    modSub,
+    engineKey: bytes.subarray(start, bodyStart),
+    engineValue: bytes.subarray(bodyStart, at),
+  };
 }
 
 /** Checks and reads a record of the current column. */

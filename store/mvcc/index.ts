@@ -3,11 +3,13 @@ export { decodeAlarm } from './alarm-record';
 export { authDifferences, decodeAuth } from './auth-record';
 export {
   checkedBody,
+  CRC_BYTES,
   corrupt,
   decodeBody,
   describeKey,
   RecordWriter,
   type RecordSink,
+  sealRecord,
 } from './checked-record';
 export { dueRevisions, supersededKey } from './compaction-plan';
 export {
@@ -20,6 +22,7 @@ export {
 export { CountsBuilder, decodeCounts, putCounts } from './counts-record';
 export {
   addToStateHash,
+  CurrentRecordHasher,
   CurrentRecordMaker,
   decodeCurrent,
   removeFromStateHash,

@@ -5,8 +5,8 @@ import { IS_BUCKET, LEAF, MAGIC, META_BYTES, VERSION, type BboltEntry } from './
 /** The bytes of a database. */
 export interface BboltFile {
   readonly size: number;
-  /** Returns `length` bytes, in a new buffer. */
-  read(offset: number, length: number): Buffer;
+  /** Fills `target` with the bytes at `offset`. */
+  read(target: Uint8Array, offset: number): void;
 }
 
 /** An entry of a file. */
@@ -57,9 +57,9 @@ export class Bbolt {
     return header === undefined ? [] : this.#walk(header, 0);
   }
 
-  /** Reads the value of an entry again. */
-  valueAt(offset: number, length: number): Buffer {
-    return this.#file.read(offset, length);
+  /** Reads a part of an entry's value again. */
+  readAgain(target: Uint8Array, offset: number): void {
+    this.#file.read(target, offset);
   }
 
   *#walk({ value: bucket, offset }: Part, flags: number): Generator<StoredEntry> {
@@ -112,7 +112,7 @@ export class Bbolt {
     const size = this.#pageSize;
     const visited = this.#visited;
     if (id < 2 || id >= visited.length) throw new RangeError(`page ${id} is out of range`);
-    const page = this.#file.read(id * size, size);
+    const page = bytesAt(this.#file, id * size, size);
     if (readU64(page, 0) !== id) throw new RangeError(`page ${id} has a wrong header`);
     const count = 1 + page.readUInt32LE(12);
     if (id + count > visited.length || count * size > PAGE_BYTES_MAX) {
@@ -123,7 +123,7 @@ export class Bbolt {
     }
     visited.fill(1, id, id + count);
     const offset = id * size;
-    return { value: count === 1 ? page : this.#file.read(offset, count * size), offset };
+    return { value: count === 1 ? page : bytesAt(this.#file, offset, count * size), offset };
   }
 }
 
@@ -136,7 +136,7 @@ interface Meta {
 
 function readMeta(file: BboltFile, id: number, offset: number): Meta {
   if (offset + HEADER_BYTES + META_BYTES > file.size) throw new RangeError('it is truncated');
-  const meta = file.read(offset + HEADER_BYTES, META_BYTES);
+  const meta = bytesAt(file, offset + HEADER_BYTES, META_BYTES);
   const version = meta.readUInt32LE(4);
   const pageSize = meta.readUInt32LE(8);
   const isIntact =
@@ -147,6 +147,12 @@ function readMeta(file: BboltFile, id: number, offset: number): Meta {
   if (version !== VERSION) throw new RangeError(`bbolt version ${version} is not supported`);
   const root = { value: meta.subarray(16, 16 + BUCKET_BYTES), offset: offset + HEADER_BYTES + 16 };
   return { pageSize, root, pages: readU64(meta, 40), transaction: meta.readBigUInt64LE(48) };
+}
+
+function bytesAt(file: BboltFile, offset: number, length: number): Buffer {
+  const bytes = Buffer.allocUnsafe(length);
+  file.read(bytes, offset);
+  return bytes;
 }
 
 function readU64(bytes: Buffer, offset: number): number {

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
@@ -71,10 +71,13 @@ function digest(pairs: readonly (KeyValue | undefined)[]): string {
   return `${pairs.length} pairs, ${hash.digest('hex')}`;
 }
 
+function databaseOf(bytes: Buffer): Bbolt {
+  return new Bbolt({ size: bytes.length, read: (target, at) => void bytes.copy(target, 0, at) });
+}
+
 /** Converts in memory, and returns the verified snapshot. */
 async function convert(bytes: Buffer): Promise<SnapshotCheck> {
-  const read = (at: number, length: number) => bytes.subarray(at, at + length);
-  const state = readEtcdState(new Bbolt({ size: bytes.length, read }), true, '');
+  const state = readEtcdState(databaseOf(bytes), true, '');
   const { header, pieces } = await buildSnapshot(state, new MemoryEngine(), true);
   const check = new SnapshotCheck(header);
   for await (const piece of pieces()) check.look(piece);
@@ -202,6 +205,29 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     const again = await member('a', 1, first.backup);
     t.equal((await checkHistory(again.directory)).state[0], first.state[0], "keelson's snapshot");
     t.not(again.clusterId, a.clusterId, 'members from different files reject each other');
+  });
+
+  await t.test('are rejected if they change meanwhile, and the restore is repeated', async (t) => {
+    const path = newPath(database);
+    const options = { dataDir: newPath(), bumpRevision: 0, skipHashCheck: true };
+    const changeCount = [...databaseOf(database).entries('key')].length;
+    const touch = () => utimesSync(path, 1, 1);
+    const changed = database.toString('latin1').replaceAll('abcabc', 'abcabd');
+    const overwrite = () => writeFileSync(path, changed, 'latin1');
+    for (const [change, error] of [
+      [touch, /changed while it was read. Stop etcd first/],
+      [overwrite, /is corrupt: the value of record 10 "large" changed while it was read/],
+    ] as const) {
+      let changes = 0;
+      const onProgress = (step: string) => {
+        if (step === 'converting' && ++changes === changeCount) change();
+      };
+      await t.rejects(restoreMember(path, options, onProgress), error);
+      t.notOk(existsSync(options.dataDir));
+    }
+    const steps = new Set<string>();
+    await restoreMember(file, options, (step) => steps.add(step));
+    t.same([...steps], ['checking', 'converting', 'restoring default']);
   });
 
   await t.test('do not reveal the token secret', async (t) => {

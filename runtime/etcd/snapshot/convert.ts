@@ -48,7 +48,8 @@ export async function withKeelsonSnapshot<T>(
 ): Promise<T> {
   const isDirectory = existsSync(source) && statSync(source).isDirectory();
   const path = isDirectory ? findDatabase(source) : source;
-  if (!(await isEtcdSnapshot(path))) return use({ snapshot: path, isFromEtcd: false, warnings: [] });
+  if (!(await isEtcdSnapshot(path)))
+    return use({ snapshot: path, isFromEtcd: false, warnings: [] });
   const { mtimeMs } = statSync(path);
   const origin = await checkOrigin(path, options);
   const doubt = origin === undefined ? await checkSource(path, options) : undefined;
@@ -166,11 +167,9 @@ function* countedChanges(
 
 /** An open database, for `Bbolt`. */
 export function fileOf(descriptor: number, size: number): BboltFile {
-  const read = (offset: number, length: number): Buffer => {
-    const bytes = Buffer.allocUnsafe(length);
-    const found = readSync(descriptor, bytes, 0, length, offset);
-    if (found < length) throw new RangeError('it is truncated');
-    return bytes;
+  const read = (target: Uint8Array, offset: number): void => {
+    const found = readSync(descriptor, target, 0, target.length, offset);
+    if (found < target.length) throw new RangeError('it is truncated');
   };
   return { size, read };
 }

@@ -28,6 +28,7 @@ import {
   seeded,
 } from '../../../store/state/test-support';
 import { tuningWith } from '../../../store/tuning';
+import { restoreMember } from '../../admin/restore';
 import { inspectSnapshot } from '../../admin/snapshot';
 import { prepareTarget } from '../../admin/snapshot-target';
 import { Bbolt } from './bbolt';
@@ -41,7 +42,7 @@ import type { ScratchDisk } from './scratch-file';
 t.setTimeout(280_000);
 
 const databaseOf = (bytes: Buffer): Bbolt =>
-  new Bbolt({ size: bytes.length, read: (from, length) => bytes.subarray(from, from + length) });
+  new Bbolt({ size: bytes.length, read: (target, from) => void bytes.copy(target, 0, from) });
 
 async function bytesOf(pieces: AsyncIterable<SnapshotPiece>): Promise<Buffer> {
   const blobs = [];
@@ -172,6 +173,22 @@ t.test('a full store that has dropped all history', async (t) => {
   ]);
   const revisions = [...databaseOf(bytes).entries('key')].map(({ key }) => key.readUInt32BE(4));
   t.same(revisions, [3, 6], 'etcdutl bumps from the last record');
+});
+
+t.test('a restored member has the cluster ID that 0.8.0 gives it', async (t) => {
+  const bench = await Bench.open();
+  await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 900 });
+  await bench.apply(put('a', '1'), put('b', '2'), put('a', ''), put('c', 'c'.repeat(9000), LEASE));
+  await bench.apply(remove('b'), { kind: 'compact', revision: at(3) });
+  const { directory, save } = memberOf(t, bench.store);
+  const { path } = await save();
+  for (const [bumpRevision, clusterId] of [
+    [0, '5c194905b78ae3b7'],
+    [5, '27249140570bd9cf'],
+  ] as const) {
+    const dataDir = join(directory, clusterId);
+    t.equal((await restoreMember(path, { dataDir, bumpRevision })).identity.clusterId, clusterId);
+  }
 });
 
 t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {

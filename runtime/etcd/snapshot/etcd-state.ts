@@ -11,7 +11,7 @@
  * Numbers are big-endian. Corruption throws a `RangeError`.
  */
 import { createHash } from 'node:crypto';
-import { viewOf } from '../../../base/encoding/bytes';
+import { assert } from '../../../base/assert';
 import { hexIdToBytes } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../../store/auth';
 import { ALARM_TYPES, KeyValue, PERMISSION_TYPES } from '../../../store/etcd/proto';
@@ -48,7 +48,7 @@ export function readEtcdState(database: Bbolt, isStrict: boolean, tokenSeed: str
   return {
     compactRevision: compactRevision as Revision,
     changes: readChanges(database, compactRevision, isStrict),
-    readValue: (address) => KeyValue.decode(recordAt(database, address)).value,
+    readValue: (target, offset) => database.readAgain(target, offset),
     ...readLeases(database),
     auth: readAuth(database, isStrict, tokenSeed),
     alarms: [...database.entries('alarm')].map(({ key }) => {
@@ -85,20 +85,15 @@ function* readChanges(
     if (key.length === 0 || (isDelete ? version !== 0 : !isPut)) {
       throw new RangeError(`the record of revision ${main} is invalid`);
     }
-    yield { main, key, pair: isDelete ? undefined : pair, address: addressOf(entry) };
+    yield { main, key, pair: isDelete ? undefined : pair, offset: offsetOf(pair.value, entry) };
   }
 }
 
-/** f64 offset · u32 length */
-function addressOf({ offset, value }: StoredEntry): Uint8Array {
-  const address = Buffer.allocUnsafe(12);
-  address.writeUInt32BE(value.length, address.writeDoubleBE(offset));
-  return address;
-}
-
-function recordAt(database: Bbolt, address: Uint8Array): Buffer {
-  const view = viewOf(address);
-  return database.valueAt(view.getFloat64(0), view.getUint32(8));
+/** Where `field`, which was decoded from the value of `entry`, is in the file. */
+function offsetOf(field: Uint8Array, { offset, value }: StoredEntry): number {
+  if (field.length === 0) return offset;
+  assert(field.buffer === value.buffer, 'a decoded field is a view on its message');
+  return offset + field.byteOffset - value.byteOffset;
 }
 
 function readLeases(database: Bbolt): Pick<EtcdState, 'leases' | 'notedSeconds'> {

@@ -10,6 +10,7 @@ import type { KeyValue, Revision } from '../../kv';
 import {
   continueLogCrc,
   currentKey,
+  CurrentRecordHasher,
   CurrentRecordMaker,
   decodeCurrent,
   decodeRevisionLog,
@@ -24,19 +25,17 @@ import {
   type CurrentRecord,
   type RevisionLogRecord,
 } from '../../mvcc';
+import { DEFAULT_TUNING } from '../../tuning';
 import type { BulkWriter } from './bulk-writer';
-import { referenceTo } from './foreign-values';
-
-/** Reading blocks the event loop until the next write, and references alone fill a batch late. */
-const TURN_BYTES = 16 * 1024 * 1024;
+import { encodeReference } from './foreign-values';
 
 /** A put, or without `pair` a deletion. */
 export interface ForeignChange {
   readonly main: Revision;
   readonly key: Uint8Array;
   readonly pair: KeyValue | undefined;
-  /** Where the other store can read the value again, in a form of its choice. */
-  readonly address: Uint8Array;
+  /** Where the value begins in the other store's file. */
+  readonly offset: number;
 }
 
 /** The extent of a replay. A revision is 0 if there is no such change. */
@@ -55,11 +54,22 @@ export async function replayChanges(
 ): Promise<Replayed> {
   const writer = new RecordWriter();
   const maker = new CurrentRecordMaker();
+  const hasher = new CurrentRecordHasher();
   const unwritten = new Map<string, CurrentRecord | undefined>();
   const find = (key: Uint8Array): CurrentRecord | undefined => {
     if (unwritten.has(bytesId(key))) return unwritten.get(bytesId(key));
     const value = engine.getSync(currentKey(key));
     return value && decodeCurrent(engine.location, currentKey(key), value);
+  };
+  const withReference = (
+    pair: KeyValue,
+    sub: number,
+    offset: number,
+    crc: number,
+  ): CurrentRecord => {
+    const hash = hasher.hash(pair, sub);
+    const value = encodeReference({ offset, length: pair.value.length, crc, hash });
+    return maker.make({ ...pair, value }, sub);
   };
   let firstLogged = 0;
   let lastRevision = 0;
@@ -67,14 +77,14 @@ export async function replayChanges(
   let readBytes = 0;
   /** The first change of a revision is written last, since it holds their count. */
   let head: ReturnType<typeof loggedChange> | undefined;
-  for (const { main, key, pair, address } of changes) {
+  for (const { main, key, pair, offset } of changes) {
     if (main !== lastRevision) {
       if (head !== undefined) putChange(writer, bulk, head, count);
       [lastRevision, count] = [main, 0];
     }
     const sub = count++;
     const valueCrc = pair === undefined ? 0 : crc32(pair.value);
-    const record = pair && maker.make({ ...pair, value: referenceTo(valueCrc, address) }, sub);
+    const record = pair && withReference(pair, sub, offset, valueCrc);
     if (main >= logFrom) {
       firstLogged ||= main;
       const previous = find(key);
@@ -87,7 +97,8 @@ export async function replayChanges(
     else bulk.put(record.engineKey, record.engineValue);
     unwritten.set(bytesId(key), record);
     readBytes += pair?.value.length ?? 0;
-    if (!bulk.isDue && readBytes < TURN_BYTES) continue;
+    // Reading blocks the event loop until the next write, and references alone fill a batch late.
+    if (!bulk.isDue && readBytes < DEFAULT_TUNING.turnBytes) continue;
     readBytes = 0;
     await bulk.write();
     unwritten.clear();
@@ -111,7 +122,7 @@ async function writeLogCrcs(engine: KvEngine, bulk: BulkWriter): Promise<number>
       }
       logCrc = continueLogCrc(logCrc, record.crcInput);
     }
-    if (bulk.isDue) await bulk.write();
+    if (bulk.isDue) await bulk.startWrite();
   }
   if (head !== undefined) putLogCrc(writer, bulk, head, logCrc);
   return logCrc;

@@ -1,7 +1,7 @@
 /** Snapshots of another store's changes, in cases that a real etcd does not produce on demand. */
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
-import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE } from '../../auth';
 import { MemoryEngine } from '../../engine';
@@ -9,23 +9,24 @@ import type { Revision } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { buildSnapshot, type ForeignState } from './snapshot-builder';
 import { SnapshotCheck } from './snapshot-check';
+import { VALUE_BYTES_MAX } from './snapshot-format';
 
-/** A store without leases, in which `values` were put under one key. Each is its own address. */
+/** A store without leases, in which `values` were put under one key. Offsets are their indexes. */
 function stateOf(leaseId: string, ...values: readonly string[]): ForeignState {
   const key = utf8('a');
   const createRevision = 2 as Revision;
   const changes = values.map(utf8).map((value, i) => {
     const main = (createRevision + i) as Revision;
     const pair = { key, value, createRevision, modRevision: main, version: 1 + i, leaseId };
-    return { main, key, pair, address: value };
+    return { main, key, pair, offset: i };
   });
   const rest = { compactRevision: createRevision, leases: new Map(), auth: EMPTY_AUTH_TABLE };
-  return { ...rest, changes, readValue: (address) => address };
+  return { ...rest, changes, readValue: (target, i) => target.set(utf8(values[i]!)) };
 }
 
 t.test('a value that changes during a conversion is rejected', async (t) => {
   for (const changed of ['old', 'new']) {
-    const readValue = (at: Uint8Array) => (fromUtf8(at) === changed ? utf8('bad') : at);
+    const { readValue } = stateOf(NO_ID, ...['old', 'new'].map((v) => v.replace(changed, 'bad')));
     const state = { ...stateOf(NO_ID, 'old', 'new'), readValue };
     const built = buildSnapshot(state, new MemoryEngine(), true);
     const read = built.then(({ pieces }) => buffer(pieces()));
@@ -57,4 +58,14 @@ t.test('the longest key is converted with its history, and a longer one is rejec
   };
   await t.resolves(convert(STORE_LIMITS.keyBytesMax, 'old', 'new'));
   await t.rejects(convert(STORE_LIMITS.keyBytesMax + 1, 'new'), { code: 'STORE_TOO_LARGE' });
+});
+
+t.test('a value that is too large is named, and not passed on as a corrupt record', async (t) => {
+  const state = stateOf(NO_ID, 'x'.repeat(VALUE_BYTES_MAX), 'new');
+  const { header, pieces } = await buildSnapshot(state, new MemoryEngine(), true);
+  const check = new SnapshotCheck(header);
+  const read = async () => {
+    for await (const piece of pieces()) check.look(piece);
+  };
+  await t.rejects(read, new RegExp(`an old version of "a" .${VALUE_BYTES_MAX + 1} bytes`));
 });

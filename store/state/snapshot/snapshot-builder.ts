@@ -1,5 +1,5 @@
 /** Builds a snapshot without members from the changes, leases and users of another store. */
-import { emptyHash128, type Hash128 } from '../../../base/encoding/hash128';
+import { addHash128, emptyHash128, type Hash128 } from '../../../base/encoding/hash128';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
 import { chunksOf, type EngineEntry, type KvEngine } from '../../engine';
@@ -28,11 +28,12 @@ import {
 } from '../../mvcc';
 import { BulkWriter } from './bulk-writer';
 import { replayChanges, type ForeignChange } from './foreign-replay';
-import { ForeignValues, type ReadValue } from './foreign-values';
+import { decodeReference, ForeignRecord, type ReadValue } from './foreign-values';
 import {
   encodeEnd,
-  encodeRecords,
   encodeSnapshotHeader,
+  framedBytes,
+  PieceWriter,
   VALUE_BYTES_MAX,
   valueBytesMaxOf,
 } from './snapshot-format';
@@ -84,9 +85,7 @@ export async function buildSnapshot(
     state.revision ?? state.compactRevision,
     replayed.lastRevision,
   ) as Revision;
-  const values = new ForeignValues(engine.location, state.readValue);
-  const indexed = await indexKeys(engine, values, bulk, requestBytesMax);
-  const { stateHash, leaseIds, largeKeys, keys } = indexed;
+  const { stateHash, leaseIds, largeKeys, keys } = await indexKeys(engine, bulk, requestBytesMax);
   const missingLeases = [...leaseIds].filter((id) => !state.leases.has(id));
   for (const leaseId of [...state.leases.keys(), ...missingLeases]) {
     const ttlSeconds = state.leases.get(leaseId) ?? STORE_LIMITS.leaseTtlSecondsMax;
@@ -113,13 +112,13 @@ export async function buildSnapshot(
   await bulk.write();
   const appliedValue = engine.getSync(META_KEYS.applied) as Uint8Array;
   const header = encodeSnapshotHeader({ schema: SCHEMA_VERSION, clusterId: NO_ID, appliedValue });
-  return { header, pieces: () => encodeStream(engine, values), missingLeases, largeKeys, keys };
+  const pieces = (): AsyncIterable<Uint8Array> => encodeStream(engine, state.readValue);
+  return { header, pieces, missingLeases, largeKeys, keys };
 }
 
-/** Hashes the current keys, and attaches them to their leases. */
+/** Sums the hashes of the current keys, and attaches them to their leases. */
 async function indexKeys(
   engine: KvEngine,
-  values: ForeignValues,
   bulk: BulkWriter,
   requestBytesMax: number,
 ): Promise<{
@@ -136,42 +135,42 @@ async function indexKeys(
   for await (const chunk of chunksOf(engine.iterate(namespaceBounds(NAMESPACE.current)))) {
     keys += chunk.length;
     for (const entry of chunk) {
-      const record = values.current(entry);
-      addToStateHash(stateHash, record);
-      const { leaseId } = record.keyValue;
-      const bytes = record.keyValue.key.length + record.keyValue.value.length;
-      if (bytes > requestBytesMax) largeKeys.push(describeSize(record.keyValue));
+      const { keyValue } = decodeCurrent(engine.location, entry.key, entry.value);
+      const { key, leaseId } = keyValue;
+      const { hash, length } = decodeReference(keyValue.value);
+      addHash128(stateHash, hash);
+      if (key.length + length > requestBytesMax) largeKeys.push(describeSize(keyValue));
       if (leaseId === NO_ID) continue;
-      putAttachment(writer, bulk, leaseId, record.keyValue.key);
+      putAttachment(writer, bulk, leaseId, key);
       leaseIds.add(leaseId);
     }
-    if (bulk.isDue) await bulk.write();
+    if (bulk.isDue) await bulk.startWrite();
   }
   return { stateHash, leaseIds, largeKeys, keys };
 }
 
-async function* encodeStream(engine: KvEngine, values: ForeignValues): AsyncGenerator<Uint8Array> {
+async function* encodeStream(engine: KvEngine, read: ReadValue): AsyncGenerator<Uint8Array> {
   const counted = snapshotParts().filter(({ isOptional }) => !isOptional);
   const counts = new Map(counted.map(({ namespace }) => [namespace, 0]));
   const tooLarge: string[] = [];
-  const records: EngineEntry[] = [];
+  const records: ForeignRecord[] = [];
   let bytes = 0;
   for await (const chunk of chunksOf(engine.iterate({ start: Uint8Array.of(NAMESPACE.meta) }))) {
     for (const entry of chunk) {
-      const { key, value } = values.complete(entry);
-      if (isTooLarge(key, value)) tooLarge.push(describeRecord(engine.location, key, value));
+      const record = new ForeignRecord(engine.location, entry);
+      if (isTooLarge(record)) tooLarge.push(describeRecord(engine.location, entry));
       // The reader would call such a record corrupt. The rest is read only to name them all.
       if (tooLarge.length > 0) continue;
-      const namespace = key[0] as number;
+      const namespace = record.key[0] as number;
       counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
-      records.push({ key, value });
-      bytes += key.length + value.length;
+      records.push(record);
+      bytes += framedBytes(record.key.length) + framedBytes(record.valueBytes);
       if (bytes < PIECE_BYTES) continue;
+      yield encodePiece(records.splice(0), bytes, read);
       bytes = 0;
-      yield encodeRecords(records.splice(0));
     }
   }
-  if (records.length > 0) yield encodeRecords(records);
+  if (records.length > 0) yield encodePiece(records, bytes, read);
   if (tooLarge.length > 0) {
     throw storeError(
       'STORE_TOO_LARGE',
@@ -183,15 +182,25 @@ async function* encodeStream(engine: KvEngine, values: ForeignValues): AsyncGene
   yield encodeEnd(counts);
 }
 
-function isTooLarge(key: Uint8Array, value: Uint8Array): boolean {
+function encodePiece(
+  records: readonly ForeignRecord[],
+  bytes: number,
+  read: ReadValue,
+): Uint8Array {
+  const piece = new PieceWriter(bytes);
+  for (const record of records) record.writeValue(piece.add(record.key, record.valueBytes), read);
+  return piece.finish();
+}
+
+function isTooLarge({ key, valueBytes }: ForeignRecord): boolean {
   const isHistory = key[0] === NAMESPACE.history;
   // The history's keys are escaped, which at most doubles them, and end with a revision.
   const keyBytesMax = isHistory ? 2 * STORE_LIMITS.keyBytesMax + 14 : STORE_LIMITS.keyBytesMax;
   const isKeyTooLong = key.length - 1 > keyBytesMax && (isHistory || key[0] === NAMESPACE.current);
-  return isKeyTooLong || value.length > valueBytesMaxOf(key);
+  return isKeyTooLong || valueBytes > valueBytesMaxOf(key);
 }
 
-function describeRecord(location: string, key: Uint8Array, value: Uint8Array): string {
+function describeRecord(location: string, { key, value }: EngineEntry): string {
   if (key[0] === NAMESPACE.current)
     return describeSize(decodeCurrent(location, key, value).keyValue);
   if (key[0] !== NAMESPACE.history) return `record ${describeKey(key)}`;
@@ -200,5 +209,5 @@ function describeRecord(location: string, key: Uint8Array, value: Uint8Array): s
 
 function describeSize({ key, value }: KeyValue): string {
   const name = describeKey(currentKey(key)).replace(/^\w+ /, '');
-  return `${name} (${key.length + value.length} bytes)`;
+  return `${name} (${key.length + decodeReference(value).length} bytes)`;
 }

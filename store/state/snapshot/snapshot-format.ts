@@ -16,6 +16,7 @@
  *
  * which releases up to 0.7.0 reject. Their sender then falls back on the records.
  */
+import { assert } from '../../../base/assert';
 import { copyBytes } from '../../../base/encoding/bytes';
 import { varintLength, VarintReader, writeVarint } from '../../../base/encoding/varint';
 import type { EngineEntry } from '../../engine';
@@ -106,22 +107,45 @@ export function decodeFilesHeader(location: string, header: Uint8Array): FilesHe
 
 /** The size of a record in a stream. */
 export function encodedBytes({ key, value }: EngineEntry): number {
-  return varintLength(key.length) + key.length + varintLength(value.length) + value.length;
+  return framedBytes(key.length) + framedBytes(value.length);
+}
+
+/** The size of a key or value of this length in a stream. */
+export function framedBytes(length: number): number {
+  return varintLength(length) + length;
+}
+
+/** A piece of a stream, whose values are written in place. */
+export class PieceWriter {
+  readonly #bytes: Uint8Array;
+  #at = 0;
+
+  /** `length` is that of all records in the stream. */
+  constructor(length: number) {
+    this.#bytes = new Uint8Array(length);
+  }
+
+  /** Appends a record, and returns the place of its value, which the caller fills. */
+  add(key: Uint8Array, valueBytes: number): Uint8Array {
+    const bytes = this.#bytes;
+    const keyAt = writeVarint(bytes, this.#at, key.length);
+    bytes.set(key, keyAt);
+    const valueAt = writeVarint(bytes, keyAt + key.length, valueBytes);
+    this.#at = valueAt + valueBytes;
+    return bytes.subarray(valueAt, this.#at);
+  }
+
+  finish(): Uint8Array {
+    assert(this.#at === this.#bytes.length, 'the records fill their piece');
+    return this.#bytes;
+  }
 }
 
 /** The records as one byte string. */
 export function encodeRecords(records: readonly EngineEntry[]): Uint8Array {
-  const length = records.reduce((sum, record) => sum + encodedBytes(record), 0);
-  const bytes = new Uint8Array(length);
-  let at = 0;
-  for (const { key, value } of records) {
-    at = writeVarint(bytes, at, key.length);
-    bytes.set(key, at);
-    at = writeVarint(bytes, at + key.length, value.length);
-    bytes.set(value, at);
-    at += value.length;
-  }
-  return bytes;
+  const piece = new PieceWriter(records.reduce((sum, record) => sum + encodedBytes(record), 0));
+  for (const { key, value } of records) piece.add(key, value.length).set(value);
+  return piece.finish();
 }
 
 /** Encodes the end marker with the record counts. */
