@@ -176,7 +176,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     rule: 'S30',
     patches: [
       {
-        file: 'store/mvcc/count-index.ts',
+        file: 'store/mvcc/blocks/count-index.ts',
         old: `...unknownBlock(start, revision)`,
         new: `...unknownBlock(start, 0 * revision)`,
       },
@@ -187,7 +187,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'merged blocks of the count index forget that keys were deleted',
     rule: 'S30',
     patches: [
-      { file: 'store/mvcc/count-index.ts', old: 'inheritRevisions(left, right);', new: '' },
+      { file: 'store/mvcc/blocks/count-index.ts', old: 'inheritRevisions(left, right);', new: '' },
     ],
     killers: [storage()],
   },

@@ -18,7 +18,7 @@ export {
   type CountPlan,
   type DueBlock,
   type KnownKeys,
-} from './count-index';
+} from './blocks/count-index';
 export { CountsBuilder, decodeCounts, putCounts } from './counts-record';
 export {
   addToStateHash,

@@ -19,12 +19,12 @@
  * LevelDB keeps overwritten and deleted records until it merges them, and a scan steps over each.
  * So a hot block, one with many such records, also keeps its keys once a read has wanted them.
  */
-import { assert } from '../../base/assert';
-import { bytesId } from '../../base/encoding/bytes';
-import { mark } from '../../base/mark';
-import type { KeyRange } from '../kv';
-import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
-import { sumOfCounts, type BlockCount } from './counts-record';
+import { assert } from '../../../base/assert';
+import { bytesId } from '../../../base/encoding/bytes';
+import { mark } from '../../../base/mark';
+import type { KeyRange } from '../../kv';
+import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
+import { sumOfCounts, type BlockCount } from '../counts-record';
 
 /** Upper bounds on when a block's keys changed. */
 interface Revisions {
