@@ -12,13 +12,9 @@ export {
   sealRecord,
 } from './checked-record';
 export { dueRevisions, supersededKey } from './compaction-plan';
-export {
-  CountIndex,
-  fillsBlock,
-  type CountPlan,
-  type DueBlock,
-  type KnownKeys,
-} from './blocks/count-index';
+export { CountIndex, fillsBlock, type CountPlan, type DueBlock } from './blocks/count-index';
+export type { KnownKeys } from './blocks/hot-keys';
+export type { KeySetChanges } from './blocks/key-set-changes';
 export { CountsBuilder, decodeCounts, putCounts } from './counts-record';
 export {
   addToStateHash,

@@ -8,16 +8,8 @@
  *   count    256             311          not known yet              901: too large
  *                                         ^ due                      ^ due: to be split
  *
- * Keys are `bytesId` strings, one character a byte: they compare as the bytes do.
- *
  * Creating a key costs one addition. Splitting a block requires reading all its keys, so the owner
  * decides when to do it. Until then a count reads larger edges, and marks those blocks as wanted.
- *
- * Each block also knows when its set of keys last changed, and when it last lost a key. From the
- * first revision on it has had the same count. From the second on, its keys all still exist.
- *
- * LevelDB keeps overwritten and deleted records until it merges them, and a scan steps over each.
- * So a hot block, one with many such records, also keeps its keys once a read has wanted them.
  */
 import { assert } from '../../../base/assert';
 import { bytesId } from '../../../base/encoding/bytes';
@@ -25,33 +17,9 @@ import { mark } from '../../../base/mark';
 import type { KeyRange } from '../../kv';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import { sumOfCounts, type BlockCount } from '../counts-record';
-
-/** Upper bounds on when a block's keys changed. */
-interface Revisions {
-  /** No key was created or deleted after it. */
-  keySetRevision: number;
-  /** No key was deleted after it. */
-  deleteRevision: number;
-}
-
-/** Keys from `start` up to the start of the next block. */
-interface Block extends Revisions {
-  readonly start: string;
-  /** Undefined until its keys were read. */
-  count: number | undefined;
-  /** A read had to scan this block while it was due. */
-  isWanted: boolean;
-  /** How many of its records were recently overwritten or deleted. */
-  stale: number;
-  /** The block's keys in order, if it is hot and they were read. */
-  ids?: string[] | undefined;
-}
-
-/** The leading keys of a range, and the rest of it, which must be scanned. */
-export interface KnownKeys {
-  readonly ids: readonly string[];
-  readonly rest: KeyRange | undefined;
-}
+import { bytesOf, findBlock, partsOf, rangeOf, unknownBlock, type Block } from './block';
+import { HotKeys, inheritKeys } from './hot-keys';
+import { inheritRevisions, KeySetChanges } from './key-set-changes';
 
 /** How to count a range: the sum of the known blocks, and the parts that must be scanned. */
 export interface CountPlan {
@@ -67,13 +35,14 @@ export interface DueBlock {
 
 /** An in-memory index of key counts, by block of the current column. */
 export class CountIndex {
+  /** These two keep their own facts in the same blocks. */
+  readonly hotKeys: HotKeys;
+  readonly keySet: KeySetChanges;
   /** In key order, without gaps: the first starts below every key. */
   readonly #blocks: Block[];
   /** Blocks that were never read, are too large, or are hot and lack their keys. */
   readonly #due: Set<Block>;
   readonly #sizes: StoreTuning['countBlocks'];
-  readonly #hot: StoreTuning['hotBlocks'];
-  #staleRecords = 0;
 
   /** `revision` is that of the state, about whose earlier changes the index knows nothing. */
   constructor(
@@ -83,9 +52,13 @@ export class CountIndex {
   ) {
     assert(counts[0]?.start === '', 'the first block starts below every key');
     this.#sizes = countBlocks;
-    this.#hot = hotBlocks;
     this.#blocks = counts.map(({ start, count }) => ({ ...unknownBlock(start, revision), count }));
     this.#due = new Set(this.#blocks.filter(({ count = Infinity }) => count > countBlocks.keysMax));
+    this.keySet = new KeySetChanges(this.#blocks);
+    this.hotKeys = new HotKeys(this.#blocks, hotBlocks, (block) => {
+      block.isWanted = true;
+      this.#due.add(block);
+    });
   }
 
   /** The blocks as they are now. They change with the index. */
@@ -117,52 +90,18 @@ export class CountIndex {
   change(id: string, difference: 1 | 0 | -1): void {
     const at = this.#find(id);
     const block = this.#blocks[at] as Block;
-    if (difference !== 1) this.#addStale(block);
+    if (difference !== 1) this.hotKeys.addStale(block);
     if (block.count === undefined || difference === 0) return;
     block.count += difference;
     assert(block.count >= 0, 'only keys that were counted are deleted', { count: block.count });
-    const { ids } = block;
-    if (difference === -1) ids?.splice(ids.indexOf(id), 1);
-    else ids?.splice(ids.findLastIndex((each) => each < id) + 1, 0, id);
-    if (this.#isLong(id) || !this.#isHot(block)) block.ids = undefined;
+    this.hotKeys.change(block, id, difference);
     if (block.count > this.#sizes.keysMax) {
       this.#due.add(block);
     } else if (difference === -1) {
-      if (!block.isWanted || !this.#isHot(block)) this.#due.delete(block);
+      if (!block.isWanted || !this.hotKeys.isHot(block)) this.#due.delete(block);
       this.#merge(at);
       this.#merge(at - 1);
     }
-  }
-
-  /** Records that a key was created or deleted at `revision`, which is the latest, or before. */
-  changeKeySet(id: string, revision: number, isDeletion: boolean): void {
-    const block = this.#blocks[this.#find(id)] as Block;
-    block.keySetRevision = revision;
-    if (isDeletion) block.deleteRevision = revision;
-  }
-
-  /** The parts of a range in blocks whose `field` is above `revision`. */
-  changedSince({ start, end }: KeyRange, revision: number, field: keyof Revisions): KeyRange[] {
-    const parts: KeyRange[] = [];
-    const from = bytesId(start);
-    const to = end && bytesId(end);
-    if (to !== undefined && from >= to) return parts;
-    let joinsLast = false;
-    for (let at = this.#find(from); at < this.#blocks.length; at++) {
-      const block = this.#blocks[at] as Block;
-      if (to !== undefined && block.start >= to) break;
-      const isChanged = block[field] > revision;
-      if (isChanged) {
-        const next = this.#blocks[at + 1]?.start;
-        const joined = joinsLast ? parts.pop() : undefined;
-        parts.push({
-          start: joined?.start ?? (block.start > from ? bytesOf(block.start) : start),
-          end: next !== undefined && (to === undefined || next < to) ? bytesOf(next) : end,
-        });
-      }
-      joinsLast = isChanged;
-    }
-    return parts;
   }
 
   /** Drops the counts of the blocks that overlap a range, which was deleted at `revision`. */
@@ -196,50 +135,20 @@ export class CountIndex {
   }
 
   /** Plans a count of the range at the current revision. */
-  plan({ start, end }: KeyRange): CountPlan {
+  plan(range: KeyRange): CountPlan {
     const unread: KeyRange[] = [];
-    const from = bytesId(start);
-    const to = end === undefined ? undefined : bytesId(end);
-    if (to !== undefined && from >= to) return { counted: 0, unread };
     let counted = 0;
-    for (let at = this.#find(from); at < this.#blocks.length; at++) {
-      const block = this.#blocks[at] as Block;
-      if (to !== undefined && block.start >= to) break;
-      const next = this.#blocks[at + 1]?.start;
-      const isInside = to === undefined || (next !== undefined && next <= to);
-      if (block.count !== undefined && isInside && block.start >= from) {
-        counted += block.count;
-        continue;
-      }
-      if (this.#hasIds(block)) {
-        counted += idsBetween(block, from, to).length;
+    for (const part of partsOf(this.#blocks, range)) {
+      const { block, isWhole } = part;
+      const count = (isWhole ? block.count : undefined) ?? this.hotKeys.idsOf(part)?.length;
+      if (count !== undefined) {
+        counted += count;
         continue;
       }
       if (this.#due.has(block)) block.isWanted = true;
-      unread.push({
-        start: block.start > from ? bytesOf(block.start) : start,
-        end: isInside && next !== undefined ? bytesOf(next) : end,
-      });
+      unread.push(rangeOf(part));
     }
     return { counted, unread };
-  }
-
-  /** The current keys of a range, as far as it begins with hot blocks. */
-  knownKeys(range: KeyRange): KnownKeys {
-    const from = bytesId(range.start);
-    const to = range.end && bytesId(range.end);
-    const ids: string[] = [];
-    for (let at = this.#find(from); at < this.#blocks.length; at++) {
-      const block = this.#blocks[at] as Block;
-      if (to !== undefined && block.start >= to) break;
-      if (!this.#hasIds(block)) {
-        const rest = block.start > from ? { ...range, start: bytesOf(block.start) } : range;
-        return { ids, rest };
-      }
-      mark('keys of a hot block looked up');
-      ids.push(...idsBetween(block, from, to));
-    }
-    return { ids, rest: undefined };
   }
 
   /** The block to read next, if any. Blocks that a count had to scan come first. */
@@ -263,13 +172,13 @@ export class CountIndex {
     assert(old.start === start && old.count === count, 'the block is as it was when it was due');
     const pieces = Math.max(1, Math.round(ids.length / this.#sizes.newKeys));
     const blocks: Block[] = [];
-    const stale = ids.some((id) => this.#isLong(id)) ? 0 : old.stale / pieces;
+    const stale = this.hotKeys.mayKeep(ids) ? old.stale / pieces : 0;
     for (let i = 0; i < pieces; i++) {
       const first = Math.floor((i * ids.length) / pieces);
       const own = ids.slice(first, Math.floor(((i + 1) * ids.length) / pieces));
       const pieceStart = i === 0 ? start : (ids[first] as string);
       const block: Block = { ...old, start: pieceStart, count: own.length, isWanted: false, stale };
-      block.ids = this.#isHot(block) ? own : undefined;
+      block.ids = this.hotKeys.isHot(block) ? own : undefined;
       blocks.push(block);
     }
     if (!isWhole && !fillsBlock(range, ids)) {
@@ -293,32 +202,6 @@ export class CountIndex {
     this.#due.add(rest);
   }
 
-  /** Makes a hot block due if it lacks its keys. */
-  #hasIds(block: Block): boolean {
-    if (block.ids === undefined && this.#isHot(block)) {
-      block.isWanted = true;
-      this.#due.add(block);
-    }
-    return block.ids !== undefined;
-  }
-
-  #isHot({ stale, count = Infinity }: Block): boolean {
-    return stale >= this.#hot.staleMin + this.#hot.stalePerKey * count;
-  }
-
-  #isLong(id: string): boolean {
-    return id.length > this.#hot.keyBytesMax;
-  }
-
-  #addStale(changed: Block): void {
-    changed.stale += 1;
-    if (++this.#staleRecords % this.#hot.halfLife !== 0) return;
-    for (const block of this.#blocks) {
-      block.stale /= 2;
-      if (!this.#isHot(block)) block.ids = undefined;
-    }
-  }
-
   #nextDue(): Block | undefined {
     let first: Block | undefined;
     for (const block of this.#due) {
@@ -328,16 +211,8 @@ export class CountIndex {
     return first;
   }
 
-  /** The index of the block that contains `id`. */
   #find(id: string): number {
-    let low = 0;
-    let high = this.#blocks.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >> 1;
-      if ((this.#blocks[middle] as Block).start <= id) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return findBlock(this.#blocks, id);
   }
 
   /** Merges a block with its successor if both are small. */
@@ -348,9 +223,8 @@ export class CountIndex {
     if (left.count + right.count > this.#sizes.mergedKeysMax) return;
     mark('count blocks merged');
     left.count += right.count;
-    left.stale += right.stale;
     inheritRevisions(left, right);
-    left.ids = right.ids && left.ids?.concat(right.ids);
+    inheritKeys(left, right);
     this.#due.delete(right);
     this.#blocks.splice(at + 1, 1);
   }
@@ -359,28 +233,4 @@ export class CountIndex {
 /** Whether no key can follow the last of `ids` in a block. Its remainder would have no range. */
 export function fillsBlock({ end }: KeyRange, ids: readonly string[]): boolean {
   return end !== undefined && ids.length > 0 && bytesId(end) === `${ids.at(-1) as string}\0`;
-}
-
-function unknownBlock(start: string, revision: number): Block {
-  return {
-    start,
-    count: undefined,
-    keySetRevision: revision,
-    deleteRevision: revision,
-    isWanted: false,
-    stale: 0,
-  };
-}
-
-function inheritRevisions(block: Block, from: Block): void {
-  block.keySetRevision = Math.max(block.keySetRevision, from.keySetRevision);
-  block.deleteRevision = Math.max(block.deleteRevision, from.deleteRevision);
-}
-
-function idsBetween({ ids = [] }: Block, from: string, to: string | undefined): string[] {
-  return ids.filter((id) => id >= from && (to === undefined || id < to));
-}
-
-function bytesOf(id: string): Uint8Array {
-  return Buffer.from(id, 'latin1');
 }

@@ -23,6 +23,7 @@ import {
   type CountIndex,
   type CountPlan,
   type DueBlock,
+  type KeySetChanges,
   type KnownKeys,
   type RecordSink,
   type StagedKey,
@@ -90,6 +91,11 @@ export class KeyCounter {
     this.#serial = serial;
   }
 
+  /** Where keys were created and deleted. */
+  get keySet(): KeySetChanges {
+    return this.#index.keySet;
+  }
+
   /** Whether {@link readSlice} has something to do. */
   get isDue(): boolean {
     return this.#index.isDue;
@@ -122,7 +128,7 @@ export class KeyCounter {
 
   /** Records what a batch that ends at `revision` has done to a key, once visible. */
   apply({ id, base, record, wasDeleted }: Readonly<StagedKey>, revision: Revision): void {
-    if (wasDeleted || base === undefined) this.#index.changeKeySet(id, revision, wasDeleted);
+    if (wasDeleted || base === undefined) this.keySet.record(id, revision, wasDeleted);
     if (base !== undefined) this.change(id, record === undefined ? -1 : 0);
     else if (record !== undefined) this.change(id, 1);
   }
@@ -154,21 +160,16 @@ export class KeyCounter {
    */
   plan(range: KeyRange, revision: Revision): PastCountPlan {
     const index = this.#index;
-    const changed = revision === 0 ? [] : index.changedSince(range, revision, 'keySetRevision');
+    const changed = revision === 0 ? [] : this.keySet.changedSince(range, revision);
     return {
       same: subtractRanges(range, changed).map((part) => index.plan(part)),
       changed: changed.map((part) => ({ ...index.plan(part), range: part })),
     };
   }
 
-  /** False only if no key of the range was deleted after `revision`, up to now. */
-  mayHaveDeleted(range: KeyRange, revision: Revision): boolean {
-    return this.#index.changedSince(range, revision, 'deleteRevision').length > 0;
-  }
-
   /** Prepares a walk, with the same timing as {@link plan}. */
   knownKeys(range: KeyRange): KnownKeys {
-    return this.#index.knownKeys(range);
+    return this.#index.hotKeys.knownKeys(range);
   }
 
   /** The number of keys, by a plan made for `read.view`. */

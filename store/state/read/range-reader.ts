@@ -164,7 +164,7 @@ export class RangeReader {
       range,
       revision,
       known: this.#counter.knownKeys(range),
-      mayHaveDeleted: (part) => this.#counter.mayHaveDeleted(part, revision),
+      mayHaveDeleted: (part) => this.#counter.keySet.mayHaveDeleted(part, revision),
       newerView: () => this.#fastView(revision),
     };
   }
