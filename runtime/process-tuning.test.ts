@@ -122,11 +122,11 @@ t.test("a replica's buffers and young generation follow its memory limit", async
     restore();
     const { flushBytes, queuedWriteBytes, etcdClientBytes } = memory;
     const sizes = [flushBytes, retention.releaseEveryBytes, queuedWriteBytes, etcdClientBytes];
-    return sizes.map((bytes) => Math.round(bytes / MIB));
+    return [...sizes, memory.changeIndexBytes].map((bytes) => Math.round(bytes / MIB));
   };
-  for (const mib of [0, 2048, 2 ** 44]) t.strictSame(sizesAt(mib), [16, 24, 256, 512]);
-  t.strictSame(sizesAt(512), [12, 18, 55, 256]);
-  t.strictSame(sizesAt(100), [4, 6, 16, 256]);
+  for (const mib of [0, 2048, 2 ** 44]) t.strictSame(sizesAt(mib), [16, 24, 256, 512, 32]);
+  t.strictSame(sizesAt(512), [12, 18, 55, 256, 8]);
+  t.strictSame(sizesAt(100), [4, 6, 16, 256, 2]);
   const limited = `process.constrainedMemory = () => ${256 * MIB}; ${MODULE}.limitHeapGrowth();`;
   const size = await largestSemiSpace(['-e', limited + LOAD]);
   t.ok(size < 12, `${size} MiB`);

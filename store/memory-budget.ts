@@ -9,6 +9,8 @@ const BASE_BYTES = 128 * MIB;
 export interface MemoryBudget {
   /** What is written between two flushes. LevelDB holds twice that, and the Raft log 1.5 times. */
   readonly flushBytes: number;
+  /** The index of recent changes, which speeds up reads at older revisions. */
+  readonly changeIndexBytes: number;
   /** Writes that wait for admission. Each is held twice: as its request, and as its entry. */
   readonly queuedWriteBytes: number;
   /** Partial requests and unsent responses of the etcd API. */
@@ -21,6 +23,7 @@ export function memoryBudget(limitBytes = Infinity): MemoryBudget {
     Math.min(max, Math.max(min, Math.floor((limitBytes - BASE_BYTES) / divisor)));
   return {
     flushBytes: share(32, 4 * MIB, 16 * MIB),
+    changeIndexBytes: share(48, 2 * MIB, 32 * MIB),
     queuedWriteBytes: share(7, 16 * MIB, STORE_LIMITS.queuedWriteBytesMax),
     etcdClientBytes: share(1.5, 256 * MIB, 512 * MIB),
   };

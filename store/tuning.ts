@@ -178,22 +178,29 @@ const READS = {
   scanChunk: { records: 500, recordsMax: 1_000 },
   /** Lookups of one turn, which take a millisecond. The `leading` ones go to LevelDB's threads. */
   lookupChunk: { leading: 4, records: 128, bytes: MIB },
-  /** Costs of reading an older revision, in reads of one small record. */
-  pastCost: {
-    lookup: 4,
-    seek: 16,
-    perByte: 1 / 2_048,
-    /** Bounds the memory of the keys from the revision log. */
-    logMax: 16_384,
+  /** The memory of the change index: 32 bytes for a change, and about 100 for a changed key. */
+  changeIndexBytes: 32 * MIB,
+  changeIndex: {
+    /** A full index drops one of these, and a read far back searches them all. */
+    segments: 16,
+    /** The keys of a segment that one search passes. It exceeds a chunk of current keys. */
+    searchedKeys: 1_024,
   },
-  /** The limits of one trip through the history, which takes a few milliseconds. */
-  pastTrip: {
-    lanes: 128,
-    records: 1_024,
-    bytes: MIB,
-    /** How many trips' worth of versions may wait for the first lane. */
-    heldMax: 8,
+  /** The scan for a revision that the change index does not reach. */
+  historyScan: {
+    /** A seek costs about as much as passing this many versions of a key, or this many bytes. */
+    runRecords: 16,
+    runBytes: 32 * KIB,
+    /** The records of the revision log that are read in the hope of saving one seek. */
+    loggedPerKey: 8,
+    /** The limits of one trip, which takes a few milliseconds. */
+    stretches: 128,
+    records: 2_048,
+    /** How many found versions and stretches may wait for the first stretch. */
+    heldMax: 2_048,
   },
+  /** The old versions that one turn looks up. That fits a page of 500 and one more pair. */
+  pastLookups: 512,
   /** One read of past events, small enough to let other work run in between. */
   eventSlice: { bytesMax: MIB, eventsMax: 1_000 },
   /** Large values fill a slice within the first chunk. Four more reach `eventsMax` exactly. */

@@ -5,9 +5,7 @@ const READS = test('raft/core/read-index');
 const SCRIPTS = test('raft/core/scripts');
 const LEASE_READS = test('raft/node/stall');
 const LEASE_READ = test('store/replica/lease-read');
-const PAST_VERSIONS = 'store/state/read/past-versions.ts';
-const LOGGED_VERSIONS = 'store/state/read/logged-versions.ts';
-const HISTORY_LANE = 'store/state/read/history-lane.ts';
+const PAST = 'store/state/read/past';
 const PAST_READS = test('store/state/read/past-reads');
 const RANGE_READER = test('store/state/read/range-reader');
 
@@ -134,29 +132,31 @@ export const READ_MUTANTS: readonly Mutant[] = [
     killers: [test('store/replica/snapshots/snapshot')],
   },
   {
-    name: 'a past list trusts a revision log that has lost a record',
+    name: 'a past count trusts a revision log that has lost a record',
     rule: 'S7',
-    patches: [{ file: LOGGED_VERSIONS, old: ' && changesLeft === 0', new: '' }],
-    killers: [RANGE_READER],
-  },
-  {
-    name: 'a past list reads the revision log during a sweep',
-    rule: 'S9',
-    patches: [{ file: PAST_VERSIONS, old: 'cost: isLogged ?', new: 'cost: true ?' }],
-    killers: [RANGE_READER],
-  },
-  {
-    name: 'concurrent lanes read values beyond the size of a trip',
-    rule: 'S9',
     patches: [
-      { file: HISTORY_LANE, old: 'tally.bytes >= view.tuning.pastTrip.bytes || ', new: '' },
+      { file: 'store/state/read/logged-changes.ts', old: ' || change.sub !== next.sub', new: '' },
     ],
-    killers: [PAST_READS],
+    killers: [RANGE_READER],
   },
   {
-    name: 'a lane ends when a full trip leaves its values unread',
+    name: 'the change index answers for revisions before a sweep',
+    rule: 'S9',
+    patches: [{ file: `${PAST}/change-index.ts`, old: 'this.#floor = sweep.main;', new: '' }],
+    killers: [RANGE_READER],
+  },
+  {
+    name: 'the change index names versions that were replaced after the view',
     rule: 'S30',
-    patches: [{ file: HISTORY_LANE, old: 'keys.length > 0 ?', new: 'keys.length < 0 ?' }],
+    patches: [
+      { file: `${PAST}/change-segment.ts`, old: ' || this.#isAfter(first, upTo)', new: '' },
+    ],
+    killers: [RANGE_READER, storage()],
+  },
+  {
+    name: 'a scan of the history ends with its first chunk',
+    rule: 'S30',
+    patches: [{ file: `${PAST}/history-scan.ts`, old: 'length < count', new: 'length <= count' }],
     killers: [PAST_READS, storage()],
   },
   {

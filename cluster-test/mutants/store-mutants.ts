@@ -287,9 +287,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'store 2.3',
     patches: [
       {
-        file: 'store/state/read/key-counter.ts',
-        old: `if (record.type === 'delete') growth -= 1;`,
-        new: `if (record.type === 'delete') growth -= 0;`,
+        file: 'store/state/read/past/past-count.ts',
+        old: `type === 'delete' ? -1`,
+        new: `type === 'delete' ? 0`,
       },
     ],
     killers: [COUNTS, storage()],

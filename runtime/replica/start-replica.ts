@@ -126,7 +126,8 @@ async function assemble(
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const sizes = bufferSizes(options.retainedLogBytes);
-  const thresholds = tuningWith({ flushBytes: sizes.memory.flushBytes, ...attachHarness() });
+  const { flushBytes, changeIndexBytes } = sizes.memory;
+  const thresholds = tuningWith({ flushBytes, changeIndexBytes, ...attachHarness() });
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
   const metricsPorts = new MetricsPorts({ plain: options.metricsListen, ports, connections });

@@ -42,6 +42,7 @@ export {
   SENTINEL_KEYS,
   namespaceBounds,
   revisionBounds,
+  REVISION_BYTES,
   revisionLogKey,
   revisionOfKey,
   shadowBounds,
@@ -93,6 +94,7 @@ export {
   putChange,
   putLogCrc,
   startLogCrc,
+  type LoggedChange,
   type RevisionLogRecord,
 } from './revision-log';
 export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './selection';

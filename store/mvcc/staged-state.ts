@@ -25,6 +25,7 @@ import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import { putApplied, SESSION_SCHEMA_VERSION, type AppliedRecord, type Configuration } from './meta';
+import type { LoggedChange } from './revision-log';
 import type { SessionTable } from './session-table';
 import type { SweepQueue } from './sweep-queue';
 
@@ -87,6 +88,8 @@ export class StagedState {
   readonly sessions: SessionTable;
   /** The events of the batch's revisions, except those that a sweep has yet to write. */
   readonly changes: { readonly revision: Revision; readonly events: readonly WatchEvent[] }[] = [];
+  /** The same changes, as the revision log has them. */
+  readonly logged: LoggedChange[] = [];
   readonly #source: StateSource;
   readonly #base: AppliedRecord;
   readonly #keys = new Map<string, StagedKey>();

@@ -78,6 +78,7 @@ export class WriteTxn {
     }
     state.logCrc = putRevision(state.encoders.writer, state.sink, this.#changes, state.logCrc);
     state.changes.push({ revision: this.main, events: this.#events });
+    for (const change of this.#changes) state.logged.push(change);
   }
 
   #queueSweep(): void {

@@ -34,6 +34,7 @@ import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
 import { KeyCounter } from './read/key-counter';
 import { loadState, type LoadedState } from './open';
+import { ChangeIndex } from './read/past/change-index';
 import { TurnBudget } from './read/turn-budget';
 import { RangeReader } from './read/range-reader';
 import { Reclaimer } from './reclaimer';
@@ -69,6 +70,7 @@ export class StateStore {
 
   /** Gets, lists and counts. */
   readonly ranges: RangeReader;
+  readonly changes: ChangeIndex;
   /** The owner builds its index in the background. */
   readonly counter: KeyCounter;
   /** Old events for watches. */
@@ -126,12 +128,13 @@ export class StateStore {
     const serial = choreQueue(this.#serial);
     const common = { engine, serial, views: this.#views, tuning, faults, applied, isClosed };
     const counter = (this.counter = new KeyCounter({ ...common, sweeps, clock }, counts));
+    const changes = (this.changes = new ChangeIndex(opened.applied.revision, tuning));
     const flusher = new Flusher({ ...common, counter, onFlushDamage }, opened.flushed);
     this.flusher = flusher;
     const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
     this.retainer = new Retainer({ ...common, flusher, clock, isOn: retainsHistory }, retained);
     const { retainer, compactor } = this;
-    this.sweeper = new Sweeper({
+    const sweeper = (this.sweeper = new Sweeper({
       ...common,
       clock,
       flusher,
@@ -140,12 +143,11 @@ export class StateStore {
       hashes: this.hashes,
       position: () => this.#position,
       publish: (position) => (this.#position = position),
-    });
-    this.ranges = new RangeReader(engine, this.#views, this.counter, tuning);
+    }));
+    this.ranges = new RangeReader({ ...common, counter, changes });
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
-    this.events = new EventReader(engine, this.#views, this.sweeper);
-    const { sweeper } = this;
-    this.retained = new RetainedReader({ ...common, counter, sweeper });
+    this.events = new EventReader(engine, this.#views, sweeper);
+    this.retained = new RetainedReader({ ...common, counter, changes, sweeper });
     this.removal = new Removal({ ...common, flusher, compactor, counter, sweeper, retainer });
     this.exports = new OpenExports({ ...common, reclaimer });
     this.fileSource = { ...common, retainer };
@@ -375,6 +377,7 @@ export class StateStore {
   #publish({ staged, outcome }: StagedBatch): void {
     this.#source.advance(staged);
     for (const key of staged.changedKeys.values()) this.counter.apply(key, staged.revision);
+    this.changes.apply(staged, outcome.sweeps.at(-1));
     for (const sweep of outcome.sweeps) {
       mark('sweep queued');
       this.#source.forget();

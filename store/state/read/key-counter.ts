@@ -8,17 +8,14 @@ import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import { chunksOf, type KvEngine } from '../../engine';
-import { isInRange, subtractRanges } from '../../key-range';
+import { subtractRanges } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import {
   corrupt,
-  decodeRevisionLog,
   fillsBlock,
   keyOfCurrent,
-  NAMESPACE,
   putCounts,
   RecordWriter,
-  revisionBounds,
   type AppliedRecord,
   type CountIndex,
   type CountPlan,
@@ -33,9 +30,9 @@ import {
 import type { StoreTuning } from '../../tuning';
 import type { ChoreQueue } from '../chore-queue';
 import { iterateCurrent } from './current-column';
-import { EntryStream } from './entry-stream';
+import type { Walk } from './current-stream';
 import { forgetSwept, type OpenedCounts } from './open-counts';
-import { walkRange, type Walk } from './range-walk';
+import { countByWalk, growthSince } from './past/past-count';
 import type { ReadView } from './read-view';
 
 /** By how much each chunk of a timed slice is longer than all before it. */
@@ -180,10 +177,10 @@ export class KeyCounter {
       (sum, { counted }) => sum + counted,
       read.view.tuning.countEdgeKeys,
     );
-    const growth = await this.#growth(read, keys);
+    const growth = await growthSince(read, keys);
     if (growth !== undefined) return count + (await this.#countNow(changed, read.view)) - growth;
     for (const { range } of changed) {
-      count += await this.#countPairs({ ...read, range, known: undefined });
+      count += await countByWalk({ ...read, range, known: undefined });
     }
     return count;
   }
@@ -253,19 +250,6 @@ export class KeyCounter {
     }
   }
 
-  /** Counts by scanning the range, which is cheaper for few keys with a long history since. */
-  async #countPairs(read: Walk): Promise<number> {
-    mark('past count by a scan');
-    // Without a deletion, the current pairs tell which keys existed.
-    const revision = read.mayHaveDeleted(read.range) ? read.revision : read.view.revision;
-    let count = 0;
-    await walkRange({ ...read, revision }, ({ createRevision }) => {
-      if (createRevision <= read.revision) count += 1;
-      return true;
-    });
-    return count;
-  }
-
   async #countNow(plans: readonly CountPlan[], { snapshot, sweeps }: ReadView): Promise<number> {
     let count = plans.reduce((sum, { counted }) => sum + counted, 0);
     for (const range of plans.flatMap(({ unread }) => unread)) {
@@ -273,42 +257,5 @@ export class KeyCounter {
       for await (const chunk of chunksOf(iterator)) count += chunk.length;
     }
     return count;
-  }
-
-  /**
-   * By how many keys the range has grown since `revision`, from the revision log; undefined if that
-   * takes more than `recordsMax` records, or a sweep has yet to write some of them.
-   */
-  async #growth({ range, revision, view }: Walk, recordsMax: number): Promise<number | undefined> {
-    // Each revision has at least one record.
-    if (view.revision - revision > recordsMax) return undefined;
-    if (view.sweeps.sweeps.some(({ main }) => main > revision)) return undefined;
-    const { location } = this.#engine;
-    const bounds = revisionBounds(NAMESPACE.revisionLog, revision + 1, view.revision + 1);
-    const records = new EntryStream({
-      iterator: this.#engine.iterate(bounds, { snapshot: view.snapshot }),
-      fullChunkSize: view.tuning.scanChunk.records,
-      decode: ({ key, value }) => decodeRevisionLog(location, key, value),
-    });
-    let growth = 0;
-    try {
-      for (let left = recordsMax; left >= 0; left--) {
-        const wait = records.fill();
-        if (wait !== undefined) await wait;
-        const record = records.head;
-        if (record === undefined) {
-          mark('past count from the revision log');
-          return growth;
-        }
-        if (isInRange(record.key, range)) {
-          if (record.type === 'delete') growth -= 1;
-          else if (record.previousMain === 0) growth += 1;
-        }
-        records.advance();
-      }
-      return undefined;
-    } finally {
-      await records.close();
-    }
   }
 }

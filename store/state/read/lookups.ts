@@ -1,4 +1,4 @@
-/** Reads recently written records whose keys are known, in chunks of bounded size (S9). */
+/** Reads records whose keys are known, in chunks of bounded size (S9). */
 import { assert } from '../../../base/assert';
 import { allowsSync, type EngineEntry, type EngineIterator, type KvEngine } from '../../engine';
 import { corrupt, describeKey } from '../../mvcc';
@@ -7,9 +7,10 @@ import type { ReadView } from './read-view';
 /** Iterates over the records of `items`. A missing one is corruption. */
 export function iterateLookups<Item>(
   engine: KvEngine,
-  { snapshot, tuning: { lookupChunk: limits } }: ReadView,
+  { snapshot, tuning }: ReadView,
   items: readonly Item[],
   keyOf: (item: Item) => Uint8Array,
+  limits = tuning.lookupChunk,
 ): EngineIterator {
   let done = 0;
   const entryOf = (key: Uint8Array, value: Uint8Array | undefined): EngineEntry => {
@@ -18,6 +19,7 @@ export function iterateLookups<Item>(
   };
   return {
     async next(count) {
+      if (done === items.length) return [];
       const end = Math.min(done + count, done + limits.records, items.length);
       const keys = items.slice(done, Math.min(done + limits.leading, end)).map(keyOf);
       const values = await engine.getMany(keys, { snapshot });

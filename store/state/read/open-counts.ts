@@ -4,19 +4,12 @@
  */
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
-import { chunksOf, type KvEngine } from '../../engine';
+import type { KvEngine } from '../../engine';
 import { isCorruption } from '../../errors';
-import {
-  CountIndex,
-  decodeCounts,
-  decodeRevisionLog,
-  META_KEYS,
-  NAMESPACE,
-  revisionBounds,
-  type Sweep,
-} from '../../mvcc';
+import { CountIndex, decodeCounts, META_KEYS, type Sweep } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
 import type { SweepPosition } from '../sweep/sweep-slice';
+import { readChanges } from './logged-changes';
 
 /** A count index at the state's revision. */
 export interface OpenedCounts {
@@ -81,20 +74,11 @@ async function replay(
   if (from === to) return 0;
   // Each revision has at least one change.
   if (to - from > left) return Infinity;
-  const next = { main: from, sub: 0 };
   let changes = 0;
-  let changeCount = 0;
-  const bounds = revisionBounds(NAMESPACE.revisionLog, from, to);
-  for await (const chunk of chunksOf(engine.iterate(bounds))) {
-    for (const entry of chunk) {
-      const change = decodeRevisionLog(engine.location, entry.key, entry.value);
-      if (change.main !== next.main || change.sub !== next.sub || ++changes > left) return Infinity;
-      if (change.type === 'delete') index.change(bytesId(change.key), -1);
-      else if (change.previousMain === 0) index.change(bytesId(change.key), 1);
-      changeCount = change.head?.changeCount ?? changeCount;
-      next.sub = (next.sub + 1) % changeCount;
-      if (next.sub === 0) next.main += 1;
-    }
-  }
-  return next.main === to ? changes : Infinity;
+  const isWhole = await readChanges(engine, { from, to }, ({ type, key, previousMain }) => {
+    if (type === 'delete') index.change(bytesId(key), -1);
+    else if (previousMain === 0) index.change(bytesId(key), 1);
+    return ++changes <= left;
+  });
+  return isWhole ? changes : Infinity;
 }

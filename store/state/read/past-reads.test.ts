@@ -22,17 +22,13 @@ const txn = (success: Operation[]): CommandBody => ({
   txn: { compare: [], success, failure: [] },
 });
 
-/** Over 16,000 changes, which is too many to find versions in the revision log. */
-const laterChanges = (): CommandBody[] =>
-  times(170, () => txn(times(100, (i) => put(`z${i}`, ''))));
 const NUMBERED = { start: utf8('0'), end: utf8('1') };
 
-async function open(engine: TripCounter): Promise<Bench<TripCounter>> {
+/** Without `isIndexed`, the change index has no memory, and every read scans. */
+async function open(engine: TripCounter, isIndexed = false): Promise<Bench<TripCounter>> {
   const batchLimits = { keysMax: 400, bytesMax: 1e7 };
-  return new Bench(
-    engine,
-    await StateStore.open({ engine, clusterId: CLUSTER, tuning: tuningWith({ batchLimits }) }),
-  );
+  const tuning = tuningWith({ batchLimits, ...(!isIndexed && { changeIndexBytes: 0 }) });
+  return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER, tuning }));
 }
 
 async function readIndex({ counter }: StateStore): Promise<void> {
@@ -57,10 +53,10 @@ t.test('a key that exists only within a batch is listed and counted there', asyn
   }
 });
 
-/** 1,000 keys, of which every `step`th has 40 versions, and after them many other changes. */
-async function history(step: number) {
+/** 1,000 keys, of which every `step`th has 40 versions. */
+async function history(step: number, isIndexed = false) {
   const engine = new TripCounter();
-  const bench = await open(engine);
+  const bench = await open(engine, isIndexed);
   const putAll = (stride: number): CommandBody[] =>
     times(10 / stride, (n) =>
       txn(times(100, (i) => put(keyOf((100 * n + i) * stride), '', LEASE))),
@@ -87,7 +83,7 @@ async function backUp(store: StateStore): Promise<void> {
   backup.close();
 }
 
-/** The most trips for each read: without a deleted key in the range, and with some. */
+/** The most trips for each read, beyond the change index: without deleted keys, and with some. */
 const TRIPS_MAX = {
   get: [1, 1],
   list: [3, 3],
@@ -135,29 +131,39 @@ t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
   }
 });
 
+t.test('with the change index, an old list takes few trips, and no seek', async (t) => {
+  const { engine, bench, store, old, costOf } = await history(1, true);
+  await bench.apply(...times(10, (i) => remove(keyOf(100 * i + 50))));
+  const { trips, records } = await costOf(() => store.ranges.list(ALL, { revision: old }));
+  t.same([records, engine.iterators], [990 + 1_000, 1]);
+  t.ok(trips <= 6, `${trips} trips`);
+});
+
 t.test('long histories cost a list few records, and removed ones no seeks', async (t) => {
   const { engine, bench, store, old, costOf } = await history(1);
   const quietSince = store.revision();
   const listCost = (revision: number) =>
     costOf(() => store.ranges.list(NUMBERED, { revision: at(revision) }));
-  await bench.apply(...laterChanges(), put(keyOf(1_000), ''));
+  await bench.apply(put(keyOf(1_000), ''));
   await readIndex(store);
   t.equal((await listCost(quietSince)).records, 1_000, 'unchanged keys need no history');
   await listCost(old);
   t.ok(engine.iterators < 10, 'the start of the log names the versions');
+  // Too many changes to find the next ones in the revision log.
+  await bench.apply(...times(30, () => txn(times(100, (i) => put(`z${i}`, '')))));
   await bench.apply(txn(times(300, (i) => put(keyOf(i), ''))));
   const late = await listCost(quietSince);
   t.ok(engine.iterators > 300 && late.trips <= 20, `late changes are sought: ${late.trips} trips`);
   await bench.apply(...times(10, (i) => remove(keyOf(100 * i + 50))));
   for (const revision of [old, quietSince]) {
     const { records, trips } = await listCost(revision);
-    t.ok(records < 4_000 && trips <= 30, `${records} of 40,000 records in ${trips} trips`);
+    t.ok(records < 5_000 && trips <= 30, `${records} of 40,000 records in ${trips} trips`);
   }
   await bench.apply({ kind: 'compact', revision: at(quietSince + 1) });
   while (await store.compactSlice());
   await bench.apply(...times(40, () => put(keyOf(0), '')));
   await listCost(quietSince + 1);
-  t.ok(engine.iterators < 400, `${engine.iterators} iterators for 300 changed keys`);
+  t.ok(engine.iterators < 620, `${engine.iterators} iterators for 300 changed keys`);
 });
 
 t.test('a list of hot keys goes on with a scan after a flush', async (t) => {
@@ -186,7 +192,7 @@ t.test('deleted keys with long histories share their trips, and cost few records
   for (let value = 1; value <= versions; value++) await bench.apply(...round(value));
   const beforeDelete = bench.store.revision();
   // Two deletes are too small for a sweep, which would keep the keys in a shadow column.
-  await bench.apply(remove('0', keyOf(250)), remove('0', '1'), ...laterChanges());
+  await bench.apply(remove('0', keyOf(250)), remove('0', '1'));
   for (const back of [0, 50]) {
     engine.trips = engine.entries = engine.lookups = engine.bareKeys = 0;
     const revision = at(beforeDelete - 5 * back);
@@ -210,7 +216,7 @@ t.test('a trip of a list reads about 1 MiB, also where large values follow small
   await bench.apply(...times(40, () => put(keyOf(0), '')));
   await bench.apply(...values.map((value, i) => put(keyOf(i), value)));
   const revision = bench.store.revision();
-  await bench.apply(...laterChanges(), ...times(300, (i) => put(keyOf(i), '')));
+  await bench.apply(...times(300, (i) => put(keyOf(i), '')));
   await bench.apply(...times(40, () => put(keyOf(0), '')), remove(keyOf(1)));
   for (const bytesMax of [1e8, 1e5]) {
     engine.bytesByTrip.clear();

@@ -24,9 +24,11 @@ import {
 } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
 import { fetchCurrent, readCurrent } from './current-column';
-import { versionsFrom } from './history-lane';
+import type { Walk } from './current-stream';
 import type { KeyCounter } from './key-counter';
-import { canReverse, walkRange, type Walk } from './range-walk';
+import type { ChangeIndex } from './past/change-index';
+import { versionsFrom } from './past/past-range';
+import { canReverse, walkRange } from './range-walk';
 import type { ReadView, ViewSource } from './read-view';
 import type { Traced } from '../../load/request-trace';
 
@@ -39,6 +41,15 @@ export interface RangeRead extends WantedPairs, Traced {
   readonly withCount?: boolean;
 }
 
+/** The parts of a state that it reads. */
+export interface RangeReaderOptions {
+  readonly engine: KvEngine;
+  readonly views: ViewSource;
+  readonly counter: KeyCounter;
+  readonly changes: ChangeIndex;
+  readonly tuning: StoreTuning;
+}
+
 const LATEST = 0 as Revision;
 
 /** Reads from point-in-time views of the state. */
@@ -48,13 +59,15 @@ export class RangeReader {
   readonly #engine: KvEngine;
   readonly #views: ViewSource;
   readonly #counter: KeyCounter;
+  readonly #changes: ChangeIndex;
   #lastLargeRead: Promise<unknown> = Promise.resolve();
 
-  constructor(engine: KvEngine, views: ViewSource, counter: KeyCounter, tuning: StoreTuning) {
+  constructor({ engine, views, counter, changes, tuning }: RangeReaderOptions) {
     this.turnBytes = tuning.turnBytes;
     this.#engine = engine;
     this.#views = views;
     this.#counter = counter;
+    this.#changes = changes;
   }
 
   /** Runs reads with very large results one at a time, which bounds their memory. */
@@ -164,7 +177,8 @@ export class RangeReader {
       range,
       revision,
       known: this.#counter.knownKeys(range),
-      mayHaveDeleted: (part) => this.#counter.keySet.mayHaveDeleted(part, revision),
+      keySet: this.#counter.keySet,
+      changes: this.#changes,
       newerView: () => this.#fastView(revision),
     };
   }

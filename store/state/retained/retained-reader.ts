@@ -1,26 +1,19 @@
 /** Reads pairs and events down to what a member retains, with the readers that all clients use. */
-import type { KvEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { ListResult, Revision, WatchEvent } from '../../kv';
 import { futureError } from '../../mvcc';
 import type { RetainedEventsPage, RetainedEventsRequest } from '../../retained';
 import type { RetainedListRequest } from '../../retained';
-import type { StoreTuning } from '../../tuning';
 import type { PartRequest } from '../../watch';
 import { EventReader } from '../read/event-reader';
-import type { KeyCounter } from '../read/key-counter';
-import { RangeReader } from '../read/range-reader';
+import { RangeReader, type RangeReaderOptions } from '../read/range-reader';
 import type { ReadView, ViewSource } from '../read/read-view';
 import type { Sweeper } from '../sweep/sweeper';
 import { eventsRevisionOf } from './retainer';
 
 /** The parts of a state that it reads. */
-export interface RetainedReaderOptions {
-  readonly engine: KvEngine;
-  readonly views: ViewSource;
-  readonly counter: KeyCounter;
+export interface RetainedReaderOptions extends RangeReaderOptions {
   readonly sweeper: Sweeper;
-  readonly tuning: StoreTuning;
 }
 
 /** Fails with `STORE_COMPACTED` below what is retained, and names that revision. */
@@ -29,10 +22,11 @@ export class RetainedReader {
   readonly #events: EventReader;
   readonly #views: ViewSource;
 
-  constructor({ engine, views, counter, sweeper, tuning }: RetainedReaderOptions) {
+  constructor(options: RetainedReaderOptions) {
+    const { engine, views, sweeper } = options;
     const atRetained = compactedAt(views, (view) => view.retainedRevision);
     this.#views = views;
-    this.#ranges = new RangeReader(engine, atRetained, counter, tuning);
+    this.#ranges = new RangeReader({ ...options, views: atRetained });
     this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper);
   }
 
