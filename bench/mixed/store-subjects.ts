@@ -9,6 +9,7 @@ import { startEtcdMembers } from '../harness/etcd-cluster';
 import { groupKey, groupPrefix } from '../harness/keys';
 import { catchUps, type StoreLoad } from '../updates/store-loads';
 import { HISTORIES, HistoryReader, SMALL_VALUE, writeDeleted, writeHistory } from './histories';
+import type { WrittenHistory } from './histories';
 import { expectCount, type MixedSubject, type Reads } from './subject';
 
 /** Fills the store behind these client URLs. */
@@ -16,10 +17,14 @@ export type PrepareReads = (
   urls: readonly string[],
 ) => Promise<{ readonly reads: Reads; readonly close: () => void | Promise<void> }>;
 
+type Written = Readonly<Record<keyof typeof HISTORIES, WrittenHistory>>;
+
 const WRITTEN_KEYS = 1_000;
 const PAGE = { pageSize: 500 } as const;
 const OLD = { isOld: true } as const;
 const LEASE = { txns: 10, keysPerTxn: 100, ttlSeconds: 3_600 } as const;
+/** 40 MB of keys, each of which is written twice. */
+const FILLER = { txns: 400, keysPerTxn: 100, keyBytes: 1_000 } as const;
 
 /** Starts and fills a store. */
 export async function startStoreSubject(
@@ -47,11 +52,8 @@ export async function startStoreSubject(
 
 /** Reads of some of a store's keys. */
 export const rangeReads: PrepareReads = async (urls) => {
-  // First, so that the other histories put its old revision far back.
-  const deleted = await writeDeleted(urls, HISTORIES.deleted);
-  const short = await writeHistory(urls, HISTORIES.short);
-  const long = await writeHistory(urls, HISTORIES.long);
-  const heartbeats = await writeHistory(urls, HISTORIES.heartbeats);
+  const written = await writeHistories(urls);
+  const { short, long } = written;
   const lease = await leaseKeys(urls);
   const watch = await catchUps(10_000)(urls);
   const reader = new HistoryReader(urls);
@@ -65,18 +67,28 @@ export const rangeReads: PrepareReads = async (urls) => {
       'keys only, long histories': () => reader.list(long, { keysOnly: true }),
       'count, short histories': () => reader.count(short),
       'pages, short histories': () => reader.list(short, PAGE),
-      'range, old revision, long histories': () => reader.list(long, OLD),
-      'range, old revision, deleted keys': () => reader.list(deleted, OLD),
-      'count, old revision, long histories': () => reader.count(long, OLD),
-      'pages, old revision, short histories': () => reader.list(short, { ...OLD, ...PAGE }),
-      'pages, old revision, long histories': () => reader.list(long, { ...OLD, ...PAGE }),
-      'pages, old revision, heartbeats': () => reader.list(heartbeats, { ...OLD, ...PAGE }),
+      ...oldReads(reader, written),
       "a lease's 1,000 keys": lease.request,
     },
     close: async () => {
       for (const each of [reader, lease, watch]) await each.close();
     },
   };
+};
+
+/** Reads at revisions that keelson's change index has dropped, since later changes fill it. */
+export const unindexedReads: PrepareReads = async (urls) => {
+  const written = await writeHistories(urls);
+  const client = new EtcdClient(urls, 1);
+  const { txns, keysPerTxn, keyBytes } = FILLER;
+  for (let txn = 0; txn < 2 * txns; txn++) {
+    const group = `filler-${txn >> 1}-`.padEnd(keyBytes, 'x');
+    const keys = Array.from({ length: keysPerTxn }, (_, i) => groupKey(group, i));
+    await client.putAll(keys.map((key) => [key, SMALL_VALUE]));
+  }
+  client.close();
+  const reader = new HistoryReader(urls);
+  return { reads: oldReads(reader, written), close: () => reader.close() };
 };
 
 /** Reads of all versions in a store. */
@@ -108,6 +120,26 @@ export async function oldLists(urls: readonly string[]): Promise<StoreLoad> {
   const long = await writeHistory(urls, HISTORIES.long);
   const reader = new HistoryReader(urls);
   return { request: () => reader.list(long, OLD), close: () => reader.close() };
+}
+
+async function writeHistories(urls: readonly string[]): Promise<Written> {
+  // First, so that the other histories put its old revision far back.
+  const deleted = await writeDeleted(urls, HISTORIES.deleted);
+  const short = await writeHistory(urls, HISTORIES.short);
+  const long = await writeHistory(urls, HISTORIES.long);
+  const heartbeats = await writeHistory(urls, HISTORIES.heartbeats);
+  return { deleted, short, long, heartbeats };
+}
+
+function oldReads(reader: HistoryReader, { deleted, short, long, heartbeats }: Written): Reads {
+  return {
+    'range, old revision, long histories': () => reader.list(long, OLD),
+    'range, old revision, deleted keys': () => reader.list(deleted, OLD),
+    'count, old revision, long histories': () => reader.count(long, OLD),
+    'pages, old revision, short histories': () => reader.list(short, { ...OLD, ...PAGE }),
+    'pages, old revision, long histories': () => reader.list(long, { ...OLD, ...PAGE }),
+    'pages, old revision, heartbeats': () => reader.list(heartbeats, { ...OLD, ...PAGE }),
+  };
 }
 
 async function leaseKeys(urls: readonly string[]): Promise<StoreLoad> {
