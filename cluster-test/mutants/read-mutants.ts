@@ -135,7 +135,11 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'a past count trusts a revision log that has lost a record',
     rule: 'S7',
     patches: [
-      { file: 'store/state/read/logged-changes.ts', old: ' || change.sub !== next.sub', new: '' },
+      {
+        file: 'store/state/read/logged-changes.ts',
+        old: 'return next.main === to',
+        new: 'return true',
+      },
     ],
     killers: [RANGE_READER],
   },

@@ -88,7 +88,7 @@ export class StagedState {
   readonly sessions: SessionTable;
   /** The events of the batch's revisions, except those that a sweep has yet to write. */
   readonly changes: { readonly revision: Revision; readonly events: readonly WatchEvent[] }[] = [];
-  /** The same changes, as the revision log has them. */
+  /** The changes behind those events, as the revision log has them. */
   readonly logged: LoggedChange[] = [];
   readonly #source: StateSource;
   readonly #base: AppliedRecord;

@@ -35,7 +35,7 @@ export interface DueBlock {
 
 /** An in-memory index of key counts, by block of the current column. */
 export class CountIndex {
-  /** These two keep their own facts in the same blocks. */
+  /** The hot keys and the key set changes are kept in the same blocks. */
   readonly hotKeys: HotKeys;
   readonly keySet: KeySetChanges;
   /** In key order, without gaps: the first starts below every key. */

@@ -201,6 +201,19 @@ t.test('the change index stays within its memory, and a compaction empties it', 
   t.equal(store.changes.bytes, 0);
 });
 
+t.test('a search of the index that one segment ends early ends there in all', async (t) => {
+  const changeIndex = { segments: 1e6, searchedKeys: 3 };
+  const { bench, store } = await counted([putAll(6)], { changeIndex });
+  await bench.apply(remove(keyOf(5)));
+  await bench.apply(remove('0', '~'));
+  t.same(await keysAt(store, 3), times(6, keyOf));
+});
+
+t.test('a scan finds the version of a key that was created again, and changed often', async (t) => {
+  const commands = [putAll(2), remove(keyOf(1)), ...times(20, () => putAll(2))];
+  t.same(await keysAt((await counted(commands, UNINDEXED)).store, 2), times(2, keyOf));
+});
+
 t.test('a lost record of the log hides no deleted key from a list or a count', async (t) => {
   for (const [main, sub] of [
     [3, 0],
@@ -229,10 +242,11 @@ t.test('the keys of a large delete are listed before, during and after its sweep
   const revision = store.revision();
   await bench.apply(remove(keyOf(0), '~'));
   t.equal(store.sweeper.count, 1);
-  for (let isDue = true; isDue; await store.sweeper.step()) {
-    ({ isDue } = store.sweeper);
+  while (store.sweeper.isDue) {
     t.same(await keysAt(store, revision), times(KEYS, keyOf));
+    await store.sweeper.step();
   }
+  t.same(await keysAt(store, revision), times(KEYS, keyOf));
 });
 
 t.test('a read leaves out the changes that the index has got after its view', async (t) => {

@@ -22,7 +22,7 @@ export interface IndexedVersions {
   readonly rest: KeyRange | undefined;
 }
 
-/** It may be ahead of a reader's view, so it leaves out the changes after that. */
+/** The index may be ahead of a reader's view, so it leaves out the changes after that. */
 export class ChangeIndex {
   readonly #tuning: StoreTuning;
   /** Oldest first. */

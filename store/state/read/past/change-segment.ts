@@ -21,13 +21,17 @@ export interface VersionName {
   readonly sub: number;
 }
 
-/** The numbers of a change. */
-const [MAIN, PREVIOUS_MAIN, PREVIOUS_SUB, EARLIER, FIELDS] = [0, 1, 2, 3, 4] as const;
+// The positions of a change's numbers.
+const MAIN = 0;
+const PREVIOUS_MAIN = 1;
+const PREVIOUS_SUB = 2;
+const EARLIER = 3;
+const FIELDS = 4;
 const NONE = -1;
 /** What the heap needs for a key beside its bytes, and for an empty segment. */
 const OVERHEAD_BYTES = { key: 64, segment: 512 } as const;
 
-/** It only grows, in the order of revisions. */
+/** A segment only grows, in the order of revisions. */
 export class ChangeSegment {
   lastRevision = 0;
   /** The memory that it takes, once it is trimmed. */

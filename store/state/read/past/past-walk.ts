@@ -106,7 +106,7 @@ async function* readVersions(
   if (implied) throw missingVersion(engine);
 }
 
-/** Their engine keys, and from a scan some others. The index may lose the revision at any time. */
+/** The versions' engine keys; a scan adds others. The index may lose the revision at any time. */
 async function* findVersions(
   walk: Walk,
   pairs: readonly KeyValue[],
