@@ -129,7 +129,7 @@ export class Replica {
 
   private constructor(
     parts: Parts,
-    { disk, config, logger }: ReplicaOptions,
+    options: ReplicaOptions,
     {
       listener,
       mayServe,
@@ -138,9 +138,9 @@ export class Replica {
   ) {
     this.#parts = parts;
     this.#listener = listener;
-    this.#disk = disk;
+    this.#disk = options.disk;
     this.#shortage = shortage;
-    this.#holdsFormat = config.holdFormat === true;
+    this.#holdsFormat = options.config.holdFormat === true;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
     this.membership = forwardedMembership(this.kv, parts.link);
@@ -152,7 +152,7 @@ export class Replica {
       if (!isOldCopyError(error)) throw error;
       // It must not vote while the file is written.
       this.#stop.abort();
-      await saveRejection({ disk, logger }, error);
+      await saveRejection(options, error);
       throw error;
     });
     // `run` reports the failure.

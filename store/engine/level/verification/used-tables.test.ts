@@ -5,7 +5,6 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealDisk } from '../../../../base/node';
 import { SeededRandom } from '../../../../base/ports/random';
-import { SeededRandom } from '../../../../base/ports/random';
 import { DEFAULT_TUNING } from '../../../tuning';
 import { readAll, type Flush, type KvEngine } from '../../engine';
 import { openLevelEngine } from '../level-engine';
