@@ -3,38 +3,41 @@
  * unlike a client's delete it is not rejected when the disk runs low.
  */
 import type { StateStore } from '../../state';
-import type { StoreTuning } from '../../tuning';
 
-/** The values that are read to estimate the size of a lease. */
-const SAMPLES_MAX = 8;
 /** A value is written to the log, and again by each merge before its input is deleted. */
 const COPIES = 2;
 /** A lease of up to this share of a batch never waits, so that locks and sessions always end. */
 const SMALL_SHARE = 1 / 128;
 
-/** Whether a disk with so many spare bytes may be too tight for some expiry. */
-export function isTight(spareBytes: number, tuning: StoreTuning): boolean {
-  return spareBytes < tuning.spareBytes;
-}
-
-/** The spare bytes that the expiry of a lease needs, if `leasesDue` like it end together. */
-export async function neededToExpire(
+/** The leases that must wait. The others fit together. */
+export async function leasesLackingRoom(
   state: StateStore,
-  keys: readonly Uint8Array[],
-  leasesDue: number,
-): Promise<number> {
-  const { batchLimits, reclaim, spareBytes } = state.tuning;
-  const bytes = await estimateValues(state, keys);
-  // The values of a larger lease are copied by a sweep, which waits for room itself.
-  const isSwept = bytes > batchLimits.bytesMax;
-  if (isSwept || bytes <= SMALL_SHARE * batchLimits.bytesMax) return -Infinity;
-  return Math.min(spareBytes, reclaim.spareBytes + COPIES * bytes * leasesDue);
+  leaseIds: readonly string[],
+  keysOf: (leaseId: string) => Promise<readonly Uint8Array[]>,
+): Promise<readonly string[]> {
+  const spareBytes = await state.reclaimer.lastingSpareBytes();
+  if (spareBytes >= state.tuning.spareBytes) return [];
+  // LevelDB's merges of the copies need room too.
+  let roomBytes = spareBytes - state.tuning.reclaim.spareBytes;
+  const lacking: string[] = [];
+  for (const leaseId of leaseIds) {
+    const neededBytes = COPIES * (await countedBytes(state, await keysOf(leaseId)));
+    if (neededBytes > 0 && neededBytes > roomBytes) lacking.push(leaseId);
+    else roomBytes -= neededBytes;
+  }
+  return lacking;
 }
 
-async function estimateValues(state: StateStore, keys: readonly Uint8Array[]): Promise<number> {
-  const stride = Math.ceil(keys.length / SAMPLES_MAX);
-  const samples = keys.filter((_, at) => at % stride === 0);
-  let bytes = 0;
-  for (const key of samples) bytes += (await state.ranges.get(key)).keyValue?.value.length ?? 0;
-  return samples.length === 0 ? 0 : (bytes * keys.length) / samples.length;
+/** The estimated size of the values, or 0 if they need no room. */
+async function countedBytes(state: StateStore, keys: readonly Uint8Array[]): Promise<number> {
+  const { bytesMax } = state.tuning.batchLimits;
+  let readBytes = 0;
+  for (const [at, key] of keys.entries()) {
+    readBytes += (await state.ranges.get(key)).keyValue?.value.length ?? 0;
+    if (readBytes <= SMALL_SHARE * bytesMax) continue;
+    const bytes = (readBytes * keys.length) / (at + 1);
+    // The values of a larger lease are copied by a sweep, which waits for room itself.
+    return bytes > bytesMax ? 0 : bytes;
+  }
+  return 0;
 }

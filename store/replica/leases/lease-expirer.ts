@@ -12,7 +12,7 @@ import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { storeError } from '../../errors';
 import type { Lessor } from '../../lease';
 import type { ServedState } from '../replica-state';
-import { isTight, neededToExpire } from './expiry-room';
+import { leasesLackingRoom } from './expiry-room';
 
 /** The work of a step, in bytes of keys: at most 1,000 keys, or 200 leases. */
 const STEP_COST = 256_000;
@@ -94,7 +94,7 @@ export class LeaseExpirer {
       const step = due.slice(0, await this.#countFitting(due));
       assert(step.length > 0 || signal.aborted, 'a step takes a lease, so that its round ends');
       assert(step.length <= SWEEPS_MAX, 'a step is bounded', { leases: step.length });
-      const waiting = await this.#lackingRoom(step, due.length);
+      const waiting = await leasesLackingRoom(state.current, step, (id) => this.#keysOf(id));
       const fitting = step.filter((id) => !waiting.includes(id));
       // A lease may have been renewed, or replaced under its id, since it fell due.
       const ending = fitting.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
@@ -108,18 +108,6 @@ export class LeaseExpirer {
       this.#retry(due.splice(0), RETRY_AFTER_ERROR_MS);
       if (!signal.aborted) onError(error);
     }
-  }
-
-  async #lackingRoom(leaseIds: readonly string[], leasesDue: number): Promise<readonly string[]> {
-    const state = this.#options.state.current;
-    const spareBytes = await state.reclaimer.lastingSpareBytes();
-    if (!isTight(spareBytes, state.tuning)) return [];
-    const lacking: string[] = [];
-    for (const leaseId of leaseIds) {
-      const keys = await state.attachedKeys(leaseId, { bytesMax: STEP_COST });
-      if (spareBytes < (await neededToExpire(state, keys, leasesDue))) lacking.push(leaseId);
-    }
-    return lacking;
   }
 
   /** Schedules another attempt for those of these leases that are still overdue. */
@@ -146,7 +134,11 @@ export class LeaseExpirer {
   }
 
   async #costOf(leaseId: string): Promise<number> {
-    const keys = await this.#options.state.current.attachedKeys(leaseId, { bytesMax: STEP_COST });
+    const keys = await this.#keysOf(leaseId);
     return keys.reduce((sum, key) => sum + KEY_COST + key.length, LEASE_COST);
+  }
+
+  #keysOf(leaseId: string): Promise<readonly Uint8Array[]> {
+    return this.#options.state.current.attachedKeys(leaseId, { bytesMax: STEP_COST });
   }
 }

@@ -365,33 +365,3 @@ t.test('a rejected revoke does not keep the next lease of its id out of the jour
   await simulator.runUntilSettled(kv.grantLease(60, { leaseId }));
   t.same([...recorded], [[leaseId, 60_000]]);
 });
-
-t.test('on a tight disk a large lease waits for room, and a lock does not (S78)', async (t) => {
-  const { simulator, leader, near, run, has } = await setUp(t, 1);
-  const disk = { spareBytes: 2 ** 24 };
-  const space = { spareBytes: () => Promise.resolve(disk.spareBytes), jobsBytes: 0 };
-  Object.assign(leader.engines.current, { space });
-  const warnings: unknown[] = [];
-  leader.onWarn = (_, fields) => warnings.push(fields);
-  for (const [key, bytes] of [
-    ['lock', 100],
-    ['large', 100_000],
-  ] as const) {
-    const lease = await run(near.grantLease(2));
-    const put = {
-      kind: 'put',
-      key: utf8(key),
-      leaseId: lease.leaseId,
-      withPrevious: false,
-    } as const;
-    await run(
-      near.txn({ compare: [], success: [{ ...put, value: new Uint8Array(bytes) }], failure: [] }),
-    );
-  }
-  await simulator.runFor(20_000);
-  t.same([await has('lock'), await has('large')], [false, true]);
-  t.match(warnings, [{ error: /waits for room/ }]);
-  disk.spareBytes += 200_000;
-  await simulator.runFor(6_000);
-  t.notOk(await has('large'));
-});

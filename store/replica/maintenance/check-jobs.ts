@@ -40,9 +40,7 @@ export function verificationJob({ state }: Pick<CheckOptions, 'state'>): Job {
 /** Verifies the files in use, which bounds how long a corrupt table can affect responses. */
 export function tableCheckJob(options: CheckOptions): Job {
   const { state, logger } = options;
-  let isCorrupt = false;
   return {
-    isDue: () => !isCorrupt,
     step: async ({ pause, signal }) => {
       try {
         await state.current.checks.usedFiles((bytes) =>
@@ -55,7 +53,6 @@ export function tableCheckJob(options: CheckOptions): Job {
           return;
         }
         reportCorruption(error, options);
-        isCorrupt = true;
       }
     },
   };

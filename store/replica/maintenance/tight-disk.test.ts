@@ -1,9 +1,12 @@
 /** Goal: on a tight disk, background work leaves the space to clients' writes (S78). */
 import t, { type Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import { Simulator } from '../../../base/test-support/simulator';
 import { MemoryEngine } from '../../engine';
+import type { Revision } from '../../kv';
 import { Bench, put, remove } from '../../state/test-support';
+import { SimReplicas } from '../../test-support/sim-replicas';
 import { tuningWith } from '../../tuning';
 import { MaintenanceScheduler } from './scheduler';
 import { stateJobs } from './state-jobs';
@@ -93,4 +96,31 @@ t.test('a backup ends only once it pins more than is left', async (t) => {
   t.ok(await transfer.next(100), 'a transfer goes on while writes have their share');
   await t.rejects(readAfter(-1, 100));
   await t.rejects(transfer.next(100), { message: /nearly full/ });
+});
+
+t.test('large leases expire as far as there is room, and a lock always does', async (t) => {
+  const cluster = new SimReplicas(t.name, 1);
+  await cluster.startAll();
+  const member = await cluster.leader();
+  const { kv } = member.replica!;
+  const { simulator } = cluster;
+  const run = <T>(promise: Promise<T>) => simulator.runUntilSettled(promise);
+  const warnings: unknown[] = [];
+  member.onWarn = (_, fields) => warnings.push(fields);
+  const disk = { spareBytes: 0 };
+  const space = { spareBytes: () => Promise.resolve(disk.spareBytes), jobsBytes: 0 };
+  Object.assign(member.engines.current, { space });
+  for (const [key, bytes] of Object.entries({ lock: 60_000, a: 100_000, b: 100_000 })) {
+    const { leaseId } = await run(kv.grantLease(2));
+    await run(kv.optimisticPut(utf8(key), new Uint8Array(bytes), 0 as Revision, { leaseId }));
+  }
+  const keysAfter = async (ms: number) => {
+    await simulator.runFor(ms);
+    return (await run(kv.count({ start: utf8('a'), end: undefined }))).count;
+  };
+  t.equal(await keysAfter(18_000), 2);
+  t.match(warnings, [{ error: /waits for room/ }]);
+  disk.spareBytes = 16 * MIB + 300_000;
+  t.equal(await keysAfter(5_000), 1);
+  t.equal(await keysAfter(5_000), 0);
 });

@@ -9,6 +9,8 @@ import { DEFAULT_TUNING } from '../../../tuning';
 import { readAll, type Flush, type KvEngine } from '../../engine';
 import { openLevelEngine } from '../level-engine';
 import { levelDirectories, noPause, write } from '../test-support';
+import type { LevelTable } from '../formats/manifest';
+import { mergeInputs } from './merge-inputs';
 import { ReadKeys } from './read-keys';
 
 const { root, disk, filesIn, open, namesIn } = levelDirectories(t);
@@ -60,9 +62,35 @@ t.test('once a check has found a bad block, the reads of that block fail (S7)', 
   }
 });
 
+t.test('a second damaged table is found too', async (t) => {
+  const engine = await open('second');
+  const keys = ['a-key', 'z-key'];
+  for (const key of keys) await write(engine, [[key, new SeededRandom(key).bytes(100)]]);
+  for (const name of await namesIn('second', /\.ldb$/)) {
+    const table = await readFile(join(root, 'second', name));
+    table.write('-kex', table.indexOf('-key'));
+    await writeFile(join(root, 'second', name), table, { flag: 'r+' });
+  }
+  for (const key of keys) engine.getSync(utf8(key));
+  for (let checks = 0; checks < 3; checks++) await t.rejects(engine.checkFiles(noPause, 'used'));
+  for (const key of keys) t.throws(() => engine.getSync(utf8(key)), { code: 'STORE_CORRUPT' });
+  await engine.close();
+});
+
+t.test('a merge of a range also reads what its tables overlap in the next level', (t) => {
+  const tables = ['1xz', '2am', '2nz', '3ab', '3kl', '3pq', '4ab', '4cc'].map(
+    ([level, smallest, largest], number) => ({ number, level: Number(level), smallest, largest }),
+  );
+  const inputs = mergeInputs(tables as LevelTable[], { start: utf8('c'), end: utf8('d') });
+  t.same(
+    inputs.map(({ number }) => number),
+    [0, 1, 3, 4, 7],
+  );
+  t.end();
+});
+
 t.test('a reclaim leaves a damaged table where it is', async (t) => {
   const { engine } = await withHiddenUpdate('kept', true);
-  await t.resolves(engine.reclaim({ start: utf8('a'), end: utf8('b') }), 'another range');
   await t.rejects(engine.reclaim({ start: utf8('') }), { code: 'STORE_CORRUPT' });
   await t.rejects(engine.checkFiles(noPause), { code: 'STORE_CORRUPT' }, 'it is still there');
   await engine.close();

@@ -7,6 +7,7 @@
  *   original. Tables are kept open, so that the original can still be verified afterwards.
  */
 import { descriptorShares, isOutOfDescriptors } from '../../../../base/descriptor-shares';
+import { EMPTY_BYTES } from '../../../../base/encoding/bytes';
 import { mark } from '../../../../base/mark';
 import type { DiskFile } from '../../../../base/ports/disk';
 import type { StoreTuning } from '../../../tuning';
@@ -16,6 +17,7 @@ import { codeOf, fileName, type LevelFiles } from '../level-files';
 import { LevelManifest, type LevelTable } from '../formats/manifest';
 import { ReplacedTables } from '../space/replaced-tables';
 import { DamagedKeys } from './damaged-keys';
+import { mergeInputs } from './merge-inputs';
 import { ReadKeys } from './read-keys';
 
 type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskFile }>;
@@ -59,20 +61,22 @@ export class UsedTables {
   async check(pause: (bytes: number) => Promise<void>): Promise<number> {
     const reads = this.#reads;
     this.#reads = new ReadKeys(this.#limits.spansMax);
-    try {
-      return await this.#check(reads, pause);
-    } catch (error) {
+    const bytes = await this.#check(reads, pause).catch(async (error: unknown) => {
       // The next call must cover these reads.
       this.#reads.addAll(reads);
       if (isOutOfDescriptors(error)) await this.#limitOpenTables(this.#open.size >> 1);
       throw error;
-    }
+    });
+    // Known damage comes last, so that it hides no other.
+    this.#damaged.reject(EMPTY_BYTES, undefined);
+    return bytes;
   }
 
   async #check(reads: ReadKeys, pause: (bytes: number) => Promise<void>): Promise<number> {
     let bytes = await this.#checkMerged(pause);
     let mergedAtBytes = bytes;
     for (const table of [...this.#manifest.tables.values()]) {
+      if (this.#damaged.has(table)) continue;
       if (reads.overlaps(table)) bytes += await this.#checkTable(table, pause);
       if (bytes - mergedAtBytes < this.#limits.mergedIntervalBytes) continue;
       bytes += await this.#checkMerged(pause);
@@ -90,14 +94,12 @@ export class UsedTables {
    * Verifies the tables of a range before a merge of it. Afterwards their damage could no longer be
    * located. It may overlap a {@link check}.
    */
-  async checkBeforeMerge({ start, end }: EngineRange): Promise<void> {
-    const merged = new ReadKeys(1);
-    merged.add(start, end);
+  async checkBeforeMerge(range: EngineRange): Promise<void> {
     try {
-      // This also opens the tables that the merge may take in beyond the range.
+      // This also opens the other tables, which a merge that LevelDB starts may take in.
       await this.releaseMerged();
-      for (const table of (await this.#files.tables()).values()) {
-        if (merged.overlaps(table)) await this.#checkTable(table, () => Promise.resolve());
+      for (const table of mergeInputs([...(await this.#files.tables()).values()], range)) {
+        await this.#checkTable(table, () => Promise.resolve());
       }
     } catch (error) {
       // A closed database may be half removed.
