@@ -17,8 +17,8 @@ export async function leasesLackingRoom(
 ): Promise<readonly string[]> {
   const spareBytes = await state.reclaimer.lastingSpareBytes();
   if (spareBytes >= state.tuning.spareBytes) return [];
-  // LevelDB's merges of the copies need room too.
-  let roomBytes = spareBytes - state.tuning.reclaim.spareBytes;
+  // The copies reach a table with the next flush, which LevelDB then merges.
+  let roomBytes = spareBytes - COPIES * state.tuning.flushBytes;
   const lacking: string[] = [];
   for (const leaseId of leaseIds) {
     const neededBytes = COPIES * (await countedBytes(state, await keysOf(leaseId)));

@@ -120,7 +120,7 @@ t.test('large leases expire as far as there is room, and a lock always does', as
   };
   t.equal(await keysAfter(18_000), 2);
   t.match(warnings, [{ error: /waits for room/ }]);
-  disk.spareBytes = 16 * MIB + 300_000;
+  disk.spareBytes = 32 * MIB + 300_000;
   t.equal(await keysAfter(5_000), 1);
   t.equal(await keysAfter(5_000), 0);
 });
