@@ -113,7 +113,7 @@ t.test('an erasure removes the records, and then rewrites the files', async (t) 
   await wait(10_000);
   t.ok((await member!.engines.current.sizeBytes()) < 10_000);
   t.same(
-    passes().map(({ args }) => args),
+    passes().map(({ args: [mode, options] }) => [mode, options?.isForced]),
     [['rewrite', false]],
   );
 });
@@ -169,8 +169,10 @@ t.test('it gives way to a disk that fills, and has its space reclaimed', async (
   const { cluster, wait, lose, has } = await setUp(t, 1);
   const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
   const revision = await lose('a', 'x'.repeat(1_200_000));
-  const { disk } = cluster.members[0]!;
-  const leaveFree = (bytes: number) => (disk.conditions.capacityBytes = disk.usedBytes() + bytes);
+  const leaveFree = (bytes: number) => {
+    const space = { spareBytes: () => Promise.resolve(bytes), jobsBytes: 0 };
+    Object.assign(cluster.members[0]!.engines.current, { space });
+  };
   leaveFree(2 ** 28 + 6_000_000);
   await wait(3_000);
   t.ok(await has('a', revision));
@@ -178,7 +180,7 @@ t.test('it gives way to a disk that fills, and has its space reclaimed', async (
   await wait(5_000);
   t.notOk(await has('a', revision));
   t.same(
-    passes().map(({ args }) => args),
+    passes().map(({ args: [mode, options] }) => [mode, options?.isForced]),
     [['reclaim', false]],
   );
 });
