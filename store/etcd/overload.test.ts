@@ -7,10 +7,13 @@ import { RealClock } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { storeError } from '../errors';
+import type { KeyValue, OperationResult, TxnResult } from '../kv';
 import { openLocalStore } from '../replica';
 import { EtcdCaller, withEtcd } from '../test-support/etcd-member';
 import type { TxnAttempt } from '../wire';
+import { HeldMemory } from './held-memory';
 import { KV } from './proto';
+import { checkTxnAnswer } from './services/range-reading';
 
 t.test(
   "a write carries its connection and time left, and a rejection has etcd's text",
@@ -42,3 +45,18 @@ t.test(
     t.ok(plain!.connection === timed!.connection && plain!.connection !== other!.connection);
   },
 );
+
+t.test('writes that were applied do not get the status of overload', (t) => {
+  const keyValues = [{ key: utf8('k'), value: new Uint8Array(5_000_000) } as KeyValue];
+  const range = { kind: 'range', keyValues, more: false, count: 1 } as const;
+  const put = { kind: 'put', previous: undefined } as const;
+  const nested = { kind: 'txn', result: { results: [put] } as unknown as TxnResult } as const;
+  const check = (bytesMax: number, ...results: OperationResult[]) =>
+    checkTxnAnswer({ results }, new HeldMemory(bytesMax));
+  t.doesNotThrow(() => check(6_000_000, put, range));
+  t.throws(() => check(1, range), { code: 'resourceExhausted' });
+  for (const write of [put, nested]) {
+    t.throws(() => check(1, write, range), { code: 'internal', message: /writes were applied/ });
+  }
+  t.end();
+});

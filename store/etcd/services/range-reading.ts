@@ -113,7 +113,8 @@ async function readSorted(source: RangeSource, operation: RangeOperation): Promi
 
 /**
  * Rejects a transaction's response that the member cannot hold, before it is encoded. The writes
- * stay applied, as they do in etcd when a response exceeds the message limit.
+ * stay applied, as they do in etcd when a response exceeds the message limit. For a lack of memory
+ * the status is not that of overload, on which a client would repeat the writes.
  */
 export function checkTxnAnswer(result: Pick<TxnResult, 'results'>, memory: HeldMemory): void {
   const bytesMax = Math.min(
@@ -121,7 +122,17 @@ export function checkTxnAnswer(result: Pick<TxnResult, 'results'>, memory: HeldM
     Math.max(STORE_LIMITS.listBytesMax, memory.bytesLeft),
   );
   const bytes = txnAnswerBytes(result, bytesMax);
-  if (bytes > bytesMax) throw tooLarge(bytes, bytesMax);
+  if (bytes <= bytesMax) return;
+  const error = tooLarge(bytes, bytesMax);
+  if (bytes > ANSWER_BYTES_MAX || !hasWrites(result)) throw error;
+  const cause = "the writes were applied, but the member's buffers are too full for the response";
+  throw new GrpcError('internal', `${error.message}: ${cause}`);
+}
+
+function hasWrites({ results }: Pick<TxnResult, 'results'>): boolean {
+  return results.some((each) =>
+    each.kind === 'txn' ? hasWrites(each.result) : each.kind !== 'range',
+  );
 }
 
 /** Gives a result that the store has found too large the same error as {@link checkTxnAnswer}. */
