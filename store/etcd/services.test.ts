@@ -110,8 +110,8 @@ t.test(
     const fits = await caller.ask(KV.txn, { success: reads(3) });
     t.equal(fits.responses.length, 3);
     await t.rejects(caller.ask(KV.txn, { success: [put, ...reads(4)] }), {
-      code: 8,
-      details: /^grpc: trying to send message larger than max \(\d+ vs. 4194304\)$/,
+      code: 13,
+      details: /^grpc: trying to send message larger than max \(\d+ vs. 4194304\): the writes were/,
     });
     t.match(await caller.ask(KV.range, { key: utf8('b') }), { count: 1 });
     t.match(await caller.ask(KV.deleteRange, { ...ALL_KEYS, prevKv: true }), { deleted: 2 });

@@ -25,7 +25,7 @@ export {
   type CurrentRecord,
 } from './current-column';
 export { decodeRetained, putRetained, type RetainedRecord } from './retained-record';
-export { decodeHistory, putSuperseded, type HistoryRecord } from './history';
+export { decodeHistory, putSuperseded } from './history';
 export { beginJournal, decodeJournal } from './journal';
 export {
   currentBounds,
