@@ -30,7 +30,7 @@ export async function runStep(world: World, step: Step): Promise<void> {
       world.watches.push(watch(world, member, step.watch));
       return;
     case 'flush':
-      return start(member.state.flush().catch(member.exit), step.isAwaited);
+      return start(member.state.flush().catch(member.failJob), step.isAwaited);
     case 'wait':
       world.clock.advance(step.ms);
       return start(Promise.resolve(), false);

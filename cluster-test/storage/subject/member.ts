@@ -6,6 +6,7 @@ import { nullLogger, type LogFields } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
 import type { ConfState, Entry } from '../../../raft';
 import type { CommandBody } from '../../../store/command';
+import { isCorruption } from '../../../store/errors';
 import { encodeFencedCommand } from '../../../store/replica/proposals/fenced-command';
 import type { BatchResult, StateStore } from '../../../store/state';
 import type { StoreTuning } from '../../../store/tuning';
@@ -121,6 +122,12 @@ export class Member {
   readonly exit = (error: unknown, isForWrite = false): void => {
     this.hasExited = true;
     this.fail(new Exit(error, isForWrite));
+  };
+
+  /** For work that the test runs in place of a job. Corruption then goes to its policy too (S7). */
+  readonly failJob = (error: unknown): void => {
+    if (isCorruption(error)) this.#stack.state.damage.report(error);
+    else this.exit(error);
   };
 
   /** Resolves when all tasks have ended, and the member has applied the whole log. */
