@@ -175,7 +175,7 @@ export class RealDisk implements Disk {
   }
 
   /** @internal */
-  heldPath(path: string): HeldPath | undefined {
+  pin(path: string): HeldPath | undefined {
     return this.#held && pathIn(this.#held, path, true);
   }
 

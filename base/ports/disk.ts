@@ -63,8 +63,8 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>;
   /** Bytes that may still be written on the file system of a path. Infinity if it has no size. */
   freeBytes(path: string): Promise<number>;
-  /** @internal Undefined if the ordinary path must do. */
-  heldPath?(path: string): HeldPath | undefined;
+  /** @internal Holds a path. Undefined if the ordinary path must do. */
+  pin?(path: string): HeldPath | undefined;
   /** Takes the exclusive lock of a directory, or reports its holder (`undefined` if unknown). */
   lock(path: string): Promise<DirectoryLock | { readonly heldBy: string | undefined }>;
 }

@@ -287,7 +287,7 @@ export class LevelEngineSet implements EngineSet {
     const location = this.#directories.locationOf(generation);
     const directory = this.#directories.pathOf(generation);
     const files = this.#directories.filesOf(generation);
-    const heldPath = this.#options.disk.heldPath?.(directory);
+    const heldPath = this.#options.disk.pin?.(directory);
     const { probe, verifiedFirstBytesMax } = checks;
     const own = { ...checks, probe, verifiedFirstBytesMax, directory: location, heldPath, files };
     const options = { ...this.#options, ...own, space: this.#space };

@@ -189,7 +189,7 @@ export class LevelFiles {
   /** Gives a file a second name in a folder. A power cut may lose it. */
   async linkInto(folder: string, name: string): Promise<void> {
     const { disk, directory, location } = this.#options;
-    const heldPath = disk.heldPath?.(directory);
+    const heldPath = disk.pin?.(directory);
     const path = heldPath?.path ?? location;
     await linkToScratch(join(path, name), join(path, folder, name)).finally(() =>
       heldPath?.release(),

@@ -52,7 +52,7 @@ for (const over of ['..', '.', 'state']) {
       await write('new');
       await engine.reclaim({ start: utf8('a'), end: utf8('z') });
       await engines.close();
-      const heldPath = disk.heldPath('state/1');
+      const heldPath = disk.pin('state/1');
       await probeLevel(heldPath?.path ?? '');
       heldPath?.release();
       t.throws(() => disk.directory.confirm(), lossOf(over === 'state' ? join(root, over) : root));

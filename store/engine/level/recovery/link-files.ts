@@ -50,8 +50,8 @@ async function link(
   to: string,
   makeLink: typeof linkOrCopy,
 ): Promise<void> {
-  const source = disk.heldPath?.(from);
-  const target = disk.heldPath?.(to);
+  const source = disk.pin?.(from);
+  const target = disk.pin?.(to);
   try {
     await makeLink(source?.path ?? join(root, from), target?.path ?? join(root, to));
   } catch (error) {
