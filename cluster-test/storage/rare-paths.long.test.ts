@@ -5,5 +5,5 @@ import { testSeeds } from './test-seeds';
 t.setTimeout(3_600_000);
 
 t.test('the storage stack follows the model on every rare path', (t) =>
-  testSeeds(t, { from: 400, to: 450, marksBefore: 750 }),
+  testSeeds(t, { from: 500, to: 550, marksBefore: 850 }),
 );
