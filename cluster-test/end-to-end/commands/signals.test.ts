@@ -9,7 +9,6 @@ import t, { type Test } from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { hangFile } from '../../../base/test-support/hang-file';
-import { isLongRun } from '../../../base/test-support/run-size';
 import { newAuthority } from '../../../runtime/replica/test-support/real-members';
 import { openStore } from '../../../runtime/store-entry';
 import { eventually, KEELSON } from '../../launch/process-cluster';
@@ -49,7 +48,7 @@ t.test('a member outlives them', async (t) => {
   t.notMatch(log(), /debugger/i);
 });
 
-t.test('a member whose file call hangs serves, and stops', { skip: !isLongRun }, async (t) => {
+t.test('a member whose file call hangs serves, and stops', async (t) => {
   const directory = t.testdir();
   const { cert, key } = await (await newAuthority(directory, 'peers'))('peer');
   const flags = [`--peer-cert-file=${cert}`, `--peer-key-file=${key}`];

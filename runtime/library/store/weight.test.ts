@@ -36,8 +36,8 @@ t.test('the bundles hold nothing of Kubernetes, gRPC or metrics', (t) => {
   const member = sourcesOf(builtPath('runtime/library/store/member/worker.ts'));
   const foreign = /apiserver\/|workloads\/|store\/etcd\/|base\/metrics\/|prom-client|peculiar/;
   t.notMatch([...client, ...member].join(), foreign);
-  t.match(member.join(), /store\/engine\/level-engine/);
-  t.notMatch(client.join(), /store\/engine\/level-/);
+  t.match(member.join(), /store\/engine\/level\/level-engine/);
+  t.notMatch(client.join(), /store\/engine\/level\//);
   t.end();
 });
 
