@@ -88,11 +88,14 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
     old: `status.clusterId === (own.knownClusterId ?? own.clusterId)`,
     new: `true`,
   }),
-  former('members found a cluster beside its backups', 'S68', {
-    file: 'store/replica/first-start/first-start.ts',
-    old: `new BackupSearch(ports.findBackup)`,
-    new: `new BackupSearch(undefined)`,
-  }),
+  {
+    ...former('members found a cluster beside its backups', 'S68', {
+      file: 'store/replica/first-start/first-start.ts',
+      old: `new BackupSearch(ports.findBackup)`,
+      new: `new BackupSearch(undefined)`,
+    }),
+    killers: [test('runtime/etcd/member/empty-start'), ADMIN],
+  },
   former('a healing goes on after a volume has appeared', 'S68', {
     file: 'store/replica/first-start/first-start.ts',
     old: `const { disk, random, logger, faults, requireEmpty } = this.#ports;`,
