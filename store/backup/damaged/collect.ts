@@ -169,9 +169,8 @@ class Collector {
 
   result(): Collected {
     const { holes } = this;
-    const [applied, flushed] = [META_KEYS.applied, META_KEYS.flushed].map((key) =>
-      this.#meta.get(bytesId(key)),
-    );
+    const applied = this.#meta.get(bytesId(META_KEYS.applied));
+    const flushed = this.#meta.get(bytesId(META_KEYS.flushed));
     const stored = applied === undefined ? emptyApplied() : decodeApplied('', applied);
     const position = [this.#journaled, flushed && decodeFlushed('', flushed)].reduce<AppliedRecord>(
       (best, each) => (each && each.index > best.index ? { ...best, ...each } : best),
