@@ -63,7 +63,8 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
   const { clock, random, logger, kv, serviceAccountTokens: tokens } = options;
   const authorizer = options.authorizer(parts);
   const { admission, enforcingConfigurations } = assembleAdmission(options, assembly, authorizer);
-  const forStores = storeOptions({ admission, clock, random, limits, types });
+  const failAsKubernetes = options.failAsKubernetes === true;
+  const forStores = storeOptions({ admission, clock, random, limits, types, failAsKubernetes });
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
   const resources = routedResources(definitions, storages, {
     ...forStores,
@@ -86,7 +87,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     forStores,
     readApiFile,
     resources: assembly.resources,
-    removedVersions: options.failAsKubernetes === true ? 'fail' : 'warn',
+    removedVersions: failAsKubernetes ? 'fail' : 'warn',
   });
   parts.runBeside((signal) => custom.run(signal), custom.whenLoaded);
   const authenticators = [assembly.loopback, ...options.authenticators(parts)];

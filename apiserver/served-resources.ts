@@ -203,6 +203,7 @@ export interface StoreOptions {
   readonly random: Random;
   readonly limits: ApiServerLimits;
   readonly types: BuiltinTypes;
+  readonly failAsKubernetes: boolean;
   readonly conversionCache: ConversionCache;
   /** The type by which a resource's fields are merged and owned (K54). */
   readonly typeOf: (definition: ResourceDefinition) => MergeType;
@@ -231,7 +232,11 @@ export function routedResources(
   const repair = new ClaimRepair(store, logger, options.scheduler.background('service claims'));
   options.runBeside((signal) => repair.run(signal));
   const endpoints = storages.of({ group: '', resource: 'endpoints' });
-  const claims = { store, repair, endpoints, clusterIpRanges, random, gates: options.types.gates };
+  const {
+    types: { gates },
+    failAsKubernetes,
+  } = options;
+  const claims = { store, repair, endpoints, clusterIpRanges, random, gates, failAsKubernetes };
   const beginClaims: BeginClaims = (write) => new ServiceClaims(claims, write);
   return definitions.map((definition): RoutedResource => {
     if (!definition.strategy.isStored) {

@@ -7,8 +7,8 @@ import type { OwnerConflicts } from './ownership';
 /** Builds the error, with one cause per field. Clients show its message to users. */
 export function conflictError(conflicts: readonly OwnerConflicts[]): ApiError {
   const sorted = conflicts
-    .map(({ owner, fields }) => ({ name: ownerText(owner), paths: pathsOf(fields) }))
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    .toSorted((a, b) => (sortKey(a.owner) < sortKey(b.owner) ? -1 : 1))
+    .map(({ owner, fields }) => ({ name: ownerText(owner), paths: pathsOf(fields) }));
   const causes = sorted.flatMap(({ name, paths }) =>
     paths.map((field) => ({
       reason: 'FieldManagerConflict',
@@ -23,6 +23,17 @@ export function conflictError(conflicts: readonly OwnerConflicts[]): ApiError {
       : `${String(causes.length)} conflicts: ${sorted.map(listText).join('\n')}`;
   const message = `Apply failed with ${what}`;
   return new ApiError({ code: 409, reason: 'Conflict', message, details: { causes } });
+}
+
+/** k8s sorts managers by the JSON that identifies them. */
+function sortKey({ manager, operation, apiVersion, subresource }: Owner): string {
+  const version = operation === 'Update' ? apiVersion : undefined;
+  return JSON.stringify({
+    manager,
+    operation,
+    apiVersion: version,
+    subresource: subresource || undefined,
+  });
 }
 
 function listText({ name, paths }: { name: string; paths: readonly string[] }): string {

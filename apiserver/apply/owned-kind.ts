@@ -2,8 +2,6 @@
 import { withoutFields } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
-import { intersection, isNothing, type FieldSet } from './field-set';
-import type { ManagedEntry } from './managed-fields';
 import type { MergeType } from './merge-type';
 
 /** One version of a resource. The hub is the version in which objects are passed in. */
@@ -25,21 +23,8 @@ export interface OwnedKind {
   writes(field: string): boolean;
   /** Further fields that the request never owns, one or two levels deep: `metadata.labels`. */
   readonly unowned?: readonly string[] | undefined;
-  /** The only fields that the subresource shows, as `/scale` shows the replicas. Default: all. */
-  readonly visible?: ((apiVersion: string) => FieldSet) | undefined;
-  /** The `visible` fields under the subresource's own names, as its conflicts report them. */
-  readonly shownAs?: FieldSet | undefined;
-}
-
-/** The entries as the request's subresource sees them. */
-export function visibleEntries(
-  { visible }: OwnedKind,
-  entries: readonly ManagedEntry[],
-): readonly ManagedEntry[] {
-  if (visible === undefined) return entries;
-  return entries
-    .map((entry) => ({ ...entry, fields: intersection(entry.fields, visible(entry.apiVersion)) }))
-    .filter(({ fields }) => !isNothing(fields));
+  /** Whether a write loses the managers if a part that it cannot write has a malformed list. */
+  readonly readsIgnoredFields?: boolean | undefined;
 }
 
 /** Metadata fields that the server manages or that identify the object (K54). */

@@ -35,7 +35,7 @@ type NewObjectIn = (form: VersionForm, apiVersion: string) => Eventual<JsonObjec
 
 /** Compares once in each existing version that one of the owners uses. */
 function changesFor(
-  { kind, owner: writer }: OwnedWrite,
+  { kind }: OwnedWrite,
   owners: readonly Owner[],
   old: JsonObject,
   nowIn: NewObjectIn,
@@ -46,18 +46,7 @@ function changesFor(
         compareObjects(form.type, ownedPart(before, kind), ownedPart(now, kind)),
       ),
     );
-  const { visible } = kind;
-  const writerForm = visible && kind.version(writer.apiVersion);
-  if (visible === undefined || writerForm === undefined) return byVersion(kind, owners, compareIn);
-  // A Scale has one field. Each version says where that is, and no conversion is involved.
-  const asVisible = (fields: FieldSet, apiVersion: string): FieldSet =>
-    isNothing(intersection(fields, visible(writer.apiVersion))) ? {} : visible(apiVersion);
-  return andThen(compareIn(writerForm, writer.apiVersion), ({ set, removed }) =>
-    byVersion(kind, owners, (_, apiVersion) => ({
-      set: asVisible(set, apiVersion),
-      removed: asVisible(removed, apiVersion),
-    })),
-  );
+  return byVersion(kind, owners, compareIn);
 }
 
 /** Calls `changesIn` once per version of the owners, in turn. Waits only for a CRD's conversion. */

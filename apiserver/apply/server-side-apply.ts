@@ -10,7 +10,7 @@ import {
   type ManagedEntry,
   type Owner,
 } from './managed-fields';
-import { visibleEntries, type OwnedKind, type VersionForm } from './owned-kind';
+import type { OwnedKind, VersionForm } from './owned-kind';
 import {
   applyConfiguration,
   trackUpdate,
@@ -49,12 +49,7 @@ export async function serverSideApply(
     applied.kind === 'conflict' && owner.manager === KUBECTL
       ? await appliedByKubectl(request, write, { live, conflicts: applied.conflicts })
       : applied;
-  if (outcome.kind === 'conflict') {
-    const { shownAs } = request.kind;
-    throw conflictError(
-      outcome.conflicts.map((each) => ({ ...each, fields: shownAs ?? each.fields })),
-    );
-  }
+  if (outcome.kind === 'conflict') throw conflictError(outcome.conflicts);
   const object =
     owner.manager === KUBECTL ? withLastApplied(outcome.object, configuration) : outcome.object;
   const managedFields = writeManagedFields(outcome.entries);
@@ -71,11 +66,10 @@ async function ownersOf(
     const message = `failed to decode managed fields: ${entries.invalid}`;
     throw new ApiError({ code: 500, reason: '', message });
   }
-  if (visibleEntries(request.kind, entries).length > 0) return entries;
+  if (entries.length > 0) return entries;
   const owner: Owner = { ...request.owner, manager: beforeFirstApply, operation: 'Update' };
   const write = { ...request, owner, entries: [] };
-  const initial = await trackUpdate(write, { old: { metadata: {} }, now: live });
-  return [...entries, ...visibleEntries(request.kind, initial)];
+  return trackUpdate(write, { old: { metadata: {} }, now: live });
 }
 
 /** Ignores conflicts on fields that client-side `kubectl apply` set. */

@@ -1,15 +1,17 @@
 /** Ownership of plain writes: create, update, patch, status and scale (K54). */
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { sameJson } from '../machinery/json';
-import type { Json, KubernetesObject } from '../machinery/object';
+import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
+import { compareObjects } from './compare';
 import {
   isReset,
+  ownerId,
   isSameButForTimes,
   readManagedFields,
   writeManagedFields,
   type ManagedEntry,
 } from './managed-fields';
-import { visibleEntries } from './owned-kind';
+import { hasUnnamedItem } from './list-items';
 import { trackUpdate, type OwnedWrite } from './ownership';
 
 /** An update, before its previous entries are known. */
@@ -23,11 +25,23 @@ export function withOwners(
 ): Eventual<KubernetesObject> {
   const entries = ownersBefore(write, old, object);
   // k8s: an untracked object stays untracked until its first apply.
-  if (old !== undefined && visibleEntries(write.kind, entries).length === 0) {
-    return withManagedFields(object, writeManagedFields(entries));
-  }
+  if (old !== undefined && entries.length === 0) return withManagedFields(object, undefined);
+  if (ignoresUnnamedItem(write, old, object)) return withManagedFields(object, undefined);
   const owners = trackUpdate({ entries, ...write }, { old: old ?? { metadata: {} }, now: object });
   return andThen(owners, (after) => withManagedFields(object, writeManagedFields(after)));
+}
+
+/** Kubernetes cannot track an object with a list item that lacks its key, in any of its parts. */
+function ignoresUnnamedItem(
+  { kind, owner }: PlainWrite,
+  old: KubernetesObject | undefined,
+  object: KubernetesObject,
+): boolean {
+  const form = kind.readsIgnoredFields === true ? kind.version(owner.apiVersion) : undefined;
+  if (form === undefined) return false;
+  const ignored = (each: JsonObject = {}): JsonObject =>
+    Object.fromEntries(Object.entries(each).filter(([field]) => !kind.writes(field)));
+  return hasUnnamedItem(compareObjects(form.type, ignored(old), ignored(object)).set);
 }
 
 /**
@@ -57,6 +71,15 @@ export function withoutIdleTimes(
   // Compare the objects first: most writes change something, so this fails early.
   const isIdle = now !== before && isSameBeside(object, old) && isSameButForTimes(now, before);
   return isIdle ? withManagedFields(object, before) : object;
+}
+
+/** Whether two objects list the same managers in the same order, which follows their times. */
+export function hasSameOwnerOrder(object: KubernetesObject, old: KubernetesObject): boolean {
+  const order = ({ metadata }: KubernetesObject): string => {
+    const entries = readManagedFields(metadata['managedFields']);
+    return 'invalid' in entries ? '' : entries.map(ownerId).join();
+  };
+  return order(object) === order(old);
 }
 
 function isSameBeside(object: KubernetesObject, old: KubernetesObject): boolean {

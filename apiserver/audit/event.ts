@@ -14,13 +14,17 @@ export interface AuditFacts {
   readonly attributes: AuthorizationAttributes;
   readonly impersonatedUser: UserInfo | undefined;
   /** The name of a created object, which is not in the request's URL. */
-  readonly objectName: string | undefined;
-  readonly sourceIp: string;
+  readonly createdName: string | undefined;
+  /** That of the decoded body. It completes what the URL says of the object. */
+  readonly requestMetadata: JsonObject;
+  readonly sourceIps: readonly string[];
   readonly userAgent: string | undefined;
   readonly receivedMs: number;
   readonly stageMs: number;
   readonly responseStatus: Partial<Status> | undefined;
   readonly requestObject: Json | undefined;
+  /** A patch is logged as it was sent, even with its `managedFields`. */
+  readonly isPatch: boolean;
   readonly responseObject: Json | undefined;
   readonly annotations: Readonly<Record<string, string>>;
 }
@@ -42,11 +46,11 @@ export function auditEventLine(facts: AuditFacts, decision: AuditDecision): stri
     verb: attributes.verb,
     user: userOf(attributes.user),
     impersonatedUser: impersonatedUser && userOf(impersonatedUser),
-    sourceIPs: [facts.sourceIp],
+    sourceIPs: facts.sourceIps,
     userAgent: facts.userAgent,
-    objectRef: objectRefOf(attributes, facts.objectName),
+    objectRef: objectRefOf(facts),
     responseStatus: facts.responseStatus && responseStatusOf(facts.responseStatus),
-    requestObject: shown(requestObject),
+    requestObject: facts.isPatch ? requestObject : shown(requestObject),
     responseObject: shown(responseObject),
     requestReceivedTimestamp: formatMicroTime(facts.receivedMs),
     stageTimestamp: formatMicroTime(facts.stageMs),
@@ -75,17 +79,21 @@ function responseStatusOf({ status, message, reason, details, code }: Partial<St
   return { metadata: {}, status, message, reason, details, code };
 }
 
-function objectRefOf(
-  { target }: AuthorizationAttributes,
-  objectName: string | undefined,
-): JsonObject | undefined {
+function objectRefOf({
+  attributes: { target },
+  requestMetadata,
+  createdName,
+}: AuditFacts): JsonObject | undefined {
   if (target.kind === 'nonResource') return undefined;
+  const sent = (field: string): Json | undefined => requestMetadata[field] || undefined;
   return {
     resource: target.resource,
-    namespace: target.namespace || undefined,
-    name: target.name || objectName,
+    namespace: target.namespace || sent('namespace'),
+    name: target.name || (sent('name') ?? createdName),
+    uid: sent('uid'),
     apiGroup: target.group || undefined,
     apiVersion: target.version,
+    resourceVersion: sent('resourceVersion'),
     subresource: target.subresource || undefined,
   };
 }

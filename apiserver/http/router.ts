@@ -136,7 +136,7 @@ export class Router {
     if (resource === undefined || !fitsScope(resource.definition, info))
       return this.#notFound(info);
     const { definition } = resource;
-    if (definition.custom?.warning !== undefined) context.warnings.add(definition.custom.warning);
+    noteDeprecation(context, definition.custom?.warning);
     checkCustomRoute(context, definition);
     const caller = this.#parts.isOwn(context.request) ? 'controller' : 'client';
     await resource.checkMigration?.(context, caller);
@@ -150,7 +150,7 @@ export class Router {
     if (resource === undefined) throw resourceNotServed();
     const { definition } = resource;
     checkBuiltinRoute(context, definition);
-    if (definition.deprecation !== undefined) context.warnings.add(definition.deprecation);
+    noteDeprecation(context, definition.deprecation);
     // Stored objects are served here. The rest handles reviews, actions and subresources.
     if (info.subresource === '' && 'store' in resource) {
       return this.#answerStored(context, resource);
@@ -172,6 +172,13 @@ export class Router {
     if (warning !== undefined && AWAITING_CONTROLLERS.has(info.verb)) context.warnings.add(warning);
     return handlerOf(resource.definition, info, this.#parts)(context, resource, this.#parts);
   }
+}
+
+/** Tells the client, and the audit log, that a version is deprecated. */
+function noteDeprecation({ warnings, record }: RequestContext, warning: string | undefined): void {
+  if (warning === undefined) return;
+  warnings.add(warning);
+  record.annotations['k8s.io/deprecated'] = 'true';
 }
 
 function isForResource(context: RequestContext): context is ResourceRequestContext {

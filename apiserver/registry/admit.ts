@@ -7,8 +7,7 @@ import { readManagedFields } from '../apply';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { admissionVersions } from './admission-versions';
 import { checkNamespace, withMetadata } from './object-meta';
-import { scaleManagedFields } from './ownership';
-import { applyScale, checkScale, SCALE_KIND, scaleOf } from './scale';
+import { SCALE_KIND, scaleOf } from './scale';
 import type { StoreParts, WriteContext } from './store-parts';
 import { fromHub, toHub } from './versions';
 
@@ -57,24 +56,18 @@ export async function admitMutating(
   return withValidManagedFields(toHub(parts.definition, mutated), write.object, context);
 }
 
-/** Mutating admission of `/scale`. Plugins see the Scale as sent, with its replicas' managers. */
+/** Returns a Scale after mutating admission. Here both objects are Scales, with their managers. */
 export async function admitMutatingScale(
   parts: StoreParts,
   context: WriteContext,
-  write: AdmittedWrite & { readonly old: KubernetesObject },
-  sent: KubernetesObject = requestView(parts, context, write.object),
+  { name, object, old: oldObject }: AdmittedWrite,
 ): Promise<KubernetesObject> {
-  const { name, object, old } = write;
-  const managedFields = scaleManagedFields(parts, context, write);
-  const scale = withMetadata(sent, { managedFields: managedFields.object });
-  const oldScale = withMetadata(requestView(parts, context, old), {
-    managedFields: managedFields.old,
-  });
-  const mutated = await parts.admission.mutate(
-    attributesOf(parts, context, 'update', { name, object: scale, oldObject: oldScale }),
+  const attributes = attributesOf(parts, context, 'update', { name, object, oldObject });
+  return withValidManagedFields(
+    (await parts.admission.mutate(attributes)) ?? object,
+    object,
+    context,
   );
-  checkScale(parts.definition, name, mutated ?? scale);
-  return applyScale(object, mutated ?? scale, parts.definition.custom?.scale);
 }
 
 /** Rejects if validating admission denies the write. */
@@ -130,6 +123,7 @@ function attributesOf(
     user: context.user,
     verb: context.verb,
     isDryRun: context.isDryRun,
+    failAsKubernetes: parts.failAsKubernetes,
     options: operationOptions(operation, context),
     signal: context.signal,
     versions: admissionVersions(parts, context),

@@ -1,25 +1,31 @@
 /** Server-side apply (K55): an update computed from field ownership, or a create if none exists. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
-import { objectAt } from '../machinery/fields';
+import { objectAt, textAt, withoutFields } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
-import type { JsonObject, KubernetesObject } from '../machinery/object';
+import {
+  apiVersionOf,
+  type GroupVersionKind,
+  type JsonObject,
+  type KubernetesObject,
+} from '../machinery/object';
 import { ApiError, conflict } from '../machinery/status';
 import type { UpdateTarget } from './before-update';
 import { withMetadata } from './object-meta';
-import { entryTime, ownedKind, ownerOf, versionForm } from './ownership';
-import { applyScale, scaleOf, withoutZeroReplicas } from './scale';
-import type { StoreParts, WriteContext } from './store-parts';
-import { updateObject, type UpdateResult } from './update-object';
+import { ownedKind, ownerOf, plainKind, versionForm } from './ownership';
+import type { Proposal } from './proposal';
+import { SCALE_KIND } from './scale';
+import { nowText, type StoreParts, type WriteContext } from './store-parts';
+import { createsThroughStatus, updateObject, type UpdateResult } from './update-object';
 import { fromHub, toDefaultedHub } from './versions';
 
 /** A server-side apply request. */
 export interface Application {
   readonly target: UpdateTarget;
-  /** As sent, in the served version. */
+  /** As sent: in the served version, or a Scale. */
   readonly configuration: JsonObject;
   /** Whether to take over fields that other managers own. */
   readonly isForced: boolean;
-  /** Decodes the merged object, which is in the served version. */
+  /** Decodes the merged object, which has the configuration's kind. */
   readonly decode: (object: JsonObject) => KubernetesObject;
 }
 
@@ -31,24 +37,23 @@ export async function applyObject(
   context: WriteContext,
 ): Promise<UpdateResult> {
   const { definition } = parts;
-  const form = versionForm(parts, context, definition);
+  const isScale = context.subresource === 'scale';
+  const { kind, form } = isScale
+    ? plainKind(parts.types, SCALE_KIND)
+    : { kind: ownedKind(parts, context), form: versionForm(parts, context, definition) };
+  const applied = isScale ? SCALE_KIND : definition;
+  const owner = { ...ownerOf(parts, context, 'Apply'), apiVersion: apiVersionOf(applied) };
   const problem = configurationProblem(form.type, configuration);
-  if (problem !== undefined) {
-    const { group, version, kind } = definition;
-    const what = `${context.namespace}/${name}; ${group}/${version}, Kind=${kind}`;
-    const message = `failed to create typed patch object (${what}): ${problem}`;
-    // Kubernetes also returns this error without a reason.
-    throw new ApiError({ code: 500, reason: '', message });
-  }
-  const kind = ownedKind(parts, context);
-  const owner = ownerOf(parts, context, 'Apply');
-  const apply = async (old: KubernetesObject | undefined): Promise<KubernetesObject> => {
-    const request = { kind, form, owner, now: entryTime(parts, context), configuration, isForced };
+  const apply = async (old: KubernetesObject | undefined): Promise<Proposal> => {
+    if (problem !== undefined) {
+      throw failure(
+        `failed to create typed patch object (${labelOf(configuration, applied)}): ${problem}`,
+      );
+    }
+    const request = { kind, form, owner, now: nowText(parts), configuration, isForced };
     const live = old ?? { metadata: {} };
-    const merged =
-      context.subresource === 'scale'
-        ? await applyToScale(parts, request, live)
-        : await serverSideApply(request, live);
+    if (isScale) return { object: decode(await applyToScale(parts, request, live)) };
+    const merged = await serverSideApply(request, live);
     const served = fromHub(definition, { ...merged, metadata: objectAt(merged, 'metadata') });
     const object = toDefaultedHub(definition, decode(served));
     const { uid = '' } = object.metadata;
@@ -58,10 +63,13 @@ export async function applyObject(
     }
     // k8s defaults only if the merge changed something. A converted object may lack defaults.
     const isUnchanged = definition.custom !== undefined && isSameContent(served, live);
-    return isUnchanged ? { ...live, metadata: object.metadata } : object;
+    return {
+      object: isUnchanged ? { ...live, metadata: object.metadata } : object,
+      document: served,
+    };
   };
-  // An apply to a subresource requires the object to exist (K46).
-  const mayCreate = context.subresource === '';
+  const mayCreate =
+    context.subresource === '' || createsThroughStatus(parts, context.subresource, 'apply');
   return updateObject(
     parts,
     name,
@@ -70,19 +78,39 @@ export async function applyObject(
   );
 }
 
+/** Kubernetes returns the errors of its field manager without a reason. */
+function failure(message: string): ApiError {
+  return new ApiError({ code: 500, reason: '', message });
+}
+
+function labelOf(object: JsonObject, { group, version, kind }: GroupVersionKind): string {
+  const name = `${textAt(object, 'metadata', 'namespace')}/${textAt(object, 'metadata', 'name')}`;
+  return `${name}; ${group}/${version}, Kind=${kind}`;
+}
+
 function isSameContent(a: KubernetesObject, b: KubernetesObject): boolean {
   const unmanaged = { managedFields: undefined };
   return sameJson(withMetadata(a, unmanaged), withMetadata(b, unmanaged));
 }
 
-/** A Scale omits zero replicas, so replicas that lose their last manager are 0, not the default. */
+/** Kubernetes cannot convert the Scale of a custom resource, so only an idle apply succeeds. */
 async function applyToScale(
-  { definition }: StoreParts,
+  { definition, failAsKubernetes }: StoreParts,
   request: ApplyRequest,
   live: KubernetesObject,
-): Promise<KubernetesObject> {
-  const paths = definition.custom?.scale;
-  const merged = await serverSideApply(request, withoutZeroReplicas(live, paths));
-  const applied = { metadata: {}, ...merged };
-  return applyScale(applied, scaleOf(applied, paths), paths);
+): Promise<JsonObject> {
+  if (definition.custom === undefined || !failAsKubernetes) return serverSideApply(request, live);
+  const unconverted = (which: string, object: JsonObject): string =>
+    `failed to convert ${which} object (${labelOf(object, SCALE_KIND)}) to proper version: ` +
+    'request to convert CR to an invalid group/version: autoscaling/v1';
+  if (live.metadata['managedFields'] === undefined) {
+    throw failure(`failed to create manager for existing fields: ${unconverted('live', {})}`);
+  }
+  const merged = await serverSideApply(request, live);
+  const content = ({ metadata, ...rest }: JsonObject): JsonObject => ({
+    ...rest,
+    metadata: withoutFields(objectAt(metadata), 'managedFields'),
+  });
+  if (sameJson(content(merged), content(live))) return merged;
+  throw failure(unconverted('new', request.configuration));
 }

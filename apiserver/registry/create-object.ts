@@ -2,19 +2,20 @@
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { generateName } from '../machinery/generate-name';
 import {
+  alreadyExists,
   ApiError,
   forbidden,
   generatedNameTaken,
   isApiError,
   verbNotSupported,
 } from '../machinery/status';
-import type { KubernetesObject } from '../machinery/object';
+import type { GroupResource, KubernetesObject } from '../machinery/object';
 import type { StoredObject } from '../storage';
 import { admitMutating, admitValidating } from './admit';
 import { beforeCreate } from './before-create';
 import { claiming, type Claims } from './claims';
 import { newUid } from '../machinery/uid';
-import { withoutSystemFields, withUniqueOwners } from './object-meta';
+import { isMarkedDeleted, withoutSystemFields, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
 import {
   nowText,
@@ -69,10 +70,31 @@ async function createNamed(
         options,
       );
     } catch (error) {
-      if (!isGenerated || !isApiError(error, 'AlreadyExists')) throw error;
+      if (!isApiError(error, 'AlreadyExists')) throw error;
+      if (!isGenerated) break;
     }
   }
-  throw generatedNameTaken(definition, name);
+  throw await nameTaken(parts, name, base === '' ? alreadyExists : generatedNameTaken, context);
+}
+
+/** The 409 for a name in use. Programs wait and retry if it says that the object is being deleted. */
+async function nameTaken(
+  { definition, storage }: StoreParts,
+  name: string,
+  errorOf: (resource: GroupResource, name: string) => ApiError,
+  { namespace, signal }: WriteContext,
+): Promise<ApiError> {
+  const error = errorOf(definition, name);
+  const path = objectPath(definition, namespace, name);
+  // The create has failed for certain, whether or not the object can be read.
+  const isTerminating = await storage
+    .get(path, { kind: 'consistent' }, signal)
+    .then((existing) => existing !== undefined && isMarkedDeleted(existing.object))
+    .catch(() => false);
+  if (!isTerminating) return error;
+  const { code, reason, message, status } = error;
+  const details = status.details ?? {};
+  return new ApiError({ code, reason, details, message: `object is being deleted: ${message}` });
 }
 
 /** Responds with 500 and no reason, as Kubernetes does (K42). */

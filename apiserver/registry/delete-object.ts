@@ -3,19 +3,14 @@
  * grace period is updated first. Each retry decides again from the stored object.
  */
 import type { KubernetesObject } from '../machinery/object';
-import {
-  forbidden,
-  isApiError,
-  resourceVersionConflict,
-  uidConflict,
-  type ApiError,
-} from '../machinery/status';
+import { forbidden, isApiError, type ApiError } from '../machinery/status';
 import type { Preconditions, StoredObject } from '../storage';
 import { admitDeletion } from './admit';
 import { mayBeRemoved, specFinalizers, type PropagationPolicy } from './finalizers';
 import { cannotMark, isStoreFull } from './full-store';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
 import { isMarkedDeleted } from './object-meta';
+import { checkDeletion, failedPrecondition, storageConflict } from './preconditions';
 import { objectPath, writeOptions, type StoreParts, type WriteContext } from './store-parts';
 
 /** The DeleteOptions that affect a deletion. */
@@ -137,7 +132,7 @@ async function removeMarked(
   }
 }
 
-/** Passed to storage. This file checks preconditions itself, to give Kubernetes' messages (K39). */
+/** Passed to storage. The registry checks preconditions itself, to give Kubernetes' messages (K39). */
 const NO_PRECONDITIONS: Preconditions = { uid: undefined, resourceVersion: undefined };
 
 /** Placeholder for an object that has disappeared: the next attempt responds with 404. */
@@ -147,27 +142,6 @@ const NOTHING: StoredObject = {
   object: { metadata: {} },
   json: new Uint8Array(),
 };
-
-function checkPreconditions(
-  { definition }: StoreParts,
-  name: string,
-  { uid, resourceVersion }: Preconditions,
-  current: StoredObject,
-): void {
-  // K39: these conflicts name the stored Kind, except for resources with a cleanup, which
-  // Kubernetes deletes with code of their own.
-  const namesResource = definition.strategy.cleanup !== undefined;
-  const { group, storageGroup = group, kind, resource } = definition;
-  const subject = { group: storageGroup, resource: namesResource ? resource : kind };
-  const storedUid = current.object.metadata.uid ?? '';
-  if (uid !== undefined && uid !== storedUid) {
-    throw uidConflict(subject, name, { precondition: uid, stored: storedUid });
-  }
-  if (resourceVersion !== undefined && resourceVersion !== current.resourceVersion) {
-    const stored = current.resourceVersion;
-    throw resourceVersionConflict(subject, name, { precondition: resourceVersion, stored });
-  }
-}
 
 /** Decides what to do with the stored object, and runs admission once for each of its revisions. */
 function decider(
@@ -179,7 +153,7 @@ function decider(
   let admittedVersion: string | undefined;
   return async (current) => {
     const { object, resourceVersion } = current;
-    checkPreconditions(parts, name, request.preconditions, current);
+    checkDeletion(parts, name, request.preconditions, current);
     const decision = decideDeletion(parts.definition, object, {
       requestedSeconds: request.gracePeriodSeconds,
       propagationPolicy: request.propagationPolicy,
@@ -191,8 +165,22 @@ function decider(
     const admitting = isFirstMark ? withGracePeriod(parts, context, decision.object) : context;
     await admitDeletion(parts, admitting, object);
     admittedVersion = resourceVersion;
+    if (decision.kind === 'remove' && losesPrecondition(parts, request, object)) {
+      const why = failedPrecondition('ResourceVersion', '', resourceVersion);
+      throw storageConflict(parts, context, name, why);
+    }
     return decision;
   };
+}
+
+/** Kubernetes forgets the wanted resourceVersion when a DELETE drops the last finalizer. */
+function losesPrecondition(
+  { failAsKubernetes }: StoreParts,
+  { preconditions }: DeletionRequest,
+  { metadata }: KubernetesObject,
+): boolean {
+  const hasBoth = preconditions.resourceVersion !== undefined && metadata.finalizers !== undefined;
+  return failAsKubernetes && hasBoth;
 }
 
 /** Whether a grace period or a namespace's cleanup runs, so a repeated delete skips admission. */

@@ -36,8 +36,9 @@ export {
   withOwnersOf,
 } from './object-meta';
 export { olderVersionConversion } from './older-version';
-export { bound, checkBinding } from './pods/binding';
+export { bound, checkBinding, checkBindingPreconditions } from './pods/binding';
 export { evictPod } from './pods/eviction';
+export type { Proposal } from './proposal';
 export { RegistryStore } from './registry-store';
 export type { CustomVersion, ResourceDefinition, SubresourceDefinition, Verb } from './resource';
 export {
@@ -51,7 +52,8 @@ export {
   ServiceClaims,
   type ClusterIpRanges,
 } from './resources';
-export { applyScale, checkScalable, SCALE_KIND, scaleOf } from './scale';
+export { plainKind } from './ownership';
+export { checkScalable, SCALE_KIND, scaleOf } from './scale';
 export type { WriteContext } from './store-parts';
 export { strategyOf, type Strategy } from './strategy';
 export type { UpdateResult } from './update-object';

@@ -58,6 +58,15 @@ export function withOwnersOf(old: KubernetesObject, object: KubernetesObject): K
   return withMetadata(old, { resourceVersion: undefined, managedFields });
 }
 
+/**
+ * {@link withOwnersOf}, but with the immutable fields as they were sent, so that validation rejects
+ * a write that is meant for another object. k8s: ResetObjectMetaForStatus.
+ */
+export function withIdentityOf(old: KubernetesObject, object: KubernetesObject): KubernetesObject {
+  const { uid, generateName, deletionGracePeriodSeconds } = object.metadata;
+  return withMetadata(withOwnersOf(old, object), { uid, generateName, deletionGracePeriodSeconds });
+}
+
 /** Removes duplicate ownerReferences, with the warning that Kubernetes gives. */
 export function withUniqueOwners(
   object: KubernetesObject,

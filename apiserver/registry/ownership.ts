@@ -2,10 +2,8 @@
 import { andThen, type Eventual } from '../../base/async/eventual';
 import {
   configurationProblem,
-  readManagedFields,
-  visibleEntries,
+  MergeTypes,
   withOwners,
-  writeManagedFields,
   type OwnedKind,
   type Owner,
   type VersionForm,
@@ -16,10 +14,15 @@ import {
   MANAGED_IN_UNFIT,
   removedVersionError,
 } from '../conversion';
-import { apiVersionOf, type JsonObject, type KubernetesObject } from '../machinery/object';
+import {
+  apiVersionOf,
+  type GroupVersionKind,
+  type JsonObject,
+  type KubernetesObject,
+} from '../machinery/object';
+import { KindCodec, type BuiltinTypes } from '../schema';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
-import { replicasFieldSet, SCALE_KIND, withoutZeroReplicas } from './scale';
 import { nowText, type StoreParts, type WriteContext } from './store-parts';
 import { findVersion } from './versions';
 
@@ -61,46 +64,35 @@ export function versionForm(
 export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   const { definition, versions } = parts;
   const { subresource } = context;
-  const replicasIn = (apiVersion: string): JsonObject => {
-    const custom = findVersion(versions, apiVersion)?.custom;
-    return custom !== undefined && custom.scale === undefined
-      ? {}
-      : replicasFieldSet(custom?.scale);
-  };
   const { hasStatus, unownedFields, parts: objectParts } = definition.strategy;
   const isStatus = subresource === 'status' || objectParts[subresource]?.isOfStatus === true;
+  const writesAll = !hasStatus || (subresource in objectParts && !isStatus);
   return {
     version: (apiVersion) => {
       const version = findVersion(versions, apiVersion);
       if (version === undefined) onRemovedVersion(parts, context, apiVersion);
       return version && versionForm(parts, context, version);
     },
-    convertsAsKubernetes: versions.removed === 'fail' && subresource !== 'scale',
+    convertsAsKubernetes: versions.removed === 'fail',
+    readsIgnoredFields: parts.failAsKubernetes && hasStatus && definition.conversion === undefined,
     unowned: unownedFields[subresource],
-    visible: subresource === 'scale' ? replicasIn : undefined,
-    shownAs: subresource === 'scale' ? replicasFieldSet() : undefined,
-    writes: (field) => field === 'metadata' || !hasStatus || (field === 'status') === isStatus,
+    writes: (field) => field === 'metadata' || writesAll || (field === 'status') === isStatus,
   };
 }
 
-/** Kubernetes drops the entries of a removed version only for built-in kinds and in `/scale`. */
+/** Kubernetes drops the entries of a removed version only for built-in kinds. */
 function onRemovedVersion(
   { versions }: StoreParts,
   context: WriteContext,
   apiVersion: string,
 ): void {
-  if (versions.removed === undefined || context.subresource === 'scale') return;
+  if (versions.removed === undefined) return;
   context.annotate(MANAGED_IN_REMOVED, apiVersion);
   if (versions.removed === 'fail') throw removedVersionError('to', apiVersion);
   context.warn(
     `dropped the managedFields in ${apiVersion}, which the CRD no longer has. Kubernetes would ` +
       'reject an apply: delete such entries before you remove a version.',
   );
-}
-
-/** The time in the writer's entry. Kubernetes records none for `/scale`. */
-export function entryTime(parts: StoreParts, { subresource }: WriteContext): string | undefined {
-  return subresource === 'scale' ? undefined : nowText(parts);
 }
 
 /** The field manager to which a write is attributed. */
@@ -129,43 +121,31 @@ export function trackOwners(
   { old, object }: Change,
 ): Eventual<KubernetesObject> {
   const kind = ownedKind(parts, context);
-  const write = { kind, owner: ownerOf(parts, context, 'Update'), now: entryTime(parts, context) };
-  const paths = parts.definition.custom?.scale;
-  const tracked = (each: KubernetesObject): KubernetesObject =>
-    context.subresource === 'scale' ? withoutZeroReplicas(each, paths) : each;
+  const write = { kind, owner: ownerOf(parts, context, 'Update'), now: nowText(parts) };
   const untracked = (error: unknown): KubernetesObject => {
     if (!(error instanceof ConversionError) || context.signal.aborted) throw error;
     return withMetadata(object, { managedFields: undefined });
   };
   try {
-    const owned = andThen(
-      withOwners(write, old && tracked(old), tracked(object)),
-      ({ metadata }) => ({ ...object, metadata }),
-    );
+    const owned = withOwners(write, old, object);
     return owned instanceof Promise ? owned.catch(untracked) : owned;
   } catch (error) {
     return untracked(error);
   }
 }
 
-/** The managedFields of the Scale before and after a write: the managers of the replicas. */
-export function scaleManagedFields(
-  parts: StoreParts,
-  context: WriteContext,
-  { old, object }: Change,
-): Record<keyof Change, readonly JsonObject[] | undefined> {
-  const kind = ownedKind(parts, context);
-  const ofScale = (parent?: KubernetesObject, now?: string): readonly JsonObject[] | undefined => {
-    const entries = readManagedFields(parent?.metadata['managedFields']);
-    if ('invalid' in entries) return undefined;
-    return writeManagedFields(
-      visibleEntries(kind, entries).map((entry) => ({
-        ...entry,
-        apiVersion: apiVersionOf(SCALE_KIND),
-        fields: replicasFieldSet(),
-        time: entry.time ?? (entry.manager === context.fieldManager ? now : undefined),
-      })),
-    );
+/** A kind that has one version and whose writes own every field, such as a Scale or a review. */
+export function plainKind(
+  types: BuiltinTypes,
+  kind: GroupVersionKind,
+): { readonly kind: OwnedKind; readonly form: VersionForm } {
+  const codec = new KindCodec(types, kind);
+  const mergeTypes = new MergeTypes((name) => types.definition(name));
+  const form: VersionForm = {
+    type: mergeTypes.ofObject({ $ref: types.schemaName(kind) ?? '' }),
+    fromHub: (same) => same,
+    toHub: (same) => same,
+    marshal: (each) => codec.marshal(each),
   };
-  return { old: ofScale(old), object: ofScale(object, nowText(parts)) };
+  return { kind: { version: () => form, writes: () => true }, form };
 }

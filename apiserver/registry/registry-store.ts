@@ -3,7 +3,7 @@
  * definition's strategy where kinds differ. Objects are in the request's version.
  */
 import type { KubernetesObject } from '../machinery/object';
-import { alreadyExists, isApiError, notFound } from '../machinery/status';
+import { isApiError, notFound } from '../machinery/status';
 import {
   objectAtRevision,
   type Freshness,
@@ -19,10 +19,11 @@ import { applyObject, type Application } from './apply-object';
 import { createObject } from './create-object';
 import { deleteCollection } from './delete-collection';
 import { deleteObject, type DeletionRequest, type DeletionResult } from './delete-object';
+import type { ObjectChange } from './proposal';
 import type { ResourceDefinition } from './resource';
 import { objectPath, type StoreParts, type WriteContext } from './store-parts';
-import { updateObject, type ObjectChange, type UpdateResult } from './update-object';
-import { builtinConversion, toDefaultedHub } from './versions';
+import { createsThroughStatus, updateObject, type UpdateResult } from './update-object';
+import { builtinConversion, fromHub, toDefaultedHub } from './versions';
 
 /** The read and write operations of one resource in one served version. */
 export class RegistryStore {
@@ -60,10 +61,21 @@ export class RegistryStore {
     return this.#parts.reader.watch(request);
   }
 
+  /** A decoded object with the defaults of its kind, in the request's version. */
+  defaulted(object: KubernetesObject): KubernetesObject {
+    return fromHub(this.definition, toDefaultedHub(this.definition, object));
+  }
+
   create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {
     const hub = toDefaultedHub(this.definition, object);
-    const created = this.#inOwnGroup(createObject(this.#parts, hub, context));
+    const created = createObject(this.#parts, hub, context);
     return this.definition.conversion ? created.then((stored) => this.#served(stored)) : created;
+  }
+
+  /** Whether a PUT to the resource, or to one of its subresources, creates an absent object. */
+  createsOnUpdate(subresource: string): boolean {
+    if (subresource === '') return this.definition.strategy.allowCreateOnUpdate;
+    return createsThroughStatus(this.#parts, subresource, 'update');
   }
 
   async update(name: string, change: ObjectChange, context: WriteContext): Promise<UpdateResult> {
@@ -107,9 +119,7 @@ export class RegistryStore {
       if (!isApiError(error)) throw error;
       const { kind, name = '' } = error.status.details ?? {};
       if (kind !== definition.resource) throw error;
-      if (error.reason === 'NotFound') throw notFound(definition, name);
-      const isPlain = error.reason === 'AlreadyExists' && error.retryAfterSeconds === undefined;
-      throw isPlain ? alreadyExists(definition, name) : error;
+      throw error.reason === 'NotFound' ? notFound(definition, name) : error;
     });
   }
 

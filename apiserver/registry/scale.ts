@@ -70,16 +70,6 @@ export function applyScale(
   };
 }
 
-/** The object as its Scale's manager sees it: a Scale omits zero replicas, so none owns them. */
-export function withoutZeroReplicas(
-  object: KubernetesObject,
-  { specReplicasPath }: ScalePaths = builtinPaths,
-): KubernetesObject {
-  const path = specReplicasPath.split('.');
-  if (valueAt(object, ...path) !== 0) return object;
-  return { ...object, ...withValueAt(object, path, undefined) };
-}
-
 /** The desired replicas as a set of managed fields. */
 export function replicasFieldSet({ specReplicasPath }: ScalePaths = builtinPaths): JsonObject {
   const path = specReplicasPath.split('.').map((name) => `f:${name}`);

@@ -26,6 +26,8 @@ export interface StoreParts {
   readonly admission: Pick<AdmissionChain, 'mutate' | 'validate'>;
   readonly clock: Clock;
   readonly random: Random;
+  /** Whether writes follow Kubernetes even where earlier releases were kinder. */
+  readonly failAsKubernetes: boolean;
   /** Set for resources that allocate exclusive values, such as Service IPs. */
   readonly beginClaims?: BeginClaims;
   readonly limits: {

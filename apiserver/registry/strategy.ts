@@ -23,7 +23,7 @@ export interface StrategyContext {
 
 /** A subresource that writes a part of an object and leaves the rest as it is (K46). */
 export interface ObjectPart {
-  /** The part lies in the status, so the writer owns fields there and none of the spec. */
+  /** The part lies in the status, so the writer owns none of the spec. Others own all that they change. */
   readonly isOfStatus?: true;
   /** The old object with that part of the new one. */
   prepare(
@@ -80,6 +80,10 @@ export interface Strategy {
   readonly ttlSeconds: number | undefined;
   /** By subresource, '' for none: fields that a write does not record in managedFields. */
   readonly unownedFields: Readonly<Record<string, readonly string[]>>;
+  /** The top-level fields in which an empty list or map differs from an absent one. */
+  readonly exactFields: readonly string[];
+  /** An apply to /status creates an absent object, as a PUT does with `allowCreateOnUpdate`. */
+  readonly allowCreateOnStatusApply: boolean;
   /** By subresource; `status` and `scale`, which many resources have, are not among them. */
   readonly parts: Readonly<Record<string, ObjectPart>>;
 
@@ -149,6 +153,8 @@ const commonStrategy: Strategy = {
   requiresQualifiedFinalizers: false,
   ttlSeconds: undefined,
   unownedFields: {},
+  exactFields: [],
+  allowCreateOnStatusApply: false,
   parts: {},
   changesGeneration: () => false,
   applyDefaults: same,

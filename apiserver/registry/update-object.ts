@@ -3,28 +3,22 @@
  * in how the new object is computed from the stored one. A write that empties the finalizers of a
  * marked object removes it instead.
  */
-import { withoutIdleTimes } from '../apply';
-import { invalidField } from '../machinery/field-error';
+import { hasSameOwnerOrder, withoutIdleTimes } from '../apply';
 import { encodeJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
-import {
-  ApiError,
-  conflict,
-  invalid,
-  isApiError,
-  notFound,
-  objectModified,
-} from '../machinery/status';
+import { isApiError, notFound } from '../machinery/status';
 import type { StoredObject, WriteOptions } from '../storage';
-import { admitMutating, admitMutatingScale, admitValidating, requestView } from './admit';
-import { beforeUpdate, type UpdateTarget } from './before-update';
+import { admitMutating, admitValidating, requestView } from './admit';
+import { beforeUpdate } from './before-update';
 import { claiming } from './claims';
 import { admitNew, prepareNew, ttlOf, type ClaimingContext } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
+import { checkUid, checkVersion } from './preconditions';
+import { hiddenChange, type ObjectChange, type Proposal } from './proposal';
 import { normalized } from './resource';
-import { applyScale } from './scale';
+import { scaledObject } from './scale-update';
 import {
   nowText,
   objectPath,
@@ -34,22 +28,6 @@ import {
 } from './store-parts';
 import { rejectInvalid, updateErrors } from './validate-object';
 import { toDefaultedHub } from './versions';
-
-/** Describes how an update computes the new object. */
-export interface ObjectChange {
-  readonly target: UpdateTarget;
-  /**
-   * Computes the new object from the stored one, which is undefined if there is none. Both are as
-   * the request sees them: in its version, or a Scale.
-   */
-  apply(old: KubernetesObject | undefined): Promise<KubernetesObject>;
-  /** Whether an absent object is created (K43). */
-  readonly mayCreate: boolean;
-  /** Whether `apply` works on the whole hub object instead, and sets its managedFields (K55). */
-  readonly hasOwners?: boolean;
-  /** In a patch, another uid is a change of an immutable field rather than a precondition. */
-  readonly isPatch?: boolean;
-}
 
 /** The stored object, and whether the update created it. */
 export interface UpdateResult {
@@ -125,6 +103,16 @@ async function update(
   }
 }
 
+/** Whether a write to this subresource creates an absent object, as two of Kubernetes' do. */
+export function createsThroughStatus(
+  { definition: { strategy }, failAsKubernetes }: StoreParts,
+  subresource: string,
+  verb: 'update' | 'apply',
+): boolean {
+  if (!failAsKubernetes || subresource !== 'status') return false;
+  return strategy.allowCreateOnUpdate || (verb === 'apply' && strategy.allowCreateOnStatusApply);
+}
+
 /** Handles an update of an absent object: creates it if that is allowed, otherwise 404. */
 async function createInstead(
   parts: StoreParts,
@@ -136,48 +124,59 @@ async function createInstead(
   await context.authorizeCreate();
   const { object: sent } = await proposal(parts, change, undefined, context);
   // A uid refers to an object that no longer exists. A resourceVersion alone is ignored.
-  checkUid(parts, name, sent, '');
-  const tracked = await owned(parts, change, { object: sent }, context);
+  checkUid(parts, context, name, sent, undefined);
+  const tracked =
+    change.hasOwners === true ? sent : await trackOwners(parts, context, { object: sent });
   const admitted = await admitNew(parts, tracked, context);
   // Kubernetes would store an object that admission renamed under the key of its former name.
   checkName(admitted, name);
-  const object = await prepareNew(parts, { object: admitted, name }, context);
+  const prepared = await prepareNew(parts, { object: admitted, name }, context);
+  // Only a POST clears these in Kubernetes.
+  const { deletionTimestamp, deletionGracePeriodSeconds } = admitted.metadata;
+  const object = parts.failAsKubernetes
+    ? withMetadata(prepared, { deletionTimestamp, deletionGracePeriodSeconds })
+    : prepared;
   await admitValidating(parts, context, { name, object });
   return { object, ...ttlOf(parts) };
 }
 
-/** The requested object in the hub version, and the Scale that was sent, if any. */
+/** The requested object in the hub version. */
 async function proposal(
   parts: StoreParts,
   change: ObjectChange,
   old: KubernetesObject | undefined,
   context: WriteContext,
-): Promise<{ readonly object: KubernetesObject; readonly scale?: KubernetesObject }> {
-  if (change.hasOwners === true) return { object: await change.apply(old) };
-  const { definition } = parts;
-  const sent = await change.apply(old && requestView(parts, context, old));
-  if (context.subresource === 'scale' && old !== undefined) {
-    return { object: applyScale(old, sent, definition.custom?.scale), scale: sent };
-  }
-  return { object: toDefaultedHub(definition, sent) };
+): Promise<Proposal> {
+  if (change.hasOwners === true) return change.apply(old);
+  const { object, document } = await change.apply(old && requestView(parts, context, old));
+  return { object: toDefaultedHub(parts.definition, object), document };
 }
 
-/** The new object with its managedFields updated. */
-async function owned(
+/** The requested object after mutating admission, and the stored one in a comparable form. */
+async function admittedProposal(
   parts: StoreParts,
-  { hasOwners = false, target }: ObjectChange,
-  { old, object }: { readonly old?: KubernetesObject; readonly object: KubernetesObject },
+  { name, change, stored }: { name: string; change: ObjectChange; stored: KubernetesObject },
   context: WriteContext,
-): Promise<KubernetesObject> {
-  if (hasOwners) return object;
-  if (typeof target !== 'object' || old === undefined) {
-    return trackOwners(parts, context, { old, object });
+): Promise<Proposal & { readonly old: KubernetesObject }> {
+  if (context.subresource === 'scale') {
+    return {
+      object: await scaledObject(parts, { name, change, old: stored }, context),
+      old: stored,
+    };
   }
-  // Fields that the subresource ignores get no manager, but admission sees them as they were sent.
-  const writing = { now: nowText(parts), user: context.user, gates: parts.types.gates };
-  const written = target.prepare(object, old, writing);
-  const { metadata } = await trackOwners(parts, context, { old, object: written });
-  return withMetadata(object, { managedFields: metadata['managedFields'] });
+  const proposed = await proposal(parts, change, stored, context);
+  let sent = proposed.object;
+  const old = parts.definition.builtin?.stored.comparable(stored, sent) ?? stored;
+  if (change.isPatch !== true) {
+    checkUid(parts, context, name, sent, old);
+    sent = withUniqueOwners(sent, context.warn, 'request');
+  }
+  const owned =
+    change.hasOwners === true
+      ? sent
+      : await trackOwners(parts, context, { old: stored, object: sent });
+  const object = await admitMutating(parts, context, { name, object: owned, old });
+  return { object, old, document: proposed.document };
 }
 
 /** The object to write. Storage skips the write if the bytes are unchanged (K44). */
@@ -186,25 +185,26 @@ async function changed(
   { name, change, current }: { name: string; change: ObjectChange; current: StoredObject },
   context: ClaimingContext,
 ): Promise<KubernetesObject> {
-  const { definition } = parts;
+  const { definition, failAsKubernetes } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
   const writing = { now: nowText(parts), user: context.user, gates: parts.types.gates };
-  const proposed = await proposal(parts, change, stored, context);
-  let sent = proposed.object;
-  const old = definition.builtin?.stored.comparable(stored, sent) ?? stored;
-  if (change.isPatch !== true) {
-    checkUid(parts, name, sent, old.metadata.uid ?? '');
-    sent = withUniqueOwners(sent, context.warn, 'request');
-  }
-  const object = await owned(parts, change, { old: stored, object: sent }, context);
-  const admitted =
-    context.subresource === 'scale'
-      ? await admitMutatingScale(parts, context, { name, object, old }, proposed.scale)
-      : await admitMutating(parts, context, { name, object, old });
-  checkVersion(parts, name, admitted, current);
-  const unique = withUniqueOwners(admitted, context.warn, 'admission');
-  const valid = beforeUpdate(definition, { object: unique, old, target: change.target }, writing);
+  const { object, old, document } = await admittedProposal(
+    parts,
+    { name, change, stored },
+    context,
+  );
+  checkVersion(parts, name, object, current);
+  const unique = withUniqueOwners(object, context.warn, 'admission');
+  const prepared = beforeUpdate(
+    definition,
+    { object: unique, old, target: change.target },
+    writing,
+  );
+  const hidden =
+    failAsKubernetes && document ? hiddenChange(definition, change, document, prepared) : 'none';
+  const generation = (old.metadata.generation ?? 0) + 1;
+  const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
   rejectInvalid(
     definition,
     valid.metadata.name ?? '',
@@ -212,48 +212,17 @@ async function changed(
   );
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
   if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
-  const completed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
-  const result = withoutIdleTimes(completed ?? valid, stored);
+  const claimed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
+  const completed = claimed ?? valid;
+  const idle = hidden === 'none' ? withoutIdleTimes(completed, stored) : completed;
+  // Kubernetes keeps the new times if they reorder the managers.
+  const keepsTimes =
+    idle !== completed && failAsKubernetes && !hasSameOwnerOrder(completed, stored);
+  const result = keepsTimes ? completed : idle;
   const metadata = { ...result.metadata, resourceVersion: current.resourceVersion };
   await admitValidating(parts, context, { name, object: { ...result, metadata }, old });
   if (mayBeRemoved(definition, result)) throw new FinalizersEmptied(current, result);
   return result;
-}
-
-/** A uid that the client sent must be the stored one; empty if there is no object (K43). */
-function checkUid(
-  { definition }: StoreParts,
-  name: string,
-  object: KubernetesObject,
-  stored: string,
-): void {
-  const { uid = '' } = object.metadata;
-  if (uid === '' || uid === stored) return;
-  const why = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${stored}`;
-  throw conflict(definition, name, why);
-}
-
-/** A resourceVersion that the client sent must be the stored one; some kinds require it (K43). */
-function checkVersion(
-  { definition }: StoreParts,
-  name: string,
-  object: KubernetesObject,
-  current: StoredObject,
-): void {
-  const { resourceVersion = '' } = object.metadata;
-  if (resourceVersion === '' || resourceVersion === '0') {
-    if (definition.strategy.allowUnconditionalUpdate) return;
-    const { group, resource: kind } = definition;
-    const text = 'must be specified for an update';
-    throw invalid({ group, kind }, name, [
-      { ...invalidField('metadata.resourceVersion', 0, text) },
-    ]);
-  }
-  if (!/^\d+$/.test(resourceVersion)) {
-    const message = `strconv.ParseUint: parsing ${JSON.stringify(resourceVersion)}: invalid syntax`;
-    throw new ApiError({ code: 500, reason: '', message });
-  }
-  if (resourceVersion !== current.resourceVersion) throw objectModified(definition, name);
 }
 
 /** Removes the object. Returns undefined if it changed meanwhile and the update must be retried. */

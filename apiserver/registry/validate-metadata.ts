@@ -92,15 +92,15 @@ export function validateMetadataUpdate(
   old: KubernetesObject,
 ): readonly FieldError[] {
   const errors: FieldError[] = [];
+  if (isMarkedDeleted(old)) {
+    const text = newFinalizersText(object.metadata.finalizers, old.metadata.finalizers);
+    if (text !== undefined) errors.push(forbiddenField('metadata.finalizers', text));
+  }
   for (const field of IMMUTABLE_FIELDS) {
     const value = object.metadata[field];
     if ((value ?? '') !== (old.metadata[field] ?? '')) {
       errors.push(invalidField(`metadata.${field}`, value, 'field is immutable'));
     }
-  }
-  if (isMarkedDeleted(old)) {
-    const text = newFinalizersText(object.metadata.finalizers, old.metadata.finalizers);
-    if (text !== undefined) errors.push(forbiddenField('metadata.finalizers', text));
   }
   return errors;
 }

@@ -37,6 +37,8 @@ const TEMPLATES: ReadonlyMap<string, readonly string[]> = new Map([
 /** The pod subresources whose writes are checked; '' is the pod itself. */
 const POD_PARTS: ReadonlySet<string> = new Set(['', 'ephemeralcontainers', 'resize']);
 
+const ENFORCE_POLICY = 'pod-security.kubernetes.io/enforce-policy';
+
 /** k8s: at most this many pods are checked when a namespace gets a stricter standard. */
 const PODS_MAX = 3_000;
 
@@ -71,7 +73,10 @@ export class PodSecurity implements AdmissionPlugin {
     const labels = (await find(this.#parts.namespaces, namespace))?.metadata.labels;
     const { policy } = policyOf(labels);
     const modes = Object.values(policy) as readonly Standard[];
-    if (modes.every(({ level }) => level === 'privileged')) return;
+    if (modes.every(({ level }) => level === 'privileged')) {
+      if (name === 'pods') attributes.annotate(ENFORCE_POLICY, 'privileged:latest');
+      return;
+    }
     if (name === 'pods' && oldObject !== undefined && !isOther(object, oldObject)) return;
     const pod = checkedPod(objectAt(object, ...template));
     const server = this.#parts.gates.kubernetesVersion;
@@ -125,7 +130,7 @@ function enforce(
 ): void {
   const { resource, name } = attributes;
   const which = standardName(standard);
-  attributes.annotate('pod-security.kubernetes.io/enforce-policy', which);
+  attributes.annotate(ENFORCE_POLICY, which);
   const violations = violationsOf(standard, pod, server);
   if (violations.length === 0) return;
   const why = `violates PodSecurity ${JSON.stringify(which)}: ${violationsText(violations)}`;

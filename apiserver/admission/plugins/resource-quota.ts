@@ -84,6 +84,13 @@ function askedBy(
   return new Map([...more].filter(([, { nanos }]) => nanos > 0n));
 }
 
+/** Whether Kubernetes needs a quota's usage for this write, even if the write adds none. */
+function isEvaluated({ operation, resource, subresource }: Write): boolean {
+  if (subresource !== '') return subresource === 'resize';
+  const name = groupResourceName(resource);
+  return operation === 'create' || name === 'services' || name === 'persistentvolumeclaims';
+}
+
 /** The quota with the usage added; undefined if it limits none of those resources. */
 function chargedQuota(
   quota: KubernetesObject,
@@ -97,13 +104,14 @@ function chargedQuota(
     if (unsaid !== '') throw refusal(write, `failed quota: ${name}: must specify ${unsaid}`);
   }
   const more = new Map([...asked].filter(([each, { nanos }]) => nanos > 0n && limited.has(each)));
-  if (more.size === 0) return undefined;
   const before = amountsAt(quota, 'status', 'used');
-  if ([...more.keys()].some((each) => !before.has(each))) {
-    const resource = groupResourceName(write.resource);
-    const names = [...limited.keys()].filter((each) => usersOf(each) === resource).sort();
+  const resource = groupResourceName(write.resource);
+  const names = [...limited.keys()].filter((each) => usersOf(each) === resource).sort();
+  const needed = write.failAsKubernetes === true && isEvaluated(write) ? names : [];
+  if ([...more.keys(), ...needed].some((each) => !before.has(each))) {
     throw refusal(write, `status unknown for quota: ${name}, resources: ${names.join()}`);
   }
+  if (more.size === 0) return undefined;
   const used = sumOf([before, more]);
   const exceeded = [...more.keys()]
     .filter((each) => (used.get(each)?.nanos ?? 0n) > (limited.get(each)?.nanos ?? 0n))

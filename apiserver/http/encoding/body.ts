@@ -21,8 +21,14 @@ import {
 import { invalidField } from '../../machinery/field-error';
 import { badRequest, invalid, unsupportedMediaType } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
-import type { CustomVersion } from '../../registry';
-import { decodeTyped, parseProtobuf, PROTOBUF_TYPE, type BuiltinTypes } from '../../schema';
+import { withMetadata, type CustomVersion } from '../../registry';
+import {
+  decodeTyped,
+  KindCodec,
+  parseProtobuf,
+  PROTOBUF_TYPE,
+  type BuiltinTypes,
+} from '../../schema';
 import type { RequestContext } from '../request-context';
 import { decodeError, type ObjectSource } from './decode-errors';
 import { inBodyOrder } from './strict-errors';
@@ -41,6 +47,19 @@ export interface BodyType {
 /** The expected kind, and the built-in types needed to parse it. */
 export interface ParseOptions extends BodyType {
   readonly types: BuiltinTypes;
+}
+
+interface ReadOptions extends ParseOptions {
+  /** Adds the kind's defaults, for the audit event. */
+  readonly defaulted?: (object: KubernetesObject) => KubernetesObject;
+}
+
+/** What a POST or PUT asks for. */
+interface Write {
+  readonly body: KubernetesObject;
+  /** The body before it was decoded. */
+  readonly document: JsonObject;
+  readonly options: WriteOptions;
 }
 
 export interface DecodeOptions extends ParseOptions {
@@ -72,8 +91,8 @@ type Parser = (bytes: Uint8Array) => ObjectParseResult;
 export async function readWrite(
   context: RequestContext,
   bytesMax: number,
-  type: ParseOptions,
-): Promise<{ readonly body: KubernetesObject; readonly options: WriteOptions }> {
+  type: ReadOptions,
+): Promise<Write> {
   const { kind } = type;
   const { method, query } = context.request;
   const parse = parserFor(context, type);
@@ -89,7 +108,22 @@ export async function readWrite(
   context.record.requestObject = parsed.value;
   checkKind(parsed.value, type);
   const { fieldValidation } = options;
-  return { body: decodeObject(context, parsed, { fieldValidation, ...type }), options };
+  const body = decodeObject(context, parsed, { fieldValidation, ...type });
+  context.record.decodedRequest = () => asDecoded(type, body, parsed.value);
+  return { body, options, document: parsed.value };
+}
+
+/** The object as Kubernetes logs it: after decoding and defaulting, and before anything else. */
+function asDecoded(
+  { types, kind, custom, defaulted }: ReadOptions,
+  body: KubernetesObject,
+  sent: JsonObject,
+): JsonObject {
+  const isReset = forgottenOwners(sent).managedFields !== undefined;
+  const object = isReset ? withMetadata(body, { managedFields: undefined }) : body;
+  return custom === undefined
+    ? new KindCodec(types, kind).marshal(defaulted?.(object) ?? object)
+    : object;
 }
 
 /** Reads the body, then waits for another scheduler turn, since it arrives after the request's. */
@@ -117,11 +151,13 @@ export function decodeObject(
   }
   if (fieldValidation === 'Warn') for (const fault of faults) context.warnings.add(fault);
   const { metadata } = decoded.object;
+  // Kubernetes drops the empty list of a custom resource before it looks for a reset.
+  const reset = custom === undefined || context.isLenient ? forgottenOwners(value) : {};
   return {
     ...decoded.object,
     kind: kind.kind,
     apiVersion: apiVersionOf(kind),
-    metadata: { ...(isJsonObject(metadata) ? metadata : {}), ...forgottenOwners(parsed.value) },
+    metadata: { ...(isJsonObject(metadata) ? metadata : {}), ...reset },
   };
 }
 

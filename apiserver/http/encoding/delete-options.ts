@@ -33,6 +33,10 @@ export async function readDeleteOptions(
   if (body !== undefined) checkKind(body);
   const options = deleteOptionsOf(body ?? fromQuery(context.request.query));
   const { group, resource } = context.info;
+  if (body !== undefined) {
+    const apiVersion = textOf(body['apiVersion']) || `meta.k8s.io/v1`;
+    context.record.decodedRequest = () => ({ kind: KIND.kind, apiVersion, ...options.sent });
+  }
   // k8s: for a Namespace alone, this means the foreground.
   const isForeground =
     group === '' && resource === 'namespaces' && options.orphanDependents === false;

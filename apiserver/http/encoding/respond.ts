@@ -98,6 +98,16 @@ export function documentResponse(
   return bytesResponse(context, representation, { status, json: encodeJson(document) });
 }
 
+/** The Status with which a request succeeds. */
+export function successResponse(
+  context: RequestContext,
+  representation: Representation,
+  answer: { readonly status: number; readonly document: Status },
+): ApiResponse {
+  context.record.success = answer.document;
+  return documentResponse(context, representation, answer);
+}
+
 /** What a Status response needs. A request can fail before it has a whole context. */
 type StatusContext = Pick<RequestContext, 'request'> & Partial<Pick<RequestContext, 'types'>>;
 

@@ -5,13 +5,20 @@
  * at the RequestResponse level, and only up to the request size limit.
  */
 import type { Clock } from '../../../base/ports/clock';
-import { auditEventLine, type AuditDecision, type AuditPolicy, type AuditStage } from '../../audit';
+import {
+  auditEventLine,
+  sourceIpsOf,
+  type AuditDecision,
+  type AuditPolicy,
+  type AuditStage,
+} from '../../audit';
 import type { AuthorizationAttributes } from '../../auth';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
+import { objectAt } from '../../machinery/fields';
 import { parseJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
-import { isApiError, type Status } from '../../machinery/status';
+import { isApiError, namingRequest, type ApiError, type Status } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import { isProtobuf, parseProtobuf, type BuiltinTypes } from '../../schema';
 import { authorizationAttributes } from './authorization';
@@ -58,7 +65,7 @@ async function written(
   try {
     return audit.following(await next(context));
   } catch (error) {
-    if (isApiError(error)) audit.log('ResponseComplete', error.status);
+    if (isApiError(error)) audit.failed(error);
     else audit.log('Panic', { status: 'Failure', reason: 'InternalError', code: 500 });
     throw error;
   }
@@ -121,12 +128,17 @@ class RequestAudit {
   /** Wraps a response so that ResponseComplete is logged once its body has been consumed. */
   following(response: ApiResponse): ApiResponse {
     const { status: code, headers, body } = response;
-    const isWatch = isLongRunning(this.#context.info);
+    const { info, record, types } = this.#context;
+    const isWatch = isLongRunning(info);
     const keep = (chunk: Uint8Array): void => {
       if (this.#decision.level === 'RequestResponse' && !isWatch) this.#response.add(chunk);
     };
     const onEnd = (): void =>
-      this.log('ResponseComplete', { code }, headers['content-type']?.toString());
+      this.log(
+        'ResponseComplete',
+        { ...record.success, code },
+        this.#response.parsed(headers['content-type']?.toString(), types),
+      );
     if (body instanceof Uint8Array) {
       keep(body);
       onEnd();
@@ -136,11 +148,21 @@ class RequestAudit {
     return { ...response, body: observedBody(body, { onChunk: keep, onEnd }) };
   }
 
+  /** Logs the Status that the client gets. */
+  failed(error: ApiError): void {
+    const { method, path } = this.#context.request;
+    const { status } = namingRequest(error, method, path);
+    const hasResponse = this.#decision.level === 'RequestResponse';
+    this.log('ResponseComplete', status, hasResponse ? status : undefined);
+  }
+
   /** Writes an event, unless the policy omits this stage. */
-  log(stage: AuditStage, responseStatus?: Partial<Status>, responseType?: string): void {
+  log(stage: AuditStage, responseStatus?: Partial<Status>, responseObject?: Json): void {
     if (this.#decision.omitStages.includes(stage)) return;
     const { clock, metrics, auditLog } = this.#parts;
-    const { request, record, auditId } = this.#context;
+    const { request, record, auditId, isLenient } = this.#context;
+    const decoded = record.decodedRequest?.();
+    const requestObject = request.method === 'PATCH' ? record.requestObject : decoded;
     const query = request.query.toString();
     const facts = {
       stage,
@@ -149,13 +171,16 @@ class RequestAudit {
       requestUri: query === '' ? request.path : `${request.path}?${query}`,
       attributes: this.#attributes,
       impersonatedUser: record.impersonatedUser,
-      objectName: record.objectName,
-      sourceIp: request.remoteAddress,
+      requestMetadata: objectAt(decoded, 'metadata'),
+      // Kubernetes does not log a generated name.
+      createdName: isLenient ? record.objectName : undefined,
+      sourceIps: sourceIpsOf(request.headers, request.remoteAddress),
       userAgent: request.headers['user-agent'],
       receivedMs: this.#receivedMs,
       stageMs: clock.wallMs(),
-      requestObject: this.#decision.level === 'Metadata' ? undefined : record.requestObject,
-      responseObject: this.#response.parsed(responseType, this.#context.types),
+      requestObject: this.#decision.level === 'Metadata' ? undefined : requestObject,
+      isPatch: request.method === 'PATCH',
+      responseObject,
       annotations: this.#response.isTruncated
         ? { ...record.annotations, 'audit.k8s.io/truncated': 'true' }
         : record.annotations,

@@ -1,7 +1,7 @@
 /** Facts about a request that are collected only for logs, metrics and audit. */
 import type { UserInfo } from '../../auth';
-import type { Json } from '../../machinery/object';
-import type { ApiError } from '../../machinery/status';
+import type { Json, JsonObject } from '../../machinery/object';
+import type { ApiError, Status } from '../../machinery/status';
 import type { ReadTrace } from '../../storage';
 
 /** Filled in as the request passes through the pipeline. It never affects the response. */
@@ -14,6 +14,10 @@ export interface RequestRecord extends ReadTrace {
   objectName: string | undefined;
   /** The parsed body, whatever its media type; undefined if it cannot be parsed. */
   requestObject: Json | undefined;
+  /** The typed object of a body that is no patch, once it is decoded. Only audit computes it. */
+  decodedRequest: (() => JsonObject) | undefined;
+  /** The Status that the request succeeded with, if it responds with one. */
+  success: Status | undefined;
   /** The revision of the last change that the request stored. */
   revision: number | undefined;
   /** The Status that the request failed with. */
@@ -32,6 +36,8 @@ export function newRequestRecord(): RequestRecord {
     impersonatedUser: undefined,
     objectName: undefined,
     requestObject: undefined,
+    decodedRequest: undefined,
+    success: undefined,
     servedFrom: undefined,
     revision: undefined,
     error: undefined,

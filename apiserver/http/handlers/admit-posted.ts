@@ -1,11 +1,10 @@
 /** Admission for objects that are posted but never stored: evictions, bindings and reviews. */
 import { type Eventual } from '../../../base/async/eventual';
 import type { AdmissionAttributes } from '../../admission';
-import { MergeTypes, withOwners, type Owner, type VersionForm } from '../../apply';
+import { withOwners, type Owner } from '../../apply';
 import { apiVersionOf, type GroupVersionKind, type KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
-import { operationOptions, singleVersion, type WriteContext } from '../../registry';
-import { KindCodec } from '../../schema';
+import { operationOptions, plainKind, singleVersion, type WriteContext } from '../../registry';
 import type { WriteOptions } from '../encoding/write-options';
 import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts } from '../served-resource';
@@ -59,15 +58,7 @@ function withManager(
   { fieldManager: manager, subresource }: WriteContext,
   { types, clock }: HandlerParts,
 ): Eventual<KubernetesObject> {
-  const codec = new KindCodec(types, kind);
-  const mergeTypes = new MergeTypes((name) => types.definition(name));
-  const form: VersionForm = {
-    type: mergeTypes.ofObject({ $ref: types.schemaName(kind) ?? '' }),
-    fromHub: (same) => same,
-    toHub: (same) => same,
-    marshal: (each) => codec.marshal(each),
-  };
-  const owned = { version: () => form, writes: () => true };
+  const { kind: owned } = plainKind(types, kind);
   const owner: Owner = {
     manager,
     operation: 'Update',

@@ -3,14 +3,11 @@
  * configuration. This file parses and validates the body; `apply/` tracks field ownership.
  */
 import type { ApiResponse } from '../../machinery/api-handler';
-import { valueAt } from '../../machinery/fields';
 import { duplicateErrorsOf, isJsonObject, parseJson } from '../../machinery/json';
 import { booleanParameter } from '../../machinery/list-options';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import { badRequest } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
-import type { ScalePaths } from '../../crd/schema';
-import { applyScale, SCALE_KIND } from '../../registry';
 import { decodeObject, readBytes } from '../encoding/body';
 import type { ResourceRequestContext } from '../request-context';
 import { bodyTypeOf, type HandlerParts, type ServedResource } from '../served-resource';
@@ -31,22 +28,13 @@ export async function handleApply(
   const options = parseWriteOptions(request.query, 'ApplyOptions');
   const bytes = await readBytes(context, parts.limits.requestBodyBytesMax);
   const sent = readConfiguration(context, bytes, options.fieldValidation);
-  const type = bodyTypeOf(definition);
-  const { kind, custom } = type;
-  const isScale = info.subresource === 'scale';
-  checkConfiguration(sent, isScale ? SCALE_KIND : kind);
-  if (isScale) {
-    decodeObject(
-      context,
-      { value: sent, duplicateFields: [] },
-      { kind: SCALE_KIND, types: parts.types, fieldValidation: 'Strict', source: 'body' },
-    );
-  }
+  const type = bodyTypeOf(definition, info.subresource);
+  checkConfiguration(sent, type.kind);
   const result = await store.apply(
     info.name,
     {
       target: updateTarget(definition, info.subresource),
-      configuration: isScale ? ofScale(sent, kind, custom?.scale) : sent,
+      configuration: sent,
       isForced: booleanParameter(request.query, 'force') ?? false,
       decode: (value) => {
         const decoded = decodeObject(
@@ -93,27 +81,6 @@ function checkConfiguration(configuration: JsonObject, expected: GroupVersionKin
   if (Array.isArray(metadataOf(configuration)['managedFields'])) {
     throw badRequest('metadata.managedFields must be nil');
   }
-}
-
-const SCALE_IDENTITY: ReadonlySet<string> = new Set([
-  'name',
-  'namespace',
-  'uid',
-  'resourceVersion',
-]);
-
-/** Translates an applied Scale into a configuration of the scaled object. */
-function ofScale(
-  scale: JsonObject,
-  { kind, ...groupVersion }: GroupVersionKind,
-  paths: ScalePaths | undefined,
-): JsonObject {
-  // Labels and the like belong to the Scale, which is not stored.
-  const identity = Object.entries(metadataOf(scale)).filter(([name]) => SCALE_IDENTITY.has(name));
-  const metadata = Object.fromEntries(identity);
-  const object = { apiVersion: apiVersionOf(groupVersion), kind, metadata };
-  if (valueAt(scale, 'spec', 'replicas') === undefined) return object;
-  return applyScale(object, { ...scale, metadata }, paths);
 }
 
 function metadataOf({ metadata }: JsonObject): JsonObject {

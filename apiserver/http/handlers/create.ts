@@ -21,6 +21,7 @@ export async function handleCreate(
   const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
     types: parts.types,
     ...bodyTypeOf(definition),
+    defaulted: (sent) => store.defaulted(sent),
   });
   const { namespace } = context.info;
   checkNamespace(definition, body, namespace);

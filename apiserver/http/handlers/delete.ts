@@ -4,7 +4,7 @@ import type { Status } from '../../machinery/status';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
 import { ALL_FORMS } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { documentResponse, representationFor } from '../encoding/respond';
+import { representationFor, successResponse } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
 import { showObject } from './show';
 import { writeContext } from './write-context';
@@ -41,5 +41,5 @@ export async function handleDelete(
       ...(uid === undefined ? {} : { uid }),
     },
   };
-  return documentResponse(context, representation, { status: 200, document });
+  return successResponse(context, representation, { status: 200, document });
 }

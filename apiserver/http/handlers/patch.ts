@@ -5,7 +5,8 @@
  */
 import type { ApiResponse } from '../../machinery/api-handler';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { conflict, isApiError } from '../../machinery/status';
+import { isApiError } from '../../machinery/status';
+import type { Proposal } from '../../registry';
 import { KindCodec } from '../../schema';
 import { checkKind, decodeObject, type BodyType } from '../encoding/body';
 import { decodeError } from '../encoding/decode-errors';
@@ -68,7 +69,7 @@ function patched(
   context: ResourceRequestContext,
   parts: HandlerParts,
   { patch, type, fieldValidation, resource, served }: PatchChange,
-): KubernetesObject {
+): Proposal {
   const codec = type.custom === undefined ? new KindCodec(parts.types, type.kind) : undefined;
   const target = { object: codec?.marshal(served) ?? served, kind: type.kind, types: parts.types };
   const value = withMetadataObject(applyPatch(patch, target));
@@ -80,19 +81,7 @@ function patched(
     { ...type, types: parts.types, fieldValidation, source: 'patch' },
   );
   checkUrlMatch(context, resource, object);
-  if (context.info.subresource === 'scale') checkScaleUid(resource, served, object);
-  return object;
-}
-
-/** The uid of a Scale is a precondition, not a field of the scaled object. */
-function checkScaleUid(
-  { definition: { group, resource } }: ServedResource,
-  { metadata: { name = '', uid: stored = '' } }: KubernetesObject,
-  { metadata: { uid = stored } }: KubernetesObject,
-): void {
-  if (uid === stored) return;
-  const why = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${stored}`;
-  throw conflict({ group, resource: `${resource}/scale` }, name, why);
+  return { object, document: value };
 }
 
 function checkPatchedKind(value: JsonObject, type: BodyType): void {

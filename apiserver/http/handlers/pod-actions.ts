@@ -8,12 +8,19 @@ import { isJsonObject } from '../../machinery/json';
 import type { GroupVersionKind } from '../../machinery/object';
 import { badRequest, invalid } from '../../machinery/status';
 import { formatTime } from '../../machinery/time';
-import { bound, checkBinding, checkNamespace, evictPod, type RegistryStore } from '../../registry';
+import {
+  bound,
+  checkBinding,
+  checkBindingPreconditions,
+  checkNamespace,
+  evictPod,
+  type RegistryStore,
+} from '../../registry';
 import { readWrite } from '../encoding/body';
 import { deleteOptionsOf } from '../encoding/delete-options';
 import { WITHOUT_TABLE } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
-import { documentResponse, representationFor } from '../encoding/respond';
+import { representationFor, successResponse } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
 import type { WriteOptions } from '../encoding/write-options';
 import { admitPosted, type Mutated } from './admit-posted';
@@ -78,9 +85,9 @@ async function handleBinding(
     validate,
     options,
   } = await readAction(context, { kind: BINDING, pods }, parts);
-  checkBinding(body);
+  checkBinding(body, context);
   await validate(body);
-  const { name = '', uid, resourceVersion } = body.metadata;
+  const { name = '' } = body.metadata;
   await pods.update(
     name,
     {
@@ -89,14 +96,9 @@ async function handleBinding(
       // Kubernetes records no field manager for a binding.
       hasOwners: true,
       apply: (pod = { metadata: {} }) => {
-        const onNode = bound(pod, body, formatTime(parts.clock.wallMs()), parts.types.gates);
-        // The binding's uid and resourceVersion are preconditions, as in any update.
-        const metadata = {
-          ...onNode.metadata,
-          ...(uid === undefined ? {} : { uid }),
-          ...(resourceVersion === undefined ? {} : { resourceVersion }),
-        };
-        return Promise.resolve({ ...onNode, metadata });
+        checkBindingPreconditions(pods.definition, pod, body);
+        const object = bound(pod, body, formatTime(parts.clock.wallMs()), parts.types.gates);
+        return Promise.resolve({ object });
       },
     },
     writeContext(context, options),
@@ -126,6 +128,12 @@ async function readAction(
 
 function succeeded(context: ResourceRequestContext): ApiResponse {
   const representation = representationFor(context, WITHOUT_TABLE);
-  const document = { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 };
-  return documentResponse(context, representation, { status: 201, document });
+  const document = {
+    kind: 'Status',
+    apiVersion: 'v1',
+    metadata: {},
+    status: 'Success',
+    code: 201,
+  } as const;
+  return successResponse(context, representation, { status: 201, document });
 }

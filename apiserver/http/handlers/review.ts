@@ -25,6 +25,7 @@ export async function handleReview(
   const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
     types: parts.types,
     kind,
+    defaulted: withDefaults,
   });
   const { user, info } = context;
   const { namespace, name } = info;

@@ -22,9 +22,10 @@ export async function handleUpdate(
   const { definition, store } = resource;
   const { info } = context;
   const representation = writtenRepresentation(context);
-  const { body, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
+  const { body, document, options } = await readWrite(context, parts.limits.requestBodyBytesMax, {
     ...bodyTypeOf(definition, info.subresource),
     types: parts.types,
+    defaulted: (object) => (info.subresource === 'scale' ? object : store.defaulted(object)),
   });
   checkUrlMatch(context, resource, body);
   const named = withUrlIdentity(context, resource, body);
@@ -32,8 +33,8 @@ export async function handleUpdate(
     info.name,
     {
       target: updateTarget(definition, info.subresource),
-      mayCreate: info.subresource === '' && definition.strategy.allowCreateOnUpdate,
-      apply: () => Promise.resolve(named),
+      mayCreate: store.createsOnUpdate(info.subresource),
+      apply: () => Promise.resolve({ object: named, document }),
     },
     writeContext(context, options),
   );

@@ -1,15 +1,20 @@
 /** The `binding` subresource, through which a scheduler assigns a pod to a node (K46). Pure. */
 import type { FeatureGates } from '../../features';
-import { requiredField, unsupportedField } from '../../machinery/field-error';
+import { fieldErrorsText, requiredField, unsupportedField } from '../../machinery/field-error';
 import { objectAt, withoutFields } from '../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { conflict, invalid } from '../../machinery/status';
+import { ApiError, conflict, invalid } from '../../machinery/status';
 import { withMetadata } from '../object-meta';
+import { checkUid, failedPrecondition, storageConflict } from '../preconditions';
+import type { ResourceDefinition } from '../resource';
 import { withStatusCondition } from './conditions';
 
-/** Rejects a Binding whose target is not a named node. */
-export function checkBinding(binding: KubernetesObject): void {
+/** Rejects a Binding whose target is not a named node. Kubernetes does so with a bare 500. */
+export function checkBinding(
+  binding: KubernetesObject,
+  { isLenient }: { readonly isLenient: boolean },
+): void {
   const target = isJsonObject(binding['target']) ? binding['target'] : {};
   const { kind = '', name = '' } = target;
   const errors = [
@@ -19,8 +24,23 @@ export function checkBinding(binding: KubernetesObject): void {
     ...(name === '' ? [requiredField('target.name', '')] : []),
   ];
   if (errors.length === 0) return;
+  if (!isLenient) throw new ApiError({ code: 500, reason: '', message: fieldErrorsText(errors) });
   const causes = errors.map((error) => ({ ...error }));
   throw invalid({ group: '', kind: 'Binding' }, binding.metadata.name ?? '', causes);
+}
+
+/** A Binding's uid and resourceVersion, if it has them, must be those of the pod. */
+export function checkBindingPreconditions(
+  definition: ResourceDefinition,
+  pod: KubernetesObject,
+  binding: KubernetesObject,
+): void {
+  const { name = '', namespace = '', resourceVersion: stored = '' } = pod.metadata;
+  checkUid({ definition }, { namespace }, name, binding, pod);
+  const { resourceVersion = stored } = binding.metadata;
+  if (resourceVersion === stored) return;
+  const why = failedPrecondition('ResourceVersion', resourceVersion, stored);
+  throw storageConflict({ definition }, { namespace }, name, why);
 }
 
 /** The pod assigned to its node. Fails as Conflict if it is already bound or being deleted. */

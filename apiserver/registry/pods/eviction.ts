@@ -16,6 +16,7 @@ import type { Json, KubernetesObject } from '../../machinery/object';
 import { ApiError, isApiError, resourceVersionConflict, uidConflict } from '../../machinery/status';
 import { wholeList, type StoredObject } from '../../storage';
 import type { DeletionRequest } from '../delete-object';
+import type { Proposal } from '../proposal';
 import type { RegistryStore } from '../registry-store';
 import type { WriteContext } from '../store-parts';
 import { withStatusCondition } from './conditions';
@@ -110,10 +111,10 @@ async function markAndDelete(
 ): Promise<void> {
   let { preconditions } = request;
   if (!context.isDryRun) {
-    const apply = (pod: KubernetesObject = { metadata: {} }): Promise<KubernetesObject> => {
+    const apply = (pod: KubernetesObject = { metadata: {} }): Promise<Proposal> => {
       checkPreconditions(pod, request);
       const status = withStatusCondition(objectAt(pod, 'status'), DISRUPTION_TARGET, now);
-      return Promise.resolve({ ...pod, status });
+      return Promise.resolve({ object: { ...pod, status } });
     };
     const { stored } = await pods.update(
       name,
@@ -164,7 +165,8 @@ async function spend(
     {
       target: 'status',
       mayCreate: false,
-      apply: (budget = { metadata }) => Promise.resolve(withDisruption(budget, pod, now)),
+      apply: (budget = { metadata }) =>
+        Promise.resolve({ object: withDisruption(budget, pod, now) }),
     },
     {
       ...context,

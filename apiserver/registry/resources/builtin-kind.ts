@@ -11,7 +11,7 @@ import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import type { TablePrinter } from '../../machinery/table';
 import type { BuiltinResource } from '../../schema';
 import type { ValueFormat } from '../../storage';
-import { withOwnersOf } from '../object-meta';
+import { withIdentityOf, withOwnersOf } from '../object-meta';
 import type { VersionConversion } from '../resource';
 import { strategyOf, type Strategy, type StrategyContext } from '../strategy';
 import { all, ofObject, type Fill } from './defaults/fill';
@@ -61,8 +61,11 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly generationFields?: readonly string[];
   /** A field that is dropped from an update begins a new generation too. */
   readonly countsDroppedFields?: boolean;
-  /** A write through /status leaves labels, annotations, finalizers and owners as they are. */
-  readonly statusKeepsMetadata?: true;
+  /**
+   * A write through /status leaves labels, annotations, finalizers and owners as they are. With
+   * `wholly`, it does not even check the uid.
+   */
+  readonly statusKeepsMetadata?: true | 'wholly';
 
   /** The part of a storage key between prefix and namespace; by default the plural (K77). */
   readonly keySegment?: string;
@@ -119,11 +122,12 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
     const kept = drop(object, old, context);
     return kind.prepare?.(kept, old, context) ?? kept;
   };
+  const keepMetadata = statusKeepsMetadata === 'wholly' ? withOwnersOf : withIdentityOf;
   const withStatus: Strategy['prepareForStatusUpdate'] =
     kind.prepareForStatusUpdate ??
     ((object, old) => ({
       ...old,
-      metadata: (statusKeepsMetadata ? withOwnersOf(old, object) : object).metadata,
+      metadata: (statusKeepsMetadata ? keepMetadata(old, object) : object).metadata,
       status: object['status'],
     }));
   return strategyOf({

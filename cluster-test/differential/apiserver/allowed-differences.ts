@@ -1,5 +1,5 @@
 /** Every way in which keelson may differ from a kube-apiserver of the version that it serves. */
-import type { AllowedDifference, Difference } from './compare';
+import { matchesAllowance, type AllowedDifference, type Difference } from './compare';
 import { ALLOWED_ON_THE_WIRE } from './wire/allowed-differences';
 
 const ABSENT = /^\(absent\)$/;
@@ -102,12 +102,7 @@ const ALLOWED: readonly AllowedDifference[] = [
 
 /** Why a difference is allowed; undefined if it is not. */
 export function allowanceFor(caseName: string, difference: Difference): string | undefined {
-  return [...ALLOWED, ...ALLOWED_ON_THE_WIRE].find(
-    (entry) =>
-      entry.caseName.test(caseName) &&
-      entry.aspects.includes(difference.aspect) &&
-      (['at', 'keelson', 'reference'] as const).every(
-        (part) => entry[part]?.test(difference[part]) ?? true,
-      ),
+  return [...ALLOWED, ...ALLOWED_ON_THE_WIRE].find((entry) =>
+    matchesAllowance(entry, caseName, difference),
   )?.reason;
 }

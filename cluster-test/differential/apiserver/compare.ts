@@ -5,8 +5,21 @@ import type { Json } from '../../../apiserver/machinery/object';
 import type { NormalResponse } from './normalise';
 import { SETUP_FAILED } from './play';
 
-/** What differs. `wording`, the text of an error or a column's description, never fails a run. */
-export type Aspect = 'code' | 'body' | 'warnings' | 'causes' | 'calls' | 'encoding' | 'wording';
+/**
+ * What differs. `wording`, the text of an error or a column's description, never fails a run.
+ * `message` is that text where it must be equal.
+ */
+export type Aspect =
+  | 'code'
+  | 'body'
+  | 'warnings'
+  | 'causes'
+  | 'calls'
+  | 'encoding'
+  | 'wording'
+  | 'message'
+  | 'events'
+  | 'audit';
 
 /** One difference. */
 export interface Difference {
@@ -25,6 +38,21 @@ export interface AllowedDifference {
   readonly at?: RegExp;
   readonly keelson?: RegExp;
   readonly reference?: RegExp;
+}
+
+/** Whether an entry allows a difference in a case of this name. */
+export function matchesAllowance(
+  entry: AllowedDifference,
+  caseName: string,
+  difference: Difference,
+): boolean {
+  return (
+    entry.caseName.test(caseName) &&
+    entry.aspects.includes(difference.aspect) &&
+    (['at', 'keelson', 'reference'] as const).every(
+      (part) => entry[part]?.test(difference[part]) ?? true,
+    )
+  );
 }
 
 /** Shown for the side that lacks a field, warning or cause. */
@@ -114,7 +142,8 @@ function compareMaps(
     }));
 }
 
-function compareJson(
+/** The differences of two values, with their paths below `at`. */
+export function compareJson(
   keelson: Json | undefined,
   reference: Json | undefined,
   at: string,

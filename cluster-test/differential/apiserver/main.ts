@@ -19,6 +19,7 @@ import { RecordedReference } from './recorded-reference';
 import { describeGroups, describeTotals } from './report';
 import { isUnexplained, runSuites, type Finding } from './run';
 import { SCENARIOS } from './scenarios';
+import * as sequences from './sequences';
 import { startKeelson } from './servers/keelson';
 import {
   findReference,
@@ -35,6 +36,8 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
   --cel N          compare N generated CEL expressions in place of a sweep
   --requests N     compare N generated methods, paths, parameters and media types instead
   --reads N        compare N generated selectors and list and watch options instead
+  --sequences N    compare N generated sequences of writes, with their events and audit events
+  --no-confirm     with --sequences: do not play a sequence again that shows a difference
   --seed S         selects the mutations and their verbs, the expressions or the requests (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
@@ -51,6 +54,8 @@ const OPTIONS = {
   cel: { type: 'string' },
   requests: { type: 'string' },
   reads: { type: 'string' },
+  sequences: { type: 'string' },
+  'no-confirm': { type: 'boolean', default: false },
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
@@ -136,6 +141,19 @@ async function compareReads(
   return results.some(reads.isUnexplained) ? 1 : 0;
 }
 
+/** Returns the exit code. */
+async function compareSequences(
+  binary: ReferenceBinary,
+  options: sequences.SequenceOptions,
+): Promise<number> {
+  const results = await sequences.compareSequences(binary, options);
+  if (results.length === 0) throw new Error('no case matches');
+  console.log(
+    [...sequences.describeDifferences(results), ...sequences.describeTotals(results)].join('\n'),
+  );
+  return results.some(({ findings }) => findings.some(isUnexplained)) ? 1 : 0;
+}
+
 async function main(): Promise<number> {
   const { values: options } = parseArgs({ options: OPTIONS });
   if (options.help) {
@@ -143,7 +161,7 @@ async function main(): Promise<number> {
     return 0;
   }
   if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
-  for (const name of ['cel', 'requests', 'reads'] as const) {
+  for (const name of ['cel', 'requests', 'reads', 'sequences'] as const) {
     if (!/^[1-9]\d*$/.test(options[name] ?? '1'))
       throw new Error(`--${name} must be a positive number`);
   }
@@ -160,6 +178,16 @@ async function main(): Promise<number> {
   if (options.reads !== undefined) {
     return compareReads(binary, options.seed, Number(options.reads), pattern);
   }
+  const cache = options['no-cache'] ? undefined : options.cache;
+  if (options.sequences !== undefined) {
+    return compareSequences(binary, {
+      seed: options.seed,
+      count: Number(options.sequences),
+      isWanted: ({ name }) => pattern.test(name),
+      cache,
+      confirms: !options['no-confirm'],
+    });
+  }
   const gates = options.enable?.split(',') ?? [];
   const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
   const features =
@@ -170,7 +198,6 @@ async function main(): Promise<number> {
     const { seed, wording: hasWording } = options;
     return compareCel(binary, gates, features, { seed, count: Number(options.cel), hasWording });
   }
-  const cache = options['no-cache'] ? undefined : options.cache;
   const reference = new RecordedReference(binary, cache, gates);
   const keelson = await startKeelson(features);
   try {

@@ -37,7 +37,11 @@ export function parseBody(text: string): Json {
 }
 
 /** The outcomes of one case; `sent` is the text of its requests. */
-export function normalise(responses: readonly Response[], sent: string): readonly NormalResponse[] {
+export function normalise(
+  responses: readonly Response[],
+  sent: string,
+  { keepsManagerOrder = false } = {},
+): readonly NormalResponse[] {
   const prefixes = [...sent.matchAll(/"generateName":"([^"]+)"/g)].map(([, prefix = '']) =>
     prefix.slice(0, 58).replace(/\W/g, '\\$&'),
   );
@@ -58,29 +62,42 @@ export function normalise(responses: readonly Response[], sent: string): readonl
     code,
     encoding: text.startsWith('{\n') ? `${contentType}, indented` : contentType,
     warnings: warnings.map(mask).sort(),
-    body: maskFields(parseBody(mask(text.replace(PERIODIC_BOOKMARK, ''))), '', sent),
-    calls: maskFields(parseBody(mask(calls)), '', sent),
+    body: maskFields(parseBody(mask(text.replace(PERIODIC_BOOKMARK, ''))), '', {
+      sent,
+      keepsManagerOrder,
+    }),
+    calls: maskFields(parseBody(mask(calls)), '', { sent, keepsManagerOrder }),
   }));
 }
 
-function maskFields(value: Json, key: string, sent: string): Json {
+interface Masking {
+  readonly sent: string;
+  /** Managers are ordered by the second of their write, so this needs a second for each write. */
+  readonly keepsManagerOrder: boolean;
+}
+
+function maskFields(value: Json, key: string, masking: Masking): Json {
   if (value instanceof JsonNumber) return `<number ${value.text}>`;
   if (isJsonArray(value)) {
-    const items = value.map((item) => maskFields(item, key, sent));
-    // Entries are ordered by the second in which they were written.
-    return key === 'managedFields' ? Object.fromEntries(items.map(byManager)) : items;
+    const items = value.map((item) => maskFields(item, key, masking));
+    if (key !== 'managedFields') return items;
+    const entries = Object.fromEntries(items.map(byManager));
+    return masking.keepsManagerOrder ? { ...entries, order: Object.keys(entries).join() } : entries;
   }
   if (isJsonObject(value)) {
     return Object.fromEntries(
-      Object.entries(value).map(([name, field]) => [name, maskFields(field ?? null, name, sent)]),
+      Object.entries(value).map(([name, field]) => [
+        name,
+        maskFields(field ?? null, name, masking),
+      ]),
     );
   }
   if (typeof value === 'number' && /nodePort$/i.test(key)) {
-    return value < 30_000 || sent.includes(String(value)) ? value : '<node port>';
+    return value < 30_000 || masking.sent.includes(String(value)) ? value : '<node port>';
   }
   if (typeof value !== 'string' || value === '') return value;
   if (key === 'cells' && /^(\d+s|\dm(\d+s)?)$/.test(value)) return '<age>';
-  return OPAQUE_FIELDS.has(key) ? `<${key}>` : value;
+  return OPAQUE_FIELDS.has(key) && !value.startsWith('<') ? `<${key}>` : value;
 }
 
 function byManager(entry: Json): [string, Json] {

@@ -37,7 +37,7 @@ export function describeGroups(
 }
 
 /** Leaves out what varies between occurrences of one cause: indexes, values, list wrappers. */
-function groupKey({ aspect, at, keelson, reference }: Finding): string {
+export function groupKey({ aspect, at, keelson, reference }: Finding): string {
   const place = at
     .replace(/^(\[\d+\]\.object|\.items\[\d+\]|\.rows\[\d+\]\.object)(?=\.)/, '')
     .replace(/managedFields\.\(.*?\)/, 'managedFields[]')

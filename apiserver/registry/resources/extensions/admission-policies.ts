@@ -206,6 +206,7 @@ export const validatingPolicyKind: GatedKind = (gates) => ({
     }),
   ),
   statusKeepsMetadata: true,
+  allowCreateOnStatusApply: true,
   printer: policyPrinter('Validations', 'validations'),
 });
 

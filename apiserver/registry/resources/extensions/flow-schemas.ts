@@ -207,6 +207,6 @@ export const flowSchemaKind: BuiltinKind = {
     mandatorySpec(BOOTSTRAP_FLOW_SCHEMAS),
   ),
   validateStatusUpdate: always(flowControlStatus),
-  statusKeepsMetadata: true,
+  statusKeepsMetadata: 'wholly',
   printer: schemaPrinter,
 };

@@ -135,6 +135,6 @@ export const priorityLevelKind: BuiltinKind = {
     mandatorySpec(BOOTSTRAP_PRIORITY_LEVELS),
   ),
   validateStatusUpdate: always(flowControlStatus),
-  statusKeepsMetadata: true,
+  statusKeepsMetadata: 'wholly',
   printer: levelPrinter,
 };

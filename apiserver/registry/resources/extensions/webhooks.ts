@@ -157,6 +157,7 @@ export const validatingWebhookKind: GatedKind = (gates) => ({
   ...admissionConfiguration(gates),
   kind: 'ValidatingWebhookConfiguration',
   generationFields: ['webhooks'],
+  exactFields: ['webhooks'],
   defaults: fill.each('webhooks', webhookDefaults),
   validate: withExpressions(gates, (write) =>
     fields({ webhooks: all(each(webhook(write)), distinct('name')) }),

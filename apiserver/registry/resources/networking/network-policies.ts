@@ -102,6 +102,7 @@ export const networkPolicyKind: GatedKind = (gates) => ({
   kind: 'NetworkPolicy',
   shortNames: ['netpol'],
   generationFields: ['spec'],
+  exactFields: ['spec'],
   defaults: fill.ensured(
     'spec',
     defaultTypes,

@@ -51,12 +51,15 @@ interface Location {
   readonly isNamespaced: boolean;
 }
 
-const DIRECTORY = join(packageRoot(), 'cluster-test/differential/apiserver/samples');
+const ROOT = join(packageRoot(), 'cluster-test/differential/apiserver');
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
 /** The manifests of one file, such as `core`, by sample name. */
-export function readManifests(file: string): Readonly<Record<string, JsonObject>> {
-  const text = readFileSync(join(DIRECTORY, `${file}.yaml`), 'utf8');
+export function readManifests(
+  file: string,
+  folder = 'samples',
+): Readonly<Record<string, JsonObject>> {
+  const text = readFileSync(join(ROOT, folder, `${file}.yaml`), 'utf8');
   return parse(text, { merge: true, maxAliasCount: -1 }) as Record<string, JsonObject>;
 }
 
@@ -64,11 +67,15 @@ export function readManifests(file: string): Readonly<Record<string, JsonObject>
 export async function loadSamples(
   server: Server,
   gates = featureGatesOf(),
+  folder = 'samples',
 ): Promise<readonly Sample[]> {
   const samples: Sample[] = [];
-  for (const file of readdirSync(DIRECTORY).map((name) => name.replace(/\.yaml$/, ''))) {
+  for (const file of readdirSync(join(ROOT, folder)).map((name) => name.replace(/\.yaml$/, ''))) {
     const manifests = Object.fromEntries(
-      Object.entries(readManifests(file)).map(([name, each]) => [name, withoutGated(each, gates)]),
+      Object.entries(readManifests(file, folder)).map(([name, each]) => [
+        name,
+        withoutGated(each, gates),
+      ]),
     );
     for (const [name, manifest] of Object.entries(manifests)) {
       const crd = manifests[textAt(manifest, 'x-crd')];

@@ -24,6 +24,8 @@ export interface Stream {
   text: string;
   hasEnded: boolean;
   readonly ended: Promise<void>;
+  /** Called whenever `text` has grown. */
+  onText?: () => void;
   close(): void;
 }
 
@@ -48,13 +50,28 @@ export class Connection {
 
   /** Resolves when the response's headers have arrived. */
   open(path: string, method = 'GET', body?: Json): Promise<Stream> {
-    const session = this.#sessions.reduce((a, b) => (b.streams < a.streams ? b : a));
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-    const request = session.http2.request(
-      { ':method': method, ':path': path, 'content-type': type, ...this.#login },
-      { endStream: body === undefined },
+    return this.request(
+      method,
+      path,
+      { 'content-type': type },
+      body === undefined ? '' : JSON.stringify(body),
     );
-    if (body !== undefined) request.end(JSON.stringify(body));
+  }
+
+  /** As {@link open}, with headers that may replace the login, and a body that is sent as it is. */
+  request(
+    method: string,
+    path: string,
+    sent: Readonly<Record<string, string>>,
+    body: string | Uint8Array,
+  ): Promise<Stream> {
+    const session = this.#sessions.reduce((a, b) => (b.streams < a.streams ? b : a));
+    const request = session.http2.request(
+      { ':method': method, ':path': path, ...this.#login, ...sent },
+      { endStream: body.length === 0 },
+    );
+    if (body.length > 0) request.end(body);
     session.streams += 1;
     request.once('close', () => (session.streams -= 1));
     return new Promise((resolve, reject) => {
@@ -69,7 +86,10 @@ export class Connection {
           ended: new Promise((end) => request.once('close', end)),
           close: () => request.close(constants.NGHTTP2_CANCEL),
         };
-        request.setEncoding('utf8').on('data', (chunk: string) => (stream.text += chunk));
+        request.setEncoding('utf8').on('data', (chunk: string) => {
+          stream.text += chunk;
+          stream.onText?.();
+        });
         request.once('end', () => (stream.hasEnded = true));
         resolve(stream);
       });

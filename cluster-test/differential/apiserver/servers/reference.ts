@@ -14,7 +14,7 @@ import {
   startMember,
   type EtcdProcess,
 } from '../../../launch/etcd-process';
-import { prepareKubeApiserver } from '../../../launch/kube-apiserver';
+import { prepareKubeApiserver, type TokenUser } from '../../../launch/kube-apiserver';
 import type { Endpoint } from '../reads/connection';
 import { writeFrontProxy } from './front-proxy';
 import {
@@ -85,6 +85,9 @@ export function referenceVersion(command = ON_PATH): string | undefined {
 export interface ReferenceOptions extends ServerOptions {
   /** The store must answer progress requests, or the server sends no initial events. */
   readonly needsProgress?: boolean;
+  /** The first must be the administrator. */
+  readonly users?: readonly [TokenUser, ...TokenUser[]];
+  readonly flags?: readonly string[];
 }
 
 /** The real server, which can also be reached directly. */
@@ -96,10 +99,15 @@ export interface ReferenceServer extends Server {
 export async function startReference(
   featureGates: readonly string[],
   command = ON_PATH,
-  { hasFlowControl = false, needsProgress = false }: ReferenceOptions = {},
+  {
+    hasFlowControl = false,
+    needsProgress = false,
+    users = USERS,
+    flags: added = [],
+  }: ReferenceOptions = {},
 ): Promise<ReferenceServer> {
   const etcd = await startStore(needsProgress);
-  const launch = await prepareKubeApiserver(USERS);
+  const launch = await prepareKubeApiserver(users);
   const betas = BETAS.filter(([gate]) => featureGates.includes(gate));
   const flags = [
     `--etcd-servers=${etcd.url}`,
@@ -110,6 +118,7 @@ export async function startReference(
     `--enable-priority-and-fairness=${String(hasFlowControl)}`,
     ...betas.map(([, , version]) => `--runtime-config=${version}=true`),
     ...(await writeFrontProxy(launch.workspace.directory)),
+    ...added,
   ];
   const agent = new Agent({ keepAlive: true });
   const server: ReferenceServer = {

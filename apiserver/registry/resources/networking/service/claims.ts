@@ -25,6 +25,7 @@ export interface ServiceClaimsParts {
   readonly clusterIpRanges: ClusterIpRanges;
   readonly random: Random;
   readonly gates: FeatureGates;
+  readonly failAsKubernetes: boolean;
 }
 
 const none = { uid: undefined, resourceVersion: undefined };
@@ -223,9 +224,10 @@ export class ServiceClaims implements Claims {
     claim: KubernetesObject,
     service: KubernetesObject,
   ): Promise<boolean> {
+    const { store, failAsKubernetes } = this.#parts;
     // Two servers may create the same Service at once; the Service's own write picks the winner.
-    if (isClaimOf(claim, service)) return false;
-    const { store } = this.#parts;
+    // Kubernetes rejects the address of a Service that exists, before it notices the name.
+    if (isClaimOf(claim, service)) return failAsKubernetes && store.isUsed(name, claim);
     return store.isRecent(claim) || !isServiceClaim(claim) || store.isUsed(name, claim);
   }
 

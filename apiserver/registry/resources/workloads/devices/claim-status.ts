@@ -3,7 +3,7 @@ import { forbiddenField, invalidField } from '../../../../machinery/field-error'
 import { listAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { canonicalJson } from '../../../../machinery/json';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
-import { isMarkedDeleted, withOwnersOf } from '../../../object-meta';
+import { isMarkedDeleted, withIdentityOf } from '../../../object-meta';
 import { canonicalIp, familyOf } from '../../validation/addresses';
 import { immutable } from '../../validation/change';
 import {
@@ -58,7 +58,7 @@ export function prepareClaimStatus(
     (device) => allocated.has(deviceId(device)) || !before.has(deviceId(device)),
   );
   return {
-    ...withOwnersOf(old, claim),
+    ...withIdentityOf(old, claim),
     status: devices.length === 0 ? status : { ...status, devices },
   };
 }

@@ -18,7 +18,7 @@ import {
 } from '../../../../../machinery/fields';
 import { sameJson } from '../../../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../../../machinery/object';
-import { withOwnersOf } from '../../../../object-meta';
+import { withIdentityOf } from '../../../../object-meta';
 import type { ObjectPart } from '../../../../strategy';
 import { amountOf } from '../../../validation/quantities';
 import { isMirrorPod } from '../annotations';
@@ -56,7 +56,7 @@ function withNewResources(
   const containers = lists.map((name) => [name, resized(objectsAt(spec, name), before, name)]);
   const { resources } = gates.isEnabled('InPlacePodLevelResourcesVerticalScaling') ? spec : before;
   const changed = { ...before, resources, ...(Object.fromEntries(containers) as JsonObject) };
-  return { ...withOwnersOf(old, object), spec: withPodLevelDefaults(changed, gates) };
+  return { ...withIdentityOf(old, object), spec: withPodLevelDefaults(changed, gates) };
 }
 
 /** Renamed or reordered containers are left as sent, for {@link resizeErrors} to reject. */

@@ -1,0 +1,73 @@
+/**
+ * The managers of `/scale` (K54). A write is tracked on the Scale itself, whose managers are those
+ * of the object's replicas. The result is then copied back. k8s: managedfields.ScaleHandler.
+ */
+import {
+  difference,
+  intersection,
+  isNothing,
+  ownerId,
+  readManagedFields,
+  writeManagedFields,
+  type FieldSet,
+  type ManagedEntry,
+} from '../apply';
+import { apiVersionOf, type KubernetesObject } from '../machinery/object';
+import { withMetadata } from './object-meta';
+import { replicasFieldSet, SCALE_KIND } from './scale';
+import type { StoreParts } from './store-parts';
+import { findVersion } from './versions';
+
+const OF_SCALE = replicasFieldSet();
+
+function entriesOf({ metadata }: KubernetesObject): readonly ManagedEntry[] {
+  const entries = readManagedFields(metadata['managedFields']);
+  return 'invalid' in entries ? [] : entries;
+}
+
+/** The replicas in a version: nothing if it has no Scale, and undefined if it was removed. */
+function replicasIn({ versions }: StoreParts, apiVersion: string): FieldSet | undefined {
+  const version = findVersion(versions, apiVersion);
+  if (version?.custom !== undefined && version.custom.scale === undefined) return {};
+  return version && replicasFieldSet(version.custom?.scale);
+}
+
+function owns({ fields }: ManagedEntry, replicas: FieldSet = {}): boolean {
+  return !isNothing(intersection(fields, replicas));
+}
+
+/** The Scale with the managers of its object's replicas. */
+export function withReplicaOwners(
+  parts: StoreParts,
+  scale: KubernetesObject,
+  object: KubernetesObject,
+): KubernetesObject {
+  const entries = entriesOf(object)
+    .filter((entry) => owns(entry, replicasIn(parts, entry.apiVersion)))
+    .map((entry) => ({ ...entry, apiVersion: apiVersionOf(SCALE_KIND), fields: OF_SCALE }));
+  return withMetadata(scale, { managedFields: writeManagedFields(entries) });
+}
+
+/**
+ * The object with the Scale's managers as those of its replicas. The version is part of an `Update`
+ * manager's identity, so its replicas return as an entry of their own, which has no time.
+ */
+export function withScaleOwners(
+  parts: StoreParts,
+  object: KubernetesObject,
+  scale: KubernetesObject,
+): KubernetesObject {
+  const ofScale = new Map(entriesOf(scale).map((entry) => [ownerId(entry), entry]));
+  const kept = entriesOf(object).flatMap((entry) => {
+    const replicas = replicasIn(parts, entry.apiVersion);
+    if (replicas === undefined) return [];
+    const isUnchanged = !owns(entry, replicas) || ofScale.delete(ownerId(entry));
+    return isUnchanged ? [entry] : [{ ...entry, fields: difference(entry.fields, replicas) }];
+  });
+  const apiVersion = apiVersionOf(parts.definition);
+  const fields = replicasIn(parts, apiVersion) ?? {};
+  const added = [...ofScale.values()]
+    .filter((entry) => owns(entry, OF_SCALE))
+    .map((entry) => ({ ...entry, apiVersion, fields, time: undefined }));
+  return withMetadata(object, { managedFields: writeManagedFields([...kept, ...added]) });
+}

@@ -1,0 +1,137 @@
+/** A server process that is reached over HTTP/2, with its watches and its audit log. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parse } from 'yaml';
+import { objectsAt } from '../../../../apiserver/machinery/fields';
+import { packageRoot } from '../../../../base/node/package-info';
+import { waitFor } from '../../../fault-injection/harness/processes';
+import { tokenFileText } from '../../../launch/kube-apiserver';
+import { Workspace } from '../../../launch/workspace';
+import type { Sample } from '../cases/samples';
+import { Connection, type Endpoint } from '../reads/connection';
+import { startReference, type ReferenceBinary } from '../servers/reference';
+import { headersOf, USERS, type Request, type Response, type Server } from '../servers/server';
+import { AUDIT_POLICY, AUDITED_USERS, AuditLog } from './audit-log';
+import { EventLog } from './event-log';
+
+const ALL_USERS = [
+  ...USERS,
+  ...AUDITED_USERS.map((name) => ({ name, uid: name, groups: ['system:masters'] })),
+] as const;
+
+/** The controllers that kube-apiserver itself runs. */
+const CONTROLLERS = ['api-services', 'definition-names', 'definition-removal'];
+
+/** A running server. */
+export class ObservedServer implements Server {
+  readonly connection: Connection;
+  readonly audit: AuditLog;
+  readonly #stop: () => Promise<unknown>;
+  readonly #eventLogs = new Map<string, Promise<EventLog>>();
+
+  constructor(endpoint: Endpoint, workspace: Workspace, stop = (): unknown => undefined) {
+    this.connection = new Connection({ ...endpoint, token: USERS[0].name });
+    this.audit = new AuditLog(join(workspace.directory, 'audit.log'));
+    this.#stop = () => Promise.all([stop(), workspace.close()]);
+  }
+
+  async send(request: Request): Promise<Response> {
+    const { method, path, bytes = request.body } = request;
+    const sent = this.connection.request(method, path, headersOf(request), bytes);
+    const stream = await sent.catch((error: unknown) => {
+      if (!String(error).includes('NGHTTP2_INTERNAL_ERROR')) throw error;
+    });
+    // A panic in a handler resets the stream, and the server goes on.
+    if (stream === undefined) return { code: 500, warnings: [], text: 'the stream was reset' };
+    await stream.ended;
+    const { code, warnings, text } = stream;
+    return { code, text, warnings: warnings.split(/, (?=299 - )/).filter((each) => each !== '') };
+  }
+
+  /** Creates the CRDs of the samples, and waits until they are served. */
+  async install(samples: readonly Sample[]): Promise<void> {
+    const custom = samples.filter(({ prerequisites }) => prerequisites.length > 0);
+    for (const { prerequisites, collectionPath, resource } of custom) {
+      const { path = '', body } = prerequisites[0] ?? {};
+      await this.connection.json(path, 'POST', body);
+      const prefix = collectionPath.split('/').slice(0, 4).join('/');
+      await waitFor(`${resource} are served`, async () => {
+        const served = objectsAt(await this.connection.json(prefix), 'resources');
+        if (!served.some((each) => each['name'] === resource)) throw new Error('not yet');
+        await this.connection.json(`${prefix}/${resource}`);
+      });
+    }
+  }
+
+  /** The log of a collection's events. Its watch starts at the first call. */
+  eventsOf(collectionPath: string): Promise<EventLog> {
+    const path = collectionPath.replace('/namespaces/$NS', '');
+    const log = this.#eventLogs.get(path) ?? new EventLog(this.connection, path).start();
+    this.#eventLogs.set(path, log);
+    return log;
+  }
+
+  async close(): Promise<void> {
+    for (const log of await Promise.allSettled(this.#eventLogs.values())) {
+      if (log.status === 'fulfilled') log.value.close();
+    }
+    this.audit.close();
+    this.connection.close();
+    await this.#stop();
+  }
+}
+
+/** Writes the policy and an empty log, and returns the flags that both programs take. */
+function auditFlags({ directory }: Workspace): readonly string[] {
+  writeFileSync(join(directory, 'policy.json'), AUDIT_POLICY);
+  writeFileSync(join(directory, 'audit.log'), '');
+  return [
+    `--audit-policy-file=${join(directory, 'policy.json')}`,
+    `--audit-log-path=${join(directory, 'audit.log')}`,
+    '--audit-log-maxsize=100000',
+  ];
+}
+
+/** Starts the real kube-apiserver. */
+export async function observeReference({ command }: ReferenceBinary): Promise<ObservedServer> {
+  const workspace = new Workspace('audit');
+  const server = await startReference([], command, {
+    users: ALL_USERS,
+    flags: [
+      ...auditFlags(workspace),
+      '--api-audiences=https://kubernetes.default.svc.cluster.local',
+      '--max-requests-inflight=0',
+      '--max-mutating-requests-inflight=0',
+    ],
+  });
+  return new ObservedServer(server.endpoint, workspace, () => server.close());
+}
+
+interface Kubeconfig {
+  readonly clusters: readonly [
+    { cluster: Record<'server' | 'certificate-authority-data', string> },
+  ];
+}
+
+/** Starts `keelson up --memory`, which is a test server. */
+export async function observeKeelson(kubernetesVersion: string): Promise<ObservedServer> {
+  const workspace = new Workspace('sequences');
+  writeFileSync(join(workspace.directory, 'tokens.csv'), tokenFileText(ALL_USERS));
+  const program = workspace.run(process.execPath, [
+    join(packageRoot(), 'dist/bin/keelson.js'),
+    ...['up', '--memory', '--port=0', '--data-dir=data', '--token-file=tokens.csv'],
+    `--kubernetes-version=${kubernetesVersion}`,
+    `--controllers=${CONTROLLERS.join()}`,
+    '--enable-priority-and-fairness=false',
+    ...auditFlags(workspace),
+  ]);
+  const kubeconfig = (): Kubeconfig =>
+    parse(readFileSync(join(workspace.directory, 'data/kubeconfig'), 'utf8')) as Kubeconfig;
+  await program.ready(() => Promise.resolve().then(kubeconfig));
+  const [{ cluster }] = kubeconfig().clusters;
+  const ca = Buffer.from(cluster['certificate-authority-data'], 'base64');
+  const endpoint = { url: cluster.server, tls: { ca } };
+  const server = new ObservedServer(endpoint, workspace);
+  await program.ready(() => server.connection.json('/api/v1/namespaces/default'));
+  return server;
+}
