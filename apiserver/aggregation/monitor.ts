@@ -115,12 +115,11 @@ export class ApiServiceMonitor {
       known.object = object;
       const isAgreed = availableCondition(object)['status'] === known.result?.availability.status;
       if (known.backend !== undefined && !isAgreed) this.#queue.addAfter(name, DISAGREEMENT_MS);
+      if (known.backend === undefined && !isMarkedLocal(object)) this.#queue.add(name);
     } else {
       const backend = this.#owner.builtin.has(name) ? undefined : backendOf(object);
       this.services.set(name, { object, backend, result: known?.result, failedProbes: 0 });
-      if (backend !== undefined || availableCondition(object)['reason'] !== LOCAL.reason) {
-        this.#queue.add(name);
-      }
+      if (backend !== undefined || !isMarkedLocal(object)) this.#queue.add(name);
     }
     this.#owner.onChange();
   }
@@ -156,4 +155,8 @@ export class ApiServiceMonitor {
     const flow = this.#options.scheduler.background('aggregation');
     if (body !== undefined) await loopback.send({ method: 'PUT', path, body, flow, signal });
   }
+}
+
+function isMarkedLocal(apiService: KubernetesObject): boolean {
+  return availableCondition(apiService)['reason'] === LOCAL.reason;
 }

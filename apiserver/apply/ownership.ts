@@ -17,6 +17,7 @@ import { hasUnnamedItem } from './list-items';
 import { capUpdates, ownerId, type ManagedEntry, type Owner } from './managed-fields';
 import { mergeConfiguration } from './merge';
 import { ownedPart, type OwnedKind, type VersionForm } from './owned-kind';
+import { withSpelledEmpties } from './spelled-empties';
 
 /** A write's manager and time, and the entries before it. */
 export interface OwnedWrite {
@@ -25,6 +26,8 @@ export interface OwnedWrite {
   /** RFC 3339, whole seconds. */
   readonly now: string | undefined;
   readonly entries: readonly ManagedEntry[];
+  /** For an update whose empty lists count: the JSON from which its object was decoded. */
+  readonly document?: JsonObject | undefined;
 }
 
 /** The changes of a write, by `apiVersion`. */
@@ -89,13 +92,15 @@ export function trackUpdate(
   write: OwnedWrite,
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
 ): Eventual<readonly ManagedEntry[]> {
-  const { kind, owner, entries } = write;
+  const { kind, owner, entries, document } = write;
   // k8s reads the old object in the request's version, so what that version drops is no change.
   const version = kind.version(owner.apiVersion);
   const seen = version ? andThen(version.fromHub(old), (shown) => version.toHub(shown)) : old;
-  const changes = andThen(seen, (before) =>
-    changesFor(write, [owner, ...entries], before, (form) => servedAs(form, now)),
-  );
+  const nowIn: NewObjectIn = (form, apiVersion) =>
+    document === undefined || apiVersion !== owner.apiVersion
+      ? servedAs(form, now)
+      : andThen(servedAs(form, now), (served) => withSpelledEmpties(form.type, served, document));
+  const changes = andThen(seen, (before) => changesFor(write, [owner, ...entries], before, nowIn));
   return andThen(changes, (found) => entriesAfter(write, found));
 }
 

@@ -1,11 +1,11 @@
 /** Ownership of plain writes: create, update, patch, status and scale (K54). */
 import { andThen, type Eventual } from '../../base/async/eventual';
+import { objectsAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { compareObjects } from './compare';
 import {
   isReset,
-  ownerId,
   isSameButForTimes,
   readManagedFields,
   writeManagedFields,
@@ -75,10 +75,13 @@ export function withoutIdleTimes(
 
 /** Whether two objects list the same managers in the same order, which follows their times. */
 export function hasSameOwnerOrder(object: KubernetesObject, old: KubernetesObject): boolean {
-  const order = ({ metadata }: KubernetesObject): string => {
-    const entries = readManagedFields(metadata['managedFields']);
-    return 'invalid' in entries ? '' : entries.map(ownerId).join();
-  };
+  const order = (each: KubernetesObject): string =>
+    JSON.stringify(objectsAt(each, 'metadata', 'managedFields'), [
+      'manager',
+      'operation',
+      'apiVersion',
+      'subresource',
+    ]);
   return order(object) === order(old);
 }
 

@@ -6,8 +6,10 @@
  *                              ▲                  │ yes, with finalizers of their own
  *                              └── one is gone ◄──┘
  */
-import { hasCondition } from '../crd/schema';
+import { hasCondition, withCondition, type DefinitionCondition } from '../crd/schema';
+import { objectAt } from '../machinery/fields';
 import { groupResourceName } from '../machinery/object';
+import { formatTime } from '../machinery/time';
 import { DEFINITION_FINALIZER, type ResourceDefinition } from '../registry';
 import { deleteInPages, readMetadata } from './collection-pages';
 import { DEFINITIONS } from './definitions';
@@ -17,11 +19,32 @@ import {
   type Client,
   type Controller,
   type ControllerContext,
+  type StoredObject,
 } from './framework';
 import { collectionPath, laneOf } from './resource-table';
 
 /** Objects are often deleted in bursts, so one delayed check covers a whole burst. */
 const LOOK_AGAIN_MS = 50;
+
+const IN_PROGRESS: DefinitionCondition = {
+  type: 'Terminating',
+  status: 'True',
+  reason: 'InstanceDeletionInProgress',
+  message: 'CustomResource deletion is in progress',
+};
+
+const COMPLETED: DefinitionCondition = {
+  type: 'Terminating',
+  status: 'False',
+  reason: 'InstanceDeletionCompleted',
+  message: 'removed all instances',
+};
+
+const NEVER_ESTABLISHED: DefinitionCondition = {
+  ...COMPLETED,
+  reason: 'NeverEstablished',
+  message: 'resource was never established',
+};
 
 export function definitionRemoval(context: ControllerContext): Controller {
   const { client, resources, queue } = context;
@@ -59,14 +82,34 @@ export function definitionRemoval(context: ControllerContext): Controller {
       if (resource === undefined && hasCondition(definition, 'Established')) return;
       await queue.moveToLane(name, resource && laneOf([resource]));
       // Without a resource it was never established: there cannot be objects.
-      if (resource !== undefined && !(await deleteObjects(client, resource))) return;
+      if (resource !== undefined && !(await deleteObjects(client, resource))) {
+        await report(context, definition, IN_PROGRESS);
+        return;
+      }
       held.delete(name);
       // The informer ends with the CRD, and must first tell the garbage collector what is gone.
       await context.relist(name);
       const finalizers = all.filter((each) => each !== DEFINITION_FINALIZER);
-      await client.patch(DEFINITIONS, definition, { metadata: { resourceVersion, finalizers } });
+      const body = { metadata: { resourceVersion, finalizers } };
+      const rest = await client.patch(DEFINITIONS, definition, body);
+      if (finalizers.length > 0)
+        await report(context, rest, resource ? COMPLETED : NEVER_ESTABLISHED);
     },
   };
+}
+
+/** Sets the condition of a CRD that stays for now. */
+async function report(
+  { client, clock }: ControllerContext,
+  definition: StoredObject,
+  condition: DefinitionCondition,
+): Promise<void> {
+  const changed = withCondition(definition, condition, formatTime(clock.wallMs()));
+  if (changed === definition) return;
+  const { resourceVersion } = definition.metadata;
+  const { conditions } = objectAt(changed, 'status');
+  const body = { metadata: { resourceVersion }, status: { conditions } };
+  await client.patch(DEFINITIONS, definition, body, { subresource: 'status' });
 }
 
 /** Deletes all objects, namespace by namespace. Returns true if none is left. */

@@ -25,6 +25,8 @@ export interface Application {
   readonly configuration: JsonObject;
   /** Whether to take over fields that other managers own. */
   readonly isForced: boolean;
+  /** Rejects a configuration of the wrong kind. A missing object is reported before that. */
+  readonly check: () => void;
   /** Decodes the merged object, which has the configuration's kind. */
   readonly decode: (object: JsonObject) => KubernetesObject;
 }
@@ -33,7 +35,7 @@ export interface Application {
 export async function applyObject(
   parts: StoreParts,
   name: string,
-  { target, configuration, isForced, decode }: Application,
+  { target, configuration, isForced, check, decode }: Application,
   context: WriteContext,
 ): Promise<UpdateResult> {
   const { definition } = parts;
@@ -45,6 +47,7 @@ export async function applyObject(
   const owner = { ...ownerOf(parts, context, 'Apply'), apiVersion: apiVersionOf(applied) };
   const problem = configurationProblem(form.type, configuration);
   const apply = async (old: KubernetesObject | undefined): Promise<Proposal> => {
+    check();
     if (problem !== undefined) {
       throw failure(
         `failed to create typed patch object (${labelOf(configuration, applied)}): ${problem}`,
@@ -111,6 +114,7 @@ async function applyToScale(
     ...rest,
     metadata: withoutFields(objectAt(metadata), 'managedFields'),
   });
-  if (sameJson(content(merged), content(live))) return merged;
+  const clearsManagers = 'managedFields' in objectAt(request.configuration, 'metadata');
+  if (!clearsManagers && sameJson(content(merged), content(live))) return merged;
   throw failure(unconverted('new', request.configuration));
 }

@@ -145,14 +145,16 @@ export function prepareNew(
   const errors = createErrors(definition, valid);
   if (errors.length > 0) {
     // k8s allocates before it validates, which decides the causes. A dry run finds the same ones.
-    const trial = parts.beginClaims?.({ isDryRun: true, signal: context.signal });
+    const trial = context.claims && parts.beginClaims?.({ isDryRun: true, signal: context.signal });
     return andThen(trial?.complete(valid, undefined), (allocated) => {
       if (allocated) rejectInvalid(definition, name, createErrors(definition, allocated));
       throw invalidObject(definition, name, errors);
     });
   }
-  definition.strategy.warnings(valid).forEach(context.warn);
-  return context.claims?.complete(valid, undefined) ?? valid;
+  return andThen(context.claims?.complete(valid, undefined) ?? valid, (completed) => {
+    definition.strategy.warnings(valid).forEach(context.warn);
+    return completed;
+  });
 }
 
 /** The time to live of new objects of this resource, if they have one (K80). */

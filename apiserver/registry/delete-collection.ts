@@ -19,6 +19,7 @@ export async function deleteCollection(
   request: DeletionRequest,
   context: WriteContext,
 ): Promise<StoredList> {
+  const deleting = parts.failAsKubernetes ? withoutCleanup(parts) : parts;
   const items: StoredObject[] = [];
   const limit = list.limit === 0 ? parts.limits.deleteCollectionPageSize : list.limit;
   let page = await parts.reader.list({ ...list, limit });
@@ -29,7 +30,7 @@ export async function deleteCollection(
       await list.flow?.turn(list.signal);
       const { name = '', namespace = '' } = item.object.metadata;
       try {
-        await deleteObject(parts, name, request, { ...context, namespace });
+        await deleteObject(deleting, name, request, { ...context, namespace });
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;
         gone.add(item);
@@ -45,4 +46,11 @@ export async function deleteCollection(
     }
     page = await parts.reader.list({ ...list, limit, continueToken: page.continueToken });
   }
+}
+
+/** Kubernetes deletes a collection of CRDs like any other, and leaves their objects in the store. */
+function withoutCleanup(parts: StoreParts): StoreParts {
+  const { definition } = parts;
+  const strategy = { ...definition.strategy, cleanup: undefined };
+  return { ...parts, definition: { ...definition, strategy } };
 }

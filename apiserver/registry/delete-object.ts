@@ -156,7 +156,7 @@ function decider(
     checkDeletion(parts, name, request.preconditions, current);
     const decision = decideDeletion(parts.definition, object, {
       requestedSeconds: request.gracePeriodSeconds,
-      propagationPolicy: request.propagationPolicy,
+      propagationPolicy: ignoresPolicy(parts, object) ? undefined : request.propagationPolicy,
       nowMs: parts.clock.wallMs(),
     });
     if (decision.kind === 'keep' && isWindingDown(parts, object)) return decision;
@@ -171,6 +171,14 @@ function decider(
     }
     return decision;
   };
+}
+
+function ignoresPolicy(
+  { definition, failAsKubernetes }: StoreParts,
+  object: KubernetesObject,
+): boolean {
+  const { ignoresPolicy: isIgnored = false } = definition.strategy.cleanup ?? {};
+  return failAsKubernetes && isIgnored && !isMarkedDeleted(object);
 }
 
 /** Kubernetes forgets the wanted resourceVersion when a DELETE drops the last finalizer. */

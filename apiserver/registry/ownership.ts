@@ -109,6 +109,8 @@ export function ownerOf(
 interface Change {
   readonly old?: KubernetesObject | undefined;
   readonly object: KubernetesObject;
+  /** The JSON from which the object was decoded. */
+  readonly document?: JsonObject | undefined;
 }
 
 /**
@@ -118,10 +120,16 @@ interface Change {
 export function trackOwners(
   parts: StoreParts,
   context: WriteContext,
-  { old, object }: Change,
+  { old, object, document }: Change,
 ): Eventual<KubernetesObject> {
   const kind = ownedKind(parts, context);
-  const write = { kind, owner: ownerOf(parts, context, 'Update'), now: nowText(parts) };
+  const isTyped = parts.failAsKubernetes && parts.definition.custom === undefined;
+  const write = {
+    kind,
+    owner: ownerOf(parts, context, 'Update'),
+    now: nowText(parts),
+    document: isTyped ? document : undefined,
+  };
   const untracked = (error: unknown): KubernetesObject => {
     if (!(error instanceof ConversionError) || context.signal.aborted) throw error;
     return withMetadata(object, { managedFields: undefined });

@@ -1,7 +1,8 @@
 /** How a request describes an update, and what Kubernetes sees in it that decoding drops. */
-import { valueAt } from '../machinery/fields';
-import { isJsonArray, isJsonObject } from '../machinery/json';
-import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
+import { isEmptyJson, lacksAny } from '../machinery/dropped-values';
+import { objectAt } from '../machinery/fields';
+import { sameJson } from '../machinery/json';
+import type { JsonObject, KubernetesObject } from '../machinery/object';
 import type { UpdateTarget } from './before-update';
 import type { ResourceDefinition } from './resource';
 
@@ -42,49 +43,34 @@ export function hiddenChange(
   document: JsonObject,
   prepared: KubernetesObject,
 ): HiddenChange {
-  const lacks = (field: string, isCounted: (value: Json) => boolean = () => true): boolean =>
-    lacksAny(prepared[field], document[field], isCounted);
+  const lacks = (field: string): boolean => lacksAny(prepared[field], document[field]);
   if (custom === undefined) {
-    const isChanged = target === 'object' && strategy.exactFields.some((f) => lacks(f, isEmpty));
-    return isChanged ? 'generation' : 'none';
+    const hasEmpty = (field: string): boolean =>
+      lacksAny(prepared[field], document[field], isEmptyJson);
+    return target === 'object' && strategy.exactFields.some(hasEmpty) ? 'generation' : 'none';
   }
   if (!hasOwners) return 'none';
   if (target === 'status') return lacks('status') ? 'object' : 'none';
   const content = Object.keys(document).filter(
     (field) => field !== 'metadata' && (field !== 'status' || !strategy.hasStatus),
   );
-  if (content.some((field) => lacks(field))) return 'generation';
-  const isDropped = (field: string): boolean =>
-    valueAt(document['metadata'], field as 'labels') !== undefined && !(field in prepared.metadata);
-  return OPTIONAL_METADATA.some(isDropped) ? 'object' : 'none';
+  if (content.some(lacks)) return 'generation';
+  return changesMetadata(objectAt(document, 'metadata'), prepared.metadata) ? 'object' : 'none';
 }
 
 /** The fields that the server does not fill in. */
-const OPTIONAL_METADATA: readonly string[] = [
+const OPTIONAL_METADATA = [
   'generateName',
-  'labels',
-  'annotations',
   'finalizers',
   'ownerReferences',
   'deletionTimestamp',
   'deletionGracePeriodSeconds',
 ];
 
-function isEmpty(value: Json): boolean {
-  return (isJsonArray(value) || isJsonObject(value)) && Object.keys(value).length === 0;
-}
-
-/** Whether `sent` has a counted value at a path where `kept` has none. */
-function lacksAny(
-  kept: Json | undefined,
-  sent: Json | undefined,
-  isCounted: (value: Json) => boolean,
-): boolean {
-  if (sent === undefined || sent === kept) return false;
-  if (kept === undefined) return isCounted(sent);
-  if (isJsonArray(sent) && isJsonArray(kept)) {
-    return sent.some((item, index) => lacksAny(kept[index], item, isCounted));
-  }
-  if (!isJsonObject(sent) || !isJsonObject(kept)) return false;
-  return Object.keys(sent).some((name) => lacksAny(kept[name], sent[name], isCounted));
+/** Whether decoding has dropped a field, or turned a null label or annotation into a text. */
+function changesMetadata(sent: JsonObject, kept: JsonObject): boolean {
+  return (
+    OPTIONAL_METADATA.some((field) => lacksAny(kept[field], sent[field])) ||
+    ['labels', 'annotations'].some((field) => !sameJson(kept[field], sent[field]))
+  );
 }

@@ -21,7 +21,7 @@ import { deleteCollection } from './delete-collection';
 import { deleteObject, type DeletionRequest, type DeletionResult } from './delete-object';
 import type { ObjectChange } from './proposal';
 import type { ResourceDefinition } from './resource';
-import { objectPath, type StoreParts, type WriteContext } from './store-parts';
+import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
 import { createsThroughStatus, updateObject, type UpdateResult } from './update-object';
 import { builtinConversion, fromHub, toDefaultedHub } from './versions';
 
@@ -63,7 +63,9 @@ export class RegistryStore {
 
   /** A decoded object with the defaults of its kind, in the request's version. */
   defaulted(object: KubernetesObject): KubernetesObject {
-    return fromHub(this.definition, toDefaultedHub(this.definition, object));
+    const { definition } = this;
+    const hub = toDefaultedHub(definition, object);
+    return fromHub(definition, definition.strategy.lateDefaults(hub, nowText(this.#parts)));
   }
 
   create(object: KubernetesObject, context: WriteContext): Promise<StoredObject> {

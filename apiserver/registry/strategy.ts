@@ -6,7 +6,7 @@
 import type { UserInfo } from '../auth';
 import type { FeatureGates } from '../features';
 import type { FieldError } from '../machinery/field-error';
-import type { KubernetesObject } from '../machinery/object';
+import type { JsonObject, KubernetesObject } from '../machinery/object';
 import type { NameRule } from '../machinery/name-validation';
 
 /** Facts about the request that hooks can use. */
@@ -42,6 +42,8 @@ export interface ObjectPart {
 export interface Cleanup {
   /** The finalizer that the first DELETE adds. */
   readonly addedFinalizer?: string;
+  /** The first DELETE adds no finalizer for the garbage collector in Kubernetes. */
+  readonly ignoresPolicy?: true;
   /** The finalizers that hold the object beside those of its metadata. */
   readonly specFinalizers?: (object: KubernetesObject) => readonly string[];
   /** The marked object, with a status that reports the deletion. */
@@ -95,6 +97,8 @@ export interface Strategy {
   ): boolean;
   /** Fills in the fields the server sets when a client leaves them out (K88). */
   applyDefaults(object: KubernetesObject): KubernetesObject;
+  /** Adds the defaults of Kubernetes' decoder that this strategy sets later, for the audit log. */
+  lateDefaults(object: KubernetesObject, now: string): KubernetesObject;
   /** The object as it is to be created: status reset where it has one, fields set by the server. */
   prepareForCreate(object: KubernetesObject, context: StrategyContext): KubernetesObject;
   /** The object as it is to be written by a PUT or PATCH of the resource itself. */
@@ -116,6 +120,8 @@ export interface Strategy {
   validate(object: KubernetesObject, old?: KubernetesObject): readonly FieldError[];
   /** Validates a change, mostly for immutable fields. Runs after `validate`. */
   validateUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
+  /** Validates the JSON that was sent, where Kubernetes tells an empty field from an absent one. */
+  validateDocument(document: JsonObject, old: KubernetesObject): readonly FieldError[];
   /** Warnings for the client about an object that is accepted. */
   warnings(object: KubernetesObject, old?: KubernetesObject): readonly string[];
   /** Warnings about a write through /status. */
@@ -158,11 +164,13 @@ const commonStrategy: Strategy = {
   parts: {},
   changesGeneration: () => false,
   applyDefaults: same,
+  lateDefaults: same,
   prepareForCreate: same,
   prepareForUpdate: same,
   prepareForStatusUpdate: same,
   validate: () => [],
   validateUpdate: () => [],
+  validateDocument: () => [],
   validateStatusUpdate: () => [],
   warnings: () => [],
   statusWarnings: () => [],

@@ -130,7 +130,9 @@ async function createInstead(
   const admitted = await admitNew(parts, tracked, context);
   // Kubernetes would store an object that admission renamed under the key of its former name.
   checkName(admitted, name);
-  const prepared = await prepareNew(parts, { object: admitted, name }, context);
+  // Kubernetes allocates nothing for a Service that is created through /status.
+  const allocating = context.subresource === '' ? context : { ...context, claims: undefined };
+  const prepared = await prepareNew(parts, { object: admitted, name }, allocating);
   // Only a POST clears these in Kubernetes.
   const { deletionTimestamp, deletionGracePeriodSeconds } = admitted.metadata;
   const object = parts.failAsKubernetes
@@ -174,7 +176,7 @@ async function admittedProposal(
   const owned =
     change.hasOwners === true
       ? sent
-      : await trackOwners(parts, context, { old: stored, object: sent });
+      : await trackOwners(parts, context, { ...proposed, old: stored, object: sent });
   const object = await admitMutating(parts, context, { name, object: owned, old });
   return { object, old, document: proposed.document };
 }
@@ -201,15 +203,14 @@ async function changed(
     { object: unique, old, target: change.target },
     writing,
   );
-  const hidden =
-    failAsKubernetes && document ? hiddenChange(definition, change, document, prepared) : 'none';
+  const spelled = failAsKubernetes ? document : undefined;
+  const hidden = spelled ? hiddenChange(definition, change, spelled, prepared) : 'none';
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
-  rejectInvalid(
-    definition,
-    valid.metadata.name ?? '',
-    updateErrors(definition, { object: valid, old, target: change.target }),
-  );
+  rejectInvalid(definition, valid.metadata.name ?? '', [
+    ...updateErrors(definition, { object: valid, old, target: change.target }),
+    ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),
+  ]);
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
   if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
   const claimed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;

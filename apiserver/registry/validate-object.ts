@@ -103,7 +103,11 @@ function targetErrors(
       );
     case 'binding':
       return [];
-    default:
-      return [...strategy.validate(object, old), ...target.errors(object, old)];
+    default: {
+      const errors = target.errors(object, old);
+      // An error of the whole object, such as that a pod cannot be resized, replaces the others.
+      const isOfWhole = errors.some(({ field }) => field === '[]');
+      return isOfWhole ? errors : [...strategy.validate(object, old), ...errors];
+    }
   }
 }

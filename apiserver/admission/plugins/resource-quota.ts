@@ -27,6 +27,12 @@ type Write = AdmissionAttributes & { readonly object: KubernetesObject };
 /** The subresources whose writes can raise an object's usage or change its scope. */
 const CHARGED: ReadonlySet<string> = new Set(['pods/resize', 'persistentvolumeclaims/status']);
 
+const EVALUATED_ON_UPDATE: ReadonlySet<string> = new Set([
+  'services',
+  'persistentvolumeclaims',
+  'resourceclaims.resource.k8s.io',
+]);
+
 /** Aborts the store's retry loop when there is nothing to write. */
 class NothingToCharge extends Error {}
 
@@ -86,9 +92,9 @@ function askedBy(
 
 /** Whether Kubernetes needs a quota's usage for this write, even if the write adds none. */
 function isEvaluated({ operation, resource, subresource }: Write): boolean {
-  if (subresource !== '') return subresource === 'resize';
+  if (subresource !== '') return true;
   const name = groupResourceName(resource);
-  return operation === 'create' || name === 'services' || name === 'persistentvolumeclaims';
+  return operation === 'create' || EVALUATED_ON_UPDATE.has(name);
 }
 
 /** The quota with the usage added; undefined if it limits none of those resources. */
@@ -99,15 +105,16 @@ function chargedQuota(
 ): KubernetesObject | undefined {
   const name = quota.metadata.name ?? '';
   const limited = amountsAt(quota, 'status', 'hard');
-  if (write.operation === 'create' && groupResourceName(write.resource) === 'pods') {
+  const resource = groupResourceName(write.resource);
+  const isStrict = write.failAsKubernetes === true && isEvaluated(write);
+  if (resource === 'pods' && (write.operation === 'create' || isStrict)) {
     const unsaid = unsaidAmounts([...limited.keys()], write.object);
     if (unsaid !== '') throw refusal(write, `failed quota: ${name}: must specify ${unsaid}`);
   }
   const more = new Map([...asked].filter(([each, { nanos }]) => nanos > 0n && limited.has(each)));
   const before = amountsAt(quota, 'status', 'used');
-  const resource = groupResourceName(write.resource);
   const names = [...limited.keys()].filter((each) => usersOf(each) === resource).sort();
-  const needed = write.failAsKubernetes === true && isEvaluated(write) ? names : [];
+  const needed = isStrict ? names : [];
   if ([...more.keys(), ...needed].some((each) => !before.has(each))) {
     throw refusal(write, `status unknown for quota: ${name}, resources: ${names.join()}`);
   }

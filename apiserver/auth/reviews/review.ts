@@ -15,6 +15,8 @@ export interface ReviewRequest {
   readonly gates: FeatureGates;
   /** Runs validating admission. A token request calls it once it has filled in its defaults. */
   readonly admit: (object: KubernetesObject) => Promise<void>;
+  /** Adds an annotation to the request's audit event. */
+  readonly annotate?: (name: string, text: string) => void;
 }
 
 /** Returns the posted object with its status filled in, or throws an `ApiError`. */

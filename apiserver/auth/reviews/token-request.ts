@@ -65,6 +65,7 @@ export function tokenRequest(parts: TokenRequestParts): Review {
       nbf: now,
       sub: serviceAccountUser({ namespace, name }),
     };
+    request.annotate?.('authentication.kubernetes.io/issued-credential-id', `JTI=${claims.jti}`);
     return {
       ...object,
       status: {

@@ -27,7 +27,9 @@ export function decodeCustom(
 ): DecodeResult {
   const decodeResourceField: DecodeResourceField = (field, at) => {
     if (at.at(-1) !== 'metadata') {
-      if (typeof field === 'string') return { value: field, unknownFields: [] };
+      // An apply leaves the check to validation.
+      if (typeof field === 'string' || options?.keepsNulls === true)
+        return { value: field, unknownFields: [] };
       throw new BadMetadata(
         fieldErrorsText([invalidField(fieldPath(at), field, 'must be a string')]),
       );

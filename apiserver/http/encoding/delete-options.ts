@@ -34,7 +34,8 @@ export async function readDeleteOptions(
   const options = deleteOptionsOf(body ?? fromQuery(context.request.query));
   const { group, resource } = context.info;
   if (body !== undefined) {
-    const apiVersion = textOf(body['apiVersion']) || `meta.k8s.io/v1`;
+    // Kubernetes logs the version in which it decoded the options.
+    const apiVersion = textOf(body['apiVersion']) || 'meta.k8s.io/__internal';
     context.record.decodedRequest = () => ({ kind: KIND.kind, apiVersion, ...options.sent });
   }
   // k8s: for a Namespace alone, this means the foreground.

@@ -29,13 +29,13 @@ export async function handleApply(
   const bytes = await readBytes(context, parts.limits.requestBodyBytesMax);
   const sent = readConfiguration(context, bytes, options.fieldValidation);
   const type = bodyTypeOf(definition, info.subresource);
-  checkConfiguration(sent, type.kind);
   const result = await store.apply(
     info.name,
     {
       target: updateTarget(definition, info.subresource),
       configuration: sent,
       isForced: booleanParameter(request.query, 'force') ?? false,
+      check: () => checkConfiguration(sent, type.kind),
       decode: (value) => {
         const decoded = decodeObject(
           context,

@@ -13,7 +13,7 @@ import { representationFor } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
 import { admitPosted } from './admit-posted';
 import { showDocument } from './show';
-import { withNamespace } from './write-context';
+import { withNamespace, writeContext } from './write-context';
 
 /** Admits and evaluates the review in the request body. */
 export async function handleReview(
@@ -38,7 +38,8 @@ export async function handleReview(
   const admitting = parts.isOwn(context.request) ? { ...parts, admission: NO_ADMISSION } : parts;
   const { object, validate } = await admitPosted(context, posted, admitting);
   const { gates } = parts.types;
-  const result = await review({ object, user, namespace, name, gates, admit: validate });
+  const { annotate } = writeContext(context, options);
+  const result = await review({ object, user, namespace, name, gates, admit: validate, annotate });
   // A TokenRequest was validated before signing. Other reviews have no side effects.
   if (kind.kind !== 'TokenRequest') await validate(object);
   const managedFields = NEW_OBJECTS.has(kind.kind) ? undefined : object.metadata['managedFields'];

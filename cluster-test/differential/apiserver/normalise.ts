@@ -40,7 +40,7 @@ export function parseBody(text: string): Json {
 export function normalise(
   responses: readonly Response[],
   sent: string,
-  { keepsManagerOrder = false } = {},
+  managers: ManagerMasking = {},
 ): readonly NormalResponse[] {
   const prefixes = [...sent.matchAll(/"generateName":"([^"]+)"/g)].map(([, prefix = '']) =>
     prefix.slice(0, 58).replace(/\W/g, '\\$&'),
@@ -64,16 +64,20 @@ export function normalise(
     warnings: warnings.map(mask).sort(),
     body: maskFields(parseBody(mask(text.replace(PERIODIC_BOOKMARK, ''))), '', {
       sent,
-      keepsManagerOrder,
+      ...managers,
     }),
-    calls: maskFields(parseBody(mask(calls)), '', { sent, keepsManagerOrder }),
+    calls: maskFields(parseBody(mask(calls)), '', { sent, ...managers }),
   }));
 }
 
-interface Masking {
-  readonly sent: string;
+interface ManagerMasking {
   /** Managers are ordered by the second of their write, so this needs a second for each write. */
-  readonly keepsManagerOrder: boolean;
+  readonly keepsManagerOrder?: boolean;
+  readonly ignoredManagers?: RegExp;
+}
+
+interface Masking extends ManagerMasking {
+  readonly sent: string;
 }
 
 function maskFields(value: Json, key: string, masking: Masking): Json {
@@ -81,8 +85,14 @@ function maskFields(value: Json, key: string, masking: Masking): Json {
   if (isJsonArray(value)) {
     const items = value.map((item) => maskFields(item, key, masking));
     if (key !== 'managedFields') return items;
-    const entries = Object.fromEntries(items.map(byManager));
-    return masking.keepsManagerOrder ? { ...entries, order: Object.keys(entries).join() } : entries;
+    const entries = Object.fromEntries(
+      items
+        .filter((entry) => masking.ignoredManagers?.test(textAt(entry, 'manager')) !== true)
+        .map(byManager),
+    );
+    return masking.keepsManagerOrder === true
+      ? { ...entries, order: Object.keys(entries).join() }
+      : entries;
   }
   if (isJsonObject(value)) {
     return Object.fromEntries(

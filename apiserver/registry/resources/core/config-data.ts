@@ -11,6 +11,7 @@ import type { FieldName } from '../../../machinery/field-names';
 import { isTrueAt, objectAt, textAt, valueAt } from '../../../machinery/fields';
 import { isJsonObject, parseJsonText, sameJson } from '../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../machinery/object';
+import type { Strategy } from '../../strategy';
 import type { BuiltinKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
 import * as fill from '../defaults/fill';
@@ -97,16 +98,25 @@ const secret = object((found) => {
   ];
 });
 
+const FROZEN = 'field is immutable when `immutable` is set';
+
 /** Once `immutable` is set, neither the data nor the flag may change. */
 function frozen(now: KubernetesObject, old: KubernetesObject): FieldErrors {
   if (!isTrueAt(old, 'immutable')) return [];
-  const detail = 'field is immutable when `immutable` is set';
   return [
-    ...(isTrueAt(now, 'immutable') ? [] : [forbiddenField('immutable', detail)]),
+    ...(isTrueAt(now, 'immutable') ? [] : [forbiddenField('immutable', FROZEN)]),
     ...['data', 'binaryData']
       .filter((name) => !sameJson(valueAt(now, name), valueAt(old, name)))
-      .map((name) => forbiddenField(name, detail)),
+      .map((name) => forbiddenField(name, FROZEN)),
   ];
+}
+
+/** Kubernetes counts an empty map in place of an absent one as a change of this field. */
+function frozenWhenAbsent(name: 'data' | 'binaryData'): Strategy['validateDocument'] {
+  return (document, old) =>
+    isTrueAt(old, 'immutable') && old[name] === undefined && sameJson(document[name], {})
+      ? [forbiddenField(name, FROZEN)]
+      : [];
 }
 
 /** `stringData` is a way to write `data`: it is stored encoded and never returned. */
@@ -136,6 +146,7 @@ export const configMapKind: BuiltinKind = {
   shortNames: ['cm'],
   validate: always(configMap),
   validateUpdate: frozen,
+  validateDocument: frozenWhenAbsent('binaryData'),
   printer: printer([column('Data')], (object) => [
     sizeOf(object, 'data') + sizeOf(object, 'binaryData'),
   ]),
@@ -148,6 +159,7 @@ export const secretKind: BuiltinKind = {
   defaults: fill.all(fill.emptyText({ type: 'Opaque' }), mergeStringData),
   validate: always(secret),
   validateUpdate: allChanges(immutable('type'), frozen),
+  validateDocument: frozenWhenAbsent('data'),
   warnings: tlsWarnings,
   selectableFields: [pathField('type')],
   printer: printer([column('Type'), column('Data')], (object) => [

@@ -11,7 +11,7 @@ import {
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
 import type { KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
-import { withOwnersOf } from '../../object-meta';
+import { withIdentityOf } from '../../object-meta';
 import type { Cleanup } from '../../strategy';
 import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
@@ -43,6 +43,11 @@ function recordStoredVersion(crd: KubernetesObject): KubernetesObject {
   ];
   return { ...crd, status: { ...status, storedVersions } };
 }
+
+const firstStoredVersion: Fill = (crd) =>
+  textsAt(crd, 'status', 'storedVersions').length === 0
+    ? recordStoredVersion(crd as KubernetesObject)
+    : crd;
 
 const conversionWebhook = all(
   misplaced('clientConfig', clientConfig, 'webhookClientConfig'),
@@ -76,6 +81,7 @@ const deletionPending: DefinitionCondition = {
 
 const cleanup: Cleanup = {
   addedFinalizer: DEFINITION_FINALIZER,
+  ignoresPolicy: true,
   withTerminatingStatus: (crd, now) => withCondition(crd, deletionPending, now),
   manualAdvice: (name) => `Delete its objects first: kubectl delete ${name} --all --all-namespaces`,
 };
@@ -115,13 +121,16 @@ export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
   requiresQualifiedFinalizers: false,
   allowUnconditionalUpdate: false,
   generationFields: ['spec'],
-  defaults: fill.ensured(
-    'spec',
-    fill.inside('names', derivedNames),
-    fill.absent({ conversion: { strategy: 'None' } }),
-    fill.inside(
-      'conversion',
-      fill.inside('webhook', fill.inside('clientConfig', servicePortDefault)),
+  defaults: fill.all(
+    firstStoredVersion,
+    fill.ensured(
+      'spec',
+      fill.inside('names', derivedNames),
+      fill.absent({ conversion: { strategy: 'None' } }),
+      fill.inside(
+        'conversion',
+        fill.inside('webhook', fill.inside('clientConfig', servicePortDefault)),
+      ),
     ),
   ),
   prepare: recordStoredVersion,
@@ -134,11 +143,12 @@ export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
     ),
   ],
   unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
-  prepareForStatusUpdate(crd, old) {
-    const updated = { ...withOwnersOf(old, crd), status: crd['status'] };
-    const isEmptied = textsAt(crd, 'status', 'storedVersions').length === 0;
-    return isEmptied ? recordStoredVersion(updated) : updated;
-  },
+  prepareForStatusUpdate: (crd, old) => ({
+    ...old,
+    // Kubernetes means to keep the metadata, and does not.
+    metadata: (failAsKubernetes ? crd : withIdentityOf(old, crd)).metadata,
+    status: crd['status'],
+  }),
   validate: (crd, old) => [
     ...definitionErrors(gates, crd, old),
     ...(failAsKubernetes ? selectableLayoutErrors(crd) : []),

@@ -23,16 +23,23 @@ export function compareSequence(
   theirs: Steps,
 ): SequenceComparison {
   const findings: Finding[] = [];
+  const history: string[] = [];
   for (const [step, written] of sequence.steps.entries()) {
     const [our, their] = [ours[step], theirs[step]];
     if (our === undefined || their === undefined) continue;
     const call = written.kind === 'repeat' ? (sequence.steps[written.step] ?? written) : written;
     const caseName = `${sequence.target.name}: ${describeStep(call)}`;
+    const isRemoval = objectsAt(their.events).some((event) => event['type'] === 'DELETED');
+    history.push(`${describeStep(call)} ${their.response.code}`);
+    const allowances = ALLOWED_IN_SEQUENCES.filter(
+      (each) =>
+        (isRemoval || each.isOnRemoval !== true) &&
+        (each.history?.test(history.join('\n')) ?? true),
+    );
     const explained = (difference: Difference): Finding => ({
       ...difference,
       step,
-      allowance: ALLOWED_IN_SEQUENCES.find((each) => matchesAllowance(each, caseName, difference))
-        ?.reason,
+      allowance: allowances.find((each) => matchesAllowance(each, caseName, difference))?.reason,
     });
     const ofResponse = compareResponses(our, their).map(explained);
     const ofEvents = compareJson(our.events, their.events, '').map((each) =>
@@ -52,9 +59,9 @@ export function compareSequence(
 const EXACT_CODES: readonly number[] = [403, 404, 409, 410];
 const EXACT_CAUSES = /immutable|may not (change|be changed)|can ?not (be )?change|being deleted/;
 
-/** Kubernetes prints a structure with its Go field names, and some changes as a diff of those. */
+/** Kubernetes prints a Go value, with its field names and zero values, and some changes as a diff. */
 const PRINTED_STRUCTURE =
-  /(?<=Invalid value: )(null|[[{].*?[\]}]|v?\w*\.?\w+[({].*?[)}])(?=: [a-z`])/gs;
+  /(?<=Invalid value: )(null|\\?"\\?"|[[{].*?[\]}]|v?\w*\.?\w+[({].*?[)}])(?=: [a-z`])/gs;
 const PRINTED_DIFF = /\n(@@|\s*core\.).*?(?= \| |$)|\n(?= \| |$)/gs;
 
 function withoutStructures(message: string): string {
@@ -69,7 +76,9 @@ function compareResponses(
     if (each.aspect !== 'wording') return [each];
     const [keelson = '', reference = ''] = [each.keelson, each.reference].map(withoutStructures);
     if (keelson === reference) return [];
-    const isExact = EXACT_CODES.includes(their.code) || EXACT_CAUSES.test(reference);
+    const isExact =
+      EXACT_CODES.includes(their.code) ||
+      (!each.at.startsWith('patch ') && EXACT_CAUSES.test(reference));
     return [{ ...each, keelson, reference, aspect: isExact ? 'message' : 'wording' }];
   });
   const keelson = textAt(our.body, 'message');

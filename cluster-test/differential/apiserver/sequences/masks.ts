@@ -26,12 +26,16 @@ const CUSTOM_LIST_REVISION = /("kind":"\w+List","metadata":\{[^{}]*"resourceVers
 /** kube-apiserver adds these to the audit event of a slow request. */
 const LATENCIES = /"apiserver\.latency\.k8s\.io\/[^"]+":"[^"]+",/g;
 
+/** keelson's controllers have other names, and divide their fields differently. */
+const OWN_MANAGERS = /^(keelson-|kube-apiserver$)/;
+
 /** The masked steps; undefined for one that is not compared. */
 export function mask(
   sequence: Sequence,
   transcript: Transcript,
   namespace: string,
 ): readonly (MaskedStep | undefined)[] {
+  const { isControlled } = sequence.target;
   const names = namesOf(transcript);
   const sent = JSON.stringify([sequence.manifest, sequence.steps]);
   const timeOf = (time: string): string => {
@@ -44,7 +48,6 @@ export function mask(
   const named = (text: string): string =>
     text
       .replaceAll(namespace, '$NS')
-      .replaceAll('"manager":"keelson-apiserver"', '"manager":"kube-apiserver"')
       .replace(LATENCIES, '')
       .replace(AUDIT_TIME, '$1<now>')
       .replace(LIST_REVISION, '$1<list>')
@@ -55,12 +58,19 @@ export function mask(
   return transcript.map((record) => {
     if (record === null) return undefined;
     const { response, events, audit } = record;
-    const texts = [response.text, JSON.stringify(events), audit].map(named);
+    // A controller may or may not write between the response and the read of the object.
+    const unsettled = (text: string): string =>
+      isControlled ? text.replace(/<revision [\d.]+>/g, '0') : text;
+    const texts = [
+      unsettled(named(response.text)),
+      named(JSON.stringify(events)),
+      unsettled(named(audit)),
+    ];
     const warnings = response.warnings.map(named);
     const [masked, ofWatch, ofAudit] = normalise(
       texts.map((text) => ({ code: response.code, warnings, text })),
       sent,
-      { keepsManagerOrder: !sequence.target.isControlled },
+      isControlled ? { ignoredManagers: OWN_MANAGERS } : { keepsManagerOrder: true },
     );
     return masked && { response: masked, events: ofWatch?.body ?? [], audit: ofAudit?.body ?? [] };
   });

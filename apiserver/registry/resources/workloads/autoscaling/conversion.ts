@@ -113,6 +113,7 @@ function annotation(name: Annotation, value: Json = null): Readonly<Record<strin
 /** An annotation that cannot be read is ignored, as in Kubernetes. */
 function readAnnotation(object: KubernetesObject, name: Annotation): Json | undefined {
   const json = object.metadata.annotations?.[PREFIX + name];
-  const parsed = json === undefined ? undefined : parseJsonText(json);
+  // An apply converts its result before decoding it, so an annotation may still be null.
+  const parsed = typeof json === 'string' ? parseJsonText(json) : undefined;
   return parsed?.kind === 'parsed' ? codecs[name].read(parsed.value) : undefined;
 }

@@ -134,6 +134,7 @@ export const resourceSliceKind: GatedKind = (gates) => ({
     if (sameJson(slice['spec'], old?.['spec'])) return slice;
     return { ...slice, spec: taintsAddedAt(now)(objectAt(slice, 'spec')) };
   },
+  lateDefaults: (slice, now) => ({ ...slice, spec: taintsAddedAt(now)(objectAt(slice, 'spec')) }),
   validate: ({ spec }) => deviceErrors(gates, sliceSpec(gates)(spec, 'spec')),
   validateUpdate: immutable('spec.pool.name', 'spec.driver', 'spec.nodeName'),
   warnings({ spec }) {
