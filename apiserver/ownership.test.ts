@@ -137,7 +137,7 @@ t.test('/scale sees only the replicas and their managers (K46, K55)', async (t) 
     { manager: 'a', spec: { replicas: 4 }, status: 409, replicas: 3 },
     { manager: 'a&force=true', spec: {}, status: 200, replicas: 3 },
     { manager: 'a&force=true', spec: { replicas: 4 }, status: 200, replicas: 4 },
-    { manager: 'a', spec: { replica: 5 }, status: 400, replicas: 4 },
+    { manager: 'a', spec: { replica: 5 }, status: 500, replicas: 4 },
     { manager: 'a', spec: {}, status: 200, replicas: 0 },
     { manager: 'b', spec: { replicas: 2 }, status: 200, replicas: 2 },
   ];
@@ -175,7 +175,7 @@ t.test('a configuration that cannot be applied is rejected as in Kubernetes (K55
       'm',
       { ...good, zz: 1 },
       500,
-      /^failed to create typed patch object \(default\/a; \/v1, Kind=ConfigMap\): \.zz: field not/,
+      /^failed to create typed patch object \(\/a; \/v1, Kind=ConfigMap\): \.zz: field not/,
     ],
   ];
   for (const [query, body, code, message] of cases) {

@@ -57,7 +57,11 @@ export function withScaleOwners(
   object: KubernetesObject,
   scale: KubernetesObject,
 ): KubernetesObject {
-  const ofScale = new Map(entriesOf(scale).map((entry) => [ownerId(entry), entry]));
+  // In Kubernetes, a manager keeps the replicas while it owns any field of the Scale.
+  const managers = entriesOf(scale).filter(
+    (each) => parts.failAsKubernetes || owns(each, OF_SCALE),
+  );
+  const ofScale = new Map(managers.map((entry) => [ownerId(entry), entry]));
   const kept = entriesOf(object).flatMap((entry) => {
     const replicas = replicasIn(parts, entry.apiVersion);
     if (replicas === undefined) return [];

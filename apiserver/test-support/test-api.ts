@@ -68,6 +68,9 @@ export interface TestDocument {
 
 /** Metadata of an object or a list. */
 export interface TestMetadata {
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly finalizers?: readonly string[];
+  readonly deletionTimestamp?: string;
   readonly name: string;
   readonly uid: string;
   readonly resourceVersion: string;

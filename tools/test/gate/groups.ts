@@ -37,6 +37,7 @@ export const IN_EVERY_RUN: readonly string[] = [
   'store/',
   'apiserver/cacher/',
   'cluster-test/differential/apiserver/reads/',
+  'cluster-test/differential/apiserver/sequences/',
   'cluster-test/differential/etcd/',
   // The newest release's stored data and programs.
   'cluster-test/upgrade/formats/',

@@ -1,0 +1,125 @@
+/** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
+import { objectsAt } from './machinery/fields';
+import type { Json } from './machinery/object';
+import type { TestApi } from './test-support/test-api';
+import { verdicts } from './test-support/verdict-pairs';
+import { SCHEMA, V1, widget, widgets } from './test-support/widgets';
+
+const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+const DEFINITION = `${DEFINITIONS}/widgets.example.com`;
+const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
+const WIDGET = `${WIDGETS}/a`;
+const HOLD = { finalizers: ['example.com/hold'] };
+const options = { controllers: ['definition-names', 'definition-removal'] } as const;
+
+const template = {
+  type: 'object',
+  'x-kubernetes-embedded-resource': true,
+  'x-kubernetes-preserve-unknown-fields': true,
+};
+const version = {
+  ...V1,
+  schema: { openAPIV3Schema: { ...SCHEMA, properties: { ...SCHEMA.properties, template } } },
+  subresources: {
+    status: {},
+    scale: { specReplicasPath: '.spec.replicas', statusReplicasPath: '.status.replicas' },
+  },
+};
+
+async function define(api: TestApi) {
+  await api.post(DEFINITIONS, widgets([version]));
+  await api.until(async () => (await api.get(WIDGETS)).status === 200);
+}
+
+const withMetadata = (metadata: object) =>
+  widget('a', {}, { metadata: { name: 'a', ...metadata } });
+const embedding = (metadata: object) =>
+  widget('a', {}, { template: { apiVersion: 'v1', kind: 'Pod', metadata } });
+
+for (const [what, object, kubernetes] of [
+  ['nothing empty', embedding({ name: 'p' }), [false, 1]],
+  ['empty labels', withMetadata({ labels: {} }), [true, 1]],
+  ['null finalizers', withMetadata({ finalizers: null }), [true, 1]],
+  ['a null creationTimestamp', withMetadata({ creationTimestamp: null }), [false, 1]],
+  ['an embedded null creationTimestamp', embedding({ creationTimestamp: null }), [true, 2]],
+] as const) {
+  verdicts(
+    `whether a second apply with ${what} is stored, and its generation`,
+    { kubernetes, durable: [false, 1], options },
+    async (api) => {
+      await define(api);
+      const first = (await api.apply(WIDGET, 'm', object)).json.metadata;
+      api.clock.advance(1000);
+      const { resourceVersion, generation } = (await api.apply(WIDGET, 'm', object)).json.metadata;
+      return [resourceVersion !== first.resourceVersion, generation];
+    },
+  );
+}
+
+verdicts(
+  'an apply that changes the Scale, and a patch that leaves the replicas unset',
+  { kubernetes: [400, 500], durable: [200, 200], options },
+  async (api) => {
+    await define(api);
+    await api.post(WIDGETS, widget('a'));
+    const patched = await api.patch(`${WIDGET}/scale`, 'merge', {});
+    const scale = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata: { name: 'a' } };
+    const applied = await api.apply(`${WIDGET}/scale`, 'm', { ...scale, spec: { replicas: 2 } });
+    return [patched.status, applied.status];
+  },
+);
+
+verdicts(
+  'whether empty managedFields reset the managers',
+  { kubernetes: false, durable: true, options },
+  async (api) => {
+    await define(api);
+    await api.post(WIDGETS, widget('a'));
+    const { json } = await api.patch(WIDGET, 'merge', { metadata: { managedFields: [] } });
+    return json.metadata.managedFields === undefined;
+  },
+);
+
+verdicts(
+  "a CRD's /status writes labels, and its first DELETE takes no policy",
+  {
+    kubernetes: [{ a: 'b' }, ['customresourcecleanup.apiextensions.k8s.io']],
+    durable: [undefined, ['customresourcecleanup.apiextensions.k8s.io', 'orphan']],
+  },
+  async (api) => {
+    await api.post(DEFINITIONS, widgets());
+    await api.patch(`${DEFINITION}/status`, 'merge', { metadata: { labels: { a: 'b' } } });
+    const { metadata } = (await api.delete(DEFINITION, { propagationPolicy: 'Orphan' })).json;
+    return [metadata.labels, metadata.finalizers];
+  },
+);
+
+verdicts(
+  'a deleted collection of CRDs has no cleanup',
+  { kubernetes: 404, durable: 200 },
+  async (api) => {
+    await api.post(DEFINITIONS, widgets());
+    await api.delete(DEFINITIONS);
+    return (await api.get(DEFINITION)).status;
+  },
+);
+
+verdicts(
+  'a terminating CRD reports how far the deletion of its objects is',
+  { kubernetes: ['InstanceDeletionInProgress', 'InstanceDeletionCompleted'], options },
+  async (api) => {
+    await define(api);
+    await api.post(WIDGETS, withMetadata(HOLD));
+    await api.patch(DEFINITION, 'merge', { metadata: HOLD });
+    await api.delete(DEFINITION);
+    const reason = async () =>
+      objectsAt(JSON.parse((await api.get(DEFINITION)).text) as Json, 'status', 'conditions').find(
+        ({ type }) => type === 'Terminating',
+      )?.['reason'];
+    await api.until(async () => (await reason()) !== 'InstanceDeletionPending');
+    const held = await reason();
+    await api.patch(WIDGET, 'merge', { metadata: { finalizers: null } });
+    await api.until(async () => (await reason()) !== held);
+    return [held, await reason()];
+  },
+);

@@ -1,0 +1,234 @@
+/** Verdicts on built-in kinds that depend on earlier writes. Each is kube-apiserver's. */
+import { allPlugins } from './test-support/guarded-api';
+import { verdicts } from './test-support/verdict-pairs';
+
+const NS = '/api/v1/namespaces/default';
+const MAPS = `${NS}/configmaps`;
+const PODS = `${NS}/pods`;
+const SERVICES = `${NS}/services`;
+const POLICY = '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/a';
+const DEPLOYMENT = '/apis/apps/v1/namespaces/default/deployments/a';
+const HOLD = { finalizers: ['example.com/hold'] };
+
+const named = (metadata = {}, rest = {}) => ({ metadata: { name: 'a', ...metadata }, ...rest });
+const map = (metadata = {}, rest = {}) =>
+  named(metadata, { apiVersion: 'v1', kind: 'ConfigMap', ...rest });
+const podSpec = { containers: [{ name: 'c', image: 'i' }] };
+const service = (metadata = {}) =>
+  named(metadata, { spec: { clusterIP: '10.96.0.9', ports: [{ port: 80 }] } });
+const deployment = named(
+  {},
+  {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    spec: {
+      replicas: 2,
+      selector: { matchLabels: { a: 'b' } },
+      template: { metadata: { labels: { a: 'b' } }, spec: podSpec },
+    },
+  },
+);
+const scale = (spec: object) => named({}, { apiVersion: 'autoscaling/v1', kind: 'Scale', spec });
+
+const storageError = (resource: string, key: string, why: string) =>
+  `Operation cannot be fulfilled on ${resource} "a": StorageError: invalid object, Code: 4, ` +
+  `Key: /registry/${key}, ResourceVersion: 0, AdditionalErrorMsg: Precondition failed: ${why}`;
+
+verdicts(
+  'an update with the uid of an earlier object',
+  {
+    kubernetes: storageError(
+      'configmaps',
+      'configmaps/default/a',
+      'UID in precondition: old, UID in object meta: new',
+    ),
+  },
+  async (api) => {
+    const { uid = '' } = (await api.post(MAPS, map())).json.metadata;
+    return (await api.put(`${MAPS}/a`, map({ uid: 'old' }))).json.message.replace(uid, 'new');
+  },
+);
+
+verdicts(
+  'a create says if the name belongs to an object that is being deleted',
+  {
+    kubernetes: [
+      'configmaps "a" already exists',
+      'object is being deleted: configmaps "a" already exists',
+      'object is being deleted: configmaps "a" already exists, the server was not able to generate a unique name for the object',
+    ],
+  },
+  async (api) => {
+    await api.post(MAPS, map(HOLD));
+    const taken = await api.post(MAPS, map());
+    await api.delete(`${MAPS}/a`);
+    const later = [await api.post(MAPS, map()), await api.post(MAPS, map({ generateName: 'g' }))];
+    return [taken, ...later].map(({ json }) => json.message);
+  },
+);
+
+verdicts(
+  "a namespace's failed precondition has words of its own",
+  { kubernetes: true },
+  async (api) => {
+    await api.post('/api/v1/namespaces', named());
+    const { json } = await api.delete('/api/v1/namespaces/a', { preconditions: { uid: 'old' } });
+    return /namespaces "a": Precondition failed: UID in precondition: old, /.test(json.message);
+  },
+);
+
+verdicts(
+  'a binding with an old resourceVersion, and one without a target',
+  { kubernetes: [true, 500], durable: [true, 422] },
+  async (api) => {
+    await api.post(PODS, named({}, { spec: podSpec }));
+    const old = named({ resourceVersion: '1' }, { target: { name: 'n' } });
+    const { json } = await api.post(`${PODS}/a/binding`, old);
+    const expected = storageError('pods', 'pods/default/a', 'ResourceVersion in precondition: 1,');
+    return [
+      json.message.startsWith(expected),
+      (await api.post(`${PODS}/a/binding`, named())).status,
+    ];
+  },
+);
+
+verdicts(
+  'a DELETE with a resourceVersion that drops the last finalizer',
+  { kubernetes: 409, durable: 200 },
+  async (api) => {
+    await api.post(MAPS, map());
+    const { json } = await api.delete(`${MAPS}/a`, { propagationPolicy: 'Orphan' });
+    const preconditions = { resourceVersion: json.metadata.resourceVersion };
+    return (await api.delete(`${MAPS}/a`, { propagationPolicy: 'Background', preconditions }))
+      .status;
+  },
+);
+
+verdicts(
+  'an apply creates an object with its deletionTimestamp',
+  { kubernetes: '2015-01-01T00:00:00Z', durable: 'none' },
+  async (api) => {
+    const marked = map({ ...HOLD, deletionTimestamp: '2015-01-01T00:00:00Z' });
+    return (await api.apply(`${MAPS}/a`, 'm', marked)).json.metadata.deletionTimestamp ?? 'none';
+  },
+);
+
+verdicts(
+  'a Service that is created twice with one address',
+  { kubernetes: 422, durable: 409 },
+  async (api) => {
+    await api.post(SERVICES, service());
+    return (await api.post(SERVICES, service())).status;
+  },
+);
+
+verdicts(
+  'the status of a deleted Service, with its uid and without',
+  { kubernetes: [409, 201], durable: [404, 404] },
+  async (api) => [
+    (await api.put(`${SERVICES}/a/status`, service({ uid: 'old' }))).status,
+    (await api.put(`${SERVICES}/a/status`, service())).status,
+  ],
+);
+
+verdicts(
+  'a subresource that ignores metadata still rejects another uid',
+  { kubernetes: 422 },
+  async (api) => {
+    await api.post(PODS, named({}, { spec: podSpec }));
+    return (await api.patch(`${PODS}/a/resize`, 'merge', { metadata: { uid: 'old' } })).status;
+  },
+);
+
+verdicts(
+  'an empty list in a NetworkPolicy begins a generation at each apply',
+  { kubernetes: 2, durable: 1 },
+  async (api) => {
+    const spec = { podSelector: {}, ingress: [] };
+    const policy = named({}, { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', spec });
+    await api.apply(POLICY, 'm', policy);
+    return (await api.apply(POLICY, 'm', policy)).json.metadata.generation;
+  },
+);
+
+verdicts(
+  'an empty map in an immutable ConfigMap is a change',
+  { kubernetes: 422, durable: 200 },
+  async (api) => {
+    const frozen = map({}, { immutable: true, binaryData: {} });
+    await api.apply(`${MAPS}/a`, 'm', frozen);
+    return (await api.apply(`${MAPS}/a`, 'm', frozen)).status;
+  },
+);
+
+verdicts(
+  'an empty list within an atomic one takes that from its manager',
+  { kubernetes: ['second'], durable: ['first'] },
+  async (api) => {
+    const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles';
+    const rule = { apiGroups: [''], resources: ['pods'], verbs: ['get'] };
+    await api.post(`${roles}?fieldManager=first`, named({}, { rules: [rule] }));
+    const spelled = named({}, { rules: [{ ...rule, resourceNames: [] }] });
+    const { json } = await api.put(`${roles}/a?fieldManager=second`, spelled);
+    return json.metadata.managedFields?.map((entry) => entry['manager']);
+  },
+);
+
+verdicts(
+  'an idle apply is stored if its new time reorders the managers',
+  { kubernetes: true, durable: false },
+  async (api) => {
+    await api.apply(`${MAPS}/a`, 'first', map({ labels: {} }, { data: { a: '' } }));
+    api.clock.advance(1000);
+    const before = await api.apply(`${MAPS}/a`, 'second', map({}, { data: { b: '' } }));
+    api.clock.advance(1000);
+    const after = await api.apply(`${MAPS}/a`, 'first', map({ labels: {} }, { data: { a: '' } }));
+    return after.json.metadata.resourceVersion !== before.json.metadata.resourceVersion;
+  },
+);
+
+verdicts(
+  'a conflict through /scale names the version of the Scale',
+  {
+    kubernetes:
+      'Apply failed with 1 conflict: conflict with "b" using autoscaling/v1: .spec.replicas',
+  },
+  async (api) => {
+    await api.post(`${DEPLOYMENT.slice(0, -2)}?fieldManager=b`, deployment);
+    return (await api.apply(`${DEPLOYMENT}/scale`, 'a', scale({ replicas: 3 }))).json.message;
+  },
+);
+
+verdicts(
+  'a manager that applies a Scale without replicas keeps them',
+  { kubernetes: 409, durable: 200 },
+  async (api) => {
+    await api.apply(DEPLOYMENT, 'b', deployment);
+    await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale({ replicas: 3 }));
+    await api.apply(`${DEPLOYMENT}/scale`, 'a', scale({}));
+    return (await api.apply(`${DEPLOYMENT}/scale`, 'c', scale({ replicas: 1 }))).status;
+  },
+);
+
+verdicts(
+  'a quota whose usage is unknown rejects an update of a Service',
+  { kubernetes: 403, durable: 200, options: { admissionPlugins: allPlugins } },
+  async (api) => {
+    await api.post(SERVICES, service());
+    await api.post(`${NS}/resourcequotas`, named());
+    const status = { hard: { services: '5' } };
+    await api.patch(`${NS}/resourcequotas/a/status`, 'merge', { status });
+    await api.until(async () =>
+      (await api.get(`${NS}/resourcequotas/a?resourceVersion=0`)).text.includes('"5"'),
+    );
+    return (await api.patch(`${SERVICES}/a`, 'merge', { metadata: HOLD })).status;
+  },
+);
+
+verdicts('a null annotation of an autoscaler in v1 is empty', { kubernetes: 201 }, async (api) => {
+  const annotations = { 'autoscaling.alpha.kubernetes.io/metrics': null };
+  const spec = { maxReplicas: 2, scaleTargetRef: { apiVersion: 'apps/v1', kind: 'A', name: 'a' } };
+  const kind = { apiVersion: 'autoscaling/v1', kind: 'HorizontalPodAutoscaler' };
+  const url = '/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers/a';
+  return (await api.apply(url, 'm', named({ annotations }, { ...kind, spec }))).status;
+});

@@ -1,0 +1,25 @@
+/** Runs one story on a test server and on a durable one, and compares what each ends with. */
+import t from 'tap';
+import type { ApiServerOptions } from '../api-server';
+import { startTestApi, type TestApi } from './test-api';
+
+/** What kube-apiserver 1.34 ends with, and a durable server if that is kinder. */
+interface Verdicts {
+  readonly kubernetes: unknown;
+  readonly durable?: unknown;
+  readonly options?: Partial<ApiServerOptions>;
+}
+
+/** Adds a test of a story. */
+export function verdicts(
+  name: string,
+  { kubernetes, durable = kubernetes, options }: Verdicts,
+  story: (api: TestApi) => Promise<unknown>,
+): void {
+  void t.test(name, async (t) => {
+    const start = (failAsKubernetes: boolean): Promise<TestApi> =>
+      startTestApi(t, { ...options, kubernetesVersion: '1.34', failAsKubernetes });
+    t.strictSame(await story(await start(true)), kubernetes, 'a test server');
+    t.strictSame(await story(await start(false)), durable, 'a durable server');
+  });
+}
