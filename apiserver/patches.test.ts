@@ -74,7 +74,7 @@ t.test('the longest patches do not block the server (K52)', async (t) => {
     const { status, json } = await api.patch(`${CM}/a`, 'strategic', { metadata });
     t.equal(status, 200);
     const isFull = 'finalizers' in metadata;
-    t.equal((json.metadata as { finalizers?: [] }).finalizers?.length, isFull ? 10_000 : undefined);
+    t.equal(json.metadata.finalizers?.length, isFull ? 10_000 : undefined);
   }
 });
 
