@@ -132,7 +132,6 @@ t.test('the first matching rule of an audit policy decides', (t) => {
     ['rules: []', 'rules: Required value'],
     ['rules: [{}]', 'rules[0].level: Required value'],
     ['rules: [{level: All}]', 'rules[0].level: Unsupported value: "All": supported values: "None"'],
-    ['rules: [{level: None, verb: [get]}]', 'unknown field "rules[0].verb"'],
     [
       'rules: [{level: None, users: jane}]',
       'rules[0].users: Invalid value: "scalar": must be a list',

@@ -14,12 +14,16 @@
  * The first matching rule decides. A request that matches none is not audited.
  */
 import type { AuthorizationAttributes } from '../auth';
-import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-field';
+import { ConfigError, parseConfig, type ConfigField, type Warn } from '../machinery/config-field';
 import { invalidField, requiredField } from '../machinery/field-error';
 import { dnsSubdomainProblems } from '../machinery/name-validation';
 
 const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
+
+const METADATA_FIELDS = `name generateName namespace selfLink uid resourceVersion generation
+  creationTimestamp deletionTimestamp deletionGracePeriodSeconds labels annotations ownerReferences
+  finalizers managedFields`.split(/\s+/);
 
 /** How much of a request is logged. */
 export type AuditLevel = (typeof LEVELS)[number];
@@ -67,11 +71,12 @@ export class AuditPolicy {
   }
 }
 
-/** Reads the file; throws a `ConfigError`. */
-export function parseAuditPolicy(text: string): AuditPolicy {
+/** Reads the file; throws a `ConfigError`. As in Kubernetes, unknown fields are only warned of. */
+export function parseAuditPolicy(text: string, warn?: Warn): AuditPolicy {
   const form = { apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
   const names = ['metadata', 'rules', 'omitStages', 'omitManagedFields'] as const;
-  const policy = parseConfig(text, [form], ...names);
+  const policy = parseConfig(text, { types: [form], isLenient: true, warn }, ...names);
+  policy.metadata.warnOfOthers(...METADATA_FIELDS);
   const common = {
     omitStages: stagesOf(policy.omitStages),
     omitManagedFields: policy.omitManagedFields.flag() ?? false,

@@ -4,12 +4,14 @@
  * spaces around a field are dropped. Errors name the line and never quote it: it is a secret.
  */
 import { CsvError, parse } from '../../base/bundled/csv-parse';
+import type { Warn } from '../machinery/config-field';
 import type { StaticToken } from './bearer';
 
 const FORMAT = 'expected token,user,uid[,"group1,group2"]';
 
 /** Returns the tokens in file order. Throws an `Error` that names the line. */
-export function parseTokenFile(text: string): readonly StaticToken[] {
+export function parseTokenFile(text: string, warn?: Warn): readonly StaticToken[] {
+  const seen = new Set<string>();
   const tokens: StaticToken[] = [];
   const invalid = (line: unknown, problem: string): Error =>
     new Error(`line ${String(line)}: ${problem}; ${FORMAT}`);
@@ -24,6 +26,8 @@ export function parseTokenFile(text: string): readonly StaticToken[] {
       on_record: (record, { lines }) => {
         const problem = problemOf(record);
         if (problem !== undefined) throw invalid(lines, problem);
+        for (const mistake of mistakesOf(record, seen)) warn?.(`line ${lines}: ${mistake}`);
+        seen.add(record[0] ?? '');
         if (record[0] !== '' && !isHeader(record)) tokens.push(tokenOf(record));
         return null;
       },
@@ -37,9 +41,17 @@ export function parseTokenFile(text: string): readonly StaticToken[] {
 function problemOf(record: readonly string[]): string | undefined {
   if (record.length < 3) return 'fewer than three comma-separated fields';
   if (record[1] === '') return 'the user name is empty';
-  // Kubernetes would silently drop every group but the first.
-  if (record.slice(4).some((field) => field !== '')) return 'several groups need quotes';
   return undefined;
+}
+
+/** What Kubernetes accepts, although it cannot be meant. */
+function* mistakesOf(record: readonly string[], seen: ReadonlySet<string>): Generator<string> {
+  const [token = ''] = record;
+  if (token === '') yield 'the token is empty, so the line is ignored';
+  else if (seen.has(token)) yield 'the token is repeated, and its last line counts';
+  if (record.slice(4).some((field) => field !== '')) {
+    yield 'columns after the fourth are ignored: several groups need quotes';
+  }
 }
 
 /** A spreadsheet's header row must not make "token" a valid credential. */

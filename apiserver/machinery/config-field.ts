@@ -1,7 +1,7 @@
 /**
  * Reads Kubernetes-style configuration files (YAML with apiVersion and kind), field by field.
- * Errors name the field and its value. Unknown fields are rejected, because a misspelt one would
- * silently disable whatever it was meant to protect.
+ * Errors name the field and its value. An unknown or repeated field is rejected, or is worth a
+ * warning where kube-apiserver accepts it: a misspelt one must not disable a protection in silence.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import {
@@ -29,30 +29,55 @@ export class ConfigError extends Error {
   }
 }
 
+/** Is told of a mistake that does not make a file invalid. The caller adds the file's name. */
+export type Warn = (problem: string) => void;
+
+/** How a file is read. */
+export interface Reading {
+  readonly warn?: Warn | undefined;
+  /** Warns of unknown and repeated fields, instead of rejecting them. The last value counts. */
+  readonly isLenient?: boolean;
+  readonly bytesMax?: number;
+}
+
 /** A value in a configuration file, with its field path. */
 export class ConfigField {
   readonly path: string;
   readonly value: Json | undefined;
+  readonly #reading: Reading;
 
-  constructor(path: string, value: Json | undefined) {
+  constructor(path: string, value: Json | undefined, reading: Reading = {}) {
     this.path = path;
     this.value = value ?? undefined;
+    this.#reading = reading;
   }
 
-  /** The named fields of a map. Any other field is rejected. */
+  /** The named fields of a map. Any other field is rejected, unless the reading is lenient. */
   fields<Name extends string>(...names: readonly Name[]): Readonly<Record<Name, ConfigField>> {
-    for (const name of this.names()) {
-      if (names.some((each) => each === name)) continue;
-      const { path } = this.field(name);
-      throw new ConfigError(`unknown field ${JSON.stringify(path)}`, path);
+    const [path] = this.#otherPaths(names);
+    if (path !== undefined && this.#reading.isLenient !== true) {
+      throw new ConfigError(unknownField(path), path);
     }
+    this.warnOfOthers(...names);
     const entries = names.map((name) => [name, this.field(name)]);
     return Object.fromEntries(entries) as Record<Name, ConfigField>;
   }
 
+  /** Warns of each field but these, if the value is a map. */
+  warnOfOthers(...names: readonly string[]): void {
+    if (!isJsonObject(this.value)) return;
+    for (const path of this.#otherPaths(names)) this.#reading.warn?.(unknownField(path));
+  }
+
+  #otherPaths(names: readonly string[]): readonly string[] {
+    const others = this.names().filter((name) => !names.includes(name));
+    return others.map((name) => this.field(name).path);
+  }
+
   /** One field of a map, whatever others it has. */
   field(name: string): ConfigField {
-    return new ConfigField(this.path === '' ? name : `${this.path}.${name}`, this.#map()[name]);
+    const path = this.path === '' ? name : `${this.path}.${name}`;
+    return new ConfigField(path, this.#map()[name], this.#reading);
   }
 
   /** The keys of a map; none if the field is absent. */
@@ -70,7 +95,9 @@ export class ConfigField {
   items(): readonly ConfigField[] {
     const { value = [] } = this;
     if (!isJsonArray(value)) this.#refuseKind('must be a list');
-    return value.map((item, i) => new ConfigField(`${this.path}[${String(i)}]`, item));
+    return value.map(
+      (item, i) => new ConfigField(`${this.path}[${String(i)}]`, item, this.#reading),
+    );
   }
 
   /** The items of a list, of which no two may have the same value in one of these fields. */
@@ -128,28 +155,50 @@ export class ConfigField {
   }
 }
 
+function unknownField(path: string): string {
+  return `unknown field ${JSON.stringify(path)}`;
+}
+
+/** Parses a file. Throws a {@link ConfigError}. */
+export function readConfig(text: string, reading: Reading): ConfigField {
+  const parsed = parseYaml(utf8(text), reading.bytesMax);
+  if (parsed.kind === 'invalid') throw new ConfigError(parsed.message);
+  const repeated = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
+  if (repeated[0] !== undefined && reading.isLenient !== true) throw new ConfigError(repeated[0]);
+  // These include keys that override merged ones, which earlier releases accepted in every file.
+  const { duplicateErrors = [] } = parsed;
+  for (const problem of duplicateErrors.length > repeated.length ? duplicateErrors : repeated) {
+    reading.warn?.(problem);
+  }
+  return new ConfigField('', parsed.value, reading);
+}
+
 /** The `apiVersion` and `kind` of a configuration file. */
 export interface ConfigType {
   readonly apiVersion: string;
   readonly kind: string;
 }
 
+/** A kind of file, and how it is read. */
+interface ConfigFormat extends Reading {
+  /** The current type, then the older ones. */
+  readonly types: readonly [ConfigType, ...ConfigType[]];
+}
+
 /** Reads a file of the current type, or of an older one. Throws a {@link ConfigError}. */
 export function parseConfig<Name extends string>(
   text: string,
-  [current, ...older]: readonly [ConfigType, ...ConfigType[]],
+  { types: [current, ...older], ...reading }: ConfigFormat,
   ...names: readonly Name[]
 ): Readonly<Record<Name, ConfigField>> {
-  const parsed = parseYaml(utf8(text));
-  if (parsed.kind === 'invalid') throw new ConfigError(parsed.message);
-  const [duplicate] = parsed.duplicateFields;
-  if (duplicate !== undefined)
-    throw new ConfigError(`duplicate field ${JSON.stringify(duplicate)}`);
-  const root = new ConfigField('', parsed.value);
+  const root = readConfig(text, reading);
   const fields = root.fields<Name | 'apiVersion' | 'kind'>('apiVersion', 'kind', ...names);
-  const { kind } = older.find((type) => type.kind === fields.kind.value) ?? current;
+  // Kubernetes finds the type whatever the case of these two names, unlike all other fields.
+  const typeField = (name: 'apiVersion' | 'kind'): ConfigField =>
+    root.field(root.names().findLast((each) => each.toLowerCase() === name.toLowerCase()) ?? name);
+  const { kind } = older.find((type) => type.kind === typeField('kind').value) ?? current;
   const types = [current, ...older].filter((type) => type.kind === kind);
-  fields.apiVersion.choice(types.map(({ apiVersion }) => apiVersion));
-  fields.kind.choice([kind]);
+  typeField('apiVersion').choice(types.map(({ apiVersion }) => apiVersion));
+  typeField('kind').choice([kind]);
   return fields;
 }

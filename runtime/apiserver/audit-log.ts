@@ -8,6 +8,7 @@
  */
 import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
+import type { Warn } from '../../apiserver/machinery/config-field';
 import { CommandError } from '../../base/failure';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
@@ -26,7 +27,7 @@ export function openAuditLog(
   context: Pick<ServiceContext, 'clock' | 'logger'>,
 ): FileAuditLog | undefined {
   const { auditLogPath: path } = options;
-  const policy = loadAuditPolicy(options);
+  const policy = loadAuditPolicy(options, (message) => context.logger.warn(message));
   const warning = auditWarning(options);
   if (warning !== undefined) context.logger.warn(warning);
   if (path === undefined || policy === undefined) return undefined;
@@ -45,8 +46,9 @@ export function openAuditLog(
 }
 
 /** Reads the policy that the options name; undefined if they name none. */
-export function loadAuditPolicy(options: ApiFileOptions): AuditPolicy | undefined {
+export function loadAuditPolicy(options: ApiFileOptions, warn?: Warn): AuditPolicy | undefined {
   const { auditPolicyFile: file } = options;
+  if (file === undefined) return undefined;
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-  return file === undefined ? undefined : loadConfigFile('audit policy', file, parseAuditPolicy);
+  return loadConfigFile('audit policy', file, parseAuditPolicy, warn);
 }

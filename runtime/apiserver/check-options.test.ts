@@ -51,7 +51,7 @@ t.test('a token file is CSV', (t) => {
       { token: 'b', user: { name: 'Stone, Bob', uid: '2', groups: [], extra: {} } },
     ]);
   }
-  for (const line of ['hush;a;1', 'hush,a,1,dev,ops', 'hush"x,a,1', 'hush,,1']) {
+  for (const line of ['hush;a;1', 'hush"x,a,1', 'hush,,1']) {
     t.throws(() => loadTokens(file(`a,b,c\n${line}\n`)), { message: /file-\d+: line 2(?!.*hush)/ });
   }
   t.end();

@@ -9,6 +9,7 @@ import {
   type KubernetesVersion,
 } from '../../apiserver/features';
 import { parseClusterIpRanges } from '../../apiserver/registry';
+import type { Warn } from '../../apiserver/machinery/config-field';
 import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
@@ -57,12 +58,13 @@ function asCommandError<T>(check: () => T): T {
 }
 
 /** Throws a `CommandError` for a file that an API server would reject. */
-export function checkApiFiles(options: ApiFileOptions & Partial<AccessOptions>): void {
+export function checkApiFiles(options: ApiFileOptions & Partial<AccessOptions>, warn?: Warn): void {
   const { encryptionProviderConfig: file } = options;
-  if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionConfig);
-  loadAuditPolicy(options);
-  loadTokens(options.tokenFile);
-  externalAuthModule(options)?.checkExternalAuth(options);
+  if (file !== undefined)
+    loadConfigFile('encryption configuration', file, parseEncryptionConfig, warn);
+  loadAuditPolicy(options, warn);
+  loadTokens(options.tokenFile, warn);
+  externalAuthModule(options)?.checkExternalAuth(options, warn);
 }
 
 /** Loads the code for identity providers and access webhooks, only if the options need it. */
@@ -74,6 +76,6 @@ export function externalAuthModule(
 }
 
 /** Returns the static tokens; none without a file. */
-export function loadTokens(file: string | undefined): readonly StaticToken[] {
-  return file === undefined ? [] : loadConfigFile('token file', file, parseTokenFile);
+export function loadTokens(file: string | undefined, warn?: Warn): readonly StaticToken[] {
+  return file === undefined ? [] : loadConfigFile('token file', file, parseTokenFile, warn);
 }

@@ -1,5 +1,6 @@
 /** Reads the configuration files of an API server. */
 import { readFileSync } from 'node:fs';
+import type { Warn } from '../../apiserver/machinery/config-field';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
 import { readSideFile } from '../../base/node/side-files';
@@ -12,11 +13,21 @@ export interface FollowContext extends Pick<ServiceContext, 'clock' | 'logger'> 
   readonly signal: AbortSignal | undefined;
 }
 
+/** Adds the file's name to each warning about it. */
+export function warningsOf(what: string, file: string, warn: Warn | undefined): Warn {
+  return (problem) => warn?.(`in the ${what} ${file}: ${problem}`);
+}
+
 /** Decodes and parses a file. Any failure is a `CommandError` that names it. */
-export function loadConfigFile<T>(what: string, file: string, parse: (text: string) => T): T {
+export function loadConfigFile<T>(
+  what: string,
+  file: string,
+  parse: (text: string, warn: Warn) => T,
+  warn?: Warn,
+): T {
   try {
     // eslint-disable-next-line keelson/no-blocking-file-call -- the rule covers this function too
-    return parse(decodeTextFile(readFileSync(file)));
+    return parse(decodeTextFile(readFileSync(file)), warningsOf(what, file, warn));
   } catch (error) {
     throw new CommandError(`Cannot load the ${what} ${file}: ${(error as Error).message}`);
   }
@@ -29,7 +40,7 @@ export function loadConfigFile<T>(what: string, file: string, parse: (text: stri
 export function followConfigFile(
   what: string,
   file: string,
-  use: (text: string) => void,
+  use: (text: string, warn: Warn) => void,
   context: FollowContext,
 ): void {
   const { logger, signal } = context;
@@ -37,7 +48,10 @@ export function followConfigFile(
   const useNew = (text: string): boolean => {
     if (text === known) return false;
     known = text;
-    use(text);
+    use(
+      text,
+      warningsOf(what, file, (message) => logger.warn(message)),
+    );
     return true;
   };
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves

@@ -185,7 +185,7 @@ function apiServerOptions(
 ): ApiServerOptions {
   const { clock, random, logger } = context;
   checkApiFeatures(options);
-  const staticTokens = loadTokens(options.tokenFile);
+  const staticTokens = loadTokens(options.tokenFile, (message) => logger.warn(message));
   const closed = new AbortController();
   defer(() => closed.abort());
   const encryption = openEncryption(options.encryptionProviderConfig, context, closed.signal);

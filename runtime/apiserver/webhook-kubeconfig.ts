@@ -2,6 +2,7 @@
 import { dirname, posix } from 'node:path';
 import { unescape } from 'node:querystring';
 import { hasCertificate, keyPairProblem } from '../../apiserver/auth';
+import type { Warn } from '../../apiserver/machinery/config-field';
 import { urlTarget, type Target } from '../../apiserver/webhook';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { readSideFile } from '../../base/node/side-files';
@@ -14,23 +15,31 @@ import {
   type ContextEntries,
 } from '../client/control/kubeconfig/connection';
 import { parseSection, Section } from '../client/control/kubeconfig/section';
-import { loadConfigFile, repeatRead, type FollowContext } from './config-file';
+import { loadConfigFile, repeatRead, warningsOf, type FollowContext } from './config-file';
+import { warnOfIgnoredFields } from './kubeconfig-fields';
+
+const WHAT = 'webhook kubeconfig';
 
 /** The age at which the kubeconfig is read again, as client-go does with a token file. */
 const READ_AGAIN_MS = 60_000;
 
 /** Throws a `CommandError` for an unusable file. */
-export function loadWebhookTarget(file: string): Target {
+export function loadWebhookTarget(file: string, warn?: Warn): Target {
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-  return loadConfigFile('webhook kubeconfig', file, (text) => targetOf(entriesOf(file, text)));
+  return loadConfigFile(WHAT, file, (...read) => targetOf(entriesOf(file, ...read)), warn);
 }
 
 /** Reads the file and those that it names again and again, for renewed credentials. */
 export function followWebhookTarget(file: string, context: FollowContext): () => Target {
-  let target = loadWebhookTarget(file);
+  const logged = new Set<string>();
+  const warnOnce: Warn = (message) => {
+    if (!logged.has(message)) context.logger.warn(message);
+    logged.add(message);
+  };
+  let target = loadWebhookTarget(file, warnOnce);
   repeatRead(READ_AGAIN_MS, context, async () => {
     try {
-      target = await rereadTarget(file);
+      target = await rereadTarget(file, warningsOf(WHAT, file, warnOnce));
     } catch (error) {
       const fields = { file, cause: (error as Error).message };
       context.logger.error(
@@ -42,8 +51,8 @@ export function followWebhookTarget(file: string, context: FollowContext): () =>
   return () => target;
 }
 
-async function rereadTarget(file: string): Promise<Target> {
-  const entries = entriesOf(file, decodeTextFile(await readSideFile(file)));
+async function rereadTarget(file: string, warn: Warn): Promise<Target> {
+  const entries = entriesOf(file, decodeTextFile(await readSideFile(file)), warn);
   const texts = new Map<string, unknown>();
   // A file that cannot be read is an error only if it is used.
   for (const path of filesOf(entries)) {
@@ -57,14 +66,18 @@ async function rereadTarget(file: string): Promise<Target> {
   return targetOf({ ...entries, readText });
 }
 
-function entriesOf(file: string, text: string): ContextEntries {
+function entriesOf(file: string, text: string, warn: Warn): ContextEntries {
   const config = parseSection(text);
+  warnOfIgnoredFields(text, warn);
   const current = config.text('current-context');
   if (current === '') throw new Error('it has no current-context');
   const context = namedEntry(config, 'context', current);
   const cluster = namedEntry(config, 'cluster', context.text('cluster'));
   const name = context.text('user');
-  const user = name === '' ? new Section({}, 'user') : namedEntry(config, 'user', name);
+  const isListed =
+    name !== '' && config.sections('users').some((each) => each.text('name') === name);
+  if (name !== '' && !isListed) warn(`it has no user "${name}", so no credentials are sent`);
+  const user = isListed ? namedEntry(config, 'user', name) : new Section({}, 'user');
   return { cluster, user, directory: dirname(file) };
 }
 

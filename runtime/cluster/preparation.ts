@@ -175,7 +175,10 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
 }
 
 /** Fails for options that a replica or an API server would reject, which no restart could fix. */
-export function checkProcessOptions(options: ClusterOptions): void {
+export function checkProcessOptions(
+  options: ClusterOptions,
+  warn?: (message: string) => void,
+): void {
   historyOf(options);
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
@@ -189,5 +192,5 @@ export function checkProcessOptions(options: ClusterOptions): void {
   const checks =
     require('../apiserver/check-options') as typeof import('../apiserver/check-options');
   checks.checkApiFeatures(options);
-  checks.checkApiFiles(options);
+  checks.checkApiFiles(options, warn);
 }

@@ -82,10 +82,11 @@ export async function prepareCluster(
   host: ClusterHost = {},
 ): Promise<Cluster> {
   const { nodeArgs = [builtPath('bin/keelson.ts')], profile } = host;
-  checkProcessOptions(options);
+  const warn = (message: string): void => host.log?.(`warning: ${message}`);
+  checkProcessOptions(options, warn);
   backupScheduleOf(options);
   const warning = auditWarning(options);
-  if (warning !== undefined) host.log?.(`warning: ${warning}`);
+  if (warning !== undefined) warn(warning);
   const paths = dataPaths(options.dataDir);
   makePrivateDirectory(paths.root);
   makePrivateDirectory(paths.logs);

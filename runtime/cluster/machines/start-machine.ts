@@ -48,7 +48,7 @@ async function assemble(
   const { paths } = given;
   // Before the lock, which would leave a file in a directory that is no bundle.
   checkBundle(paths, context.clock.wallMs());
-  checkProcessOptions(given.options);
+  checkProcessOptions(given.options, (message) => context.logger.warn(message));
   const lock = await takeDirectory(paths, 'serve');
   defer(() => lock.release());
   const { held } = lock;

@@ -1,0 +1,107 @@
+/** keelson rejects the files that kube-apiserver rejects, and names the mistakes in all others. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { ManualClock } from '../../../../base/test-support/manual-clock';
+import { nullLogger } from '../../../../base/ports/logger';
+import { openAuditLog } from '../../../../runtime/apiserver/audit-log';
+import { checkApiFiles, loadTokens } from '../../../../runtime/apiserver/check-options';
+import { openEncryption } from '../../../../runtime/apiserver/encryption-file';
+import { followWebhookTarget } from '../../../../runtime/apiserver/webhook-kubeconfig';
+import { prepareCluster } from '../../../../runtime/cluster/start-cluster';
+import { configCases } from './cases';
+
+/** kube-apiserver rejects these. Releases of keelson read them rightly, so they stay valid. */
+const ONLY_WARNED_OF = [
+  'authentication-config: overridden merge',
+  'encryption-provider-config: overridden merge',
+  'encryption-provider-config: unknown resources[0].providers[1].identity.owner',
+];
+
+const OPTIONS: Record<string, string> = {
+  'audit-policy-file': 'auditPolicyFile',
+  'authentication-config': 'authenticationConfig',
+  'encryption-provider-config': 'encryptionProviderConfig',
+  'authentication-token-webhook-config-file': 'authenticationTokenWebhookConfigFile',
+  'authorization-webhook-config-file': 'authorizationWebhookConfigFile',
+  'token-auth-file': 'tokenFile',
+};
+
+const DEFAULTS = { auditLogMaxsize: 100, auditLogMaxbackup: 0 };
+const directory = t.testdir();
+const CASES = configCases();
+
+function fileOf(text: string): string {
+  const file = join(directory, 'file');
+  writeFileSync(file, text);
+  return file;
+}
+
+function sample(flag: string, title: string): string {
+  const found = CASES.find((each) => each.flag === flag && each.title.endsWith(title));
+  return fileOf(found?.text ?? '');
+}
+
+t.test('each kind of file is as strict as in kube-apiserver', (t) => {
+  for (const { flag, title, text, verdict, named } of CASES) {
+    const name = `${flag}: ${title}`;
+    const mode = flag.startsWith('authorization') && { authorizationMode: 'Webhook' as const };
+    const options = { ...DEFAULTS, ...mode, [OPTIONS[flag] ?? '']: fileOf(text) };
+    const warnings: string[] = [];
+    const check = (): void => checkApiFiles(options, (message) => warnings.push(message));
+    if (verdict === 'fails' && !ONLY_WARNED_OF.includes(name)) {
+      t.throws(check, { message: /^Cannot load the / }, name);
+      continue;
+    }
+    t.doesNotThrow(check, name);
+    if (named === undefined) t.same(warnings, [], name);
+    else t.match(warnings[0], named, name);
+  }
+  t.end();
+});
+
+t.test('a file with mistakes has the effect that it has in kube-apiserver', (t) => {
+  const [token] = loadTokens(sample('token-auth-file', 'fifth column'));
+  t.same(token?.user.groups, ['x'], 'only the first of unquoted groups counts');
+  const context = { clock: new ManualClock(), logger: nullLogger, signal: undefined };
+  const hook = (title: string) =>
+    followWebhookTarget(sample('authorization-webhook-config-file', title), context)().headers;
+  t.same(hook('no mistake'), { authorization: 'Bearer secret' });
+  t.same(hook('wrong case Users'), {}, 'no credentials without the user');
+  const rules = 'rules: [{level: None, level: Request, Verbs: [list]}]';
+  const auditPolicyFile = fileOf(`apiVersion: audit.k8s.io/v1\nkind: Policy\n${rules}`);
+  const decision = openAuditLog(
+    { ...DEFAULTS, auditPolicyFile, auditLogPath: '-' },
+    context,
+  )?.policy.decide({
+    user: { name: 'alice', uid: '', groups: [], extra: {} },
+    verb: 'get',
+    target: { kind: 'nonResource', path: '/' },
+  });
+  t.equal(decision?.level, 'Request', 'the last value counts, and an unknown field does not');
+  t.end();
+});
+
+t.test('servers log the warnings, and a supervisor shows them', async (t) => {
+  const lines: string[] = [];
+  const log = (line: string): void => void lines.push(line);
+  const context = { clock: new ManualClock(), logger: { ...nullLogger, warn: log } };
+  openEncryption(sample('encryption-provider-config', 'identity.owner'), context);
+  const hook = sample('authorization-webhook-config-file', 'unknown owner');
+  followWebhookTarget(hook, { ...context, signal: undefined });
+  const audit = {
+    ...DEFAULTS,
+    auditPolicyFile: sample('audit-policy-file', 'rules[0].owner'),
+    auditLogPath: '-',
+  };
+  openAuditLog(audit, context);
+  // A file in place of the data directory ends the start after the check.
+  await t.rejects(prepareCluster({ ...audit, dataDir: audit.auditPolicyFile } as never, { log }));
+  const file = join(directory, 'file');
+  t.same(lines, [
+    `in the encryption configuration ${file}: unknown field "resources[0].providers[1].identity.owner"`,
+    `in the webhook kubeconfig ${file}: unknown field "owner"`,
+    `in the audit policy ${file}: unknown field "rules[0].owner"`,
+    `warning: in the audit policy ${file}: unknown field "rules[0].owner"`,
+  ]);
+});
