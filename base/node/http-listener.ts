@@ -5,6 +5,8 @@
  */
 import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { errorPage, pageAt, type WebPages } from '../http/pages';
+import { sendPage, type PageRequest } from '../http/send-page';
 import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../socket-options';
 import { formatAddress, listenError, parseAddress } from './address';
 import type { ConnectionLimit } from './connection-limit';
@@ -21,23 +23,21 @@ export interface HttpListener {
   close(): Promise<void>;
 }
 
-/** A response of the health and metrics listener. */
-export interface HttpAnswer {
-  readonly status: number;
-  readonly contentType: string;
-  readonly body: string;
-}
-
 /** Timeout for a client's first bytes. Busy machines take seconds for a handshake. */
 const HANDSHAKE_MS = 15_000;
 
-/** Node treats any `Upgrade` as one. Java's client offers `h2c` by default, which Go ignores. */
+/**
+ * Node treats any `Upgrade` as one. As Go does, a port ignores what it does not speak: the `h2c`
+ * that Java's client offers by default, and WebSockets that offer no protocol of keelson.
+ */
 class WebSocketRequest extends IncomingMessage {
   /** Node's own decision, which is false if the server takes no WebSockets. */
   declare isUpgradable: boolean | null;
 
   get upgrade(): boolean {
-    return this.isUpgradable === true && this.headers.upgrade?.toLowerCase() === 'websocket';
+    if (this.isUpgradable !== true) return false;
+    const { upgrade, 'sec-websocket-protocol': offered = '' } = this.headers;
+    return upgrade?.toLowerCase() === 'websocket' && offered.includes('keelson-');
   }
 
   set upgrade(isUpgradable: boolean | null) {
@@ -59,16 +59,10 @@ const HTTP1_OPTIONS = {
   maxHeaderSize: 80 * 1024,
 } as const;
 
-const NOT_FOUND: HttpAnswer = {
-  status: 404,
-  contentType: 'text/plain; charset=utf-8',
-  body: 'not found\n',
-};
-
 /** Serves other protocols on the WebSocket port. */
 export interface WebHandler {
-  /** Takes over a connection whose client speaks HTTP/2. */
-  onHttp2(socket: Socket): void;
+  /** Takes over a connection whose client speaks HTTP/2. Without it, the port has no HTTP/2. */
+  readonly onHttp2?: ((socket: Socket) => void) | undefined;
   /** Handles an HTTP/1.1 request that is not a WebSocket upgrade. */
   onRequest(request: IncomingMessage, response: ServerResponse): void;
   /** Takes over a connection to a plaintext port whose client begins a TLS handshake. */
@@ -80,7 +74,7 @@ const TLS_HANDSHAKE = 0x16;
 
 /** The start of the HTTP/2 client preface (RFC 9113 3.4); no HTTP/1.1 method begins like it. */
 const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0');
-const UPGRADE_REQUIRED: Pick<WebHandler, 'onRequest'> = {
+const UPGRADE_REQUIRED: WebHandler = {
   onRequest: (_request, response) => {
     response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
     response.end('This port serves only the WebSocket protocol of keelson replicas.\n');
@@ -98,22 +92,24 @@ export function createUpgradeServer(
     (web ?? UPGRADE_REQUIRED).onRequest(request, response);
   if (tls === undefined) {
     const server = createServer(HTTP1_OPTIONS, answer);
-    if (web !== undefined) separateHttp2(server, 'connection', web);
+    if (web?.onHttp2 !== undefined) separateHttp2(server, 'connection', web);
     return server;
   }
-  const ALPNProtocols = web === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
+  const ALPNProtocols = web?.onHttp2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
   return createTlsServer(tls, answer, {
     ...HTTP1_OPTIONS,
     handshakeTimeout: HANDSHAKE_MS,
     ALPNProtocols,
-    route: (server) => web && separateHttp2(server, 'secureConnection', web),
+    route: (server) => web?.onHttp2 && separateHttp2(server, 'secureConnection', web),
   });
 }
 
 function withinLimit(web: WebHandler, limit: ConnectionLimit): WebHandler {
   return {
     onTls: web.onTls,
-    onHttp2: (socket) => (limit.admitsLink(socket, false) ? web.onHttp2(socket) : socket.destroy()),
+    onHttp2:
+      web.onHttp2 &&
+      ((socket) => (limit.admitsLink(socket, false) ? web.onHttp2?.(socket) : socket.destroy())),
     onRequest: (request, response) => {
       if (admits(limit, request, response)) web.onRequest(request, response);
     },
@@ -150,7 +146,7 @@ function separateHttp2(
   server.removeAllListeners(event);
   server.on(event, (socket: Socket & { readonly alpnProtocol?: string | false }) => {
     if (event === 'connection') awaitFirstBytes(socket, web, serveHttp1);
-    else if (socket.alpnProtocol === 'h2') web.onHttp2(socket);
+    else if (socket.alpnProtocol === 'h2') web.onHttp2?.(socket);
     else serveHttp1(socket);
   });
 }
@@ -173,7 +169,7 @@ function awaitFirstBytes(
     socket.off('timeout', destroy);
     socket.off('error', destroy);
     socket.unshift(first);
-    if (first.subarray(0, HTTP2_PREFACE.length).equals(HTTP2_PREFACE)) web.onHttp2(socket);
+    if (first.subarray(0, HTTP2_PREFACE.length).equals(HTTP2_PREFACE)) web.onHttp2?.(socket);
     else if (first[0] === TLS_HANDSHAKE && web.onTls) web.onTls(socket);
     else serveHttp1(socket);
   });
@@ -234,25 +230,28 @@ export async function listenOn(
   });
 }
 
-/** Serves GET requests by path and query: health and metrics. */
+/** Responds to an HTTP/1 request on a port that has only pages. */
+export function servePage(
+  pages: WebPages,
+  request: IncomingMessage,
+  response: ServerResponse,
+): void {
+  const { method = '', url = '', headers } = request;
+  const respond: PageRequest['respond'] = (status, fields) => response.writeHead(status, fields);
+  void pageAt(pages, method, url)
+    .catch((error: unknown) => errorPage(500, String(error)))
+    .then((page) => sendPage({ method, headers, respond }, page));
+}
+
+/** Serves the pages for health and metrics. */
 export async function startHttpListener(
   address: string,
-  answer: (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined>,
+  pages: WebPages,
   tls?: ServerTls,
   limit?: ConnectionLimit,
 ): Promise<HttpListener> {
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
-    if (!admits(limit, request, response)) return;
-    const [path = '/', query] = (request.url ?? '/').split('?', 2);
-    const isGet = request.method === 'GET';
-    const found = isGet ? answer(path, new URLSearchParams(query)) : Promise.resolve(undefined);
-    void found
-      .catch((error: unknown) => ({ ...NOT_FOUND, status: 500, body: `${String(error)}\n` }))
-      .then((given) => {
-        const { status, contentType, body } = given ?? NOT_FOUND;
-        response.writeHead(status, { 'content-type': contentType });
-        response.end(body);
-      });
+    if (admits(limit, request, response)) servePage(pages, request, response);
   };
   const server =
     tls === undefined

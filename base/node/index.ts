@@ -19,12 +19,7 @@ export { ciphers } from './ciphers';
 export { ConnectionLimit } from './connection-limit';
 export { systemCode } from './errors';
 export { HeldDirectory } from './held-directory';
-export {
-  startHttpListener,
-  type HttpAnswer,
-  type HttpListener,
-  type WebHandler,
-} from './http-listener';
+export { servePage, startHttpListener, type HttpListener, type WebHandler } from './http-listener';
 export { http2Client, type Http2ClientTls } from './http2-client';
 export { NodeHttpsClient } from './https-client';
 export { LineWriter } from './line-writer';

@@ -125,7 +125,7 @@ t.test('the health listener routes by path', async (t) => {
   t.equal(await ask('/healthz?verbose'), '200 ok');
   const offer = { connection: 'upgrade', upgrade: 'websocket' };
   t.equal(await ask('/healthz', offer), '200 ok', 'it takes no WebSocket');
-  t.equal(await ask('/else'), '404 not found');
+  t.equal(await ask('/else'), '404 404 page not found');
   t.equal(await ask('/broken'), '500 Error: broken');
   const nothing = (): Promise<undefined> => Promise.resolve(undefined);
   await t.rejects(startHttpListener(listener.address, nothing), {

@@ -18,7 +18,7 @@ export function digestOf(text: string): string {
 /** Adds the route to a replica's port. */
 export function withLoadedFiles(web: WebHandler, report: () => LoadedFiles): WebHandler {
   return {
-    onHttp2: web.onHttp2.bind(web),
+    onHttp2: web.onHttp2?.bind(web),
     onRequest: (request, response) => {
       if (request.method === 'GET' && request.url === `/keelson/v1/${LOADED_FILES_ROUTE}`) {
         response.writeHead(200, { 'content-type': 'application/json' });

@@ -50,7 +50,7 @@ export class BackupReport {
   /** Adds the status route to the store's port. */
   extendWeb(web: WebHandler): WebHandler {
     return {
-      onHttp2: (socket) => web.onHttp2(socket),
+      onHttp2: web.onHttp2?.bind(web),
       onRequest: (request, response) => {
         if (request.method !== 'GET' || request.url !== BACKUP_STATUS_PATH) {
           web.onRequest(request, response);

@@ -4,14 +4,15 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { realCredentials, type WebHandler } from '../../base/node';
+import type { WebPages } from '../../base/http/pages';
+import { realCredentials, servePage, type WebHandler } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
-import type { EtcdServer, MeterCall, ServedMember, WebPages } from '../../store/etcd';
+import type { EtcdServer, MeterCall, ServedMember } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import type { DownloadParts } from '../etcd/snapshot/downloads';
 import { HeldConnections } from './held-connections';
-import { startingPage } from './slow-start';
+import { NOT_SERVING, startingPage } from './slow-start';
 
 /** How passwords are hashed, and which tokens a login gets. */
 export interface LoginOptions extends Pick<ServedMember, 'tokenTtlMs' | 'jwt'> {
@@ -29,6 +30,11 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly holderOf?: ServedMember['holderOf'];
   readonly pages: WebPages;
   readonly random: Random;
+}
+
+function serveStarting(pages: WebPages, request: IncomingMessage, response: ServerResponse): void {
+  response.setHeader('connection', 'close');
+  servePage(pages, request, response);
 }
 
 /** Handles the etcd API's connections. Only liveness passes until `begin` supplies the replica. */
@@ -66,10 +72,17 @@ export class EtcdFace implements WebHandler {
       server.onRequest(request, response);
       return;
     }
-    const [path = '', query] = (request.url ?? '').split('?');
-    const { status, contentType, body } = startingPage(path, new URLSearchParams(query));
-    response.writeHead(status, { 'content-type': contentType, connection: 'close' }).end(body);
+    serveStarting((path, query) => Promise.resolve(startingPage(path, query)), request, response);
   }
+
+  /** Serves the plain HTTP of the peer ports. */
+  readonly forPeers: WebHandler = {
+    onRequest: (request, response) => {
+      const pages = this.#serving()?.peerPages;
+      if (pages === undefined) serveStarting(() => Promise.resolve(NOT_SERVING), request, response);
+      else servePage(pages, request, response);
+    },
+  };
 
   /** Rejects new calls, and lets those in flight finish. */
   async close(): Promise<void> {

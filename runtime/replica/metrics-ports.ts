@@ -1,4 +1,5 @@
 /** A member's ports for health and metrics. During a slow start they open before its replica. */
+import type { WebPages } from '../../base/http/pages';
 import {
   startHttpListener,
   type ConnectionLimit,
@@ -6,10 +7,7 @@ import {
   type ServerTls,
 } from '../../base/node';
 import type { MemberNetwork } from './member-network';
-import type { replicaPages } from './replica-listener';
 import { startingPage } from './slow-start';
-
-type Pages = ReturnType<typeof replicaPages>;
 
 /** Where the pages are served. */
 export interface MetricsPortsOptions {
@@ -22,7 +20,7 @@ export interface MetricsPortsOptions {
 /** The listeners of one member. */
 export class MetricsPorts {
   /** What the ports show. */
-  pages: Pages = (path, query) => Promise.resolve(startingPage(path, query));
+  pages: WebPages = (path, query) => Promise.resolve(startingPage(path, query));
   readonly #options: MetricsPortsOptions;
   readonly #listeners: HttpListener[] = [];
   #listening: Promise<string | undefined> | undefined;
@@ -50,7 +48,7 @@ export class MetricsPorts {
 
   async #listen(): Promise<string | undefined> {
     const { plain, ports, connections } = this.#options;
-    const pages: Pages = (path, query) => this.pages(path, query);
+    const pages: WebPages = (...request) => this.pages(...request);
     const start = async (address: string, tls?: ServerTls): Promise<HttpListener> => {
       const listener = await startHttpListener(address, pages, tls, connections);
       this.#listeners.push(listener);

@@ -90,7 +90,7 @@ t.test('three members with separate ports and CAs, and ordinary certificates', a
     t.notOk(await isServed(clientPort, protocol, server), `no ${protocol} on a client port`);
     t.notOk(await isServed(peerPort, protocol, { ...server, ca: peer.ca }), 'the other CA');
   }
-  t.equal(await statusOf(`https://${peerPort}/version`, peer), 426, 'no etcd API for peers');
+  t.equal(await statusOf(`https://${peerPort}/v3/kv/range`, peer), 404, 'no etcd API for peers');
   const lost = connectStore({ endpoints: [peerPort], ...peer });
   await t.rejects(lost.get('a'), /This is a peer port/);
   lost.close();

@@ -178,7 +178,7 @@ t.test('health has named checks; only what a restart mends is asked by /livez', 
     '200 [+]ping ok\n[+]leader ok\n[+]disk ok\n[+]state ok\nhealthz check passed',
   );
   t.equal(await ask('/version'), `200 {"keelson":"${packageVersion()}"}`);
-  t.equal(await ask('/readyz/nonsense'), '404 not found');
+  t.equal(await ask('/readyz/nonsense'), '404 404 page not found');
   const cases = [
     ['leader', { hasLeader: false }, 'no leader is known'],
     ['disk', { disk: 'stuck' }, 'WAL disk state is stuck'],

@@ -9,7 +9,7 @@ import {
   type HealthPath,
   type HealthQuestion,
 } from '../../base/health';
-import type { HttpAnswer } from '../../base/node';
+import { ONLY_GET, PLAIN_TEXT, type HttpAnswer, type WebPages } from '../../base/http/pages';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
 import {
@@ -57,15 +57,14 @@ export interface ShownReplica {
 }
 
 /** The page at a path; undefined if there is none. */
-export function replicaPages(
-  shown: ShownReplica,
-): (path: string, query: URLSearchParams) => Promise<HttpAnswer | undefined> {
+export function replicaPages(shown: ShownReplica): WebPages {
   const { replica, scrape } = shown;
-  return async (path, query) => {
+  return async (path, query, method) => {
     if (path === '/metrics') {
       const contentType = 'text/plain; version=0.0.4; charset=utf-8';
-      return { status: 200, contentType, body: await scrape() };
+      return { status: 200, contentType, body: await scrape(), isCompressible: true };
     }
+    if (method !== 'GET') return isPage(path, query) ? ONLY_GET : undefined;
     if (path === '/version') {
       const body = `${JSON.stringify({ keelson: packageVersion() })}\n`;
       return { status: 200, contentType: 'application/json', body };
@@ -75,6 +74,13 @@ export function replicaPages(
     shown.onHealth?.(answer.status === 200);
     return answer;
   };
+}
+
+/** Tells without running a check. */
+function isPage(path: string, query: URLSearchParams): boolean {
+  if (path === '/version' || path === '/health' || ETCD_CHECKS.has(path)) return true;
+  const question = healthQuestion(path, query);
+  return question !== undefined && ownChecks(question).length > 0;
 }
 
 async function health(
@@ -101,14 +107,18 @@ async function health(
   // etcd has no `/healthz`, which keeps Kubernetes' code.
   const status = answer.status === 500 && question.path !== 'healthz' ? 503 : answer.status;
   const body = status === 503 ? answer.text.replace(/^internal server error: /, '') : answer.text;
-  return { status, contentType: 'text/plain; charset=utf-8', body };
+  return { status, contentType: PLAIN_TEXT, body };
+}
+
+function ownChecks(question: HealthQuestion): readonly Check[] {
+  return CHECKS.filter(
+    ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
+  );
 }
 
 function ownFindings(question: HealthQuestion, replica: CheckedReplica): readonly HealthFinding[] {
   const figures = replica.figures();
-  return CHECKS.filter(
-    ({ name, paths }) => paths.includes(question.path) && (question.name ?? name) === name,
-  ).map(({ name, problem }) => ({
+  return ownChecks(question).map(({ name, problem }) => ({
     name,
     problem: isExcluded(question, name) ? undefined : problem(figures, replica),
   }));

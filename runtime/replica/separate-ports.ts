@@ -36,9 +36,10 @@ type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side'>;
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
-  /** `connections`, `web` and `clusterId` are absent before a member's first start. */
+  /** `connections`, the handlers and `clusterId` are absent before a member's first start. */
   readonly connections?: ConnectionLimit;
   readonly web?: WebHandler;
+  readonly peerWeb?: WebHandler;
   readonly clusterId?: string;
   /** This member's address in the member table, as far as it is known. */
   readonly ownAddress?: string | undefined;
@@ -79,8 +80,10 @@ export class SeparatePorts implements MemberNetwork {
         `${intruder} can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname`,
       );
     }
-    const { connections, web } = parts;
-    const peerPorts = peers.map((url) => portOf('peer', url, peerTls, { connections }));
+    const { connections, web, peerWeb } = parts;
+    const peerPorts = peers.map((url) =>
+      portOf('peer', url, peerTls, { connections, ...(peerWeb && { web: peerWeb }) }),
+    );
     if (peers.length === 0 || clients.length === 0) {
       throw new CommandError('A member needs at least one peer URL and one client URL.');
     }
@@ -156,7 +159,7 @@ export class SeparatePorts implements MemberNetwork {
 
   #withTls(web: WebHandler, address: string): WebHandler {
     return {
-      onHttp2: web.onHttp2.bind(web),
+      onHttp2: web.onHttp2?.bind(web),
       onRequest: web.onRequest.bind(web),
       onTls: (socket) =>
         (this.#adopted.get(address) ?? { take: () => socket.destroy() }).take(socket),

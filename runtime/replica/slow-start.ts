@@ -5,7 +5,7 @@
  * until the replica has them, because clients wait on them (`held-connections.ts`).
  */
 import { healthAnswer, healthQuestion } from '../../base/health';
-import type { HttpAnswer } from '../../base/node';
+import { errorPage, PLAIN_TEXT, type HttpAnswer } from '../../base/http/pages';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
@@ -15,7 +15,9 @@ const SLOW_MS = 3_000;
 const LOG_INTERVAL_MS = 5_000;
 /** The WebSocket code with which a listener closes its links. */
 const GOING_AWAY = 1001;
-const TEXT = 'text/plain; charset=utf-8';
+
+/** The response to all but the liveness probes. */
+export const NOT_SERVING = errorPage(503, 'not serving yet');
 
 /** The page of a member that does not serve yet. Only the liveness probes pass. */
 export function startingPage(path: string, query: URLSearchParams): HttpAnswer {
@@ -23,8 +25,8 @@ export function startingPage(path: string, query: URLSearchParams): HttpAnswer {
   const question = healthQuestion(path, query);
   const passed = [{ name: question?.name ?? 'ping', problem: undefined }];
   const answer = question?.path === 'livez' ? healthAnswer(question, passed) : undefined;
-  if (answer === undefined) return { status: 503, contentType: TEXT, body: 'not serving yet\n' };
-  return { status: 200, contentType: TEXT, body: answer.text };
+  if (answer === undefined) return NOT_SERVING;
+  return { status: 200, contentType: PLAIN_TEXT, body: answer.text };
 }
 
 /** The member that starts. */

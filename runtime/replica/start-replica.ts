@@ -118,6 +118,7 @@ async function assemble(
     ...context,
     certificates,
     web,
+    peerWeb: etcd.forPeers,
     connections,
     clusterId: config.clusterId,
     ownAddress: config.address,

@@ -4,21 +4,23 @@
  */
 import type { Socket } from 'node:net';
 import { hasCode } from '../../base/error';
+import type { WebPages } from '../../base/http/pages';
 import { Access } from './access';
 import { authCalls } from './services/auth-calls';
 import { clusterCalls } from './services/cluster-calls';
 import { electionCalls, lockCalls } from './services/concurrency-calls';
-import { Gateway, type WebPages } from './gateway/gateway';
+import { Gateway } from './gateway/gateway';
 import { exchangeOfHttp1, GrpcServer } from './grpc';
 import { healthCalls } from './services/health-calls';
 import { HeldMemory } from './held-memory';
 import { kvCalls } from './services/kv-calls';
 import { leaseCalls } from './services/lease-calls';
 import { maintenanceCalls } from './services/maintenance-calls';
+import { peerPages, versionPage } from './peer-pages';
 import { refusal, toGrpcError } from './refusals';
 import { withLeaderCheck } from './require-leader';
 import { withStateCheck } from './require-state';
-import { ETCD_VERSION, messageBytesMaxOf, type ServedMember } from './served-member';
+import { messageBytesMaxOf, type ServedMember } from './served-member';
 import { watchCalls } from './services/watch-calls';
 import { withTraces } from './traced-calls';
 
@@ -26,6 +28,8 @@ const STOP_GRACE_MS = 1_000;
 
 /** The etcd API server of one member. */
 export class EtcdServer {
+  /** What the member's peer ports show. */
+  readonly peerPages: WebPages;
   readonly #grpc: GrpcServer;
   readonly #gateway: Gateway;
 
@@ -45,6 +49,7 @@ export class EtcdServer {
     const { clock, load } = member;
     const meterCall = load ? withTraces(load, member.meterCall) : member.meterCall;
     const messageBytesMax = messageBytesMaxOf(member);
+    this.peerPages = peerPages(member);
     this.#gateway = new Gateway({
       clock,
       implementations,
@@ -84,8 +89,6 @@ export class EtcdServer {
 
 /** Serves etcd's `/version`, and passes other paths to the member's own pages. */
 function webPages(member: ServedMember): WebPages {
-  const body = JSON.stringify({ etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION });
-  const version = { status: 200, contentType: 'application/json', body };
-  return (path, query) =>
-    path === '/version' ? Promise.resolve(version) : member.pages(path, query);
+  return (path, query, method) =>
+    path === '/version' ? Promise.resolve(versionPage(method)) : member.pages(path, query, method);
 }

@@ -1,6 +1,5 @@
 /** etcd's v3 API, which a replica serves to any etcd client. */
 export { EtcdServer } from './etcd-server';
 export { HeldMemory } from './held-memory';
-export type { WebPages } from './gateway/gateway';
 export type { ServedMember } from './served-member';
 export type { MeterCall, MeteredMethod } from './grpc';

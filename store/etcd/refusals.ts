@@ -18,6 +18,7 @@ const REFUSALS = {
   invalidSortOption: ['invalidArgument', 'invalid sort option'],
   requestTooLarge: ['invalidArgument', 'request is too large'],
   badMemberUrls: ['invalidArgument', 'given member URLs are invalid'],
+  malformedDowngradeTarget: ['invalidArgument', 'wrong downgrade target version format'],
   invalidDowngradeTarget: ['invalidArgument', 'invalid downgrade target version'],
   compacted: ['outOfRange', 'mvcc: required revision has been compacted'],
   futureRevision: ['outOfRange', 'mvcc: required revision is a future revision'],

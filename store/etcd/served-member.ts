@@ -1,4 +1,5 @@
 /** What the etcd services need from the replica that they serve. */
+import type { WebPages } from '../../base/http/pages';
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials, JwtKey } from '../../base/ports/credentials';
 import type { Random } from '../../base/ports/random';
@@ -12,7 +13,6 @@ import type {
   ServedStore,
   SnapshotReading,
 } from '../wire';
-import type { WebPages } from './gateway/gateway';
 import type { MeterCall } from './grpc';
 import type { Of, ResponseHeader } from './proto';
 import type { TraceSink } from '../load/request-trace';

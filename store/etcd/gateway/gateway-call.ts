@@ -1,5 +1,6 @@
 /** A call with JSON messages: a plain body for a unary response, one line each for a stream. */
 import type { Writable } from 'node:stream';
+import { sendPage } from '../../../base/http/send-page';
 import type { Clock } from '../../../base/ports/clock';
 import {
   CallSignal,
@@ -35,15 +36,15 @@ const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
   dataLoss: 500,
   unauthenticated: 401,
 };
-const JSON_TYPE = { 'content-type': 'application/json' } as const;
+const JSON_TYPE = 'application/json';
 const CONGESTED_BYTES = 1024 * 1024;
 /** The gateway's way to send gRPC metadata. */
 const METADATA_PREFIX = 'grpc-metadata-';
 
 /** Sends an error response in the format of etcd's gateway. */
 export function respondError(exchange: WebExchange, { code, message }: GrpcError): void {
-  const body = { error: message, message, code: GRPC_CODES[code] };
-  exchange.respond(STATUSES[code], JSON_TYPE).end(JSON.stringify(body));
+  const body = JSON.stringify({ error: message, message, code: GRPC_CODES[code] });
+  sendPage(exchange, { status: STATUSES[code], contentType: JSON_TYPE, body });
 }
 
 /** The clock, memory accounting and metrics of a gateway call. */
@@ -132,7 +133,7 @@ export class GatewayCall implements Call<object> {
       this.#options.memory.take(text.length);
       this.#heldBytes = text.length;
       this.meter?.sent(text.length);
-      this.#begin().end(text);
+      this.#begin({ 'content-length': String(Buffer.byteLength(text)) }).end(text);
     }
     this.#hasEnded = true;
     this.meter?.ended(failure?.code ?? 'ok', failure?.message);
@@ -148,9 +149,9 @@ export class GatewayCall implements Call<object> {
     this.#receiver?.closed();
   }
 
-  #begin(): Writable {
+  #begin(headers = {}): Writable {
     if (this.#output !== undefined) return this.#output;
-    this.#output = this.#exchange.respond(200, JSON_TYPE);
+    this.#output = this.#exchange.respond(200, { 'content-type': JSON_TYPE, ...headers });
     this.#output.on('drain', () => {
       this.#onRoom?.();
       this.#receiver?.drained();

@@ -2,6 +2,14 @@
  * The JSON gateway: serves `POST /v3/kv/range` and the like with the same implementations as gRPC,
  * and GET pages for probes and operators.
  */
+import {
+  EMPTY_PAGE,
+  NOT_FOUND,
+  routeOf,
+  type PageTarget,
+  type WebPages,
+} from '../../../base/http/pages';
+import { sendPage } from '../../../base/http/send-page';
 import { GatewayCall, respondError, type GatewayCallOptions } from './gateway-call';
 import { RequestBody, type BodyLimits } from './request-body';
 import { GrpcError, type Implementation, type WebExchange } from '../grpc';
@@ -28,16 +36,6 @@ const METHODS_BY_URL: ReadonlyMap<string, AnyMethod> = new Map(
     .flatMap((method) => method.httpPaths.map((path) => [path, method] as const)),
 );
 
-/** The response to a GET request. */
-export interface WebPage {
-  readonly status: number;
-  readonly contentType: string;
-  readonly body: string;
-}
-
-/** Finds the page at a path; undefined if there is none. */
-export type WebPages = (path: string, query: URLSearchParams) => Promise<WebPage | undefined>;
-
 /** The services, pages and limits of a {@link Gateway}. */
 export interface GatewayOptions extends GatewayCallOptions, BodyLimits {
   readonly implementations: readonly Implementation[];
@@ -45,12 +43,6 @@ export interface GatewayOptions extends GatewayCallOptions, BodyLimits {
 }
 
 const NO_V2 = "keelson does not serve etcd's v2 API, even with --enable-v2: use the v3 API";
-
-const NOT_FOUND: WebPage = {
-  status: 404,
-  contentType: 'text/plain; charset=utf-8',
-  body: '404 page not found\n',
-};
 
 /** Serves the requests that are not gRPC. */
 export class Gateway {
@@ -67,9 +59,9 @@ export class Gateway {
   serve(exchange: WebExchange): void {
     // If the client disconnects mid-request, the exchange's close event handles it.
     exchange.body.on('error', () => undefined);
-    const [given = '', query] = exchange.url.split('?', 2);
+    const route = routeOf(exchange.method, exchange.url, '/v3');
     // etcd keeps the prefix of its version 3.3 as an alias.
-    const path = given.replace(/^\/v3beta\//, '/v3/');
+    const path = 'path' in route ? route.path.replace(/^\/v3beta\//, '/v3/') : '';
     const method = METHODS_BY_URL.get(path);
     const implementation = method && this.#implementations.get(method.path);
     if (implementation !== undefined && exchange.method === 'POST') {
@@ -78,24 +70,30 @@ export class Gateway {
     }
     // Discard the body, so that the client is not blocked on sending it.
     exchange.body.resume();
-    if (implementation !== undefined) {
+    const isInvalid = 'status' in route && route.status === 400;
+    if (exchange.method === 'OPTIONS' && !isInvalid) {
+      // HAProxy's default check. It has no CORS headers, so a browser's preflight still fails.
+      sendPage(exchange, EMPTY_PAGE);
+    } else if ('status' in route) {
+      sendPage(exchange, route);
+    } else if (implementation !== undefined) {
       respondError(exchange, new GrpcError('unimplemented', 'Method Not Allowed'));
     } else if (/^\/v2(\/|$)/.test(path)) {
       respondError(exchange, new GrpcError('notFound', NO_V2));
     } else if (path.startsWith('/v3/')) {
       respondError(exchange, new GrpcError('notFound', 'Not Found'));
     } else {
-      this.#showPage(exchange, path, new URLSearchParams(query)).catch((error: unknown) =>
+      this.#showPage(exchange, route).catch((error: unknown) =>
         respondError(exchange, toGrpcError(error)),
       );
     }
   }
 
-  async #showPage(exchange: WebExchange, path: string, query: URLSearchParams): Promise<void> {
-    const isRead = exchange.method === 'GET' || exchange.method === 'HEAD';
-    const page = (isRead ? await this.#options.pages(path, query) : undefined) ?? NOT_FOUND;
-    const output = exchange.respond(page.status, { 'content-type': page.contentType });
-    output.end(exchange.method === 'HEAD' ? undefined : page.body);
+  async #showPage(exchange: WebExchange, { path, query }: PageTarget): Promise<void> {
+    // etcd rejects HEAD, but probes that were written for keelson's client port may use it.
+    const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
+    const page = await this.#options.pages(path, new URLSearchParams(query), method);
+    sendPage(exchange, page ?? NOT_FOUND);
   }
 
   #call(exchange: WebExchange, { method, open }: Implementation): void {

@@ -16,22 +16,24 @@ interface MembersAnswer {
   readonly members: readonly Member[];
 }
 
+/** A member as etcd shows it. */
+export function etcdMemberOf(served: ServedMember, info: MemberInfo): Member {
+  const { memberId, name, address, role, logId } = info;
+  const peerUrls = peerUrlsOf(served, address);
+  const isLearner = role === 'learner';
+  // An added member has no log id until its first contact. etcdctl shows it as unstarted.
+  return isLearner && logId === undefined
+    ? { memberId, name: '', peerUrls, clientUrls: [], isLearner }
+    : { memberId, name, peerUrls, clientUrls: info.clientUrls ?? peerUrls, isLearner };
+}
+
 /** Implements listing, adding, removing, updating and promoting members. */
 export function clusterCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const { store, membership, random } = member;
-  const toMember = (info: MemberInfo): Member => {
-    const { memberId, name, address, role, logId } = info;
-    const peerUrls = peerUrlsOf(member, address);
-    const isLearner = role === 'learner';
-    // An added member has no log id until its first contact. etcdctl shows it as unstarted.
-    return isLearner && logId === undefined
-      ? { memberId, name: '', peerUrls, clientUrls: [], isLearner }
-      : { memberId, name, peerUrls, clientUrls: info.clientUrls ?? peerUrls, isLearner };
-  };
   const answer = ({ members }: MemberList): MembersAnswer => ({
     // Membership has no revision.
     header: headerOf(member, 0 as Revision),
-    members: members.map(toMember),
+    members: members.map((info) => etcdMemberOf(member, info)),
   });
   /** Finds a member. After `confirmRoot`, it sees changes made through another endpoint. */
   const find = async (memberId: string): Promise<MemberInfo> => {

@@ -12,6 +12,7 @@ import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import { requireKey } from './kv-requests';
 import { Election, Lock, type Given, type LeaderKey, type Of } from '../proto';
+import { refusal } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
 import { takeTurn, type TurnParts } from './lock';
 
@@ -26,7 +27,8 @@ export function lockCalls(member: ServedMember, access: Access): readonly Implem
       return { header: headerOf(member), key };
     }),
     onUnary(Lock.unlock, async ({ key }, call) => {
-      requireKey(key);
+      // etcd's lock service passes this error on without its code.
+      if (key.length === 0) throw new GrpcError('unknown', refusal('keyNotProvided').message);
       const deletion = { kind: 'deleteRange', range: { key }, withPrevious: false } as const;
       const txn = { compare: [], success: [deletion], failure: [] };
       if (call.trace !== undefined) call.trace.range = { key };

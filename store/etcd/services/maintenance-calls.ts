@@ -71,9 +71,12 @@ export function maintenanceCalls(member: ServedMember, access: Access): readonly
       return {};
     }),
     // There is no older etcd version to which these files could be converted.
-    onUnary(Maintenance.downgrade, async ({ action }, call) => {
+    onUnary(Maintenance.downgrade, async ({ action, version }, call) => {
       await access.storeOf(call).requireRoot();
       const isCancel = action === DOWNGRADE_ACTIONS.CANCEL;
+      if (!isCancel && !/^\d+\.\d+(\.\d+([-+].+)?)?$/.test(version)) {
+        throw refusal('malformedDowngradeTarget');
+      }
       throw refusal(isCancel ? 'noDowngrade' : 'invalidDowngradeTarget');
     }),
   ];
