@@ -11,6 +11,8 @@ import { installNativeCrc32 } from '../../../base/node';
 import { integerFrom } from '../../fault-injection/harness/number-flags';
 import { etcdVersion, whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
+import { compareHttp } from './http/comparison';
+import { SETUPS } from './http/members';
 import { describe, runRound, runSteps, type RunOptions } from './run';
 import type { Step } from './step';
 import { compareTransactions } from './txn-comparison';
@@ -24,6 +26,7 @@ interface Flags {
   readonly operations: number;
   readonly from: number;
   readonly transactions?: true;
+  readonly http?: true;
   readonly replay?: string;
 }
 
@@ -40,6 +43,7 @@ function readFlags(): Flags {
     )
     .option('--from <n>', 'skip this many operations, a multiple of 5000', count, 0)
     .option('--transactions', 'send only transactions, from a grammar of valid and invalid ones')
+    .option('--http', 'send plain HTTP to the client, metrics and peer ports')
     .option('--replay <file>', 'run the steps that a failure has saved')
     .option('--etcd <path>', 'the etcd program', 'etcd')
     .addOption(
@@ -66,7 +70,7 @@ function sayOutcomes(outcomes: ReadonlyMap<string, number>): void {
 
 async function main(): Promise<boolean> {
   installNativeCrc32();
-  const { etcd, seed, face, operations, from, replay, transactions } = readFlags();
+  const { etcd, seed, face, operations, from, replay, transactions, http } = readFlags();
   const reason = whyUnusable(etcd);
   if (reason !== undefined) throw new Error(`Cannot compare with etcd: ${reason}`);
   if (replay !== undefined) {
@@ -79,7 +83,19 @@ async function main(): Promise<boolean> {
   const onProgress = (done: number): void =>
     say(`${done} operations without an unexplained difference`);
   const options = { etcd, seed, face, operations, from, onProgress };
+  if (http === true) return runHttp(options);
   return transactions === true ? runTransactions(options) : runOperations(options);
+}
+
+async function runHttp(options: RunOptions): Promise<boolean> {
+  let count = 0;
+  for (const setup of SETUPS) {
+    const { sent, differences } = await compareHttp(setup, options);
+    for (const difference of differences) say(difference);
+    say(`${setup}: ${sent} requests, ${differences.length} kinds of unexplained difference`);
+    count += differences.length;
+  }
+  return count === 0;
 }
 
 async function runTransactions(options: RunOptions): Promise<boolean> {
