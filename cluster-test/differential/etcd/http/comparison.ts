@@ -1,10 +1,11 @@
 /** Sends the same plain HTTP requests to a member of keelson and of etcd, and compares them. */
 import { SeededRandom } from '../../../../base/ports/random';
 import { etcdVersion } from '../etcd-oracle';
-import { shown, unexplainedParts, type Exchange } from './differences';
+import { unexplainedParts, type Exchange } from './differences';
 import { KEELSON_ETCD, startIn, type Member, type Setup } from './members';
 import { drawRequests, type PlainRequest } from './requests';
 import { send } from './send';
+import { shown } from './shown';
 
 /** What to compare. */
 export interface HttpOptions {

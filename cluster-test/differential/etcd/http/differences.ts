@@ -1,17 +1,8 @@
-/** What is compared of a response, and where keelson differs from etcd on purpose. */
+/** Where keelson's plain HTTP differs from etcd on purpose. */
 import type { Setup } from './members';
 import { STYLES, type PlainRequest, type Style } from './requests';
-import { SILENT, type PlainResponse } from './send';
-
-/** The parts of a response that are compared. */
-export interface Shown {
-  readonly status: number;
-  readonly type: string;
-  readonly body: string;
-  readonly headers: string;
-  readonly cors: string;
-  readonly staysOpen: boolean | undefined;
-}
+import { SILENT } from './send';
+import type { Shown } from './shown';
 
 /** A request with both responses. */
 export interface Exchange extends PlainRequest {
@@ -30,46 +21,31 @@ interface KnownDifference {
   readonly applies: (exchange: Exchange) => boolean;
 }
 
-interface Named {
-  readonly name: string;
-}
-
-const HEADERS = ['allow', 'location', 'content-encoding', 'x-content-type-options'];
-
-/** Masks what varies between two servers. */
-export function shown({ status, headers, body, staysOpen }: PlainResponse): Shown {
-  return {
-    status,
-    type: headers['content-type']?.replace('; escaping=underscores', '') ?? '',
-    body: shownBody(body),
-    headers: HEADERS.flatMap((name) => (name in headers ? `${name}: ${headers[name]}` : [])).join(),
-    cors: headers['access-control-allow-origin'] ?? '',
-    staysOpen,
-  };
-}
-
-function shownBody(body: string): string {
-  if (/^# HELP /.test(body)) return /^etcd_server_has_leader .*/m.exec(body)?.[0] ?? body;
-  // The comparison of calls checks their results.
-  if (/^\{"(header|result)"/.test(body)) return 'a result';
-  if (!/^(\{"|\[\{)/.test(body)) return body;
-  const json = JSON.parse(body) as Record<string, unknown>;
-  // Newer gateways no longer repeat the message in `error`.
-  if ('code' in json) return JSON.stringify([json['code'], json['message']]);
-  // Members are listed by ID, which depends on their ports.
-  if (Array.isArray(json)) json.sort((a: Named, b: Named) => a.name.localeCompare(b.name));
-  const text = JSON.stringify(json, (key, value: unknown) =>
-    /^(id|Now|etcdserver|etcdcluster)$/.test(key) ? typeof value : value,
-  );
-  return text.replace(/:\d+"/g, ':port"');
-}
-
+const lacksLogin = ({ body }: Shown): boolean => body.includes('user name is empty');
 const isHealth = ({ path }: Exchange): boolean => /^\/health(\?|$)/.test(path);
 const isCheck = ({ path }: Exchange): boolean => /^\/(livez|readyz)/.test(path);
 const isCall = ({ port, path }: Exchange): boolean => port === 'client' && /^\/v3/.test(path);
 const isHttp2 = ({ style }: Exchange): boolean => (STYLES[style] as Style).version === '2';
 
 const RELEASED: readonly KnownDifference[] = [
+  {
+    reason: 'Released: `AuthStatus` needs no login, and an empty transaction needs one.',
+    applies: ({ setup, path, keelson }) =>
+      setup === 'authentication' &&
+      ((path === '/v3/auth/status' && keelson.status === 200) ||
+        (path === '/v3/kv/txn' && lacksLogin(keelson))),
+  },
+  {
+    reason: 'Released: a missing login has one code. etcd loses it in elections and hashes.',
+    applies: ({ keelson, etcd }) => lacksLogin(keelson) && lacksLogin(etcd) && etcd.status === 500,
+  },
+  {
+    reason: 'Released: the list of leases needs a leader, and that of alarms does not.',
+    applies: ({ setup, path, keelson }) =>
+      setup === 'no leader' &&
+      ((path.endsWith('/lease/leases') && keelson.status === 503) ||
+        (path === '/v3/maintenance/alarm' && keelson.status === 200)),
+  },
   {
     reason: 'Released: a transaction without operations is linearizable, so it needs a leader.',
     applies: ({ setup, path, keelson }) =>
@@ -138,6 +114,22 @@ const NOT_SERVED: readonly KnownDifference[] = [
 
 const INCIDENTAL: readonly KnownDifference[] = [
   {
+    reason: 'An invalid call without a login fails for the first of the two faults that is seen.',
+    applies: ({ method, path, keelson, etcd }) =>
+      method === 'POST' &&
+      /\/(user\/get|role\/grant|member\/add|lease\/revoke)$/.test(path) &&
+      [keelson, etcd].some(lacksLogin) &&
+      [keelson, etcd].every(({ status }) => status === 400 || status === 404),
+  },
+  {
+    reason: 'An invalid call without a leader fails for the first of the two faults that is seen.',
+    applies: ({ setup, method, path, keelson, etcd }) =>
+      setup === 'no leader' &&
+      method === 'POST' &&
+      /\/(role\/grant|member\/add)$/.test(path) &&
+      Math.min(keelson.status, etcd.status) === 400,
+  },
+  {
     reason:
       'Without a leader, etcd lets a call time out, or wait for ever. keelson names the cause.',
     applies: ({ keelson, etcd }) =>
@@ -168,14 +160,18 @@ const INCIDENTAL: readonly KnownDifference[] = [
 
 const OLD_ETCD: readonly KnownDifference[] = [
   {
+    reason: 'The list of alarms of etcd 3.4 has no header.',
+    parts: ['body' as const],
+    applies: ({ path, etcd }: Exchange) => path === '/v3/maintenance/alarm' && etcd.body === '{}',
+  },
+  {
     reason: 'etcd 3.4 ignores `serializable` at `/health`.',
     applies: ({ setup, path }: Exchange) =>
       setup === 'no leader' && path === '/health?serializable=true',
   },
   {
     reason: 'etcd 3.4 responds to more calls without a login.',
-    applies: ({ keelson, etcd }: Exchange) =>
-      keelson.body.includes('user name is empty') && etcd.status === 200,
+    applies: ({ keelson, etcd }: Exchange) => lacksLogin(keelson) && etcd.status === 200,
   },
   {
     reason: 'etcd 3.4 compresses its metrics even for `gzip;q=0`.',

@@ -1,6 +1,7 @@
 /** Starts a member of etcd or of `keelson etcd`, with the same flags, in one of several states. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import { createAuthority, issueCertificate } from '../../../../base/node';
 import { builtPath } from '../../../../base/node/package-info';
 import { freePorts } from '../../../../base/test-support/free-ports';
@@ -79,10 +80,10 @@ async function startWithTls(program: EtcdOptions): Promise<Member> {
     usages: ['server', 'client'],
     ...validity,
   });
-  const tls = { ca: authority.certificate, cert: certificate, key };
+  const pems = { ca: authority.certificate, cert: certificate, key };
   const files = new Workspace('certificates');
   const pathOf = (name: string): string => join(files.directory, name);
-  for (const [name, pem] of Object.entries(tls)) writeFileSync(pathOf(name), pem);
+  for (const [name, pem] of Object.entries(pems)) writeFileSync(pathOf(name), pem);
   const [client = 0, peer = 0, health = 0, metrics = 0] = await freePorts(4);
   const healthUrl = `http://127.0.0.1:${health}`;
   const flags = [
@@ -94,6 +95,7 @@ async function startWithTls(program: EtcdOptions): Promise<Member> {
   ];
   const plan = { name: 'm0', port: client, peerUrl: `https://127.0.0.1:${peer}`, healthUrl };
   const member = await startMember([plan], 0, { ...program, flags });
+  const tls = { secureContext: createSecureContext(pems) };
   return {
     client: { port: client, tls },
     metrics: { port: metrics, tls },

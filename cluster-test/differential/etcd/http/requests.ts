@@ -3,7 +3,7 @@ import type { Random } from '../../../../base/ports/random';
 import * as proto from '../../../../store/etcd/proto';
 
 /** A member's ports. */
-export const PORTS = ['client', 'metrics', 'peer'] as const;
+const PORTS = ['client', 'metrics', 'peer'] as const;
 export type PortName = (typeof PORTS)[number];
 
 /** How a request is sent. */
@@ -91,7 +91,7 @@ export const STYLES = {
 } as const satisfies Record<string, Style>;
 
 /** Every method against every path of every port. The pages are requested in every style. */
-export function allRequests(): readonly PlainRequest[] {
+function allRequests(): readonly PlainRequest[] {
   const styles = Object.keys(STYLES) as PlainRequest['style'][];
   const targets = [
     ...PAGE_PATHS.flatMap((path) => styles.map((style) => ({ path, style }))),
