@@ -1,5 +1,6 @@
 /** Writes a complete response, over any version of HTTP. */
 import type { Writable } from 'node:stream';
+import { gzip } from 'node:zlib';
 import type { HttpAnswer } from './pages';
 
 /** The request to respond to. */
@@ -25,7 +26,6 @@ export function sendPage(request: PageRequest, page: HttpAnswer): void {
     return;
   }
   // It compresses on another thread, so a scrape does not delay Raft.
-  const { gzip } = require('node:zlib') as typeof import('node:zlib');
   gzip(plain, (error, packed) =>
     error === null ? send(packed, { 'content-encoding': 'gzip' }) : send(plain),
   );

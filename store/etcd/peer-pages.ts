@@ -10,7 +10,8 @@ import { ETCD_VERSION, type ServedMember } from './served-member';
 import { etcdMemberOf } from './services/cluster-calls';
 
 /** The paths by which etcd's members talk to each other. */
-const PEER_PROTOCOL = /^\/(raft|leases|members\/(hashkv|promote)|downgrade\/enabled)(\/|$)/;
+const PEER_PROTOCOL =
+  /^\/(raft(\/snapshot|\/stream\/.*)?|leases(\/internal)?|members\/(hashkv|promote\/.*)|downgrade\/enabled)$/;
 
 const NOT_ETCD = errorPage(
   426,
@@ -30,6 +31,7 @@ export function peerPages(member: ServedMember): WebPages {
     if (path === '/version') return versionPage(method);
     if (path === '/members') return method === 'GET' ? membersPage(member) : ONLY_GET;
     if (path === '/raft/probing') {
+      // eslint-disable-next-line no-restricted-globals -- it only formats the clock's time
       const now = new Date(member.clock.wallMs()).toISOString();
       const body = `${JSON.stringify({ OK: true, Now: now })}\n`;
       return { status: 200, contentType: PLAIN_TEXT, body };

@@ -21,6 +21,8 @@ interface KnownDifference {
   readonly applies: (exchange: Exchange) => boolean;
 }
 
+const PEER_PROTOCOL = /^\/(raft|raft\/snapshot|leases|members\/hashkv|downgrade\/enabled)$/;
+
 const lacksLogin = ({ body }: Shown): boolean => body.includes('user name is empty');
 const isHealth = ({ path }: Exchange): boolean => /^\/health(\?|$)/.test(path);
 const isCheck = ({ path }: Exchange): boolean => /^\/(livez|readyz)/.test(path);
@@ -104,7 +106,8 @@ const NOT_SERVED: readonly KnownDifference[] = [
   },
   {
     reason: "keelson does not speak etcd's peer protocol, and says so.",
-    applies: ({ port, keelson }) => port === 'peer' && keelson.status === 426,
+    applies: ({ port, path, keelson }) =>
+      port === 'peer' && keelson.status === 426 && PEER_PROTOCOL.test(path),
   },
   {
     reason: 'Only the client port speaks HTTP/2. With TLS, clients fall back to HTTP/1.1.',

@@ -4,6 +4,7 @@ import { isLongRun } from '../../../../base/test-support/run-size';
 import { whyUnusable } from '../etcd-oracle';
 import { compareHttp } from './comparison';
 import { SETUPS } from './members';
+import { SILENT } from './send';
 
 t.setTimeout(600_000);
 
@@ -12,6 +13,7 @@ for (const setup of SETUPS.filter((each) => isLongRun || each === 'plain')) {
     const operations = (isLongRun ? 10 : 1) * (setup === 'plain' ? 600 : 150);
     const report = await compareHttp(setup, { etcd: 'etcd', seed: 'test', operations });
     t.same(report.differences, []);
+    t.notOk(report.statuses.has(SILENT), 'keelson responds to every request');
     for (const status of [200, 301, 400, 404, 405]) t.ok(report.statuses.has(status), `${status}`);
   });
 }

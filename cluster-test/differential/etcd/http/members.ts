@@ -86,13 +86,14 @@ async function startWithTls(program: EtcdOptions): Promise<Member> {
   for (const [name, pem] of Object.entries(pems)) writeFileSync(pathOf(name), pem);
   const [client = 0, peer = 0, health = 0, metrics = 0] = await freePorts(4);
   const healthUrl = `http://127.0.0.1:${health}`;
-  const flags = [
-    ...['--', '--peer-'].flatMap((side) => [
-      ...[`${side}cert-file`, pathOf('cert'), `${side}key-file`, pathOf('key')],
-      ...[`${side}trusted-ca-file`, pathOf('ca'), `${side}client-cert-auth`],
-    ]),
-    `--listen-metrics-urls=${healthUrl},https://127.0.0.1:${metrics}`,
-  ];
+  const flags = ['--', '--peer-'].flatMap((side) => [
+    `${side}cert-file`,
+    pathOf('cert'),
+    `${side}key-file=${pathOf('key')}`,
+    `${side}trusted-ca-file=${pathOf('ca')}`,
+    `${side}client-cert-auth`,
+  ]);
+  flags.push(`--listen-metrics-urls=${healthUrl},https://127.0.0.1:${metrics}`);
   const plan = { name: 'm0', port: client, peerUrl: `https://127.0.0.1:${peer}`, healthUrl };
   const member = await startMember([plan], 0, { ...program, flags });
   const tls = { secureContext: createSecureContext(pems) };
