@@ -120,6 +120,8 @@ verdicts(
     const held = await reason();
     await api.patch(WIDGET, 'merge', { metadata: { finalizers: null } });
     await api.until(async () => (await reason()) !== held);
+    const late = await api.post(WIDGETS, widget('late'));
+    if (late.status < 400) throw new Error('the new object would outlive its CRD');
     return [held, await reason()];
   },
 );

@@ -232,3 +232,39 @@ verdicts('a null annotation of an autoscaler in v1 is empty', { kubernetes: 201 
   const url = '/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers/a';
   return (await api.apply(url, 'm', named({ annotations }, { ...kind, spec }))).status;
 });
+
+verdicts(
+  'whether the creator still owns the replicas after an idle write to /scale',
+  { kubernetes: false, durable: true },
+  async (api) => {
+    await api.post(`${DEPLOYMENT.slice(0, -2)}?fieldManager=b`, deployment);
+    await api.patch(`${DEPLOYMENT}/scale`, 'merge', { spec: { replicas: 2 } });
+    const change = { ...deployment, spec: { replicas: 9 } };
+    return (await api.apply(DEPLOYMENT, 'c', change)).status === 409;
+  },
+);
+
+verdicts('a forced apply of null replicas', { kubernetes: 0, durable: 2 }, async (api) => {
+  await api.apply(DEPLOYMENT, 'b', deployment);
+  await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale({ replicas: null }));
+  return (await api.get(DEPLOYMENT)).json.spec['replicas'];
+});
+
+verdicts(
+  'whether a part keeps a generateName that is not sent, and leaves the manager of an image',
+  { kubernetes: [false, 409], durable: [true, 200] },
+  async (api) => {
+    const pod = (image: string, metadata = {}) =>
+      named(metadata, {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        spec: { containers: [{ name: 'c', image }] },
+      });
+    await api.apply(`${PODS}/a`, 'm', pod('first', { generateName: 'g' }));
+    const { json } = await api.put(`${PODS}/a/ephemeralcontainers`, pod('ignored'));
+    return [
+      'generateName' in json.metadata,
+      (await api.apply(`${PODS}/a`, 'm', pod('next'))).status,
+    ];
+  },
+);

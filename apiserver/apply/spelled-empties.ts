@@ -1,6 +1,6 @@
 /**
- * Kubernetes compares an atomic list or struct as a Go value, in which an empty list differs from an
- * absent one. So an update that spells one out there takes the whole field from its managers.
+ * Kubernetes compares an atomic list or struct as a Go value, in which an empty list differs from
+ * an absent one. So an update that spells one out there takes the whole field from its managers.
  */
 import { isEmptyJson, lacksAny } from '../machinery/dropped-values';
 import { isJsonArray, isJsonObject } from '../machinery/json';

@@ -1,7 +1,7 @@
 /** The addresses that a request has passed, as its audit event lists them. */
 import { IPv4, IPv6 } from 'ipaddr.js';
 
-/** The addresses of `X-Forwarded-For` and `X-Real-Ip`, which a client can forge, then the peer's. */
+/** The values of `X-Forwarded-For` and `X-Real-Ip`, which a client can forge, then the peer's. */
 export function sourceIpsOf(
   headers: Readonly<Record<string, string | undefined>>,
   remoteAddress: string,

@@ -1,6 +1,6 @@
 /** Server-side apply (K55): an update computed from field ownership, or a create if none exists. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
-import { objectAt, textAt, withoutFields } from '../machinery/fields';
+import { objectAt, textAt, valueAt, withoutFields } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
 import {
   apiVersionOf,
@@ -102,7 +102,15 @@ async function applyToScale(
   request: ApplyRequest,
   live: KubernetesObject,
 ): Promise<JsonObject> {
-  if (definition.custom === undefined || !failAsKubernetes) return serverSideApply(request, live);
+  if (!failAsKubernetes) {
+    // Null replicas count as absent ones, where Kubernetes scales to zero.
+    const hasReplicas = valueAt(request.configuration, 'spec', 'replicas') !== undefined;
+    const configuration = hasReplicas
+      ? request.configuration
+      : withoutFields(request.configuration, 'spec');
+    return serverSideApply({ ...request, configuration }, live);
+  }
+  if (definition.custom === undefined) return serverSideApply(request, live);
   const unconverted = (which: string, object: JsonObject): string =>
     `failed to convert ${which} object (${labelOf(object, SCALE_KIND)}) to proper version: ` +
     'request to convert CR to an invalid group/version: autoscaling/v1';

@@ -77,7 +77,7 @@ async function createNamed(
   throw await nameTaken(parts, name, base === '' ? alreadyExists : generatedNameTaken, context);
 }
 
-/** The 409 for a name in use. Programs wait and retry if it says that the object is being deleted. */
+/** The 409 for a name in use. Programs retry if it says that the object is being deleted. */
 async function nameTaken(
   { definition, storage }: StoreParts,
   name: string,

@@ -48,7 +48,7 @@ export async function deleteCollection(
   }
 }
 
-/** Kubernetes deletes a collection of CRDs like any other, and leaves their objects in the store. */
+/** Kubernetes deletes a collection of CRDs like any other, and leaves their objects behind. */
 function withoutCleanup(parts: StoreParts): StoreParts {
   const { definition } = parts;
   const strategy = { ...definition.strategy, cleanup: undefined };

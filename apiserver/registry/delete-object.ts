@@ -132,7 +132,7 @@ async function removeMarked(
   }
 }
 
-/** Passed to storage. The registry checks preconditions itself, to give Kubernetes' messages (K39). */
+/** Passed to storage. The registry checks preconditions itself, in Kubernetes' words (K39). */
 const NO_PRECONDITIONS: Preconditions = { uid: undefined, resourceVersion: undefined };
 
 /** Placeholder for an object that has disappeared: the next attempt responds with 404. */

@@ -59,12 +59,17 @@ export function withOwnersOf(old: KubernetesObject, object: KubernetesObject): K
 }
 
 /**
- * {@link withOwnersOf}, but with the immutable fields as they were sent, so that validation rejects
- * a write that is meant for another object. k8s: ResetObjectMetaForStatus.
+ * {@link withOwnersOf}, but with the uid that was sent, so that validation rejects a write that is
+ * meant for another object. Kubernetes takes two more fields. k8s: ResetObjectMetaForStatus.
  */
-export function withIdentityOf(old: KubernetesObject, object: KubernetesObject): KubernetesObject {
+export function withIdentityOf(
+  old: KubernetesObject,
+  object: KubernetesObject,
+  { failAsKubernetes = false }: { readonly failAsKubernetes?: boolean },
+): KubernetesObject {
   const { uid, generateName, deletionGracePeriodSeconds } = object.metadata;
-  return withMetadata(withOwnersOf(old, object), { uid, generateName, deletionGracePeriodSeconds });
+  const sent = failAsKubernetes ? { uid, generateName, deletionGracePeriodSeconds } : { uid };
+  return withMetadata(withOwnersOf(old, object), sent);
 }
 
 /** Removes duplicate ownerReferences, with the warning that Kubernetes gives. */

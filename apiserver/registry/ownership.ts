@@ -21,9 +21,10 @@ import {
   type KubernetesObject,
 } from '../machinery/object';
 import { KindCodec, type BuiltinTypes } from '../schema';
+import type { UpdateTarget } from './before-update';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
-import { nowText, type StoreParts, type WriteContext } from './store-parts';
+import { nowText, strategyContext, type StoreParts, type WriteContext } from './store-parts';
 import { findVersion } from './versions';
 
 /** One version of the resource, with its conversion from and to the hub. */
@@ -66,7 +67,8 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   const { subresource } = context;
   const { hasStatus, unownedFields, parts: objectParts } = definition.strategy;
   const isStatus = subresource === 'status' || objectParts[subresource]?.isOfStatus === true;
-  const writesAll = !hasStatus || (subresource in objectParts && !isStatus);
+  const writesAll =
+    !hasStatus || (parts.failAsKubernetes && subresource in objectParts && !isStatus);
   return {
     version: (apiVersion) => {
       const version = findVersion(versions, apiVersion);
@@ -156,4 +158,23 @@ export function plainKind(
     marshal: (each) => codec.marshal(each),
   };
   return { kind: { version: () => form, writes: () => true }, form };
+}
+
+/**
+ * {@link trackOwners} for an update. The fields that a part ignores get no manager, except on a test
+ * server: Kubernetes gives them to the writer.
+ */
+export async function trackUpdateOwners(
+  parts: StoreParts,
+  context: WriteContext,
+  target: UpdateTarget,
+  change: Change & { readonly old: KubernetesObject },
+): Promise<KubernetesObject> {
+  if (typeof target !== 'object' || parts.failAsKubernetes)
+    return trackOwners(parts, context, change);
+  const { old, object } = change;
+  const written = target.prepare(object, old, strategyContext(parts, context));
+  const { metadata } = await trackOwners(parts, context, { old, object: written });
+  // Admission sees the ignored fields as they were sent.
+  return withMetadata(object, { managedFields: metadata['managedFields'] });
 }

@@ -49,29 +49,35 @@ export function withReplicaOwners(
 }
 
 /**
- * The object with the Scale's managers as those of its replicas. The version is part of an `Update`
- * manager's identity, so its replicas return as an entry of their own, which has no time.
+ * The object with the Scale's managers as those of its replicas. Kubernetes has two faults here,
+ * which only a test server shares. A manager keeps the replicas while it owns any field of the
+ * Scale. And an `Update` manager is not recognized in the Scale's version, so its replicas return as
+ * a second entry, which the next write drops.
  */
 export function withScaleOwners(
   parts: StoreParts,
   object: KubernetesObject,
   scale: KubernetesObject,
 ): KubernetesObject {
-  // In Kubernetes, a manager keeps the replicas while it owns any field of the Scale.
-  const managers = entriesOf(scale).filter(
-    (each) => parts.failAsKubernetes || owns(each, OF_SCALE),
-  );
-  const ofScale = new Map(managers.map((entry) => [ownerId(entry), entry]));
+  const { failAsKubernetes } = parts;
+  const idOf = (entry: ManagedEntry): string =>
+    ownerId(failAsKubernetes ? entry : { ...entry, apiVersion: '' });
+  const managers = entriesOf(scale).filter((each) => failAsKubernetes || owns(each, OF_SCALE));
+  const ofScale = new Set(managers.map(idOf));
+  const known = new Set<string>();
   const kept = entriesOf(object).flatMap((entry) => {
     const replicas = replicasIn(parts, entry.apiVersion);
     if (replicas === undefined) return [];
-    const isUnchanged = !owns(entry, replicas) || ofScale.delete(ownerId(entry));
-    return isUnchanged ? [entry] : [{ ...entry, fields: difference(entry.fields, replicas) }];
+    if (!owns(entry, replicas)) return [entry];
+    known.add(idOf(entry));
+    return [
+      ofScale.has(idOf(entry)) ? entry : { ...entry, fields: difference(entry.fields, replicas) },
+    ];
   });
   const apiVersion = apiVersionOf(parts.definition);
   const fields = replicasIn(parts, apiVersion) ?? {};
-  const added = [...ofScale.values()]
-    .filter((entry) => owns(entry, OF_SCALE))
+  const added = managers
+    .filter((entry) => owns(entry, OF_SCALE) && !known.has(idOf(entry)))
     .map((entry) => ({ ...entry, apiVersion, fields, time: undefined }));
   return withMetadata(object, { managedFields: writeManagedFields([...kept, ...added]) });
 }

@@ -9,6 +9,7 @@ import type { BuiltinTypes } from '../schema';
 import type { Storage, WriteGate, WriteObserver, WriteOptions } from '../storage';
 import type { BeginClaims } from './claims';
 import type { ResourceDefinition } from './resource';
+import type { StrategyContext } from './strategy';
 import type { ResourceVersions } from './versions';
 import { formatTime } from '../machinery/time';
 
@@ -79,4 +80,10 @@ export function objectPath(
 /** The current time, formatted as a metadata timestamp. */
 export function nowText(parts: StoreParts): string {
   return formatTime(parts.clock.wallMs());
+}
+
+/** What a strategy's hooks are told of an update. */
+export function strategyContext(parts: StoreParts, { user }: WriteContext): StrategyContext {
+  const { types, failAsKubernetes } = parts;
+  return { now: nowText(parts), user, gates: types.gates, failAsKubernetes };
 }

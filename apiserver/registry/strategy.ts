@@ -15,6 +15,8 @@ export interface StrategyContext {
   readonly now: string;
   readonly user: UserInfo;
   readonly gates: FeatureGates;
+  /** Whether the write follows Kubernetes even where earlier releases were kinder. */
+  readonly failAsKubernetes?: boolean;
   /** Whether the server chose a new object's name. */
   readonly isNameGenerated?: boolean;
   /** Adds a warning to the response to a create, even if the object is then rejected. */
@@ -23,7 +25,7 @@ export interface StrategyContext {
 
 /** A subresource that writes a part of an object and leaves the rest as it is (K46). */
 export interface ObjectPart {
-  /** The part lies in the status, so the writer owns none of the spec. Others own all that they change. */
+  /** The part lies in the status, so the writer owns fields there and none of the spec. */
   readonly isOfStatus?: true;
   /** The old object with that part of the new one. */
   prepare(

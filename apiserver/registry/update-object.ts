@@ -14,14 +14,14 @@ import { claiming } from './claims';
 import { admitNew, prepareNew, ttlOf, type ClaimingContext } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
-import { trackOwners } from './ownership';
+import { trackOwners, trackUpdateOwners } from './ownership';
 import { checkUid, checkVersion } from './preconditions';
 import { hiddenChange, type ObjectChange, type Proposal } from './proposal';
 import { normalized } from './resource';
 import { scaledObject } from './scale-update';
 import {
-  nowText,
   objectPath,
+  strategyContext,
   writeOptions,
   type StoreParts,
   type WriteContext,
@@ -176,7 +176,11 @@ async function admittedProposal(
   const owned =
     change.hasOwners === true
       ? sent
-      : await trackOwners(parts, context, { ...proposed, old: stored, object: sent });
+      : await trackUpdateOwners(parts, context, change.target, {
+          ...proposed,
+          old: stored,
+          object: sent,
+        });
   const object = await admitMutating(parts, context, { name, object: owned, old });
   return { object, old, document: proposed.document };
 }
@@ -190,7 +194,7 @@ async function changed(
   const { definition, failAsKubernetes } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
-  const writing = { now: nowText(parts), user: context.user, gates: parts.types.gates };
+  const writing = strategyContext(parts, context);
   const { object, old, document } = await admittedProposal(
     parts,
     { name, change, stored },

@@ -1,4 +1,4 @@
-/** The routing and the standard responses that all ports of a member share with Go's HTTP server. */
+/** The routing and standard responses that a member's ports share with Go's HTTP server. */
 import { posix } from 'node:path';
 import { unescape } from 'node:querystring';
 

@@ -86,7 +86,9 @@ export function readDefinition(object: KubernetesObject): CustomResourceDefiniti
     versions,
     webhook: hasWebhook ? objectAt(spec, 'conversion', 'webhook') : undefined,
     isEstablished: hasCondition(object, 'Established'),
-    isTerminating: hasCondition(object, 'Terminating'),
+    // The condition turns false once the objects are gone. A new one would then be left behind.
+    isTerminating:
+      hasCondition(object, 'Terminating') || textAt(object, 'metadata', 'deletionTimestamp') !== '',
   };
 }
 

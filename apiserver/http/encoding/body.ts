@@ -109,7 +109,10 @@ export async function readWrite(
   checkKind(parsed.value, type);
   const { fieldValidation } = options;
   const body = decodeObject(context, parsed, { fieldValidation, ...type });
-  context.record.decodedRequest = () => asDecoded(type, body, parsed.value);
+  context.record.decodedRequest = {
+    metadata: body.metadata,
+    whole: () => asDecoded(type, body, parsed.value),
+  };
   return { body, options, document: parsed.value };
 }
 

@@ -36,7 +36,8 @@ export async function readDeleteOptions(
   if (body !== undefined) {
     // Kubernetes logs the version in which it decoded the options.
     const apiVersion = textOf(body['apiVersion']) || 'meta.k8s.io/__internal';
-    context.record.decodedRequest = () => ({ kind: KIND.kind, apiVersion, ...options.sent });
+    const whole = (): JsonObject => ({ kind: KIND.kind, apiVersion, ...options.sent });
+    context.record.decodedRequest = { metadata: {}, whole };
   }
   // k8s: for a Namespace alone, this means the foreground.
   const isForeground =

@@ -15,7 +15,6 @@ import {
 import type { AuthorizationAttributes } from '../../auth';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
-import { objectAt } from '../../machinery/fields';
 import { parseJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
 import { isApiError, namingRequest, type ApiError, type Status } from '../../machinery/status';
@@ -161,8 +160,9 @@ class RequestAudit {
     if (this.#decision.omitStages.includes(stage)) return;
     const { clock, metrics, auditLog } = this.#parts;
     const { request, record, auditId, isLenient } = this.#context;
-    const decoded = record.decodedRequest?.();
-    const requestObject = request.method === 'PATCH' ? record.requestObject : decoded;
+    const { decodedRequest: decoded } = record;
+    const requestObject = (): Json | undefined =>
+      request.method === 'PATCH' ? record.requestObject : decoded?.whole();
     const query = request.query.toString();
     const facts = {
       stage,
@@ -171,14 +171,14 @@ class RequestAudit {
       requestUri: query === '' ? request.path : `${request.path}?${query}`,
       attributes: this.#attributes,
       impersonatedUser: record.impersonatedUser,
-      requestMetadata: objectAt(decoded, 'metadata'),
+      requestMetadata: decoded?.metadata ?? {},
       // Kubernetes does not log a generated name.
       createdName: isLenient ? record.objectName : undefined,
       sourceIps: sourceIpsOf(request.headers, request.remoteAddress),
       userAgent: request.headers['user-agent'],
       receivedMs: this.#receivedMs,
       stageMs: clock.wallMs(),
-      requestObject: this.#decision.level === 'Metadata' ? undefined : requestObject,
+      requestObject: this.#decision.level === 'Metadata' ? undefined : requestObject(),
       isPatch: request.method === 'PATCH',
       responseObject,
       annotations: this.#response.isTruncated

@@ -4,6 +4,13 @@ import type { Json, JsonObject } from '../../machinery/object';
 import type { ApiError, Status } from '../../machinery/status';
 import type { ReadTrace } from '../../storage';
 
+/** A decoded body. */
+interface DecodedRequest {
+  readonly metadata: JsonObject;
+  /** The whole object, which only an audit event needs. */
+  whole(): JsonObject;
+}
+
 /** Filled in as the request passes through the pipeline. It never affects the response. */
 export interface RequestRecord extends ReadTrace {
   /** The authenticated user; undefined until authentication has passed. */
@@ -14,8 +21,8 @@ export interface RequestRecord extends ReadTrace {
   objectName: string | undefined;
   /** The parsed body, whatever its media type; undefined if it cannot be parsed. */
   requestObject: Json | undefined;
-  /** The typed object of a body that is no patch, once it is decoded. Only audit computes it. */
-  decodedRequest: (() => JsonObject) | undefined;
+  /** The typed object of a body that is no patch, once it is decoded. */
+  decodedRequest: DecodedRequest | undefined;
   /** The Status that the request succeeded with, if it responds with one. */
   success: Status | undefined;
   /** The revision of the last change that the request stored. */

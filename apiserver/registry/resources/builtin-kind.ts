@@ -125,9 +125,9 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
   const keepMetadata = statusKeepsMetadata === 'wholly' ? withOwnersOf : withIdentityOf;
   const withStatus: Strategy['prepareForStatusUpdate'] =
     kind.prepareForStatusUpdate ??
-    ((object, old) => ({
+    ((object, old, context) => ({
       ...old,
-      metadata: (statusKeepsMetadata ? keepMetadata(old, object) : object).metadata,
+      metadata: (statusKeepsMetadata ? keepMetadata(old, object, context) : object).metadata,
       status: object['status'],
     }));
   return strategyOf({

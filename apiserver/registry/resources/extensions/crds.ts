@@ -143,10 +143,10 @@ export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
     ),
   ],
   unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
-  prepareForStatusUpdate: (crd, old) => ({
+  prepareForStatusUpdate: (crd, old, context) => ({
     ...old,
     // Kubernetes means to keep the metadata, and does not.
-    metadata: (failAsKubernetes ? crd : withIdentityOf(old, crd)).metadata,
+    metadata: (failAsKubernetes ? crd : withIdentityOf(old, crd, context)).metadata,
     status: crd['status'],
   }),
   validate: (crd, old) => [

@@ -1,4 +1,4 @@
-/** Puts one mistake into a valid file: in each map an unknown, a repeated and a miswritten field. */
+/** Puts one mistake into a valid file: an unknown, repeated or miswritten field in any map. */
 import { fieldPath } from '../../../../base/encoding/json-parser';
 import { isJsonArray, isJsonObject } from '../../../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../../../apiserver/machinery/object';

@@ -5,8 +5,15 @@ import type { AllowedDifference } from '../compare';
 interface SequenceAllowance extends AllowedDifference {
   /** Applies only to a step that removes the object. */
   readonly isOnRemoval?: boolean;
-  /** Matches the steps so far: a line for each, with its description and kube-apiserver's code. */
+  /** Matches the steps so far: a line for each, with kube-apiserver's code and `stored` if it wrote. */
   readonly history?: RegExp;
+}
+
+const EMPTY_METADATA = String.raw`apply.* metadata\.\S+ (null|dropped|\[\]|\{\}|""|\{"a":null\})`;
+
+/** Matches a history in which this was the last write that was stored before the present step. */
+function lastStored(step: string): RegExp {
+  return new RegExp(`${step} stored(\\n.*(?<! stored))*\\n.*$`);
 }
 
 /** kube-apiserver has a new revision and its event, and keelson has not. */
@@ -40,21 +47,41 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason:
       'an idle write is stored once there, if the stored bytes lack a default or a conversion',
-    caseName: /^(pvc|horizontalpodautoscaler-v1)/,
+    caseName: /^pvc/,
+    history: lastStored(' 201'),
     ...ONLY_THE_REVISION,
   },
   {
-    reason: 'an idle write is stored once there, around an apply that stores empty metadata',
+    reason:
+      'an idle write is stored once there, if the stored bytes lack a default or a conversion',
+    caseName: /^horizontalpodautoscaler-v1/,
+    history: /\/status.* 200 stored\n/,
+    ...ONLY_THE_REVISION,
+  },
+  {
+    reason: 'an idle write is stored once there, after an apply that stored empty metadata',
     caseName: /^(widget|gadget|crate|barrel)/,
-    history: /apply.* metadata\.\S+ (null|\[\]|\{\}|""|\{"a":null\}).* 20\d$/m,
+    history: lastStored(`${EMPTY_METADATA}.*`),
+    ...ONLY_THE_REVISION,
+  },
+  {
+    reason: 'an idle apply with an empty namespace is stored there, for a cluster-scoped object',
+    caseName: /^gadget: apply.* metadata\.namespace /,
     ...ONLY_THE_REVISION,
   },
   {
     reason: 'a Service that /status has created has no addresses, which later requests allocate',
     caseName: /^service(?!account|cidr)/,
-    history: /^(update|apply) \/status.* (201|422)$/m,
+    history: /^(update|apply) \/status.* 201 stored$/m,
     aspects: ['code', 'body', 'events', 'audit'],
-    at: /clusterIP|ipFamil|nodePort|NodePort|^201 for 422 spec\.ports|resourceVersion$|^\[0\]$/,
+    at: /clusterIP|ipFamil|nodePort|NodePort|resourceVersion$|^\[0\]$/,
+  },
+  {
+    reason: 'kube-apiserver cannot create a headless Service through /status',
+    caseName: /^service-headless: (update|apply) \/status/,
+    aspects: ['code', 'events'],
+    at: /^201 for 422 spec\.|^\[0\]$/,
+    keelson: /^accepted$|"ADDED"/,
   },
   {
     reason:
@@ -69,6 +96,7 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reason: 'a second apply of a list item that has no field at all removes it there',
     caseName: /: apply .*\.\d+ empty/,
     aspects: ['body', 'events'],
+    history: /^apply .*\.\d+ empty.* stored\n/m,
     at: /conditions$|resourceVersion$|\.time$|^\[0\]$/,
   },
   {

@@ -30,7 +30,8 @@ export function compareSequence(
     const call = written.kind === 'repeat' ? (sequence.steps[written.step] ?? written) : written;
     const caseName = `${sequence.target.name}: ${describeStep(call)}`;
     const isRemoval = objectsAt(their.events).some((event) => event['type'] === 'DELETED');
-    history.push(`${describeStep(call)} ${their.response.code}`);
+    const isStored = objectsAt(their.events).length > 0;
+    history.push(`${describeStep(call)} ${their.response.code}${isStored ? ' stored' : ''}`);
     const allowances = ALLOWED_IN_SEQUENCES.filter(
       (each) =>
         (isRemoval || each.isOnRemoval !== true) &&
@@ -59,7 +60,7 @@ export function compareSequence(
 const EXACT_CODES: readonly number[] = [403, 404, 409, 410];
 const EXACT_CAUSES = /immutable|may not (change|be changed)|can ?not (be )?change|being deleted/;
 
-/** Kubernetes prints a Go value, with its field names and zero values, and some changes as a diff. */
+/** Kubernetes prints a Go value, with its own names and zero values, and some changes as a diff. */
 const PRINTED_STRUCTURE =
   /(?<=Invalid value: )(null|\\?"\\?"|[[{].*?[\]}]|v?\w*\.?\w+[({].*?[)}])(?=: [a-z`])/gs;
 const PRINTED_DIFF = /\n(@@|\s*core\.).*?(?= \| |$)|\n(?= \| |$)/gs;

@@ -157,7 +157,10 @@ const INCIDENTAL: readonly KnownDifference[] = [
   },
   {
     reason: 'A new store counts as compacted at revision 0. In etcd that compaction succeeds once.',
-    applies: ({ method, path }) => method === 'POST' && path === '/v3/kv/compaction',
+    applies: ({ path, keelson, etcd }) =>
+      path === '/v3/kv/compaction' &&
+      etcd.status === 200 &&
+      keelson.body.includes('has been compacted'),
   },
 ];
 

@@ -14,7 +14,7 @@ export const ephemeralContainersPart: ObjectPart = {
   prepare(pod, old, context) {
     const ephemeralContainers = valueAt(pod, 'spec', 'ephemeralContainers');
     const spec = { ...objectAt(old, 'spec'), ephemeralContainers };
-    return dropGatedPodFields({ ...withIdentityOf(old, pod), spec }, old, context);
+    return dropGatedPodFields({ ...withIdentityOf(old, pod, context), spec }, old, context);
   },
 
   errors(pod, old) {
