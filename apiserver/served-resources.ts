@@ -174,6 +174,7 @@ export class Storages {
       metrics,
       warnings,
       format: definition.builtin?.format,
+      failAsKubernetes: this.#options.failAsKubernetes,
       ...(transformer === undefined ? {} : { transformer }),
     });
   }

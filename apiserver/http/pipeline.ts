@@ -197,10 +197,14 @@ function newContext(
  * bug in one request must not end all other clients' watches. The error is logged with its stack.
  * The store checks its own invariants in its own process.
  */
-function failureOf({ logger }: PipelineParts, context: RequestContext, error: unknown): ApiError {
+function failureOf(
+  { logger, isTestServer }: PipelineParts,
+  context: RequestContext,
+  error: unknown,
+): ApiError {
   const { request, info, auditId } = context;
   const { method, path } = request;
-  if (isApiError(error)) return namingRequest(error, method, path);
+  if (isApiError(error)) return isTestServer ? error : namingRequest(error, method, path);
   // The client has disconnected, so the error is a cancellation and not a server fault.
   if (request.signal.aborted) return timeout();
   const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -9,7 +9,7 @@
  */
 import { goQuote } from './go-quote';
 import { goSorted } from './go-sort';
-import { labelKeyProblems, labelValueProblems } from './name-validation';
+import { labelKeyProblems, labelValueProblems, withOlderLabelWording } from './name-validation';
 import { badRequest } from './status';
 
 /** One term of a label selector. All terms of a selector must hold. */
@@ -204,10 +204,7 @@ class Parser {
 
   #invalid(field: string, value: string, problems: readonly string[]): string {
     const text = problems.join('; ');
-    const worded =
-      this.#syntax.isOlder === true
-        ? text.replaceAll(' bytes', ' characters').replace('a valid label key', 'a qualified name')
-        : text;
+    const worded = this.#syntax.isOlder === true ? withOlderLabelWording(text) : text;
     return `${field}: Invalid value: ${goQuote(value)}: ${worded}`;
   }
 

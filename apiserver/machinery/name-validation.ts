@@ -126,6 +126,13 @@ export function labelValueProblems(value: string): readonly string[] {
   ];
 }
 
+/** A message about a label's key or value, as Kubernetes words it before 1.35. */
+export function withOlderLabelWording(message: string): string {
+  return message
+    .replace(/(?<=must be no more than (?:63|253) )bytes/g, 'characters')
+    .replace('a valid label key must', 'a qualified name must');
+}
+
 /** A trailing dash is fine in a prefix, since characters follow it. */
 export function maskTrailingDash(name: string, isPrefix: boolean): string {
   return isPrefix && name.length > 1 && name.endsWith('-') ? `${name.slice(0, -1)}a` : name;

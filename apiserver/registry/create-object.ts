@@ -147,8 +147,8 @@ export function prepareNew(
     // k8s allocates before it validates, which decides the causes. A dry run finds the same ones.
     const trial = context.claims && parts.beginClaims?.({ isDryRun: true, signal: context.signal });
     return andThen(trial?.complete(valid, undefined), (allocated) => {
-      if (allocated) rejectInvalid(definition, name, createErrors(definition, allocated));
-      throw invalidObject(definition, name, errors);
+      if (allocated) rejectInvalid(parts, name, createErrors(definition, allocated));
+      throw invalidObject(parts, name, errors);
     });
   }
   return andThen(context.claims?.complete(valid, undefined) ?? valid, (completed) => {

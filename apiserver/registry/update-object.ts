@@ -207,7 +207,7 @@ async function changed(
   const hidden = spelled ? hiddenChange(definition, change, spelled, prepared) : 'none';
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
-  rejectInvalid(definition, valid.metadata.name ?? '', [
+  rejectInvalid(parts, valid.metadata.name ?? '', [
     ...updateErrors(definition, { object: valid, old, target: change.target }),
     ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),
   ]);

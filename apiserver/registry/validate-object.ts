@@ -7,11 +7,13 @@
  * ratcheting rules of their schema instead.
  */
 import type { FieldError } from '../machinery/field-error';
+import { withOlderLabelWording } from '../machinery/name-validation';
 import type { KubernetesObject } from '../machinery/object';
 import { invalid } from '../machinery/status';
 import type { BeforeUpdateInput } from './before-update';
 import { specFinalizers } from './finalizers';
 import type { ResourceDefinition } from './resource';
+import type { StoreParts } from './store-parts';
 import { specFinalizerErrors, validateMetadata, validateMetadataUpdate } from './validate-metadata';
 
 type FieldErrors = readonly FieldError[];
@@ -55,22 +57,22 @@ function writtenBack({ conversion }: ResourceDefinition, old: KubernetesObject):
 }
 
 /** Throws the 422 for these errors, if there are any. */
-export function rejectInvalid(
-  definition: ResourceDefinition,
-  name: string,
-  errors: FieldErrors,
-): void {
-  if (errors.length > 0) throw invalidObject(definition, name, errors);
+export function rejectInvalid(parts: StoreParts, name: string, errors: FieldErrors): void {
+  if (errors.length > 0) throw invalidObject(parts, name, errors);
 }
 
 /** The 422 for these errors. */
 export function invalidObject(
-  definition: ResourceDefinition,
+  { definition, types }: StoreParts,
   name: string,
   errors: FieldErrors,
 ): Error {
   const { group, storageGroup = group, kind } = definition;
-  const causes = errors.map((error) => ({ ...error }));
+  const isOlder = !types.gates.isEnabled('RevisedLabelSelectors');
+  const causes = errors.map((error) => ({
+    ...error,
+    message: isOlder ? withOlderLabelWording(error.message) : error.message,
+  }));
   return invalid({ group: storageGroup, kind }, name, causes);
 }
 

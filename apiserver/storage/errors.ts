@@ -30,6 +30,19 @@ export function continueExpired(position: ContinuePosition): ApiError {
   return expired(CONTINUE_TOO_OLD, atNewestRevision(position));
 }
 
+/** The most that kube-apiserver's etcd client sends in one message. */
+const ETCD_SEND_BYTES_MAX = 2 * 2 ** 20;
+
+/** kube-apiserver's failure for a value that is too large to store: the bare error of its client. */
+export function tooLargeForEtcd(bytes: number): ApiError {
+  const message =
+    bytes > ETCD_SEND_BYTES_MAX
+      ? 'rpc error: code = ResourceExhausted desc = trying to send message larger than max ' +
+        `(${String(bytes)} vs. ${String(ETCD_SEND_BYTES_MAX)})`
+      : 'etcdserver: request is too large';
+  return new ApiError({ code: 500, reason: '', message });
+}
+
 type Mapping = (message: string, cause: unknown) => ApiError;
 
 const unavailable: Mapping = (message, cause) => serviceUnavailable(message, 1, cause);

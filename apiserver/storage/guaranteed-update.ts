@@ -18,7 +18,7 @@ import {
   timeout,
   uidConflict,
 } from '../machinery/status';
-import { translated } from './errors';
+import { toApiError, tooLargeForEtcd, translated } from './errors';
 import { decodePair, type KvResource } from './kv-resource';
 import { encodeForStore, writtenObject, type EncodedObject } from './object-codec';
 import { nameOfPath } from './object-key';
@@ -108,8 +108,12 @@ export function putValue(
   const value = resource.transformer.toStore(key, write.value);
   const { kv, leases } = resource;
   const { quotaExemption } = write;
+  const fail = (error: unknown): never => {
+    const isAsEtcd = resource.failAsKubernetes === true && hasCode(error, 'STORE_TOO_LARGE');
+    throw isAsEtcd ? tooLargeForEtcd(key.length + value.length) : toApiError(error);
+  };
   if (ttlSeconds === undefined || ttlSeconds <= 0) {
-    return translated(kv.optimisticPut(key, value, expected, { leaseId: NO_ID, quotaExemption }));
+    return kv.optimisticPut(key, value, expected, { leaseId: NO_ID, quotaExemption }).catch(fail);
   }
   const put = async (): Promise<OptimisticResult> => {
     const leaseId = await leases.leaseFor(ttlSeconds);
@@ -120,7 +124,7 @@ export function putValue(
     leases.forget(ttlSeconds);
     return put();
   };
-  return translated(put().catch(putAgain));
+  return put().catch(putAgain).catch(fail);
 }
 
 function exemptionOf(

@@ -34,7 +34,7 @@ export const CLUSTER_CHANGES = {
   WatchListAsTable: '1.34',
   /** The watch cache serves later pages, and ignores their limit at resourceVersion 0. */
   ContinueFromCache: '1.34',
-  /** A label selector's set may end in two commas, and its errors count bytes. */
+  /** A label selector's set may end in two commas, and errors about labels count bytes. */
   RevisedLabelSelectors: '1.35',
   /** A CSINode's errors are at `spec.drivers`, and a repeated pod CIDR is no Duplicate. */
   CorrectedNodeCauses: '1.33',

@@ -39,6 +39,7 @@ export interface AuditParts {
   readonly limits: ApiServerLimits;
   readonly metrics: ApiMetrics;
   readonly auditLog: AuditLog | undefined;
+  readonly isTestServer: boolean;
 }
 
 /** Runs the remaining stages, and audits the request if an audit log is configured. */
@@ -151,7 +152,7 @@ class RequestAudit {
   /** Logs the Status that the client gets. */
   failed(error: ApiError): void {
     const { method, path } = this.#context.request;
-    const { status } = namingRequest(error, method, path);
+    const { status } = this.#parts.isTestServer ? error : namingRequest(error, method, path);
     const hasResponse = this.#decision.level === 'RequestResponse';
     this.log('ResponseComplete', status, hasResponse ? status : undefined);
   }

@@ -61,6 +61,7 @@ export class ModelKv implements Kv {
     lease: 0,
   };
   readonly #clock: Clock | undefined;
+  readonly #valueBytesMax: number;
   readonly #keys = new Map<string, KeyHistory>();
   #sorted: KeyHistory[] | undefined;
   readonly #log: { readonly revision: Revision; readonly events: readonly WatchEvent[] }[] = [];
@@ -71,7 +72,8 @@ export class ModelKv implements Kv {
   #isHeld = false;
   #failures: { readonly name: CallName; readonly error: Error }[] = [];
 
-  constructor(options: { readonly clock?: Clock } = {}) {
+  constructor(options: { readonly clock?: Clock; readonly valueBytesMax?: number } = {}) {
+    this.#valueBytesMax = options.valueBytesMax ?? Infinity;
     this.#clock = options.clock;
   }
 
@@ -156,6 +158,7 @@ export class ModelKv implements Kv {
     options: { readonly leaseId?: string } = {},
   ): Promise<OptimisticResult> {
     this.#called('put');
+    if (value.length > this.#valueBytesMax) throw storeError('STORE_TOO_LARGE', 'Value too large');
     const previous = stateAt(this.#keys.get(bytesId(key)), this.#revision);
     if ((previous?.modRevision ?? 0) !== expected) {
       return Promise.resolve({

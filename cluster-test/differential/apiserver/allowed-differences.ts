@@ -98,6 +98,28 @@ const ALLOWED: readonly AllowedDifference[] = [
     caseName: /^admission verdicts: other-kind/,
     aspects: ['body', 'causes'],
   },
+  {
+    reason: 'kube-apiserver appends a diff of its Go structures to the same message',
+    caseName: /^matched texts: (a Pod|a claim)$/,
+    aspects: ['body'],
+    at: /^spec Forbidden$/,
+    keelson: /(previously negative\)|for bound claims)\n$/,
+    reference: /(previously negative\)|for bound claims)\n./,
+  },
+  {
+    reason: 'kube-apiserver prints the rejected value as a Go structure, or in the order of one',
+    caseName: /^matched texts: /,
+    aspects: ['body'],
+    at: /^metadata\.ownerReferences Invalid$/,
+    keelson: /\]: Only one reference can have Controller set to true\. Found .* Pod\/a and Pod\/b$/,
+  },
+  {
+    reason: 'the size of a write depends on how each server encodes it',
+    caseName: /^matched texts: sizes$/,
+    aspects: ['body'],
+    keelson: /larger than max \(262\d{4} vs\. 2097152\)"$/,
+    reference: /larger than max \(262\d{4} vs\. 2097152\)"$/,
+  },
 ];
 
 /** Why a difference is allowed; undefined if it is not. */

@@ -2,6 +2,7 @@
 import type { Suite } from '../cases/case';
 import { AGGREGATION_SUITE } from './aggregation';
 import { CONVERSION_SUITES } from './conversion';
+import { MATCHED_TEXT_SUITE } from './matched-texts';
 import { MIGRATION_SUITE } from './migration';
 import { NEW_VERSION_SUITE } from './new-version';
 import { POLICY_SUITES } from './policies';
@@ -24,4 +25,5 @@ export const SCENARIOS: readonly Suite[] = [
   AGGREGATION_SUITE,
   VERSION_SUITE,
   SELECTOR_SUITE,
+  MATCHED_TEXT_SUITE,
 ];

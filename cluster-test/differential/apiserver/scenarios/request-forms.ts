@@ -34,10 +34,10 @@ export const REQUEST_FORM_SUITE: Suite = {
       post(`${THINGS}/other`, thing('v1', 'b'), /^201 .*"name":"b"/),
       send('HEAD', `${THINGS}/b`, /^200/),
       patch(THINGS, {}, /^400 .*name must be provided/),
-      send('OPTIONS', THINGS, /^405 .*: OPTIONS \/apis\/\S+\/things"/),
+      send('OPTIONS', THINGS, /^405 .*is not supported on resources of kind "things\S+""/),
     ],
     'a built-in resource has routes': [
-      post(MAP, labelled('a'), /^405 .*: POST \/api\/v1\/\S+\/configmaps\/a"/),
+      post(MAP, labelled('a'), /^405 .*on the requested resource"/),
       send('HEAD', MAP, /^405/),
       send('GET', `${NAMESPACE}/status/more`, /^404/),
       send('GET', '/api/v1/namespaces//limitranges?labelSelector=none', /^200 .*LimitRangeList/),

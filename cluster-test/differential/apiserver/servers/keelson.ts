@@ -18,6 +18,7 @@ import { confinedHttpsClient } from '../../../../apiserver/test-support/webhook-
 import { createSigningKey, readApiFile, RealClock } from '../../../../base/node';
 import { nullLogger } from '../../../../base/ports/logger';
 import { SeededRandom } from '../../../../base/ports/random';
+import { STORE_LIMITS } from '../../../../store/index';
 import { ISSUER } from '../../../launch/kube-apiserver';
 import { frontProxyPki } from './front-proxy';
 import {
@@ -51,7 +52,7 @@ export async function startKeelson(
   const tokens = new ServiceAccountTokens({ issuer: ISSUER, signingKey, acceptedKeys: [] });
   const server = createApiServer({
     ...features,
-    kv: new ModelKv(),
+    kv: new ModelKv({ valueBytesMax: STORE_LIMITS.requestBytesMax }),
     clock,
     random: new SeededRandom('diff'),
     logger: nullLogger,

@@ -1,0 +1,47 @@
+/** Error texts that depend on the version served, or on whether the server is a test server. */
+import t from 'tap';
+import { storeError } from '../store/index';
+import { configMap } from './test-support/bodies';
+import { startTestApi } from './test-support/test-api';
+
+const CM = '/api/v1/namespaces/default/configmaps';
+
+for (const [kubernetesVersion, unit, key] of [
+  ['1.34', 'characters', 'a qualified name'],
+  ['1.35', 'bytes', 'a valid label key'],
+] as const) {
+  t.test(`errors about labels are worded as in ${kubernetesVersion}`, async (t) => {
+    const api = await startTestApi(t, { kubernetesVersion });
+    const metadata = { labels: { a: 'a'.repeat(64), 'a/b/c': '' } };
+    const created = await api.post(CM, configMap('a', { metadata }));
+    await api.post(CM, configMap('a'));
+    const patched = await api.patch(`${CM}/a`, 'merge', { metadata });
+    for (const { json } of [created, patched]) {
+      t.match(json.message, `must be no more than 63 ${unit}`);
+      t.match(json.message, `${key} must consist of`);
+    }
+  });
+}
+
+t.test('only a durable server names the request in a 405 (K28)', async (t) => {
+  const message = 'the server does not allow this method on the requested resource';
+  for (const failAsKubernetes of [true, false]) {
+    const api = await startTestApi(t, { failAsKubernetes });
+    const { json } = await api.put(CM, configMap('a'));
+    t.equal(json.message, failAsKubernetes ? message : `${message}: PUT ${CM}`);
+  }
+});
+
+t.test("only a test server fails with etcd's error for an object that is too large", async (t) => {
+  for (const [failAsKubernetes, expected] of [
+    [true, { code: 500, message: 'etcdserver: request is too large' }],
+    [false, { code: 413, message: 'Request too large' }],
+  ] as const) {
+    const api = await startTestApi(t, { failAsKubernetes });
+    api.kv.optimisticPut = () => Promise.reject(storeError('STORE_TOO_LARGE', 'Request too large'));
+    t.has((await api.post(CM, configMap('a'))).json, expected);
+    const event = { metadata: { name: 'a' }, involvedObject: { namespace: 'default' } };
+    const leased = await api.post('/api/v1/namespaces/default/events', event);
+    t.has(leased.json, expected, 'with a lease too');
+  }
+});
