@@ -23,6 +23,35 @@ for (const [kubernetesVersion, unit, key] of [
   });
 }
 
+t.test('1.32 names the range of cluster IPs of the same family', async (t) => {
+  const serviceClusterIpRange = '10.0.0.0/24,fd00::/108';
+  const api = await startTestApi(t, { kubernetesVersion: '1.32', serviceClusterIpRange });
+  for (const [clusterIP, range] of [
+    ['192.0.2.1', '10.0.0.0/24'],
+    ['2001:db8::1', 'fd00::/108'],
+  ]) {
+    const service = { metadata: { name: 'a' }, spec: { clusterIP, ports: [{ port: 80 }] } };
+    const { json } = await api.post('/api/v1/namespaces/default/services', service);
+    t.equal(String(json.message).split('The range of valid IPs is ')[1], range);
+  }
+});
+
+t.test('1.32 gives no advice about a removed version that is still stored', async (t) => {
+  const api = await startTestApi(t, { kubernetesVersion: '1.32' });
+  const path = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+  const name = 'things.example.com';
+  const schema = { openAPIV3Schema: { type: 'object' } };
+  const specOf = (version: string): object => ({
+    group: 'example.com',
+    scope: 'Cluster',
+    names: { plural: 'things', kind: 'Thing' },
+    versions: [{ name: version, served: true, storage: true, schema }],
+  });
+  await api.post(path, { metadata: { name }, spec: specOf('v1') });
+  const { json } = await api.patch(`${path}/${name}`, 'merge', { spec: specOf('v2') });
+  t.match(json.message, /Invalid value: "v1": must appear in spec\.versions$/);
+});
+
 t.test('only a durable server names the request in a 405 (K28)', async (t) => {
   const message = 'the server does not allow this method on the requested resource';
   for (const failAsKubernetes of [true, false]) {

@@ -54,6 +54,8 @@ export const EXTENSION_CHANGES = {
   CelBoundedNames: '1.37',
   /** The table of CRDs shows their scope and versions. */
   CrdColumns: '1.37',
+  /** The error for a removed version that is still stored explains the migration. */
+  StoredVersionAdvice: '1.33',
   /** Warns of a set whose items are objects or lists. */
   CrdSetWarnings: '1.37',
   /** A write through /status of a custom resource owns none of the metadata that it sends. */

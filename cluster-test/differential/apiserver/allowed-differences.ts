@@ -114,6 +114,12 @@ const ALLOWED: readonly AllowedDifference[] = [
     keelson: /\]: Only one reference can have Controller set to true\. Found .* Pod\/a and Pod\/b$/,
   },
   {
+    reason: 'before 1.34, kube-apiserver prints a rejected value in the syntax of Go',
+    caseName: /^matched texts: /,
+    aspects: ['body'],
+    reference: /^Invalid value: (\[\]string\{|rbac\.RoleRef\{|0x0:)/,
+  },
+  {
     reason: 'the size of a write depends on how each server encodes it',
     caseName: /^matched texts: sizes$/,
     aspects: ['body'],

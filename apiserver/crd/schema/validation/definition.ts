@@ -46,7 +46,7 @@ export function definitionErrors(
     ...preserveErrors(spec),
     ...(old === undefined ? [] : changeErrors(spec, old)),
     ...unrecordedVersionErrors(definition),
-    ...storedVersionErrors(definition),
+    ...storedVersionErrors(definition, gates),
     ...approvalErrors(textAt(spec, 'group'), metadata.annotations, old?.metadata.annotations),
   ];
 }
@@ -262,14 +262,15 @@ function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
 }
 
 /** A version in which objects may still be stored cannot be removed. */
-function storedVersionErrors(definition: KubernetesObject): Errors {
+function storedVersionErrors(definition: KubernetesObject, gates: FeatureGates): Errors {
   const names = objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name'));
   return textsAt(definition, 'status', 'storedVersions').flatMap((stored, i) => {
     if (names.includes(stored)) return [];
-    const text =
+    const advice =
       `missing from spec.versions; ${stored} was previously a storage version, and must remain ` +
       'in spec.versions until a storage migration ensures no data remains persisted in ' +
       `${stored} and removes ${stored} from status.storedVersions`;
+    const text = gates.isEnabled('StoredVersionAdvice') ? advice : 'must appear in spec.versions';
     return [invalidField(`status.storedVersions[${String(i)}]`, stored, text)];
   });
 }

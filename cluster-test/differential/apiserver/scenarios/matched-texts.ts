@@ -103,7 +103,8 @@ const UPDATES: Record<string, readonly Step[]> = {
   ],
   'a claim': [
     given(post(CLASSES, labelled('$NS', { provisioner: 'example.com/a' }))),
-    patch(`${CLASSES}/$NS`, { parameters: { a: 'b' } }, /updates to parameters are forbidden/),
+    // Before 1.36 the text is "updates to parameters are forbidden".
+    patch(`${CLASSES}/$NS`, { parameters: { a: 'b' } }, /parameters: .*field is immutable/),
     given(
       post(CLAIMS, labelled('a', { spec: { accessModes: ['ReadWriteOnce'], ...storage('2Gi') } })),
     ),

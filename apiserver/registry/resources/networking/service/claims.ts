@@ -100,9 +100,7 @@ export class ServiceClaims implements Claims {
       if (kept.has(address)) continue;
       const isInRange = ranges.some((range) => range.contains(address));
       if (isInRange && (await this.#claim(address, service))) continue;
-      const problem = isInRange
-        ? 'provided IP is already allocated'
-        : 'the provided network does not match the current range';
+      const problem = isInRange ? 'provided IP is already allocated' : this.#outOfRange(address);
       const detail = `failed to allocate IP ${address}: ${problem}`;
       throw refused(service, [invalidField('spec.clusterIPs', given, detail)]);
     }
@@ -112,6 +110,17 @@ export class ServiceClaims implements Claims {
       if (range !== undefined) addresses.push(await this.#any(range, service, 'serviceIP'));
     }
     return addresses;
+  }
+
+  /** Programs read the range of Services from the older text. */
+  #outOfRange(address: string): string {
+    const { gates, clusterIpRanges } = this.#parts;
+    const family = address.includes(':') ? 'IPv6' : 'IPv4';
+    const range = clusterIpRanges.find((each) => each.family === family);
+    return gates.isEnabled('MultiCIDRServiceAllocator') || range === undefined
+      ? 'the provided network does not match the current range'
+      : `the provided IP (${address}) is not in the valid range. ` +
+          `The range of valid IPs is ${range.cidr}`;
   }
 
   /** The fields that hold node ports, where the service has any. */
