@@ -32,7 +32,7 @@ t.test('1.32 names the range of cluster IPs of the same family', async (t) => {
   ]) {
     const service = { metadata: { name: 'a' }, spec: { clusterIP, ports: [{ port: 80 }] } };
     const { json } = await api.post('/api/v1/namespaces/default/services', service);
-    t.equal(String(json.message).split('The range of valid IPs is ')[1], range);
+    t.equal(json.message.split('The range of valid IPs is ')[1], range);
   }
 });
 
