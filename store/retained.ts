@@ -2,6 +2,12 @@
 import type { KeyRange, ListResult, Revision, WatchEvent } from './kv';
 import type { Period } from './timeline';
 
+/** Revisions, both inclusive. */
+export interface RevisionSpan {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** How far back one member can read. */
 export interface Reach {
   /** The oldest revision at which it has the keys. It has every later event. */
@@ -10,6 +16,12 @@ export interface Reach {
   readonly eventsRevision: Revision;
   /** When it applied its revisions, oldest first. */
   readonly periods: readonly Pick<Period, 'revision' | 'timeMs'>[];
+  /** Its clock. 0.8.0 sends neither this nor the following fields. */
+  readonly nowMs?: number | undefined;
+  /** The revisions that may have been written long before their period's time. */
+  readonly untimed?: readonly RevisionSpan[] | undefined;
+  /** How long it is set to keep compacted history. */
+  readonly keptMs?: number | undefined;
 }
 
 /** Asks for the first `limit` pairs of a range at a revision. */
@@ -38,11 +50,16 @@ export interface RetainedEventsPage {
   readonly next: EventPosition;
 }
 
+/** The caller's name, once the member has caught up; undefined for a caller with full access. */
+export type Reader = () => string | undefined;
+
 /** A member's retained history. Its reads are linearizable. */
 export interface RetainedHistory {
   reach(): Promise<Reach>;
-  list(request: RetainedListRequest): Promise<ListResult>;
-  events(request: RetainedEventsRequest): Promise<RetainedEventsPage>;
+  list(request: RetainedListRequest, reader?: Reader): Promise<ListResult>;
+  events(request: RetainedEventsRequest, reader?: Reader): Promise<RetainedEventsPage>;
+  /** The store's revision when each lease was granted; 0 if there is no such lease. */
+  leaseGrants(leaseIds: readonly string[]): Promise<readonly number[]>;
   /** Makes what is compacted unreadable for good, and starts to rewrite the files without it. */
   erase(): Promise<void>;
 }

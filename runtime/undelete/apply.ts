@@ -10,16 +10,21 @@ import { isForbidden } from './forbidden';
 import type { Write } from './judge';
 import { STAGES } from './kubernetes';
 import type { LaterDeletes } from './later-deletes';
+import { isOwnLease, type GrantOf } from './leases';
 import type { Plan } from './plan';
 
-/** What became of a planned write. */
-export type Result = 'restored' | 'changed' | 'leaseGone' | 'tooLarge' | 'forbidden';
+/** Why a planned write was not made. */
+type Refusal = 'changed' | 'leaseGone' | 'tooLarge' | 'forbidden';
+
+/** What became of a planned write. The last two are written, but lost a race that has no compare. */
+export type Result = Refusal | 'restored' | 'overtaken' | 'leaseReplaced';
 
 export interface ApplyOptions {
   readonly kv: TxnKv;
   readonly clock: Clock;
   readonly tuning?: StoreTuning | undefined;
   readonly deletes: LaterDeletes;
+  readonly grantOf: GrantOf;
   readonly withoutLease?: boolean | undefined;
   /** How long a write is retried while the store is full or unavailable. */
   readonly timeoutMs: number;
@@ -62,7 +67,10 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<bool
 /** Halves a rejected batch, which finds both the key at fault and a member's lower limits. */
 async function write(batch: readonly Write[], options: ApplyOptions): Promise<void> {
   const result = await retried(() => attempt(batch, options), options);
-  if (result !== 'restored' && batch.length > 1) {
+  if (typeof result === 'number') {
+    const results = await retried(() => verify(batch, result, options), options);
+    for (const [each, { key }] of results) options.report(each, key);
+  } else if (batch.length > 1) {
     await write(batch.slice(0, batch.length >> 1), options);
     await write(batch.slice(batch.length >> 1), options);
   } else if (result === 'leaseGone' && options.withoutLease === true) {
@@ -71,16 +79,26 @@ async function write(batch: readonly Write[], options: ApplyOptions): Promise<vo
   } else for (const { key } of batch) options.report(result, key);
 }
 
-async function attempt(batch: readonly Write[], { kv, deletes }: ApplyOptions): Promise<Result> {
+/** Resolves with the revision of the write, if it was made. */
+async function attempt(batch: readonly Write[], options: ApplyOptions): Promise<Refusal | number> {
+  const { kv, deletes } = options;
+  const [grants] = await Promise.all([grantsOf(batch, options), deletes.catchUp()]);
   // Such a key has had a later value, although it is absent again.
   if (batch.some(({ key }) => deletes.ids.has(bytesId(key)))) return 'changed';
+  const hasLease = ({ leaseId, aliveAt }: Write): boolean =>
+    leaseId === NO_ID || isOwnLease(grants.get(leaseId), aliveAt);
+  if (!batch.every(hasLease)) return 'leaseGone';
   try {
-    if (batch.length > 1) return (await kv.txn(txnOf(batch))).succeeded ? 'restored' : 'changed';
+    if (batch.length > 1) {
+      const { succeeded, revision } = await kv.txn(txnOf(batch));
+      return succeeded ? revision : 'changed';
+    }
     const [{ key, value, modRevision, leaseId }] = batch as [Write];
     const put = await kv.optimisticPut(key, value, modRevision, { leaseId });
+    if (put.succeeded) return put.revision;
     // An attempt whose outcome is unknown may have written it.
-    const isThere = put.succeeded || (put.keyValue && equalBytes(put.keyValue.value, value));
-    return isThere ? 'restored' : 'changed';
+    const isThere = put.keyValue !== undefined && equalBytes(put.keyValue.value, value);
+    return isThere ? put.keyValue.modRevision : 'changed';
   } catch (error) {
     if (isForbidden(error)) return 'forbidden';
     const code = isStoreError(error) && error.code;
@@ -88,6 +106,29 @@ async function attempt(batch: readonly Write[], { kv, deletes }: ApplyOptions): 
     if (code === 'STORE_TOO_LARGE' || code === 'STORE_TOO_MANY_OPERATIONS') return 'tooLarge';
     throw error;
   }
+}
+
+/** Finds what other clients did between the checks of {@link attempt} and its write. */
+async function verify(
+  batch: readonly Write[],
+  revision: number,
+  options: ApplyOptions,
+): Promise<[Result, Write][]> {
+  const { deletes } = options;
+  const [grants] = await Promise.all([grantsOf(batch, options), deletes.catchUp()]);
+  return batch.map((each) => {
+    if ((deletes.ids.get(bytesId(each.key)) ?? Infinity) < revision) return ['overtaken', each];
+    const isReplaced = (grants.get(each.leaseId) ?? 0) > each.aliveAt;
+    return [isReplaced ? 'leaseReplaced' : 'restored', each];
+  });
+}
+
+async function grantsOf(
+  batch: readonly Write[],
+  { grantOf }: ApplyOptions,
+): Promise<ReadonlyMap<string, number | undefined>> {
+  const ids = [...new Set(batch.map(({ leaseId }) => leaseId))].filter((id) => id !== NO_ID);
+  return new Map(await Promise.all(ids.map(async (id) => [id, await grantOf(id)] as const)));
 }
 
 async function retried<T>(call: () => Promise<T>, options: ApplyOptions): Promise<T> {

@@ -5,7 +5,7 @@ import { flagOf, GAP_MAX, weightOf, type Removal } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, isWithin } from './large-deletes';
 import type { Span } from './past';
-import { gapsOfGuess, unseenDoubt, type Source } from './selection';
+import { partialDoubts, unseenDoubt, type Source } from './selection';
 
 /** A chosen loss, the backup that has it, and the running store. */
 export interface Guess {
@@ -15,9 +15,9 @@ export interface Guess {
   readonly store: Source;
 }
 
-/** A missing namespace's loss, or else the latest that is not routine. */
-export function chooseLoss(losses: readonly Loss[], needsNamespace: boolean): Loss | undefined {
-  return needsNamespace ? losses.find((each) => each.hasNamespace) : largeOf(losses)[0];
+/** A missing parent's loss, or else the latest that is not routine. */
+export function chooseLoss(losses: readonly Loss[], needsParent: boolean): Loss | undefined {
+  return needsParent ? losses.find((each) => each.hasParent) : largeOf(losses)[0];
 }
 
 function largeOf(losses: readonly Loss[]): Loss[] {
@@ -30,7 +30,7 @@ export function doubtsOfLoss(guess: Guess): string[] {
   const { directory, chosen, store } = guess;
   const { losses } = directory;
   const doubts = [...passedOver(guess), ...mixedDeletions(guess)];
-  if (store.needsNamespace) return doubts;
+  if (store.needsParent) return doubts;
   const at = losses.indexOf(chosen);
   if (at > 0) doubts.push('Other keys were lost later.');
   const isAsLarge = ({ ids }: Loss): boolean => ids.length >= chosen.ids.length;
@@ -85,7 +85,7 @@ export function gapsOfLoss(guess: Guess, flagsOf: (loss: Loss) => string): strin
 
 /** A file's last keys may have gone as late as the start of the next file's history. */
 function closeBefore({ directory, chosen, backup, store }: Guess): Loss | undefined {
-  if (store.needsNamespace) return undefined;
+  if (store.needsParent) return undefined;
   const { files, losses } = directory;
   const start = chosen.deleted?.from ?? backup.found.to;
   const endOf = ({ file, deleted }: Loss): number =>
@@ -99,7 +99,7 @@ function closeBefore({ directory, chosen, backup, store }: Guess): Loss | undefi
 function lackedBy({ chosen, backup, store }: Guess): string[] {
   const saved = backup.found;
   const own = saved.deletions.find(({ to }) => to === chosen.deleted?.to);
-  if (own !== undefined) return gapsOfGuess(backup, own);
+  if (own !== undefined) return partialDoubts(backup, own);
   const isSaved = ({ id }: Removal): boolean => saved.present.has(id);
   const deletion = store.found.deletions.findLast(({ removals }) => {
     const missing = removals.filter(store.isMissing);

@@ -16,7 +16,7 @@ import { headOf, isGzip } from '../admin/gzipped-backup';
 import { readBackup } from '../cluster/backups/backup-files';
 import { BackupPast, spanOf } from './backup';
 import { isNoise, weightOf, type Removal } from './deletions';
-import type { Scope } from './kubernetes';
+import { parentOf, type Scope } from './kubernetes';
 import type { LeaseObstacle } from './leases';
 import type { Span } from './past';
 import { roleOf, survey, type Survey } from './survey';
@@ -37,14 +37,14 @@ export interface Loss {
   readonly weight: number;
   /** Whether one of the keys is not back. */
   readonly isMissing: boolean;
-  readonly hasNamespace: boolean;
+  readonly hasParent: boolean;
 }
 
 export interface DirectorySearch {
   readonly scope: Scope;
   /** The survey of the running store. */
   readonly found: Survey;
-  readonly needsNamespace: boolean;
+  readonly needsParent: boolean;
   readonly obstacleOf: LeaseObstacle;
   readonly open: OpenBackup;
 }
@@ -82,7 +82,7 @@ export async function readDirectory(
   const seen = new Set<string>();
   const losses: Loss[] = [];
   const files: BackupFile[] = [];
-  for (const path of listed) {
+  for (const { path } of listed) {
     const read = async (backup: BackupVersions): Promise<boolean> => {
       const file = { ...spanOf(backup), path };
       const found = await lossesOf(path, backup, seen, search);
@@ -104,7 +104,7 @@ async function lossesOf(
 ): Promise<Loss[]> {
   const past = new BackupPast(backup, scope);
   const { deletions, terminations } = await survey(past, spanOf(backup), obstacleOf);
-  const namespaceId = `${scope.registry}namespaces/${scope.namespace}`;
+  const parentId = parentOf(scope)?.key;
   const lossOf = (all: readonly Key[], deleted?: Span): Loss => {
     const keys = all.filter(
       ({ id, createRevision, role }) =>
@@ -118,7 +118,7 @@ async function lossesOf(
       ids: keys.map(({ id }) => id),
       weight: weightOf(keys),
       isMissing: keys.some(({ id }) => !found.present.has(id)),
-      hasNamespace: keys.some(({ id }) => id === namespaceId),
+      hasParent: keys.some(({ id }) => id === parentId),
     };
   };
   // A file that has only the end of a deletion must not hide an older one with all of its keys.
@@ -129,21 +129,29 @@ async function lossesOf(
     last.push({
       id: bytesId(key),
       createRevision,
-      role: await roleOf(scope, keyValue, obstacleOf),
+      role: await roleOf(scope, keyValue, backup.revision, obstacleOf),
     });
   }
   const losses = [lossOf(last), ...deletions.toReversed().map((it) => lossOf(it.removals, it))];
   return losses.filter(({ ids }) => ids.length > 0);
 }
 
-/** The backups, newest first, and what speaks against trusting that order. */
-async function listBackups(
+/** A backup, before it is read. It was taken by `timeMs`. */
+export interface Head {
+  readonly path: string;
+  readonly revision: number;
+  readonly clusterId: string;
+  readonly timeMs: number;
+}
+
+/** A directory's backups or one file, newest first, and what speaks against trusting that order. */
+export async function listBackups(
   directory: string,
   { open, found: live }: DirectorySearch,
-): Promise<{ readonly files: readonly string[]; readonly doubts: string[] }> {
+): Promise<{ readonly files: readonly Head[]; readonly doubts: string[] }> {
   const doubts: string[] = [];
-  const found: { path: string; revision: number; clusterId: string; timeMs: number }[] = [];
-  for (const path of await candidatesIn(directory)) {
+  const found: Head[] = [];
+  for (const path of isBackupDirectory(directory) ? await candidatesIn(directory) : [directory]) {
     const mtimeMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
     const head = await headerOf(path, open).catch(noteIn(doubts));
     // A copy changes a file's time, so that counts only if the backup records none.
@@ -161,7 +169,7 @@ async function listBackups(
   if (ahead) doubts.push(`${ahead.path} has a higher revision than the store.`);
   const early = found.find(({ timeMs }, i) => timeMs < (found[i + 1]?.timeMs ?? 0));
   if (early) doubts.push(`${early.path} is older than a backup with a lower revision.`);
-  return { files: found.map(({ path }) => path), doubts };
+  return { files: found, doubts };
 }
 
 /** Reads only the start of a file in keelson's format. Others must be converted. */

@@ -1,14 +1,22 @@
 /**
- * Picks the deletion that is likely the accident, and says why it might not be. The pick ignores
- * which keys exist now, so that a repeat after an interruption makes the same one.
+ * For a command without a selection: picks the deletion that is likely the accident, and says why it
+ * might not be. A deletion counts in full until it is undone, so a repeat makes the same pick.
  */
-import { flagOf, GAP_MAX, sizeOf, weightOf, type Deletion, type Removal } from './deletions';
+import {
+  GAP_MAX,
+  isNoise,
+  isReaction,
+  sizeOf,
+  weightOf,
+  type Deletion,
+  type Removal,
+} from './deletions';
 import type { Span } from './past';
 
 /** A deletion is routine if another is over this many times as large. */
 export const ROUTINE_FACTOR = 10;
 /** A script's deletes are this close, however many revisions other clients write meanwhile. */
-const CLOSE_MS = 20_000;
+export const CLOSE_MS = 20_000;
 /** Twice the share of its age by which a revision's time can be late. */
 const TIME_ERROR = 1 / 30;
 /**
@@ -24,8 +32,8 @@ export interface Circumstances {
   readonly exists: (id: string) => boolean;
   /** A revision's coarse time, in milliseconds since 1970. */
   readonly timeOf: (revision: number) => number | undefined;
-  /** The scope is a namespace that does not exist. */
-  readonly needsNamespace: boolean;
+  /** The scope's Namespace or CRD does not exist. */
+  readonly needsParent: boolean;
 }
 
 /** The choice is plain if there is no doubt. */
@@ -69,23 +77,39 @@ export function splitAtPauses(
   });
 }
 
-/** Chooses a missing namespace's deletion, or else the latest that is not routine. */
-export function choose(deletions: readonly Deletion[], known: Circumstances): Choice | undefined {
+/** Leaves out the deletions that are undone, except the one that a repeated command has undone. */
+function candidatesIn(deletions: readonly Deletion[]): Deletion[] {
+  const open = deletions.filter((each) => !isUndone(each));
+  const last = deletions.findLast(({ removals }) => sizeOf(removals) > 0);
+  if (last === undefined || !isUndone(last)) return open;
+  const limit = last.kind === 'termination' ? Infinity : weightOf(last.removals);
+  const isRoutine = ({ removals }: Deletion): boolean =>
+    sizeOf(removals) === 0 || weightOf(removals) * ROUTINE_FACTOR < limit;
+  return open.every(isRoutine) ? [...open, last].sort((a, b) => a.to - b.to) : open;
+}
+
+/** Whether a deletion's keys have returned, apart from those that need not. */
+function isUndone(deletion: Deletion): boolean {
+  const isOpen = (it: Removal): boolean =>
+    !it.isUndone && it.role !== 'routine' && !isNoise(it) && !isReaction(deletion, it);
+  return deletion.removals.some((it) => it.isUndone) && !deletion.removals.some(isOpen);
+}
+
+/** Chooses a missing parent's deletion, or else the latest that is not routine. */
+export function choose(all: readonly Deletion[], known: Circumstances): Choice | undefined {
+  const deletions = candidatesIn(all);
   const missing = ({ removals }: Deletion): Removal[] => removals.filter(known.isMissing);
   const doubt = (rival: Deletion | undefined, text: string): Doubt[] =>
-    rival === undefined ? [] : [{ rival, text: `${text} (${flagOf(rival)}).` }];
-  const namespaces = deletions.filter(({ kind }) => kind === 'namespace');
-  const namespace = namespaces.at(-1);
+    rival === undefined ? [] : [{ rival, text: `${text} (--since ${rival.from}).` }];
+  const terminations = deletions.filter(({ kind }) => kind === 'termination');
+  const parent = terminations.at(-1);
   const isLast = (deletion: Deletion): boolean =>
     !deletions.some((each) => each.to > deletion.to && sizeOf(each.removals) > 0);
-  if (namespace !== undefined && (known.needsNamespace || isLast(namespace))) {
-    const rival = namespaces.findLast((each) => each !== namespace && weightOf(missing(each)) > 0);
-    const later = deletions.findLast((it) => it.to > namespace.to && sizeOf(missing(it)) > 0);
-    const doubts = [
-      ...doubt(later, PASSED_OVER),
-      ...doubt(rival, 'The namespace was also deleted earlier'),
-    ];
-    return { chosen: namespace, doubts };
+  if (parent !== undefined && (known.needsParent || isLast(parent))) {
+    const rival = terminations.findLast((each) => each !== parent && weightOf(missing(each)) > 0);
+    const later = deletions.findLast((it) => it.to > parent.to && sizeOf(missing(it)) > 0);
+    const doubts = [...doubt(later, PASSED_OVER), ...doubt(rival, 'It was also deleted earlier')];
+    return { chosen: parent, doubts };
   }
   const largest = deletions.reduce((most, each) => Math.max(most, weightOf(each.removals)), 0);
   const large = deletions.filter((each) => weightOf(each.removals) * ROUTINE_FACTOR >= largest);
@@ -120,7 +144,7 @@ export function laterThan(revision: number, deletions: readonly Deletion[]): Del
 }
 
 /** Whether one script may have written both the revision `end` and the later `start`. */
-export function isClose(end: number, start: number, timeOf: Circumstances['timeOf']): boolean {
+function isClose(end: number, start: number, timeOf: Circumstances['timeOf']): boolean {
   return start - end <= GAP_MAX || (timeOf(start) ?? Infinity) - (timeOf(end) ?? 0) <= CLOSE_MS;
 }
 
@@ -137,12 +161,15 @@ export function closeBy(
   let { from, to } = chosen;
   let keys = 0;
   for (const each of [...deletions.slice(0, at).reverse(), ...deletions.slice(at + 1)]) {
-    const isAlike = chosen.kind === 'namespace' || each.kind === chosen.kind;
+    const isAlike = chosen.kind === 'termination' || each.kind === chosen.kind;
     if (!isAlike && each.removals.length === 1) continue;
     if (!(each.to < from ? isClose(each.to, from, timeOf) : isClose(to, each.from, timeOf)))
       continue;
     // A key that was created meanwhile was not on the script's list.
-    const count = weightOf(each.removals.filter((it) => isMissing(it) && it.createRevision < from));
+    const listed = each.removals.filter((it) => isMissing(it) && it.createRevision < from);
+    // A parent takes its owned objects itself, but a loop of deletes takes them like any other.
+    const owned = chosen.kind === 'termination' ? [] : listed.filter((it) => it.role === 'owned');
+    const count = weightOf(listed) + owned.length;
     if (count === 0) continue;
     keys += count;
     from = Math.min(from, each.from);
@@ -176,10 +203,4 @@ export function unfinishedAt(
     }
   }
   return isSeveral ? { from, to } : undefined;
-}
-
-/** Whether a run may have begun before the oldest revision, as a loop over older keys. */
-export function mayBeCutOff({ kind, from, removals }: Deletion, oldestRevision: number): boolean {
-  const isNear = oldestRevision > 1 && from - oldestRevision < GAP_MAX;
-  return kind === 'run' && isNear && removals.some((each) => each.createRevision < oldestRevision);
 }

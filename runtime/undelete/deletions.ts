@@ -1,7 +1,7 @@
 /**
  * Groups a history's deletes into deletions. A deletion is one revision that deletes several keys,
  * a run of single deletes with no write between them, or all that happens while the scope's
- * Namespace terminates.
+ * parent terminates.
  */
 import type { Span } from './past';
 import type { RevisionSet } from './revision-set';
@@ -13,15 +13,19 @@ export interface Removal {
   /** The revisions of the deleted version. */
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Pods, owned objects and keys of a lost lease are `routine`. */
-  readonly role: 'data' | 'routine' | 'lock' | 'event';
+  /** Controllers replace what is `routine`. A `leaseGone` key may have expired. */
+  readonly role: 'data' | 'owned' | 'leaseGone' | 'routine' | 'lock' | 'event';
   /** A finalizer still holds the object, which got its `deletionTimestamp` at `revision`. */
   readonly isHeld: boolean;
   /** When the key went, if `revision` is that of its earlier `deletionTimestamp`. */
   readonly releasedAt?: number;
+  /** A checksum of the object's uid, or else of the value. */
+  readonly print: number;
+  /** The key was later created again as it was. */
+  isUndone: boolean;
 }
 
-/** From a Namespace's `deletionTimestamp` to its removal. */
+/** From a parent's `deletionTimestamp` to its removal. */
 export interface Termination extends Span {
   /** The start is compacted. */
   readonly isCutOff: boolean;
@@ -30,7 +34,7 @@ export interface Termination extends Span {
 }
 
 export interface Deletion extends Span {
-  readonly kind: 'batch' | 'run' | 'namespace';
+  readonly kind: 'batch' | 'run' | 'termination';
   readonly removals: readonly Removal[];
 }
 
@@ -60,7 +64,7 @@ export function groupDeletions(
       open.to = Math.max(open.to, revision);
     } else {
       const { from = revision, to = revision } = termination ?? {};
-      const kind = termination ? 'namespace' : isSingle ? 'run' : 'batch';
+      const kind = termination ? 'termination' : isSingle ? 'run' : 'batch';
       deletions.push({ kind, from, to, removals: [removal] });
     }
   }
@@ -80,6 +84,11 @@ export function sizeOf(removals: readonly Removal[]): number {
 /** Whether the key is a lock or an Event, which come and go all the time. */
 export function isNoise({ role }: Pick<Removal, 'role'>): boolean {
   return role === 'lock' || role === 'event';
+}
+
+/** Whether a controller created the key while its parent terminated. */
+export function isReaction({ kind, from }: Deletion, { createRevision }: Removal): boolean {
+  return kind === 'termination' && createRevision >= from;
 }
 
 /** The flag that selects these revisions. */

@@ -6,7 +6,14 @@ import type { KeyValue, Kv, Revision } from '../../store';
 import { iterateRange } from '../../store/client';
 import type { StoreTuning } from '../../store/tuning';
 import { batchesOf } from './batches';
-import { hasObjects, hasOnlyObjects, isInScope, mayBeInScope, type Scope } from './kubernetes';
+import {
+  hasObjects,
+  hasOnlyObjects,
+  isInScope,
+  mayBeInScope,
+  parentOf,
+  type Scope,
+} from './kubernetes';
 import type { Change, Past, Span, Stored } from './past';
 
 /** The calls that read the past. A watch may end once it has reached the present. */
@@ -64,8 +71,8 @@ export class History implements Past {
 
   async *keysAt(revision: number, values: 'all' | 'objects'): AsyncGenerator<Stored> {
     const { scope } = this;
-    // A namespace is a small part of its range, so its values are fetched one by one.
-    const isSparse = scope.namespace !== undefined;
+    // A namespace or a CRD is a small part of its range, so its values are fetched one by one.
+    const isSparse = parentOf(scope) !== undefined;
     const keysOnly = isSparse || (values === 'objects' && !hasObjects(scope));
     const listed = iterateRange(this.#kv, scope.range, {
       revision: revision as Revision,

@@ -4,13 +4,13 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyValue, Kv, Revision } from '../../store';
 import { unlessForbidden } from './forbidden';
 import type { History } from './history';
-import { isTerminating, metadataOf, namespaceKeyOf } from './kubernetes';
+import { isControllerMade, isTerminating, metadataOf, namespaceKeyOf } from './kubernetes';
 import type { LeaseObstacle } from './leases';
 import type { Survey } from './survey';
 import { intactVersion, type Version } from './versions';
 
 /** A put that requires the key to be at `modRevision`, which is 0 for an absent key. */
-export type Write = Pick<KeyValue, 'key' | 'value' | 'leaseId' | 'modRevision'>;
+export type Write = Pick<Version, 'key' | 'value' | 'leaseId' | 'modRevision' | 'aliveAt'>;
 
 /** Why a key is not written. */
 export type Skip =
@@ -40,13 +40,15 @@ export interface JudgeOptions {
   readonly obstacleOf: LeaseObstacle;
   /** The user has named a point in time, and so asked for the values of that time. */
   readonly allowsOlder: boolean;
+  /** Each version is its key's last, and only the keys that are absent now were asked for. */
+  readonly isSince: boolean;
   readonly overwrite?: boolean | undefined;
   readonly withoutLease?: boolean | undefined;
 }
 
 /** Returns the function that judges a version. It changes nothing. */
 export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judgement> {
-  const { kv, history, obstacleOf } = options;
+  const { kv, history, obstacleOf, isSince } = options;
   const { scope } = history;
   const namespaces = new Map<string, Promise<boolean>>();
   const isNamespaceTerminating = (key: Uint8Array | undefined): Promise<boolean> | false => {
@@ -63,23 +65,25 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     if (now !== undefined && equalBytes(now.value, old.value)) {
       return { skip: 'same', isLoss: false };
     }
-    const obstacle = await obstacleOf(old);
+    const obstacle = await obstacleOf(old, old.aliveAt);
     // No flag brings a lock back, and its holder would have released it anyway.
     if (obstacle === 'lock') return { skip: 'lock', isLoss: false };
     const isKept = now !== undefined && isUpdate(now, old) && !isTerminating(scope, now);
     if (isKept && !options.allowsOlder) return { skip: 'updated', isLoss: false };
     if (now !== undefined && options.overwrite !== true) {
-      if (isTerminating(scope, now)) return lost('held');
-      return { skip: 'exists', isLoss: isReplacement(now, old, options) };
+      const isMade = isControllerMade(scope, now);
+      if (isTerminating(scope, now)) return { skip: 'held', isLoss: !(isSince && isMade) };
+      return { skip: 'exists', isLoss: !isSince && !isMade && isReplacement(now, old, options) };
     }
-    const isOlder = await hadLaterValue(old, now !== undefined, options);
+    const isOlder = !isSince && (await hadLaterValue(old, now !== undefined, options));
     if (isOlder && !options.allowsOlder) return lost('rewritten');
     if (await isNamespaceTerminating(namespaceKeyOf(scope, old))) return lost('inTerminating');
     if (obstacle === 'leaseNamed') return lost(obstacle);
     if (obstacle && options.withoutLease !== true) return lost(obstacle);
     const modRevision = now?.modRevision ?? (0 as Revision);
     const leaseId = obstacle ? NO_ID : old.leaseId;
-    return { write: { key: old.key, value: old.value, leaseId, modRevision }, isOlder };
+    const { key, value, aliveAt } = old;
+    return { write: { key, value, leaseId, modRevision, aliveAt }, isOlder };
   };
 }
 

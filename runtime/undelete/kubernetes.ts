@@ -4,14 +4,23 @@ import type { Json } from '../../apiserver/machinery/object';
 import { FieldReader, isProtobuf } from '../../apiserver/schema';
 import { equalBytes, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import type { KeyRange, KeyValue } from '../../store';
-import { overlapping } from '../../store/key-range';
+import { isInRange, overlapping } from '../../store/key-range';
 
-/** The keys to restore: those of `range`, and of `namespace` if that is set. */
+/** The keys to restore: those of `range`, and of `namespace` or `crd` if that is set. */
 export interface Scope {
   readonly range: KeyRange;
   /** The prefix of Kubernetes' keys, such as `/registry/`. */
   readonly registry: string;
   readonly namespace?: string | undefined;
+  /** A CustomResourceDefinition's name, such as `widgets.example.com`. */
+  readonly crd?: string | undefined;
+}
+
+/** The Namespace or CustomResourceDefinition of a scope, whose deletion takes all its other keys. */
+export interface Parent {
+  readonly key: string;
+  /** For messages, such as `Namespace shop`. */
+  readonly title: string;
 }
 
 type Pair = Pick<KeyValue, 'key' | 'value'>;
@@ -38,22 +47,55 @@ const ENCRYPTED: Metadata = {
 /** The resources of the claims on cluster IPs and node ports. */
 const CLAIM = /^(ipaddresses|ranges)\//;
 
+const CRDS = 'apiextensions.k8s.io/customresourcedefinitions/';
+/** Kubernetes' controllers keep these in every namespace. */
+const STANDARD = /^(configmaps\/[^/]+\/kube-root-ca\.crt|serviceaccounts\/[^/]+\/default)$/;
+
 function pathOf({ registry }: Scope, { key }: Pick<Pair, 'key'>): string {
   const text = Buffer.from(key).toString();
   return text.startsWith(registry) ? text.slice(registry.length) : '';
 }
 
-/** Whether a pair is the scope's own Namespace object. */
-export function isOwnNamespace(scope: Scope, pair: Pair): boolean {
-  return scope.namespace !== undefined && pathOf(scope, pair) === `namespaces/${scope.namespace}`;
+/** Undefined for a key or a prefix. */
+export function parentOf({ registry, namespace, crd }: Scope): Parent | undefined {
+  if (crd !== undefined) return { key: `${registry}${CRDS}${crd}`, title: `CRD ${crd}` };
+  if (namespace === undefined) return undefined;
+  return { key: `${registry}namespaces/${namespace}`, title: `Namespace ${namespace}` };
 }
 
-/** Whether a pair of the scope's range also belongs to its namespace, if it has one. */
+/** Whether a pair is the scope's parent. */
+export function isParent(scope: Scope, pair: Pair): boolean {
+  return parentOf(scope)?.key === Buffer.from(pair.key).toString();
+}
+
+/** Whether a pair of the scope's range also belongs to its parent, if it has one. */
 export function isInScope(scope: Scope, pair: Pair): boolean {
-  if (scope.namespace === undefined || isOwnNamespace(scope, pair)) return true;
+  if ((scope.namespace ?? scope.crd) === undefined || isParent(scope, pair)) return true;
   const path = pathOf(scope, pair);
+  if (scope.crd !== undefined) return path.startsWith(objectsPathOf(scope.crd));
   const namespace = CLAIM.test(path) ? metadataOf(scope, pair)?.parentNamespace : namespaceOf(path);
   return namespace === scope.namespace;
+}
+
+/** The objects of `widgets.example.com` are below `example.com/widgets/`. */
+function objectsPathOf(crd: string): string {
+  const [plural, ...group] = crd.split('.');
+  return `${group.join('.')}/${plural}/`;
+}
+
+/** A range with all of the scope's keys, apart from its parent. */
+export function objectsRange({ range, registry, crd }: Scope): KeyRange {
+  if (crd === undefined) return range;
+  const start = utf8(`${registry}${objectsPathOf(crd)}`);
+  return { start, end: prefixRangeEnd(start) };
+}
+
+/** The name of the CRD with this key, if the scope leaves out its objects. */
+export function crdWithoutObjects(scope: Scope, key: Uint8Array): string | undefined {
+  const path = pathOf(scope, { key });
+  if (!path.startsWith(CRDS)) return undefined;
+  const crd = path.slice(CRDS.length);
+  return isInRange(objectsRange({ ...scope, crd }).start, scope.range) ? undefined : crd;
 }
 
 /** Like {@link isInScope}, but also true if only the value can tell. */
@@ -103,9 +145,25 @@ export function isEvent(scope: Scope, key: Uint8Array): boolean {
   return pathOf(scope, { key }).startsWith('events/');
 }
 
-/** Whether a key is of a resource that controllers delete and replace as a matter of course. */
+/** Whether a key is one that controllers delete and replace as a matter of course. */
 export function isReplaceable(scope: Scope, key: Uint8Array): boolean {
-  return /^(events|leases|pods|endpointslices|services\/endpoints)\//.test(pathOf(scope, { key }));
+  const path = pathOf(scope, { key });
+  return (
+    /^(events|leases|pods|endpointslices|services\/endpoints)\//.test(path) ||
+    isStandard(scope, key)
+  );
+}
+
+/** Whether a controller creates the key again as soon as it is deleted. */
+export function isStandard(scope: Scope, key: Uint8Array): boolean {
+  return STANDARD.test(pathOf(scope, { key }));
+}
+
+/** Whether an object is one that Kubernetes' own controllers create. */
+export function isControllerMade(scope: Scope, pair: Pair): boolean {
+  const isWorkload = /^(pods|replicasets|controllerrevisions)\//.test(pathOf(scope, pair));
+  if (!isWorkload) return isReplaceable(scope, pair.key);
+  return (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0;
 }
 
 /** Whether a key is a Service's. */

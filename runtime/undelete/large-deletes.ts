@@ -4,7 +4,7 @@ import { parseBytes } from '../../base/encoding/key-text';
 import type { KeyRange } from '../../store';
 import { overlapping, subtractRanges } from '../../store/key-range';
 import type { ClusterLoad } from '../../store/load/cluster-load';
-import type { Scope } from './kubernetes';
+import { objectsRange, parentOf, type Scope } from './kubernetes';
 import type { Span } from './past';
 
 /** A row of `keelson top`. */
@@ -36,7 +36,7 @@ export function senderOf(
 
 /** Whether a delete took only keys of the scope, so that its size says how many are lost. */
 export function isWithin({ range }: KnownDelete, scope: Scope): boolean {
-  if (scope.namespace !== undefined || !/(\*|^\(all keys\))$/.test(range)) return false;
+  if (parentOf(scope) !== undefined || !/(\*|^\(all keys\))$/.test(range)) return false;
   return subtractRanges(rangeOf(range), [scope.range]).length === 0;
 }
 
@@ -53,9 +53,9 @@ function mayTouch(text: string, scope: Scope): boolean {
   // The keys of a lease go by themselves, and their names are not listed.
   if (/^lease [\da-f]+$/.test(text)) return false;
   const namespace = /^namespace (\S+)$/.exec(text)?.[1];
-  if (namespace !== undefined) return mayHoldNamespace(scope, namespace);
+  if (namespace !== undefined) return scope.crd === undefined && mayHoldNamespace(scope, namespace);
   const range = rangeOf(text);
-  if (overlapping([range], scope.range).length === 0) return false;
+  if (overlapping([range], objectsRange(scope)).length === 0) return false;
   if (scope.namespace === undefined) return true;
   const start = Buffer.from(range.start).toString().slice(scope.registry.length);
   return mayHold(start, scope.namespace);

@@ -1,5 +1,5 @@
 /** Describes the deletions to choose from, and those whose keys are still missing. */
-import { flagOf, weightOf, type Deletion, type Removal } from './deletions';
+import { flagOf, isReaction, weightOf, type Deletion, type Removal } from './deletions';
 import { senderOf, type KnownDelete } from './large-deletes';
 import type { Span } from './past';
 import type { Selection, Source } from './selection';
@@ -7,6 +7,8 @@ import type { Selection, Source } from './selection';
 /** One row. `sample` has the ids of a few keys, and `flags` selects the deletion. */
 export interface Listed extends Span {
   readonly flags: string;
+  /** In a list to choose from: the `--since` that restores it and all later deletions. */
+  readonly since?: number;
   readonly keys: number;
   readonly weight: number;
   /** In ISO 8601. It is exact if there is a `sender`, and otherwise coarse. */
@@ -63,10 +65,10 @@ export function listChoice(
     .map(({ deletion }) => deletion);
   return [...new Set([choice.chosen, ...choice.rivals, ...largest, ...deletions.slice(-count)])]
     .sort((a, b) => a.to - b.to)
-    .map((each) => rowOf(origin, each, each.removals));
+    .map((each) => ({ ...rowOf(origin, each, each.removals), since: each.from }));
 }
 
-/** Counts each key that is not back once, except locks and what a namespace's end has created. */
+/** Counts each key that is not back once, except locks and what a parent's end has created. */
 export function listMissing(
   { meanwhile, origins, losses, unlisted, leaseNamed }: Records,
   isBack: (id: string) => boolean,
@@ -88,8 +90,7 @@ export function listMissing(
   for (const origin of origins) {
     const { found, isMissing } = origin.source;
     for (const deletion of found.deletions) {
-      const mayReturn = ({ role, createRevision }: Removal): boolean =>
-        role !== 'lock' && (deletion.kind !== 'namespace' || createRevision < deletion.from);
+      const mayReturn = (it: Removal): boolean => it.role !== 'lock' && !isReaction(deletion, it);
       const missing = deletion.removals.filter(
         (it) => isMissing(it) && isNew(it.id) && mayReturn(it),
       );

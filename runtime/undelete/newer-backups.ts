@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { bytesId } from '../../base/encoding/bytes';
 import { BackupPast, spanOf } from './backup';
 import type { DirectorySearch, Loss } from './backup-directory';
-import { isTerminating } from './kubernetes';
+import { isTerminating, parentOf } from './kubernetes';
 import { survey } from './survey';
 import { intactVersion, type Version } from './versions';
 
@@ -39,7 +39,7 @@ function addLastValues(
   return open(file, async (backup) => {
     const past = new BackupPast(backup, scope);
     const found =
-      scope.namespace === undefined
+      parentOf(scope) === undefined
         ? { terminations: [] }
         : await survey(past, spanOf(backup), obstacleOf);
     for await (const stored of past.lastVersions()) {

@@ -3,7 +3,7 @@
  * exactly the confirmed writes are applied, even if their history is compacted meanwhile.
  *
  *   sorted by  f64 createRevision · u32 count
- *   entry      f64 expected modRevision · lease id (8) · u32 keyLength · key · value
+ *   entry      f64 expected modRevision · lease id (8) · f64 aliveAt · u32 keyLength · key · value
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -15,10 +15,11 @@ import { batchesOf } from './batches';
 import type { Judgement, Skip, Write } from './judge';
 import {
   isEvent,
-  isOwnNamespace,
+  isParent,
   isService,
   isTerminating,
   metadataOf,
+  parentOf,
   placeOf,
   stageOf,
   type Place,
@@ -36,7 +37,7 @@ export type Verdict = 'create' | 'overwrite' | Skip | Remark;
 export interface PlanOptions {
   readonly kv: Pick<Kv, 'get' | 'list'>;
   readonly scope: Scope;
-  readonly needsNamespace: boolean;
+  readonly needsParent: boolean;
   readonly tuning?: StoreTuning | undefined;
   readonly judge: (old: Version) => Promise<Judgement>;
   /** `isLoss`: the user will lack something that they asked for. */
@@ -54,7 +55,7 @@ export interface Plan {
 /** Each planned object's owners by uid, with the place of those that are planned too. */
 type Owners = Map<string, Place | undefined>;
 
-const HEAD_BYTES = 20;
+const HEAD_BYTES = 28;
 
 /** Compares `versions` with the store, and changes nothing. The caller closes the sorter. */
 export async function makePlan(
@@ -64,7 +65,7 @@ export async function makePlan(
 ): Promise<Plan> {
   const { scope, report } = options;
   const owners: Owners = new Map();
-  let lacksNamespace = options.needsNamespace;
+  let lacksParent = options.needsParent;
   let count = 0;
   for await (const batch of batchesOf(versions, options.tuning)) {
     const judged = batch.map(async (each) => [each, await options.judge(each)] as const);
@@ -79,15 +80,15 @@ export async function makePlan(
       if (write.leaseId !== NO_ID && !isEvent(scope, key)) report('leased', key);
       if (isLate === true) report('late', key, true);
       if (isService(scope, key)) report('service', key);
-      lacksNamespace &&= !isOwnNamespace(scope, write);
+      lacksParent &&= !isParent(scope, write);
       for (const uid of metadataOf(scope, write)?.ownerUids ?? []) owners.set(uid, undefined);
       await sorter.add(...encode(write, createRevision, count++));
     }
   }
-  if (lacksNamespace) {
+  if (lacksParent) {
     throw new CommandError(
-      `Namespace ${scope.namespace} does not exist, and no version from before its deletion was ` +
-        'found. Check the name, or pass an earlier --revision or --backup.',
+      `${parentOf(scope)?.title} does not exist, and no version from before its deletion was ` +
+        'found. Check the name, or pass an earlier --since or --revision, or a --backup.',
     );
   }
   async function* writes(stage?: number): AsyncGenerator<Write> {
@@ -132,13 +133,14 @@ async function placeOwners(
   }
 }
 
-/** Whether the scope has a namespace that does not exist. Throws if that is terminating. */
-export async function isNamespaceAbsent(kv: Pick<Kv, 'get'>, scope: Scope): Promise<boolean> {
-  if (scope.namespace === undefined) return false;
-  const { keyValue } = await kv.get(utf8(`${scope.registry}namespaces/${scope.namespace}`));
+/** Whether the scope has a parent that does not exist. Throws if that is terminating. */
+export async function isParentAbsent(kv: Pick<Kv, 'get'>, scope: Scope): Promise<boolean> {
+  const parent = parentOf(scope);
+  if (parent === undefined) return false;
+  const { keyValue } = await kv.get(utf8(parent.key));
   if (keyValue === undefined || !isTerminating(scope, keyValue)) return !keyValue;
   throw new CommandError(
-    `Namespace ${scope.namespace} is still terminating, so its controller would delete the ` +
+    `${parent.title} is still terminating, so its controller would delete the ` +
       'objects again. Wait until it is gone, or remove the finalizers that hold it.',
   );
 }
@@ -150,15 +152,17 @@ function encode(write: Write, createRevision: number, count: number): [Buffer, B
   order.writeUInt32BE(count, 8);
   head.writeDoubleBE(write.modRevision);
   head.write(write.leaseId, 8, 'hex');
-  head.writeUInt32BE(write.key.length, 16);
+  head.writeDoubleBE(write.aliveAt, 16);
+  head.writeUInt32BE(write.key.length, 24);
   return [order, Buffer.concat([head, write.key, write.value])];
 }
 
 function decode(entry: Buffer): Write {
-  const keyEnd = HEAD_BYTES + entry.readUInt32BE(16);
+  const keyEnd = HEAD_BYTES + entry.readUInt32BE(24);
   return {
     modRevision: entry.readDoubleBE() as Revision,
     leaseId: entry.toString('hex', 8, 16),
+    aliveAt: entry.readDoubleBE(16),
     key: entry.subarray(HEAD_BYTES, keyEnd),
     value: entry.subarray(keyEnd),
   };

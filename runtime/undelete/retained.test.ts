@@ -7,8 +7,9 @@ import type { ReplicaConfig } from '../../store/replica';
 import { ReleaseJob } from '../../store/replica/maintenance/release-job';
 import { Reclaimer } from '../../store/state/reclaimer';
 import { ALL, at, put, remove } from '../../store/state/test-support';
-import { SimReplicas } from '../../store/test-support/sim-replicas';
+import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
 import { openRetained, type Retained } from './retained';
+import { revisionBefore, startOf, timeOf } from './times';
 
 const KEPT = { undeleteKeptMs: 60_000, historyKeptMs: 0 };
 
@@ -84,7 +85,7 @@ t.test('without a time, a compaction removes at once, and times are still known'
 });
 
 t.test('the member that reaches furthest is asked, and the next if it fails', async (t) => {
-  const { cluster, clock, run, open, lose, valueBefore } = await setUp(t, 3);
+  const { cluster, run, open, lose, valueBefore } = await setUp(t, 3);
   const [first, second, third] = cluster.members;
   const older = await lose('a');
   for (const member of [first, second]) await run(member!.replica!.kv.retained.erase());
@@ -94,13 +95,70 @@ t.test('the member that reaches furthest is asked, and the next if it fails', as
   cluster.kill(third!);
   t.equal(await valueBefore(retained, 'b', newer), 'value');
   t.equal(await valueBefore(retained, 'a', older), 'STORE_UNREACHABLE', 'not called compacted');
-  t.same(retained.absent, { names: [], mayReachFurther: false });
+  t.same(retained.absent, []);
   const rest = await open();
   t.equal(await valueBefore(rest, 'a', older), 'STORE_COMPACTED');
-  t.match(rest.absent, { names: { length: 1, 0: third!.address }, mayReachFurther: true });
-  const wallMs = clock.wallMs() + 3_600_000;
-  t.capture(clock, 'wallMs', () => wallMs);
-  t.notOk((await open()).absent.mayReachFurther, 'the others reach back an hour');
+  t.match(rest, { absent: { length: 1, 0: third!.address }, start: { isShort: true } });
+});
+
+t.test('history is short by the set time, or by the default if a member is absent', async (t) => {
+  const isShortAfter = async (minutes: number, undeleteKeptMs: number, isAbsent: boolean) => {
+    const { cluster, run, open, lose } = await setUp(t, 3, { undeleteKeptMs });
+    await lose('a');
+    for (const { replica } of cluster.members) await run(replica!.kv.retained.erase());
+    if (isAbsent) cluster.kill(cluster.members[2]!);
+    await cluster.leader();
+    const { replica } = cluster.members[0]!;
+    const reach = await run(replica!.kv.retained.reach());
+    const later = { ...reach, nowMs: reach.nowMs! + minutes * 60_000 };
+    t.ok((await open()).start.revision);
+    return startOf([{ reach: later, aheadMs: 0 }], isAbsent, 0).isShort;
+  };
+  t.ok(await isShortAfter(90, 6 * 3_600_000, true));
+  t.notOk(await isShortAfter(361, 6 * 3_600_000, true));
+  t.ok(await isShortAfter(30, 0, true));
+  t.notOk(await isShortAfter(0, 0, false));
+});
+
+t.test('a member shows no time for what it applied after a crash or an absence', async (t) => {
+  const { cluster, clock, run, wait, write, open } = await setUp(t, 3, {
+    undeleteKeptMs: 3_600_000,
+  });
+  const [first, second, third] = cluster.members;
+  const timeAt = async ({ replica }: SimMember, revision: number) =>
+    timeOf([{ reach: await run(replica!.kv.retained.reach()), aheadMs: 0 }], revision);
+  await wait(3_000);
+  cluster.kill(third!);
+  await cluster.leader();
+  const missed = await write(put('a', ''));
+  const missedMs = clock.wallMs();
+  await wait(60_000);
+  await cluster.start(third!);
+  await wait(5_000);
+  t.equal(await timeAt(third!, missed), undefined);
+  t.ok((await open()).timeOf(missed)! - missedMs <= 10_000, 'the others know it');
+  const unnoted = await write(put('b', ''));
+  for (const member of [first, second, third]) cluster.kill(member!);
+  await wait(60_000);
+  for (const start of ['first', 'second']) {
+    await cluster.startAll().then(() => wait(15_000));
+    const known = await write(put('c', ''));
+    const retained = await open();
+    t.same([retained.timeOf(unnoted), typeof retained.timeOf(known)], [undefined, 'number'], start);
+    t.ok(retained.revisionBefore({ timeMs: missedMs + 30_000, isOwnClock: true })! < unnoted);
+    for (const member of cluster.members) await cluster.stop(member);
+  }
+});
+
+t.test('a time leads to no later revision, whichever clock is ahead', (t) => {
+  const periods = [10, 20, 30, 40].map((revision) => ({ revision, timeMs: revision * 1_000 }));
+  const reach = { retainedRevision: at(1), eventsRevision: at(1), periods };
+  const before = (aheadMs: number, isOwnClock: boolean) =>
+    revisionBefore([{ reach, aheadMs }], { timeMs: 30_000, isOwnClock });
+  t.same([before(0, true), before(10_000, true), before(-10_000, true)], [20, 30, 10]);
+  t.same([before(10_000, false), before(-10_000, false)], [20, 10]);
+  t.equal(revisionBefore([], { timeMs: 0, isOwnClock: true }), undefined);
+  t.end();
 });
 
 t.test('an erasure removes the records, and then rewrites the files', async (t) => {

@@ -5,38 +5,38 @@ import type { Clock } from '../../base/ports/clock';
 import { clientAddressOf, isStoreError, storeError } from '../../store';
 import type { KeyRange, KvWatch, ListResult, Revision, WatchBatch } from '../../store';
 import type { EventPosition, Reach } from '../../store/retained';
-import { appliedBy } from '../../store/timeline';
 import { Questions, type KvClient } from '../../store/wire';
 import type { StoreAccess } from '../client/store-access';
-import { UNDELETE_KEPT_MS } from '../replica/history';
 import type { PastKv } from './history';
+import { grantByTimeToLive, type GrantOf } from './leases';
+import {
+  revisionBefore,
+  startOf,
+  timeOf,
+  type Dated,
+  type HistoryStart,
+  type Moment,
+} from './times';
 
 /** A cluster's past. The caller closes it. */
 export interface Retained {
   readonly clusterId: string;
   /** A `STORE_COMPACTED` error names the oldest retained revision as `compactRevision`. */
   readonly kv: PastKv;
-  /** The oldest revision whose events can be read; undefined if only older releases responded. */
-  readonly oldestRevision: number | undefined;
+  readonly start: HistoryStart;
   /** The time by which a revision was written. It can be late by a sixtieth of its age, or 10 s. */
   readonly timeOf: (revision: number) => number | undefined;
-  /** The members that were not reached, or have no leader. */
-  readonly absent: Absent;
+  /** The last revision that is known to be older; undefined if only 0.7.0 or older responded. */
+  readonly revisionBefore: (moment: Moment) => number | undefined;
+  readonly grantOf: GrantOf;
+  /** The members that were not reached, or have no leader, each with its address. */
+  readonly absent: readonly string[];
   readonly close: () => void;
-}
-
-/** Members that could not be asked for their history. */
-export interface Absent {
-  /** Each with its address. */
-  readonly names: readonly string[];
-  /** The others have less than a member keeps by default. */
-  readonly mayReachFurther: boolean;
 }
 
 type Access = Pick<StoreAccess, 'network' | 'endpoints'>;
 
 const REACH_TIMEOUT_MS = 5_000;
-const CLOCK_SKEW_MS = 60_000;
 /** A page may wait for the sweep of a large delete. */
 const PAGE_TIMEOUT_MS = 5 * 60_000;
 
@@ -52,7 +52,8 @@ export async function openRetained(
     const member = new Member({ network, clock, address, expectedClusterId: clusterId });
     const reach = await member.reach();
     if (reach !== undefined || member.isOlderRelease) answered.add(member.memberId);
-    return reach === undefined ? [] : [{ member, reach }];
+    if (reach === undefined) return [];
+    return [{ member, reach, aheadMs: (reach.nowMs ?? clock.wallMs()) - clock.wallMs() }];
   };
   const given = (await Promise.all(endpoints.map(ask))).flat();
   const { members: listed } = await client.memberList();
@@ -63,33 +64,44 @@ export async function openRetained(
   const sources = [...given, ...(await Promise.all(others.map(ask))).flat()];
   sources.sort((a, b) => a.reach.retainedRevision - b.reach.retainedRevision);
   const members = sources.map(({ member }) => member);
-  const names = listed
+  const absent = listed
     .filter((each) => !answered.has(each.memberId) && clientAddressOf(each) !== '')
     .map((each) => `${each.name} at ${clientAddressOf(each)}`);
-  const best = sources[0]?.reach;
-  const oldestMs = (best && appliedBy(best.periods, best.retainedRevision)) ?? Infinity;
-  const isShort = clock.wallMs() - oldestMs < UNDELETE_KEPT_MS - CLOCK_SKEW_MS;
+  const newer = sources.filter(({ reach }) => reach.nowMs !== undefined).map((it) => it.member);
   return {
     clusterId,
-    absent: { names, mayReachFurther: names.length > 0 && isShort },
+    absent,
     kv: members.length === 0 ? client : new RetainedKv(client, members),
-    oldestRevision: sources[0]?.reach.eventsRevision,
-    timeOf: (revision) => earliestTime(sources, revision),
+    start: startOf(sources, absent.length > 0, clock.wallMs()),
+    timeOf: (revision) => timeOf(sources, revision),
+    revisionBefore: (moment) => revisionBefore(sources, moment),
+    grantOf: newer.length === 0 ? grantByTimeToLive(client) : grantsFrom(newer),
     close: () => members.forEach((member) => member.close()),
   };
 }
 
-interface Source {
+interface Source extends Dated {
   readonly member: Member;
-  readonly reach: Reach;
 }
 
-/** A member that was down has applied the revision later. The first period has no known start. */
-function earliestTime(sources: readonly Source[], revision: number): number | undefined {
-  const times = sources
-    .filter(({ reach }) => revision > (reach.periods[0]?.revision ?? Infinity))
-    .flatMap(({ reach }) => appliedBy(reach.periods, revision) ?? []);
-  return times.length === 0 ? undefined : Math.min(...times);
+/** The leases that are asked for in one turn share a request. */
+function grantsFrom(members: readonly Member[]): GrantOf {
+  let next: { leaseIds: string[]; revisions: Promise<readonly number[]> } | undefined;
+  const send = async (leaseIds: readonly string[]): Promise<readonly number[]> => {
+    await Promise.resolve();
+    next = undefined;
+    const request = { kind: 'leaseGrants', leaseIds } as const;
+    return (await askAny(members, (to) => to.ask(request, request.kind))).revisions;
+  };
+  return async (leaseId) => {
+    if (next === undefined) {
+      const leaseIds: string[] = [];
+      next = { leaseIds, revisions: send(leaseIds) };
+    }
+    const at = next.leaseIds.push(leaseId) - 1;
+    const revision = (await next.revisions)[at];
+    return revision === 0 ? undefined : revision;
+  };
 }
 
 type MemberOptions = Pick<
@@ -161,7 +173,7 @@ class RetainedKv implements PastKv {
   list(...[range, options]: Parameters<PastKv['list']>): Promise<ListResult> {
     const { revision = 0 as Revision, limit = 0 } = options ?? {};
     const request = { kind: 'retainedList', range, revision, limit } as const;
-    return this.#ask((to) => to.ask(request, 'list', PAGE_TIMEOUT_MS));
+    return askAny(this.#members, (to) => to.ask(request, 'list', PAGE_TIMEOUT_MS));
   }
 
   watch(...[range, options]: Parameters<PastKv['watch']>): KvWatch {
@@ -185,27 +197,32 @@ class RetainedKv implements PastKv {
     const revision = await end;
     for (let at: EventPosition = { revision: from, sub: 0 }; at.revision <= revision;) {
       const request = { kind: 'retainedEvents', ...filter, ...at } as const;
-      const page = await this.#ask((to) => to.ask(request, 'retainedEvents', PAGE_TIMEOUT_MS));
+      const page = await askAny(this.#members, (to) =>
+        to.ask(request, 'retainedEvents', PAGE_TIMEOUT_MS),
+      );
       const last = page.events.at(-1)?.keyValue.modRevision;
       at = page.next;
       if (last !== undefined) yield { kind: 'events', revision: last, events: page.events };
     }
     yield { kind: 'progress', revision };
   }
+}
 
-  /** A member that fails may be the only one with the revision, so its failure takes precedence. */
-  async #ask<T>(ask: (questions: Questions) => Promise<T>): Promise<T> {
-    let failure: unknown = storeError('STORE_UNREACHABLE', 'No member has the history');
-    for (const member of this.#members) {
-      try {
-        return await member.ask(ask);
-      } catch (error) {
-        const isFirst = member === this.#members[0];
-        if (isFirst) failure = error;
-        const isAnswer = hasCode(error, 'STORE_COMPACTED') || hasCode(error, 'STORE_AUTH_REFUSED');
-        if (!isStoreError(error) || (isFirst && isAnswer)) throw error;
-      }
+/** A member that fails may be the only one with the revision, so its failure takes precedence. */
+async function askAny<T>(
+  members: readonly Member[],
+  ask: (questions: Questions) => Promise<T>,
+): Promise<T> {
+  let failure: unknown = storeError('STORE_UNREACHABLE', 'No member has the history');
+  for (const member of members) {
+    try {
+      return await member.ask(ask);
+    } catch (error) {
+      const isFirst = member === members[0];
+      if (isFirst) failure = error;
+      const isAnswer = hasCode(error, 'STORE_COMPACTED') || hasCode(error, 'STORE_AUTH_REFUSED');
+      if (!isStoreError(error) || (isFirst && isAnswer)) throw error;
     }
-    throw failure;
   }
+  throw failure;
 }

@@ -1,12 +1,14 @@
 /** Turns the flags into the versions to put back, and says what is uncertain about them. */
 import { CommandError } from '../../base/failure';
-import { choose, closeBy, isClose, laterThan, mayBeCutOff, unfinishedAt } from './choice';
+import { choose, CLOSE_MS, closeBy, laterThan, unfinishedAt } from './choice';
 import type { Circumstances } from './choice';
-import { flagOf, sizeOf, weightOf, type Deletion, type Removal } from './deletions';
+import { flagOf, GAP_MAX, sizeOf, weightOf, type Deletion, type Removal } from './deletions';
+import type { Termination } from './deletions';
 import { isSingleKey } from './kubernetes';
 import { describeDelete, type KnownDelete } from './large-deletes';
 import type { Past, Span } from './past';
 import type { Survey } from './survey';
+import type { HistoryStart } from './times';
 import { versionsAt, versionsDeletedIn, type Version } from './versions';
 
 /** A store's or a backup's past, with its survey. */
@@ -15,8 +17,8 @@ export interface Source extends Circumstances {
   readonly found: Survey;
   /** The members' large deletes beyond this history, largest first. Undefined if none responded. */
   readonly compacted: readonly KnownDelete[] | undefined;
-  /** Whether a member that could not be asked is likely to have more of this history. */
-  readonly mayReachFurther: boolean;
+  /** It is before `found.from` for a user whose permission is younger than the history. */
+  readonly start: HistoryStart;
 }
 
 /** What the user has named. With neither, the command chooses. */
@@ -31,7 +33,12 @@ export interface Wish {
 export interface Selection extends Pick<Wish, 'deleted' | 'revision'> {
   readonly versions: AsyncIterable<Version>;
   /** Set if the command chose, with the deletions that speak against its choice. */
-  readonly choice?: { readonly chosen: Deletion; readonly rivals: readonly Deletion[] };
+  readonly choice?: {
+    readonly chosen: Deletion;
+    readonly rivals: readonly Deletion[];
+    /** Where the chosen deletion begins, with the deletes that are close to it. */
+    readonly since: number;
+  };
   /** Reasons why something else may be meant, so that `--yes` must not write. */
   readonly doubts: readonly string[];
   /** Reasons why the versions may be only a part of what is meant. */
@@ -41,12 +48,12 @@ export interface Selection extends Pick<Wish, 'deleted' | 'revision'> {
 }
 
 const BEGAN_EARLIER =
-  'The namespace began to terminate earlier, so this plan may lack objects or hold late ' +
+  'The namespace or CRD began to terminate earlier, so this plan may lack objects or hold late ' +
   'versions. Try an earlier --revision, or a --backup.';
-const ENDED_LATER = 'The namespace went on to terminate after these revisions.';
+const ENDED_LATER = 'The namespace or CRD went on to terminate after these revisions.';
 const DURING = 'This backup may be from during the deletion.';
 const AFTER = 'More keys were deleted before this backup was taken than since.';
-const CUT_OFF = 'This deletion may have begun in compacted history. Check a --backup.';
+const CUT_OFF = 'This deletion may have begun in compacted history.';
 
 /** Selects from the running store's history. */
 export function selectFromHistory(source: Source, { deleted, revision }: Wish): Selection {
@@ -59,7 +66,7 @@ export function selectFromBackup(source: Source, wish: Wish, store: Source): Sel
   const { found } = source;
   if ((wish.deleted ?? wish.revision) !== undefined) return selectFromHistory(source, wish);
   const termination = found.terminations.at(-1);
-  const hasEnded = termination !== undefined && found.deletions.at(-1)?.kind === 'namespace';
+  const hasEnded = termination !== undefined && found.deletions.at(-1)?.kind === 'termination';
   if (hasEnded && !termination.isCutOff && termination.from > found.from) {
     const isUnfinished = found.deletions.at(-1)?.removals.some(({ isHeld }) => isHeld);
     if (isUnfinished === true) return atRevision(source, termination.from - 1);
@@ -73,10 +80,10 @@ export function selectFromBackup(source: Source, wish: Wish, store: Source): Sel
 }
 
 /** Why the accident may be later than a backup that ends at `revision`. */
-function doubtsSince(revision: number, { past, found, needsNamespace }: Source): string[] {
+function doubtsSince(revision: number, { past, found, needsParent }: Source): string[] {
   const later = laterThan(revision, found.deletions);
   if (later !== undefined) return [`A later deletion exists (${inStore(later)}).`];
-  const isSeen = found.from <= revision + 1 || needsNamespace || isSingleKey(past.scope);
+  const isSeen = found.from <= revision + 1 || needsParent || isSingleKey(past.scope);
   return isSeen ? [] : [unseenDoubt({ from: revision + 1, to: found.from - 1 })];
 }
 
@@ -145,96 +152,116 @@ function atRevision({ past, found }: Source, revision: number): Selection {
   return { revision, versions, doubts: [], gaps: isLate ? [BEGAN_EARLIER] : [] };
 }
 
-function deletedIn({ past, found }: Source, { from, to }: Span): Selection {
+function deletedIn(source: Source, { from, to }: Span): Selection {
+  const { past, found } = source;
   if (to > found.to) {
     throw new CommandError(`Revision ${to} is in the future: the last is ${found.to}.`);
   }
-  if (from < found.from) {
-    throw new CommandError(
-      `History before revision ${found.from} is compacted. Nothing was changed. Restore from a ` +
-        '--backup that has it.',
-    );
-  }
-  const touched = (each: Span): boolean => each.from <= to && from <= each.to;
-  const ends = found.terminations.filter(touched);
-  const first = found.deletions.find(touched);
-  const isCutOff = from < to && first?.from === from && isRunCutOff(past, found, first);
+  if (from < found.from) throw compactedError(source, 'Restore from a --backup that has it.');
+  const ends = found.terminations.filter((each) => each.from <= to && from <= each.to);
   const gaps = [
     ...(ends.some((it) => it.isCutOff || it.from < from) ? [BEGAN_EARLIER] : []),
     ...(ends.some((it) => it.to > to) ? [ENDED_LATER] : []),
-    ...(isCutOff ? [CUT_OFF] : []),
   ];
   const deleted = { from, to };
   return { deleted, versions: versionsDeletedIn(past, found, deleted), doubts: [], gaps };
 }
 
+/** The error for a selection that begins before the history. */
+export function compactedError(source: Source, advice: string): CommandError {
+  return new CommandError(`${describeStart(source)} Nothing was changed. ${advice}`);
+}
+
+function describeStart({ found, start }: Source): string {
+  const isHidden = found.from > Math.max(start.revision ?? Infinity, 2);
+  const reason = isHidden
+    ? ', and only root or a user with a permission of that time may read it'
+    : '';
+  return `History before revision ${found.from} is compacted${reason}.`;
+}
+
+/** Throws for a parent whose `deletionTimestamp` cannot be seen. */
+export function refuseEncrypted(terminations: readonly Termination[]): void {
+  const encrypted = terminations.findLast(({ isEncrypted }) => isEncrypted);
+  if (encrypted === undefined) return;
+  throw new CommandError(
+    `The Namespace or CRD was removed at revision ${encrypted.to}. It is encrypted, so the start ` +
+      'of its termination cannot be seen. Pass a --revision from before that, or --backup.',
+  );
+}
+
 function likeliest(source: Source): Selection {
-  const { found } = source;
-  const encrypted = found.terminations.findLast(({ isEncrypted }) => isEncrypted);
-  if (encrypted !== undefined) {
-    throw new CommandError(
-      `The Namespace was removed at revision ${encrypted.to}. It is encrypted, so the start ` +
-        'of its termination cannot be seen. Pass a --revision from before that, or --backup.',
-    );
+  const { past, found } = source;
+  refuseEncrypted(found.terminations);
+  const last = found.deletions.at(-1);
+  if (last !== undefined && isSingleKey(past.scope)) {
+    return { ...deletedIn(source, last), choice: { chosen: last, rivals: [], since: last.from } };
   }
   const choice = choose(found.deletions, source);
   if (choice === undefined) throw nothingFound(source);
   const { chosen } = choice;
+  const rivals = choice.doubts.flatMap(({ rival }) => rival ?? []);
+  const since = closeBy(found.deletions, chosen, source)?.from ?? chosen.from;
+  const partial = partialDoubts(source, chosen);
   const named = deletedIn(source, chosen);
   return {
     ...named,
-    choice: { chosen, rivals: choice.doubts.flatMap(({ rival }) => rival ?? []) },
-    doubts: [...choice.doubts.map(({ text }) => text), ...compactedDoubts(source, chosen)],
-    gaps: [...new Set([...named.gaps, ...gapsOfGuess(source, chosen)])],
+    choice: { chosen, rivals, since },
+    doubts: [...choice.doubts.map(({ text }) => text), ...unseenDoubts(source, chosen), ...partial],
+    gaps: [...named.gaps, ...partial],
   };
 }
 
 /** Why a deletion that the user has not named may be only a part of the accident. */
-export function gapsOfGuess(source: Source, chosen: Deletion): string[] {
-  const gaps = isRunCutOff(source.past, source.found, chosen) ? [CUT_OFF] : [];
-  const timeOf = (revision: number): number | undefined => {
-    const known = source.compacted?.find((it) => it.revision === revision);
-    return known === undefined ? source.timeOf(revision) : Date.parse(known.time);
-  };
-  const before = source.compacted?.find(({ revision }) => isClose(revision, chosen.from, timeOf));
-  if (before !== undefined && chosen.kind !== 'namespace' && !isSingleKey(source.past.scope)) {
-    gaps.push(
-      `A delete just before is compacted, and needs a --backup: ${describeDelete(before)}.`,
-    );
-  }
+export function partialDoubts(source: Source, chosen: Deletion): string[] {
+  if (isSingleKey(source.past.scope)) return [];
+  const doubts = mayBeCutOff(source, chosen) ? [CUT_OFF] : [];
   const near = closeBy(source.found.deletions, chosen, source);
-  if (near === undefined) return gaps;
+  if (near === undefined) return doubts;
   return [
-    ...gaps,
+    ...doubts,
     `Deletes close to this one may be part of it (${near.keys} more missing). For all of them, ` +
-      `pass ${flagOf(near)}.`,
+      `pass --since ${near.from}.`,
   ];
 }
 
-function isRunCutOff({ scope }: Past, found: Survey, deletion: Deletion): boolean {
-  return !isSingleKey(scope) && mayBeCutOff(deletion, found.from);
+/** The oldest revision that any user can see; undefined if the history is whole. */
+function cutOf({ found, start }: Source): number | undefined {
+  const oldest = Math.min(found.from, start.revision ?? Infinity);
+  return oldest > 2 ? oldest : undefined;
+}
+
+/** Whether a deletion of older keys follows the start of the history as closely as a script's. */
+function mayBeCutOff(source: Source, { kind, from, removals }: Deletion): boolean {
+  const oldest = cutOf(source);
+  if (oldest === undefined || kind === 'termination') return false;
+  const sinceStartMs = (source.timeOf(from) ?? NaN) - (source.start.timeMs ?? NaN);
+  const isNear = Number.isNaN(sinceStartMs) ? from - oldest < GAP_MAX : sinceStartMs <= CLOSE_MS;
+  return isNear && removals.some((each) => each.createRevision < oldest);
 }
 
 /** After a compaction, a prefix that is in use still has deletes: the routine ones. */
-function compactedDoubts(source: Source, chosen: Deletion): string[] {
-  const { past, found, compacted } = source;
-  if (found.from <= 1 || chosen.kind === 'namespace' || isSingleKey(past.scope)) return [];
+function unseenDoubts(source: Source, chosen: Deletion): string[] {
+  const { found, compacted } = source;
+  if (cutOf(source) === undefined || chosen.kind === 'termination') return [];
   const [largest] = compacted ?? [];
   const size = sizeOf(chosen.removals);
   if (largest !== undefined && largest.keys > size) {
     return [`A larger deletion is compacted, and needs a --backup: ${describeDelete(largest)}.`];
   }
-  if (source.mayReachFurther) return ['The accident may be in the history of an absent member.'];
+  if (source.start.isShort) {
+    return ['The history is shorter than the members are set to keep, and may lack the accident.'];
+  }
   // A member's list is for root only, and does not outlast a restart.
   const isShortLived = chosen.removals.every((each) => each.createRevision >= found.from);
   if (size > 1 || (compacted !== undefined && !isShortLived)) return [];
   return ['A delete of one key may be routine, and earlier history is compacted.'];
 }
 
-function nothingFound({ found, compacted = [] }: Source): CommandError {
+function nothingFound(source: Source): CommandError {
+  const { found, compacted = [] } = source;
   const parts = ['No deletion of such a key was found.'];
-  if (found.from > 1)
-    parts.push(`History before revision ${found.from} is compacted: try a --backup.`);
+  if (found.from > 1) parts.push(`${describeStart(source)} Try a --backup.`);
   if (compacted[0]) parts.push(`A member remembers ${describeDelete(compacted[0])}.`);
   return new CommandError(parts.join(' '));
 }

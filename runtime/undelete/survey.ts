@@ -2,17 +2,20 @@
  * Reads a scope's whole past once, and keeps what the choice, the plan and the result need of it:
  * which keys were deleted when, and which exist. It keeps no values.
  */
-import { bytesId } from '../../base/encoding/bytes';
+import { bytesId, utf8 } from '../../base/encoding/bytes';
+import { crc32 } from '../../base/encoding/crc32';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { KeyValue } from '../../store';
 import { groupDeletions, type Deletion, type Removal, type Termination } from './deletions';
 import {
   isEvent,
-  isOwnNamespace,
+  isParent,
   isReplaceable,
+  isStandard,
   isTerminating,
   metadataOf,
+  parentOf,
   type Scope,
 } from './kubernetes';
 import type { LeaseObstacle } from './leases';
@@ -47,21 +50,39 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
   const removals: Removal[] = [];
   const terminations: Termination[] = [];
   const present = new Map<string, number>();
+  const last = new Map<string, Removal>();
   const marks = new Map<Removal, number>();
   const writes = new RevisionSet();
   const noteWrite = (pair: KeyValue): void => {
     const revision = writeOf(scope, pair);
     if (revision >= span.from) writes.add(revision);
   };
+  const noteReturn = (pair: KeyValue): void => {
+    const removal = last.get(bytesId(pair.key));
+    if (removal === undefined || pair.createRevision <= removal.revision) return;
+    removal.isUndone ||= removal.print === printOf(scope, pair);
+  };
   const noteRemoval = async (stored: Stored, revision: number, isHeld: boolean): Promise<void> => {
     const { key, createRevision, modRevision } = stored.keyValue;
-    const role = await roleOf(scope, stored.keyValue, obstacleOf);
-    const removal = { id: bytesId(key), revision, createRevision, modRevision, role, isHeld };
+    const role = await roleOf(scope, stored.keyValue, isHeld ? span.to : revision - 1, obstacleOf);
+    const id = bytesId(key);
+    const print = printOf(scope, stored.keyValue);
+    const removal = {
+      id,
+      revision,
+      createRevision,
+      modRevision,
+      role,
+      isHeld,
+      print,
+      isUndone: false,
+    };
     removals.push(removal);
-    if (scope.namespace === undefined) return;
+    last.set(id, removal);
+    if (parentOf(scope) === undefined) return;
     const { keyValue, markedAt = revision } = await beforeTermination(scope, stored);
     if (markedAt < revision) marks.set(removal, Math.max(markedAt, span.from));
-    if (!isOwnNamespace(scope, stored.keyValue)) return;
+    if (!isParent(scope, stored.keyValue)) return;
     terminations.push({
       from: Math.max(markedAt, span.from),
       to: isHeld ? span.to : revision,
@@ -71,10 +92,13 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
   };
   for await (const change of past.changes(span, 'all')) {
     noteWrite(change.keyValue);
+    noteReturn(change.keyValue);
     if (change.kind === 'delete') await noteRemoval(change, change.revision, false);
   }
   for await (const stored of past.keysAt(span.to, 'objects')) {
     noteWrite(stored.keyValue);
+    // Other keys come without their values, and their puts were among the changes.
+    if (stored.keyValue.value.length > 0) noteReturn(stored.keyValue);
     const { markedAt } = await beforeTermination(scope, stored);
     if (markedAt !== undefined) await noteRemoval(stored, Math.max(markedAt, span.from), true);
     else present.set(bytesId(stored.keyValue.key), stored.keyValue.createRevision);
@@ -83,13 +107,12 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
   const dated = removals
     .map((each) => datedBy(marks.get(each) ?? each.revision, each, terminations))
     .sort((a, b) => a.revision - b.revision);
-  const last = new Map<string, Removal>();
   for (const removal of dated) last.set(removal.id, removal);
   const deletions = groupDeletions(dated, writes, terminations);
   return { ...span, deletions, last, present, terminations };
 }
 
-/** An object that was deleted before its namespace is no part of that, even if it went with it. */
+/** An object that was deleted before its parent is no part of that, even if it went with it. */
 function datedBy(markedAt: number, removal: Removal, ends: readonly Termination[]): Removal {
   const { revision } = removal;
   const isEarlier = ends.some(
@@ -105,18 +128,28 @@ function datedBy(markedAt: number, removal: Removal, ends: readonly Termination[
 function writeOf(scope: Scope, pair: KeyValue): number {
   const object = metadataOf(scope, pair);
   if (object === undefined) return pair.modRevision;
-  return object.ownerUids.length > 0 || pair.leaseId !== NO_ID ? 0 : pair.createRevision;
+  const isOwned = object.ownerUids.length > 0;
+  return isOwned || pair.leaseId !== NO_ID || isStandard(scope, pair.key) ? 0 : pair.createRevision;
+}
+
+/** An object returns in an earlier version than the one that was deleted, but with its uid. */
+function printOf(scope: Scope, pair: KeyValue): number {
+  const uid = metadataOf(scope, pair)?.uid ?? '';
+  // A small integer takes no heap of its own.
+  return crc32(uid === '' ? pair.value : utf8(uid)) >> 1;
 }
 
 /** How much a key's delete says about an accident. */
 export async function roleOf(
   scope: Scope,
   pair: KeyValue,
+  aliveAt: number,
   obstacleOf: LeaseObstacle,
 ): Promise<Removal['role']> {
   if (isEvent(scope, pair.key)) return 'event';
-  const obstacle = await obstacleOf(pair);
+  const obstacle = await obstacleOf(pair, aliveAt);
   if (obstacle === 'lock') return 'lock';
-  const isOwned = (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0;
-  return isOwned || isReplaceable(scope, pair.key) || obstacle === 'leaseGone' ? 'routine' : 'data';
+  if (isReplaceable(scope, pair.key)) return 'routine';
+  if (obstacle === 'leaseGone') return obstacle;
+  return (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0 ? 'owned' : 'data';
 }

@@ -24,6 +24,14 @@ export type AuthChange =
     }
   | { readonly kind: 'roleRevokePermission'; readonly role: string; readonly range: RangeOrKey };
 
+/** A change that was accepted, and the store's revision at that time. */
+export interface AuthStep {
+  readonly change: AuthChange;
+  readonly before: AuthTable;
+  readonly after: AuthTable;
+  readonly revision: number;
+}
+
 type UserChange = Extract<AuthChange, { readonly user: string }>;
 type RoleChange = Exclude<AuthChange, UserChange | { readonly kind: 'enable' | 'disable' }>;
 

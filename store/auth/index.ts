@@ -1,5 +1,5 @@
 /** Users, roles and permissions. Pure. */
-export { changeAuth, sortedNames, type AuthChange } from './auth-change';
+export { changeAuth, sortedNames, type AuthChange, type AuthStep } from './auth-change';
 export { authRefused, type AuthRefusal } from './auth-refusal';
 export {
   EMPTY_AUTH_TABLE,

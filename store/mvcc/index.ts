@@ -24,6 +24,8 @@ export {
   removeFromStateHash,
   type CurrentRecord,
 } from './current-column';
+export { decodeGrants, putGrants, type GrantsRecord } from './grants-record';
+export { decodeUntimed, putUntimed, type UntimedRecord } from './untimed-record';
 export { decodeRetained, putRetained, type RetainedRecord } from './retained-record';
 export { decodeHistory, putSuperseded } from './history';
 export { beginJournal, decodeJournal } from './journal';

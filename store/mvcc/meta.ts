@@ -15,6 +15,8 @@
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
  *   00 sweeping    see `sweep-queue.ts`
  *   00 retention   see `retained-record.ts`
+ *   00 grants      see `grants-record.ts`
+ *   00 untimed     see `untimed-record.ts`
  *   00 counts      see `counts-record.ts`
  *   00 unchecked   varint index: the state came as files then, and awaits its check (S75)
  *
@@ -61,6 +63,8 @@ export const META_KEYS = {
   retention: metaKey('retention'),
   unchecked: metaKey('unchecked'),
   counts: metaKey('counts'),
+  grants: metaKey('grants'),
+  untimed: metaKey('untimed'),
 } as const;
 
 /** The membership, as Raft's `ConfState` has it; the store only keeps it. */

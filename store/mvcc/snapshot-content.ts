@@ -72,6 +72,8 @@ export const SNAPSHOT_META = {
   retention: false,
   unchecked: false,
   counts: false,
+  grants: false,
+  untimed: false,
 } as const satisfies Record<keyof typeof META_KEYS, boolean>;
 
 /** A part of the engine whose records all go into a snapshot. */

@@ -9,7 +9,7 @@ import { bytesId } from '../../base/encoding/bytes';
 import type { Hash128 } from '../../base/encoding/hash128';
 import type { MemberTable } from '../../raft/service/member-table';
 import type { Alarms } from '../alarm';
-import type { AuthTable } from '../auth';
+import type { AuthStep, AuthTable } from '../auth';
 import type { Revision, WatchEvent } from '../kv';
 import { putAlarms } from './alarm-record';
 import { authDifferences } from './auth-record';
@@ -109,6 +109,8 @@ export class StagedState {
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
+  /** The changes that led to `auth`, in order. */
+  readonly authSteps: AuthStep[] = [];
   /** The auth table that the sink and the state hash have. */
   #writtenAuth: AuthTable;
   /** From the source. Most transactions compare a key, and then change it. */

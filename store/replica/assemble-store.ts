@@ -71,6 +71,7 @@ export interface AssemblyOptions {
   readonly formatGate?: FormatGate;
   readonly queuedWriteBytes?: number | undefined;
   readonly sessionsMax?: number | undefined;
+  readonly undeleteKeptMs?: number | undefined;
   readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
@@ -220,6 +221,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     turns,
     formatGate: options.formatGate ?? (() => undefined),
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
+    undeleteKeptMs: options.undeleteKeptMs ?? 0,
     limits,
   });
   const scheduler = new MaintenanceScheduler({

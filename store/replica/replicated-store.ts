@@ -53,10 +53,10 @@ import type {
 import type { RetainedHistory } from '../retained';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
-import { defragment } from './defragment';
 import type { FormatGate } from './format-gate';
 import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
+import { retainedHistory } from './retained-history';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
 import { checkMemberBytes, checkTxnLimits } from './proposals/request-limits';
@@ -91,6 +91,7 @@ export interface ReplicatedStoreOptions {
   readonly turns: MemberTurns;
   readonly formatGate: FormatGate;
   readonly sessionsMax: number;
+  readonly undeleteKeptMs: number;
   readonly limits: RequestLimits;
   /** The user that commands are authorized for; absent for a trusted client. */
   readonly caller?: Caller;
@@ -313,12 +314,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   get retained(): RetainedHistory {
-    return {
-      reach: () => this.#read({}, ({ retainer }) => Promise.resolve(retainer.reach())),
-      list: (request) => this.#read({}, ({ retained }) => retained.list(request)),
-      events: (request) => this.#read({}, ({ retained }) => retained.events(request)),
-      erase: () => defragment(this.#options.state),
-    };
+    return retainedHistory(this.#options, (use) => this.#read({}, use));
   }
 
   async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {

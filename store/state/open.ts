@@ -42,13 +42,12 @@ import {
   type LeaseRecord,
   type MemberTable,
   type PeerAddress,
-  type RetainedRecord,
 } from '../mvcc';
 import { DEFAULT_TUNING } from '../tuning';
 import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
 import { openCounts, type OpenedCounts } from './read/open-counts';
-import { openRetained } from './retained/open-retained';
+import { openRetained, type OpenedRetained } from './retained/open-retained';
 import type { StateStoreOptions } from './state-options';
 
 /** The parts of a state that are loaded into memory at open. */
@@ -69,7 +68,7 @@ export interface OpenedState {
 
 /** What a state that is to serve loads too. */
 export interface LoadedState extends OpenedState {
-  readonly retained: RetainedRecord;
+  readonly retained: OpenedRetained;
   readonly counts: OpenedCounts;
 }
 

@@ -13,15 +13,9 @@ import type { Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
 import type { Revision, Txn, TxnResult } from '../kv';
-import type { KeySelection, Lease } from '../lease';
-import {
-  makeEncoders,
-  META_KEYS,
-  type AppliedRecord,
-  type Configuration,
-  type MemberTable,
-  type SweepQueue,
-} from '../mvcc';
+import type { KeySelection } from '../lease';
+import { makeEncoders, META_KEYS } from '../mvcc';
+import type { AppliedRecord, Configuration, LeaseRecord, MemberTable, SweepQueue } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
@@ -147,7 +141,7 @@ export class StateStore {
     this.ranges = new RangeReader({ ...common, counter, changes });
     this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
     this.events = new EventReader(engine, this.#views, sweeper);
-    this.retained = new RetainedReader({ ...common, counter, changes, sweeper });
+    this.retained = new RetainedReader({ ...common, counter, changes, sweeper, retainer });
     this.removal = new Removal({ ...common, flusher, compactor, counter, sweeper, retainer });
     this.exports = new OpenExports({ ...common, reclaimer });
     this.fileSource = { ...common, retainer };
@@ -184,12 +178,12 @@ export class StateStore {
   }
 
   /** All leases, for a new leader's lessor. */
-  leases(): Iterable<Lease> {
+  leases(): Iterable<LeaseRecord> {
     return this.#source.leases.values();
   }
 
   /** One lease; undefined if there is none. */
-  lease(leaseId: string): Lease | undefined {
+  lease(leaseId: string): LeaseRecord | undefined {
     return this.#source.leases.get(leaseId);
   }
 
@@ -323,7 +317,7 @@ export class StateStore {
     for (let rest = entries; ;) {
       const batch = yield* stageBatch(rest, confState, this.#batchBase());
       const { records, outcome } = batch;
-      if (outcome.sweeps.length > 0) this.retainer.putSweepMark(records, batch.position.sweeps);
+      this.retainer.addTo(batch);
       const stall = faults('applyBeforeBatch');
       if (stall) yield () => stall;
       const sync = this.syncEveryBatch && (batch.changesRules || !this.#engine.syncSoon);

@@ -122,6 +122,7 @@ const NATIVE: {
   ],
   sizes: [false, true].map((isHistory) => ['member', { range, isHistory, startRevision: 0 }]),
   reach: [['cluster', {}]],
+  leaseGrants: [['cluster', { leaseIds: [] }]],
   retainedList: [['cluster', { range, revision, limit: 1 }]],
   retainedEvents: [['cluster', { range, revision: 2 as Revision, sub: 0, noPuts: false }]],
   optimisticPut: [['cluster', { key, value: key, expectedModRevision: revision, leaseId }]],

@@ -139,6 +139,8 @@ export type ClientBody =
   | { readonly kind: 'reach' }
   | ({ readonly kind: 'retainedList' } & RetainedListRequest)
   | ({ readonly kind: 'retainedEvents' } & RetainedEventsRequest)
+  /** Only to a replica whose reach has `nowMs`. */
+  | { readonly kind: 'leaseGrants'; readonly leaseIds: readonly string[] }
   /** Only to a replica whose hello has `hasLoad`. */
   | { readonly kind: 'load' }
   | { readonly kind: 'status' }
@@ -256,6 +258,7 @@ export type ServerBody =
   | ({ readonly kind: 'sizes' } & SizesPage)
   | ({ readonly kind: 'reach' } & Reach)
   | ({ readonly kind: 'retainedEvents' } & RetainedEventsPage)
+  | { readonly kind: 'leaseGrants'; readonly revisions: readonly number[] }
   | ({ readonly kind: 'load'; readonly members: readonly MemberAddress[] } & LoadReport)
   | { readonly kind: 'pong' }
   | { readonly kind: 'watchStarted'; readonly startRevision: Revision }

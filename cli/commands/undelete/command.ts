@@ -1,9 +1,11 @@
 /** Flags and help of `keelson undelete`. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { Span } from '../../../runtime/undelete/past';
+import { RealClock } from '../../../base/node';
 import { storeUserOptions } from '../../flags/flags';
 import { intervalMs, wholeNumber } from '../../flags/parsers';
 import type { UndeleteFlags } from './parts';
+import { parseSince } from './since-flag';
 import type * as Undelete from './undelete';
 
 const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
@@ -16,13 +18,21 @@ function span(text: string): Span {
 
 /** Adds `keelson undelete`. */
 export function registerUndelete(program: Command): void {
+  const since = new Option(
+    '--since <when>',
+    'restore the keys deleted since a duration ago (10m), a time (14:05) or a revision',
+  )
+    .argParser((text) => parseSince(text, new RealClock().wallMs()))
+    .conflicts(['deleted', 'revision', 'file']);
   const deleted = new Option('--deleted <n[-m]>', 'restore the keys that these revisions deleted');
   const command = program
     .command('undelete [key]')
     .description('Restore deleted keys from history or a backup.')
     .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
     .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
+    .option('--crd <name>', 'a CustomResourceDefinition and its objects')
     .option('--etcd-prefix <prefix>', "the prefix of Kubernetes' keys", '/registry')
+    .addOption(since)
     .addOption(deleted.argParser(span).conflicts('revision'))
     .option('--revision <n>', 'restore the keys that existed at this revision', revision)
     .option(
@@ -34,7 +44,7 @@ export function registerUndelete(program: Command): void {
     .option('--overwrite', 'also replace existing keys, unless they change after the plan')
     .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
     .option('--lease-named', "restore keys named after their lease, if they are not an election's")
-    .option('-y, --yes', 'apply the plan without asking, unless several deletions could be meant')
+    .option('-y, --yes', 'apply the plan without asking; without a selection, only if that is sure')
     .option('--show <n>', 'keys to list in each group', wholeNumber(0, 10_000_000), 10)
     .option('--timeout <time>', 'wait for a full or unavailable store (default: 10m)', intervalMs)
     .option('--json', 'print JSON, and never ask')

@@ -29,7 +29,7 @@ t.test('--yes passes over no later delete, even if its key exists again', async 
   await s.fill(30).then(() => s.remove('/app/'));
   await s.put('/app/job');
   const last = await s.remove('/app/job');
-  t.match(await s.run(YES), { warnings: [`exists (--deleted ${last})`], failure: /Several/ });
+  t.match(await s.run(YES), { warnings: [`exists (--since ${last})`], failure: /Several/ });
   t.equal(await s.count(), 0);
   await s.put('/app/job', 'default');
   t.match(await s.run({ ...YES, overwrite: true }), { failure: /Several/ });
@@ -72,15 +72,17 @@ t.test('a pause ends a run of deletes, unless the times are too coarse', async (
 t.test('a member that could not be asked is named, and may have the accident', async (t) => {
   const s = await open(t);
   await s.fill(2);
-  s.parts.absent = { names: ['m2 at host:2'], mayReachFurther: true };
+  s.parts.absent = ['m2 at host:2'];
+  s.parts.start = { isShort: true };
   const revision = await s.put('/other');
   await s.put('/other').then(() => s.remove('/app/'));
   t.notOk((await s.run(APP, null))['warnings'], 'the history is whole');
   await s.kv.compact(revision);
   await t.rejects(s.run({ ...APP, revision: 2 }), { message: /compacted/ });
   t.match(s.lines.join('\n'), /Member m2 at host:2 .* reconnect/);
-  t.match(await s.run(YES), { warnings: [/Member m2/, /absent member/], failure: /Several/ });
-  s.parts.absent = { ...s.parts.absent, mayReachFurther: false };
+  t.match(await s.run(YES), { warnings: [/Member m2/, /shorter/], failure: /Several/ });
+  s.parts.start = { isShort: false, timeMs: 0 };
+  s.parts.timeOf = () => 3_600_000;
   t.same([(await s.run(YES)).failure, await s.count()], [undefined, 3]);
 });
 
@@ -151,6 +153,8 @@ t.test('--yes does not take a routine delete for a compacted accident', async (t
   for (let i = 0; i < 3; i++) await s.put('/other');
   await s.kv.compact(await s.kv.currentRevision());
   await s.remove('/app/');
+  s.parts.start = { isShort: false, timeMs: 0 };
+  s.parts.timeOf = () => 3_600_000;
   const withList = (range: string, keys = 100, revision = 4) => {
     s.parts.largeDeletes = () => Promise.resolve([known(range, keys, revision)]);
     return s.run(APP, null).then((report) => String(report['warnings']));
@@ -188,7 +192,7 @@ t.test('a key that was written again never gets its older value unasked', async 
   t.notOk((await s.run(YES)).failure);
   await s.put('/app/29', 'new');
   const again = await s.remove('/app/29');
-  t.match((await s.run(YES)).failure, 'Several');
+  t.match(await s.run(APP, null), { deleted: { to: again } }, 'the undone one is no rival');
   t.match(await s.run({ ...YES, deleted: { from: revision + 1, to: revision + 1 } }), {
     plan: { rewritten: { keys: ['/app/29'] } },
     missing: { count: 1, deletions: [{ flags: `--deleted ${again}` }] },
@@ -232,8 +236,9 @@ t.test("a loop that another client's writes split is not reported as restored", 
   t.notOk((await s.run(APP, null))['warnings'], 'far apart in revisions, and times are unknown');
   s.parts.timeOf = () => 5;
   const report = await s.run(YES);
-  t.match(report, { result: { restored: { count: 21 } }, missing: { count: 1 } });
-  t.match(report.failure, `pass --deleted ${from}-${to}`);
+  t.match(report, { missing: { count: 1 }, failure: `Pass --since ${from} ` });
+  t.equal(await s.count(), 11);
+  t.match(await s.run(APP), { result: { restored: { count: 21 } }, failure: `--since ${from}.` });
   t.notOk((await s.run({ ...YES, deleted: { from, to } })).failure);
   t.equal(await s.read('/app/b10'), 'secret');
 });
@@ -336,7 +341,8 @@ t.test('an object that was deleted before its namespace is a deletion of its own
   const marked = await s.put(key, terminating('p'));
   await s.put(NAMESPACE, terminating('n'));
   await s.remove(key).then(() => s.remove(NAMESPACE));
-  t.match(await s.run({ ...SHOP, yes: true }), {
+  t.match((await s.run({ ...SHOP, yes: true })).failure, `Pass --since ${marked} `);
+  t.match(await s.run(SHOP), {
     result: { restored: { count: 1 } },
     missing: { deletions: [{ flags: `--deleted ${marked}` }] },
     failure: /close to this one/,

@@ -1,7 +1,12 @@
 /** Keeps the account of one undelete: what became of each key, and which of them the user lacks. */
 import { bytesId } from '../../../base/encoding/bytes';
 import type { Result } from '../../../runtime/undelete/apply';
-import { isEvent, isReplaceable, type Scope } from '../../../runtime/undelete/kubernetes';
+import {
+  crdWithoutObjects,
+  isEvent,
+  isReplaceable,
+  type Scope,
+} from '../../../runtime/undelete/kubernetes';
 import type { Verdict } from '../../../runtime/undelete/plan';
 import type { Survey } from '../../../runtime/undelete/survey';
 import type { Group, Groups } from './report';
@@ -16,6 +21,10 @@ export class Outcome {
   readonly absent = new Set<string>();
   /** The selected keys that the user does not get as they were. */
   readonly lost = new Set<string>();
+  /** The written keys of which another client had just deleted a later value. */
+  readonly overtaken: string[] = [];
+  /** The selected CRDs whose objects are outside the scope. */
+  readonly crds = new Set<string>();
   readonly #scope: Scope;
   readonly #keysMax: number;
   readonly #found: Survey;
@@ -29,13 +38,18 @@ export class Outcome {
 
   planned(verdict: Verdict, key: Uint8Array, isLoss = false): void {
     const id = this.#add(this.plan, verdict, key, isLoss);
+    const crd = crdWithoutObjects(this.#scope, key);
+    if (crd !== undefined && verdict !== 'updated') this.crds.add(crd);
     if (['create', 'overwrite', 'same', 'exists', 'updated'].includes(verdict)) this.back.add(id);
     else if (isLoss && !this.back.has(id) && !this.#existed(id)) this.absent.add(id);
   }
 
   applied(result: Result, key: Uint8Array): void {
-    const id = this.#add(this.result, result, key, result !== 'restored');
-    if (result !== 'restored' && result !== 'changed' && !this.#existed(id)) this.#markAbsent(id);
+    const isReplaced = result === 'changed' && isReplaceable(this.#scope, key);
+    const id = this.#add(this.result, result, key, result !== 'restored' && !isReplaced);
+    if (result === 'overtaken') this.overtaken.push(id);
+    const isRefused = ['leaseGone', 'tooLarge', 'forbidden'].includes(result);
+    if (isRefused && !this.#existed(id)) this.#markAbsent(id);
   }
 
   /** Notes that another client has deleted a key since the survey. */

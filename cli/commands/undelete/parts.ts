@@ -5,14 +5,17 @@ import type { OpenBackup } from '../../../runtime/undelete/backup-directory';
 import type { PastKv } from '../../../runtime/undelete/history';
 import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
 import type { Span } from '../../../runtime/undelete/past';
-import type { Absent } from '../../../runtime/undelete/retained';
+import type { Retained } from '../../../runtime/undelete/retained';
 import type { TxnKv } from '../../../store';
 import type { StoreTuning } from '../../../store/tuning';
+import type { Since } from './since-flag';
 
 export interface UndeleteFlags extends StoreOptions {
   readonly prefix?: string | true;
   readonly namespace?: string;
+  readonly crd?: string;
   readonly etcdPrefix: string;
+  readonly since?: Since;
   readonly deleted?: Span;
   readonly revision?: number;
   readonly backup?: string;
@@ -27,14 +30,12 @@ export interface UndeleteFlags extends StoreOptions {
   readonly json?: boolean;
 }
 
-export interface Parts {
+export interface Parts extends Omit<Retained, 'kv' | 'close'> {
   /** Reads the present, and writes. */
   readonly kv: TxnKv;
-  readonly clusterId: string;
   readonly pastKv: PastKv;
-  readonly absent: Absent;
-  /** A revision's coarse time, in milliseconds since 1970. */
-  readonly timeOf: (revision: number) => number | undefined;
+  /** When the user entered the command, in milliseconds since 1970. */
+  readonly enteredMs: number;
   /** Resolves with undefined if no member gives its list. */
   readonly largeDeletes: () => Promise<readonly KnownDelete[] | undefined>;
   readonly openBackup: OpenBackup;

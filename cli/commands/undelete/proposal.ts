@@ -24,9 +24,11 @@ import {
   type Selection,
   type Wish,
 } from '../../../runtime/undelete/selection';
+import { SinceSearch, type Start } from '../../../runtime/undelete/since';
 import { survey } from '../../../runtime/undelete/survey';
 import type { Parts, UndeleteFlags } from './parts';
 import type { Row } from './report';
+import type { Since } from './since-flag';
 
 /** A selection, and how to present it. */
 export interface Proposal extends Selection {
@@ -34,6 +36,8 @@ export interface Proposal extends Selection {
   readonly origins: readonly Origin[];
   /** The file that the versions come from. */
   readonly backup?: { readonly file: string; readonly madeMs: number; readonly isForeign: boolean };
+  /** Set for `--since`. It and the lists of reasons are final once the versions have been read. */
+  readonly search?: SinceSearch;
   /** For a directory, what each of its files is the last to have. */
   readonly losses?: readonly Remedy[];
   /** What the command chose from. */
@@ -50,7 +54,7 @@ export interface Proposal extends Selection {
 }
 
 /** What a proposal is made with. */
-export interface Setting {
+export interface Setting extends Pick<Parts, 'revisionBefore' | 'enteredMs'> {
   readonly store: Origin;
   readonly flags: UndeleteFlags;
   readonly openBackup: Parts['openBackup'];
@@ -77,6 +81,7 @@ export async function withProposal<T>(
   if (flags.file !== undefined && !isDirectory) {
     throw new CommandError('--file needs a directory as --backup.');
   }
+  if (flags.since !== undefined) return use(sinceProposal(flags.since, setting));
   if (path === undefined) {
     return use(proposalOf([store], selectFromHistory(store.source, flags), flags));
   }
@@ -84,18 +89,18 @@ export async function withProposal<T>(
     openBackup(file, async (backup) => use(adjust(await ofBackup(file, backup, wish, setting))));
   if (!isDirectory) return fromFile(path, flags);
 
-  const { past, found, needsNamespace } = store.source;
-  const search = { ...setting, scope: past.scope, found, needsNamespace, open: openBackup };
+  const { needsParent } = store.source;
+  const search = searchOf(setting);
   const isNamed = namedBy(flags);
   const isLast = (file: BackupFile, losses: readonly Loss[]): boolean =>
-    needsNamespace && (isNamed?.(file) ?? losses.some((each) => each.hasNamespace));
+    needsParent && (isNamed?.(file) ?? losses.some((each) => each.hasParent));
   const isAtRevision = flags.revision !== undefined;
   const directory = { ...(await readDirectory(path, search, isLast)), path, search, isAtRevision };
   const { files, losses, doubts } = directory;
   const lacks = (what: string): CommandError =>
     new CommandError([`No backup in ${path} has ${what}.`, ...doubts].join(' '));
   if (isNamed === undefined) {
-    const chosen = chooseLoss(losses, needsNamespace);
+    const chosen = chooseLoss(losses, needsParent);
     if (chosen === undefined) throw lacks('such a deleted key');
     return fromFile(chosen.file, { deleted: chosen.deleted }, (proposal) =>
       guessed(within(directory, chosen.file, proposal), directory, chosen, setting),
@@ -110,6 +115,42 @@ export async function withProposal<T>(
     ...within(directory, file, proposal),
     warnings: [...doubts, ...proposal.warnings],
   }));
+}
+
+function searchOf({ store, obstacleOf, openBackup }: Setting): DirectorySearch {
+  const { past, found, needsParent } = store.source;
+  return { scope: past.scope, found, needsParent, obstacleOf, open: openBackup };
+}
+
+function sinceProposal(since: Since, setting: Setting): Proposal {
+  const { store, flags, clusterId } = setting;
+  const { backup: path } = flags;
+  const search = new SinceSearch(store.source, startOf(since, setting));
+  const backups = path === undefined ? undefined : { ...searchOf(setting), path, clusterId };
+  const versions = search.versions(backups);
+  const { doubts, gaps, warnings } = search;
+  return {
+    search,
+    versions,
+    doubts,
+    gaps,
+    warnings,
+    origins: [store],
+    pin: '',
+    allowsOlder: false,
+  };
+}
+
+function startOf(since: Since, { revisionBefore, enteredMs }: Setting): Start {
+  if ('revision' in since) return since;
+  const isOwnClock = 'ageMs' in since;
+  const moment = { timeMs: isOwnClock ? enteredMs - since.ageMs : since.timeMs, isOwnClock };
+  const revision = revisionBefore(moment);
+  if (revision !== undefined) return { revision: revision + 1, moment };
+  throw new CommandError(
+    'Members of keelson 0.7.0 or older keep no times. Pass a revision as --since: the command ' +
+      'lists them without that flag.',
+  );
 }
 
 /** Tells the files of a directory that the flags accept. Undefined if the command is to choose. */
@@ -127,7 +168,7 @@ function within(directory: Searched, file: string, proposal: Proposal): Proposal
   const newer = paths.slice(0, paths.indexOf(file));
   const allowsOlder = directory.isAtRevision;
   // A namespace returns whole, whatever a newer file has of it.
-  const isRow = !allowsOlder && proposal.deleted === undefined && !search.needsNamespace;
+  const isRow = !allowsOlder && proposal.deleted === undefined && !search.needsParent;
   const later = isRow ? losses.filter((each) => newer.includes(each.file)) : [];
   return {
     ...proposal,
@@ -185,7 +226,7 @@ async function ofBackup(
   const compacted = store.source.compacted?.filter(({ revision }) => revision < found.from);
   // The backup may be another cluster's, whose revisions have other times.
   const timeOf = (): undefined => undefined;
-  const own = { past, found, isMissing, compacted, timeOf, mayReachFurther: false };
+  const own = { past, found, isMissing, compacted, timeOf, start: { isShort: false } };
   const source = { ...store.source, ...own };
   const origin = { source, flags: `--backup ${quoteForShell(file)} `, known: [] };
   const proposal = proposalOf([store, origin], selectFromBackup(source, wish, store.source), flags);
@@ -219,6 +260,6 @@ function proposalOf(
   const oldest = origin.source.found.from;
   const note = oldest > 1 ? ` (history before revision ${oldest} is compacted)` : '';
   const chosen = rows.find(({ to }) => to === choice.chosen.to)?.flags ?? '';
-  const menu = { title: `The largest and latest deletions${note}`, rows, chosen };
+  const menu = { title: `When keys disappeared${note}`, rows, chosen };
   return { ...base, menu, pin: flagOf(choice.chosen) };
 }

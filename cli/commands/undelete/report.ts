@@ -12,7 +12,7 @@ export type Group = Verdict | Result | 'deletedAgain';
 export type Groups = Partial<Record<Group, { count: number; readonly keys: string[] }>>;
 
 /** A row to choose from: a deletion, or a backup's last keys. */
-export type Row = Pick<Listed, 'flags' | 'keys' | 'time' | 'sender' | 'sample'>;
+export type Row = Pick<Listed, 'flags' | 'since' | 'keys' | 'time' | 'sender' | 'sample'>;
 
 /** What may not be counted as missing, because it happened before the store's oldest revision. */
 export interface Beyond {
@@ -39,10 +39,12 @@ const TITLES: Readonly<Record<Group, string>> = {
   changed: 'Skipped, changed since the plan',
   tooLarge: "Failed, over the member's --max-request-bytes",
   forbidden: 'Failed, permission denied for the key, or for another key of its lease',
+  overtaken: 'Written, but another client had just deleted a later value',
+  leaseReplaced: 'Written, but another lease has just taken the ID of its lease',
   deletedAgain: 'Deleted again while this command ran',
   older: 'Older than the value that it had when it was last deleted',
-  leased: 'Attached to the lease that has their former lease ID, so they expire with it',
-  late: 'Changed while its namespace terminated, and the earlier version is compacted',
+  leased: 'Attached to their lease again, so they expire with it',
+  late: 'Changed while its namespace or CRD terminated, and the earlier version is compacted',
   service: 'Services, whose cluster IP and node ports may have been given away',
   encrypted: 'Encrypted, so not checked for owners or a deletionTimestamp',
   ownerElsewhere: 'Owner not seen in this plan, so deleted again unless the owner exists',
@@ -63,8 +65,8 @@ export function groupLines(groups: Groups): string[] {
 
 /** Marks the row whose flags are `chosen`. */
 export function rowLines(rows: readonly Row[], chosen?: string): string[] {
-  const cells = rows.map(({ flags, keys, time, sender, sample }) => [
-    flags,
+  const cells = rows.map(({ flags, since, keys, time, sender, sample }) => [
+    since === undefined ? flags : `--since ${since}  ${flags}`,
     `${keyCount(keys)}${flags === chosen ? '  <- chosen' : ''}`,
     time?.replace(/\.\d+Z$/, 'Z') ?? 'time unknown',
     sender === undefined ? '' : `by ${sender}`,

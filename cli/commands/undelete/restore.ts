@@ -4,6 +4,7 @@
  */
 import { tmpdir } from 'node:os';
 import { escapeControls } from '../../../base/encoding/escape-controls';
+import { quoteForShell } from '../../../base/encoding/shell';
 import { hasCode } from '../../../base/error';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { RealDisk } from '../../../base/node';
@@ -12,15 +13,21 @@ import { NoScratchSpace } from '../../../runtime/etcd/snapshot/scratch-file';
 import { applyPlan } from '../../../runtime/undelete/apply';
 import { splitAtPauses } from '../../../runtime/undelete/choice';
 import type { Removal } from '../../../runtime/undelete/deletions';
+import { unlessForbidden } from '../../../runtime/undelete/forbidden';
 import { History } from '../../../runtime/undelete/history';
 import { judgeWith } from '../../../runtime/undelete/judge';
-import { isInScope, type Scope } from '../../../runtime/undelete/kubernetes';
+import {
+  isInScope,
+  isReplaceable,
+  registryRange,
+  type Scope,
+} from '../../../runtime/undelete/kubernetes';
 import { compactedDeletes } from '../../../runtime/undelete/large-deletes';
 import { LaterDeletes } from '../../../runtime/undelete/later-deletes';
-import { leaseObstacles, notingNamed } from '../../../runtime/undelete/leases';
-import { listMissing, type Missing } from '../../../runtime/undelete/listing';
+import { leaseObstacles, notingNamed, type LeaseObstacle } from '../../../runtime/undelete/leases';
+import { listMissing, type Missing, type Origin } from '../../../runtime/undelete/listing';
 import type { Span } from '../../../runtime/undelete/past';
-import { isNamespaceAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
+import { isParentAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
 import type { Source } from '../../../runtime/undelete/selection';
 import { survey } from '../../../runtime/undelete/survey';
 import { Outcome } from './outcome';
@@ -55,6 +62,8 @@ interface Run {
   readonly outcome: Outcome;
   readonly deletes: LaterDeletes;
   readonly leaseNamed: ReadonlySet<string>;
+  /** The objects of the CRDs that are selected without them. */
+  readonly crds: readonly Origin[];
 }
 
 const COLLECTOR_ADVICE =
@@ -65,55 +74,61 @@ const SERVICE_WARNING =
   'Service until then, and check `kubectl get services -A` for duplicates.';
 const IN_HISTORY =
   "Rows without --backup are in the store's history: leave out --backup and --file for them.";
+const SINCE_ADVICE = '--since restores a step and all later ones, and --deleted only that step.';
 const UNWATCHED = 'Deletes by other clients could not be followed meanwhile. Repeat the command.';
 const STILL_DELETING = 'Another client is still deleting such keys. Stop it, and look again.';
 
 /** The whole command, on a given store and terminal. */
 export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts): Promise<Report> {
-  const { kv, timeOf, tuning } = parts;
-  const needsNamespace = await isNamespaceAbsent(kv, scope);
+  const { kv, tuning } = parts;
+  const needsParent = await isParentAbsent(kv, scope);
   const to = await kv.currentRevision();
   const deletes = new LaterDeletes(kv, scope.range, to);
   const sorter = new EntrySorter(new RealDisk(tmpdir()));
   try {
     const history = new History(parts.pastKv, scope, tuning);
-    const obstacleOf = leaseObstacles(kv, flags.leaseNamed === true);
+    const obstacleOf = leaseObstacles(parts.grantOf, flags.leaseNamed === true);
     const leaseNamed = new Set<string>();
     const noting = notingNamed(obstacleOf, leaseNamed);
     const [surveyed, known] = await Promise.all([
-      survey(history, { from: 1, to }, noting),
+      sourceOf(history, to, noting, parts),
       parts.largeDeletes(),
     ]);
-    const deletions = splitAtPauses(surveyed.deletions, timeOf, parts.clock.wallMs());
-    const found = { ...surveyed, deletions };
+    const { found } = surveyed;
     // The search may end with an error that the history is compacted, so this comes first.
     for (const text of absentWarnings(found, parts)) parts.warn(`Warning: ${escapeControls(text)}`);
-    const isMissing = (removal: Removal): boolean =>
-      found.last.get(removal.id) === removal && !found.present.has(removal.id);
     const compacted = known && compactedDeletes(known, scope, found.from);
-    const exists = (id: string): boolean => found.present.has(id);
-    const { mayReachFurther } = parts.absent;
-    const circumstances = { isMissing, exists, timeOf, needsNamespace };
-    const store = { ...circumstances, past: history, found, compacted, mayReachFurther };
+    const store = { ...surveyed, needsParent, compacted };
     const origin = { source: store, flags: '', known: known ?? [] };
     const setting = { ...parts, store: origin, flags, obstacleOf: noting };
     const outcome = new Outcome(scope, flags.show, found);
     const planned = await withProposal(setting, async (proposal) => {
       showSource(proposal, parts);
       const { allowsOlder, versions } = proposal;
-      const judge = judgeWith({ ...flags, kv, history, found, obstacleOf, allowsOlder });
+      const isSince = flags.since !== undefined;
+      const judge = judgeWith({ ...flags, kv, history, found, obstacleOf, allowsOlder, isSince });
       const report = outcome.planned.bind(outcome);
       const plan = await makePlan(versions, sorter, {
         kv,
         scope,
-        needsNamespace,
+        needsParent,
         tuning,
         judge,
         report,
       });
-      return { proposal, plan };
+      return { proposal: withSince(proposal, parts), plan };
     });
-    return await decide({ ...planned, flags, parts, store, outcome, deletes, leaseNamed });
+    const crds: Origin[] = [];
+    for (const crd of outcome.crds) {
+      const objects = new History(
+        parts.pastKv,
+        { ...scope, range: registryRange(scope), crd },
+        tuning,
+      );
+      const source = await unlessForbidden(sourceOf(objects, to, noting, parts));
+      if (source) crds.push({ source, flags: `--crd ${quoteForShell(crd)} `, known: [] });
+    }
+    return await decide({ ...planned, flags, parts, store, outcome, deletes, leaseNamed, crds });
   } catch (error) {
     if (error instanceof NoScratchSpace) {
       throw new CommandError(`Cannot keep the plan in ${tmpdir()}. Free space, or set TMPDIR.`);
@@ -126,9 +141,42 @@ export async function undelete(scope: Scope, flags: UndeleteFlags, parts: Parts)
   }
 }
 
-function absentWarnings({ from }: Span, { absent: { names } }: Parts): string[] {
+/** Surveys the running store up to revision `to`. */
+async function sourceOf(
+  past: History,
+  to: number,
+  obstacleOf: LeaseObstacle,
+  { timeOf, start, clock }: Parts,
+): Promise<Source> {
+  const surveyed = await survey(past, { from: 1, to }, obstacleOf);
+  const deletions = splitAtPauses(surveyed.deletions, timeOf, clock.wallMs());
+  const found = { ...surveyed, deletions };
+  const exists = (id: string): boolean => found.present.has(id);
+  const isMissing = (it: Removal): boolean => found.last.get(it.id) === it && !exists(it.id);
+  return {
+    past,
+    found,
+    exists,
+    isMissing,
+    timeOf,
+    start,
+    needsParent: false,
+    compacted: undefined,
+  };
+}
+
+/** Says where a search has started. A repeat needs that revision, since a duration moves on. */
+function withSince(proposal: Proposal, { say }: Parts): Proposal {
+  const { search } = proposal;
+  if (search === undefined) return proposal;
+  for (const file of search.files) say(`Also from ${escapeControls(file)}.`);
+  say(`The keys that were deleted since revision ${search.from}:`);
+  return { ...proposal, pin: `--since ${search.from}` };
+}
+
+function absentWarnings({ from }: Span, { absent }: Parts): string[] {
   if (from <= 1) return [];
-  return names.map(
+  return absent.map(
     (name) =>
       `Member ${name} did not respond or has no leader, and may have history before revision ` +
       `${from}. Start or reconnect it, and repeat the command.`,
@@ -138,7 +186,10 @@ function absentWarnings({ from }: Span, { absent: { names } }: Parts): string[] 
 function showSource({ menu, backup, revision }: Proposal, { say }: Parts): void {
   if (menu !== undefined) {
     [`${menu.title}:`, ...rowLines(menu.rows, menu.chosen)].forEach(say);
-    say('To choose otherwise, pass --deleted, --revision or --backup.\n');
+    const hasSince = menu.rows.some(({ since }) => since !== undefined);
+    say(
+      `${hasSince ? SINCE_ADVICE : 'To choose otherwise, pass --since or the flags of a row.'}\n`,
+    );
   }
   if (backup !== undefined) {
     const time = backup.madeMs > 0 ? `, taken at ${new Date(backup.madeMs).toISOString()}` : '';
@@ -154,12 +205,15 @@ async function decide(run: Run): Promise<Report> {
   const { doubts, gaps, pin } = proposal;
   if (Object.keys(outcome.plan).length === 0) {
     sayMissing('Missing', run);
-    throw new CommandError('No matching key was found.');
+    throw new CommandError(['No matching key was found.', ...doubts, ...gaps].join(' '));
   }
   groupLines(outcome.plan).forEach(say);
   const writes = flags.yes === true && doubts.length === 0;
   const missing = writes ? undefined : sayMissing('Still missing after this plan', run);
-  const warnings = [...proposal.warnings, ...doubts, ...gaps];
+  const warnings = [...new Set([...proposal.warnings, ...doubts, ...gaps])];
+  for (const crd of outcome.crds) {
+    warnings.push(`This plan has none of the objects of ${crd}. For those, pass --crd ${crd}.`);
+  }
   if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
   for (const text of warnings) parts.warn(`Warning: ${escapeControls(text)}`);
   warnings.unshift(...absentWarnings(run.store.found, parts));
@@ -180,7 +234,7 @@ async function decide(run: Run): Promise<Report> {
     };
   }
   const unchanged = { ...report, missing: missing ?? sayMissing('Still missing', run) };
-  const isOpen = doubts.length > 0 || (pin !== '' && gaps.length > 0);
+  const isOpen = doubts.length > 0 || (proposal.menu !== undefined && gaps.length > 0);
   const advice = isOpen
     ? ' Check the warnings, and add the flags of what you mean, and --yes.'
     : ` To apply this plan, add: ${`${pin} --yes`.trim()}`;
@@ -188,9 +242,15 @@ async function decide(run: Run): Promise<Report> {
   if (flags.yes !== true && confirm === undefined) return unchanged;
   if (plan.count > 0 && flags.yes !== true) return { ...unchanged, failure: 'Not confirmed.' };
   if (doubts.length === 0) return { ...unchanged, ...failureOf(run, []) };
-  const other = flags.backup === undefined ? 'a' : 'another';
-  const failure = `Several deletions could be meant. Pass the flags of one, or ${other} --backup.`;
-  return { ...unchanged, failure };
+  return { ...unchanged, failure: refusalOf(run) };
+}
+
+/** What to pass in place of a choice that is in doubt. */
+function refusalOf({ flags, proposal: { search, choice } }: Run): string {
+  if (search !== undefined) return 'The backups are in doubt. Name one file as --backup.';
+  const since = choice ? `--since ${choice.since} if the accident began there, or else ` : '';
+  const other = flags.backup === undefined ? '' : ', or the flags of a row';
+  return `Several deletions could be meant. Pass ${since}the --since of its start${other}.`;
 }
 
 /** Returns further reasons why the restore may be incomplete. */
@@ -205,7 +265,9 @@ async function apply({
 }: Run): Promise<string[]> {
   const { kv, say, warn } = parts;
   const { scope } = store.past;
-  const { pin, choice } = proposal;
+  const { pin, choice, search } = proposal;
+  const isLoop = choice?.chosen.kind === 'run' && choice.chosen.removals.length > 1;
+  const loopFrom = isLoop ? choice.chosen.from : (search?.from ?? 0);
   say(`Writing. If this is interrupted, repeat the command${pin && ` with ${pin} --yes`}.`);
   const late = new Set<string>();
   try {
@@ -214,17 +276,19 @@ async function apply({
       deletes,
       withoutLease: flags.withoutLease,
       timeoutMs: flags.timeout ?? 600_000,
-      check: () => isNamespaceAbsent(kv, scope),
+      check: () => isParentAbsent(kv, scope),
       onWait: (error) => warn(`Keeping the plan, and retrying: ${describeFailure(error)}`),
       report: (result, key) => outcome.applied(result, key),
     });
     if (!isWatched) late.add(UNWATCHED);
+    for (const id of outcome.overtaken) {
+      late.add(`For a later value, pass --deleted ${deletes.ids.get(id)} --overwrite.`);
+    }
     for (const id of [...deletes.ids.keys()]) {
       const key = Buffer.from(id, 'latin1');
       if (!outcome.back.has(id) && !isInScope(scope, { key, value: Buffer.of() })) continue;
-      const isOlder = (store.found.present.get(id) ?? Infinity) < (choice?.chosen.from ?? 0);
-      if (isOlder && choice?.chosen.kind === 'run' && choice.chosen.removals.length > 1)
-        late.add(STILL_DELETING);
+      const isOlder = (store.found.present.get(id) ?? Infinity) < loopFrom;
+      if (isOlder && !isReplaceable(scope, key)) late.add(STILL_DELETING);
       outcome.deleted(id, (await kv.get(key)).keyValue !== undefined);
     }
   } finally {
@@ -240,7 +304,7 @@ function sayMissing(title: string, run: Run): Missing {
   const records = {
     meanwhile: [...deletes.ids].filter(([id]) => outcome.absent.has(id)),
     // A directory's losses cover the history of the chosen file, and know the newer files.
-    origins: losses === undefined ? origins : origins.slice(0, 1),
+    origins: [...(losses === undefined ? origins : origins.slice(0, 1)), ...run.crds],
     losses: losses ?? [],
     unlisted: outcome.absent,
     leaseNamed: run.leaseNamed,
@@ -254,10 +318,11 @@ function sayMissing(title: string, run: Run): Missing {
 }
 
 function sourceFields({ store, proposal }: Run): Readonly<Record<string, unknown>> {
-  const { revision, deleted, backup, menu } = proposal;
+  const { revision, deleted, backup, menu, search } = proposal;
   const rows = menu && plainRows(menu.rows);
   return {
     ...(backup && { backup: backup.file }),
+    ...(search && { since: search.from, backups: search.files }),
     ...(revision !== undefined && { revision }),
     ...(deleted && { deleted: { ...rows?.find((it) => it.flags === menu?.chosen), ...deleted } }),
     ...(rows && { deletions: rows }),

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { deferred } from '../../../base/async/deferred';
 import { compareBytes, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
@@ -9,6 +10,7 @@ import { RealClock } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { withBackupVersions, type BackupVersions } from '../../../runtime/admin/backup-versions';
 import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
+import type { Retained } from '../../../runtime/undelete/retained';
 import type { KeyRange, Operation, Revision, Txn, TxnKv } from '../../../store';
 import { MemoryEngine } from '../../../store/engine';
 import { isInRange } from '../../../store/key-range';
@@ -31,6 +33,9 @@ export const object = (uid: string, owner?: string, deletionTimestamp?: string):
   });
 export const terminating = (uid: string): string => object(uid, undefined, '2027-01-01T00:00:00Z');
 
+type Replaceable =
+  Exclude<keyof Retained, 'kv' | 'close' | 'clusterId'> | 'pastKv' | 'largeDeletes' | 'openBackup';
+
 /** Lets every wait pass at once. */
 class HastyClock extends RealClock {
   #nowMs = 0;
@@ -39,6 +44,32 @@ class HastyClock extends RealClock {
     this.#nowMs += ms;
     return super.after(0, run);
   }
+}
+
+/** Holds back each watch's events until it asks for progress, as a large delete's sweep can. */
+export function delayWatches(kv: Pick<TxnKv, 'watch'>): void {
+  const start = kv.watch.bind(kv);
+  kv.watch = (...call) => {
+    const watch = start(...call);
+    let asked = deferred();
+    return {
+      close: () => {
+        asked.resolve();
+        watch.close();
+      },
+      requestProgress: () => {
+        asked.resolve();
+        return watch.requestProgress();
+      },
+      async *[Symbol.asyncIterator]() {
+        for await (const batch of watch) {
+          await asked.promise;
+          if (batch.kind === 'progress') asked = deferred();
+          yield batch;
+        }
+      },
+    };
+  };
 }
 
 /** A store, and the ways to change it and to run the command. */
@@ -59,10 +90,13 @@ export async function open(t: Pick<Test, 'teardown'>) {
   const lines: string[] = [];
   const say = (line: string): number => lines.push(line);
   const replaceable: {
-    -readonly [Name in 'pastKv' | 'absent' | 'timeOf' | 'largeDeletes' | 'openBackup']: Parts[Name];
+    -readonly [Name in Replaceable]: Parts[Name];
   } = {
     pastKv: kv,
-    absent: { names: [], mayReachFurther: false },
+    absent: [],
+    start: { isShort: false },
+    revisionBefore: () => undefined,
+    grantOf: async (leaseId) => (await local.kv.retained.leaseGrants([leaseId])).find(Boolean),
     timeOf: () => undefined,
     largeDeletes: () => Promise.resolve([]),
     openBackup: (path, use) => withBackupVersions(path, {}, use),
@@ -85,6 +119,7 @@ export async function open(t: Pick<Test, 'teardown'>) {
       let calls = 0;
       kv.txn = (sent) => hook(() => txn(sent), ++calls, sent) as ReturnType<typeof txn>;
     },
+    delayWatches: () => delayWatches(kv),
     /** `answer` runs at the question, and confirms unless it returns false. Null: no terminal. */
     run(given: Partial<UndeleteFlags>, answer: (() => unknown) | null = () => true, key?: string) {
       const flags = { ...DEFAULTS, ...given };
@@ -93,6 +128,7 @@ export async function open(t: Pick<Test, 'teardown'>) {
         ...replaceable,
         kv,
         clusterId: '1',
+        enteredMs: 0,
         clock: new HastyClock(),
         say,
         warn: say,

@@ -21,7 +21,7 @@ t.test('the default undoes the accident, and not the routine deletes around it',
   t.match(report['deleted'], { to: accident });
   t.same([await s.count(), await s.read('/app/7'), await s.read('/app/8')], [30, '-', 'secret']);
   t.match(await s.get('/app/8'), { createRevision: last + 1, version: 1 });
-  t.same(report['warnings'], [`A later deletion exists (--deleted ${last}).`]);
+  t.same(report['warnings'], [`A later deletion exists (--since ${last}).`]);
   t.notMatch(JSON.stringify([report, s.lines]), 'secret');
   await s.run({}, undefined, '/app/7');
   t.equal(await s.count(), 31);

@@ -26,11 +26,10 @@ export async function runUndelete(key: string | undefined, flags: UndeleteFlags)
     const clock = new RealClock();
     const retained = await openRetained(access, kv, clock);
     const report = await undelete(scope, flags, {
+      ...retained,
       kv,
-      clusterId: retained.clusterId,
       pastKv: readingBoth(kv, retained.kv),
-      absent: retained.absent,
-      timeOf: retained.timeOf,
+      enteredMs: clock.wallMs() - 1_000 * process.uptime(),
       largeDeletes: () => largeDeletes(access),
       openBackup: (path, use) => withBackupVersions(path, flags, use),
       clock,
@@ -44,15 +43,20 @@ export async function runUndelete(key: string | undefined, flags: UndeleteFlags)
 }
 
 export function scopeOf(key: string | undefined, flags: UndeleteFlags): Scope {
-  const { prefix, namespace } = flags;
-  const [name, ...others] = [key, prefix, namespace].filter((each) => typeof each === 'string');
+  const { prefix, namespace, crd } = flags;
+  const [name, ...others] = [key, prefix, namespace, crd].filter(
+    (each) => typeof each === 'string',
+  );
   if (name === undefined || others.length > 0 || (name === '' && prefix === undefined)) {
-    throw new CommandError('Specify one of a key, --prefix and --namespace.');
+    throw new CommandError('Specify one of a key, --prefix, --namespace and --crd.');
+  }
+  if (crd?.includes('.') === false) {
+    throw new CommandError('--crd needs the full name, such as widgets.example.com.');
   }
   const registry = posix.join('/', flags.etcdPrefix, '/');
-  const start = utf8(namespace === undefined ? name : registry);
-  const end = (prefix ?? namespace) === undefined ? keyAfter(start) : prefixRangeEnd(start);
-  return { range: { start, end }, registry, namespace };
+  const start = utf8((namespace ?? crd) === undefined ? name : registry);
+  const end = (prefix ?? namespace ?? crd) === undefined ? keyAfter(start) : prefixRangeEnd(start);
+  return { range: { start, end }, registry, namespace, crd };
 }
 
 async function largeDeletes(access: StoreAccess): ReturnType<Parts['largeDeletes']> {

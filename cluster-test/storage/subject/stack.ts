@@ -130,6 +130,7 @@ function startParts(state: ReplicaState, engines: OverlayEngineSet, options: Sta
     undeleteKeptMs: settings.undeleteKeptMs,
     otherCopies: otherCopiesFinder({ engines, disk }),
     isLeader: () => true,
+    hasLeader: () => true,
     commitIndex: () => state.current.applied().index,
     send: () => undefined,
     onWhole: () => Promise.resolve(),

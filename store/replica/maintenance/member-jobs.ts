@@ -34,6 +34,7 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly undeleteKeptMs: number;
   readonly otherCopies: FindOtherCopies;
   readonly isLeader: () => boolean;
+  readonly hasLeader: () => boolean;
   readonly commitIndex: () => number;
   readonly submit: (body: CommandBody) => Promise<unknown>;
   /** Sends to one member, or to all others (N10). */

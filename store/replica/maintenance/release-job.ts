@@ -14,6 +14,8 @@ export interface ReleaseJobOptions {
   readonly logger: Logger;
   readonly undeleteKeptMs: number;
   readonly quotaBytes: number;
+  readonly hasLeader: () => boolean;
+  readonly commitIndex: () => number;
 }
 
 const QUOTA_SHARE = 0.25;
@@ -27,6 +29,8 @@ const LOG_EVERY_MS = 60 * 60_000;
 export class ReleaseJob implements Job {
   readonly #options: ReleaseJobOptions;
   #nextLogMs = 0;
+  /** The commit index at the previous step, if the member had a leader. */
+  #earlierIndex = Infinity;
 
   constructor(options: ReleaseJobOptions) {
     this.#options = options;
@@ -36,11 +40,20 @@ export class ReleaseJob implements Job {
     const { clock, undeleteKeptMs } = this.#options;
     const state = this.#options.state.current;
     const { retainer } = state;
+    if (this.#isCurrent(state)) retainer.noteCurrent();
     const expired = revisionBy(retainer.timeline(), clock.wallMs() - undeleteKeptMs);
     const oldest = Math.max(expired, retainer.retainedRevision);
     const fitting = oldest < state.compactRevision() ? await this.#oldestFitting(state) : 0;
     await retainer.release(Math.max(expired, fitting));
     if (fitting > oldest) this.#releasedEarly(state);
+  }
+
+  /** A busy member is always some entries behind, so the previous step's index is enough. */
+  #isCurrent(state: StateStore): boolean {
+    const { hasLeader, commitIndex } = this.#options;
+    const earlierIndex = this.#earlierIndex;
+    this.#earlierIndex = hasLeader() ? commitIndex() : Infinity;
+    return hasLeader() && state.applied().index >= Math.min(earlierIndex, commitIndex());
   }
 
   async #oldestFitting(state: StateStore): Promise<number> {

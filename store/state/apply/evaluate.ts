@@ -198,6 +198,7 @@ function changeUsers(state: StagedState, change: AuthChange): CommandResult {
     const role = 'role' in change ? ` and role "${change.role}"` : '';
     return failed(state, authRefused(changed, `${change.kind} with ${named}${role}`));
   }
+  state.authSteps.push({ change, before: state.auth, after: changed, revision: state.revision });
   state.auth = changed;
   return { kind: 'auth', revision: state.revision };
 }

@@ -1,17 +1,23 @@
 /** Reads at a start what a member has retained, and trusts no more of it than is still there. */
 import { EMPTY_BYTES, equalBytes, utf8 } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
+import type { AuthTable } from '../../auth';
 import type { KvEngine } from '../../engine';
 import {
+  decodeGrants,
   decodeRetained,
+  decodeUntimed,
   FIRST_REVISION,
   META_KEYS,
   NAMESPACE,
   namespaceBounds,
   revisionLogKey,
   type Bounds,
+  type GrantsRecord,
+  type MemberTable,
   type RetainedRecord,
   type SweepQueue,
+  type UntimedRecord,
 } from '../../mvcc';
 import { notAfter, withPeriod, type Period } from '../../timeline';
 import type { SweepPosition } from '../sweep/sweep-slice';
@@ -35,11 +41,51 @@ export function sweepMarkOf({ sweeps, cursor, staleCrcs }: SweepQueue): Uint8Arr
     : Buffer.concat([utf8(`${staleCrcs.main} ${staleCrcs.sub} ${stage} `), cursor.key]);
 }
 
+/** A member's records of its retained history. */
+export interface OpenedRetained extends RetainedRecord {
+  readonly grants: GrantsRecord;
+  readonly auth: AuthTable;
+  readonly untimed: UntimedRecord;
+}
+
+/** Reads the records, or replaces them by what is safe to assume. */
+export async function openRetained(
+  engine: KvEngine,
+  opened: SweepPosition & { readonly auth: AuthTable; readonly members: MemberTable },
+  clock: Clock | undefined,
+): Promise<OpenedRetained> {
+  const { auth, applied, members } = opened;
+  const isFounding = applied.index === 0 && members.members.size > 0;
+  return {
+    ...(await openRetention(engine, opened, clock)),
+    auth,
+    grants: openGrants(engine, auth, applied.revision),
+    untimed: openUntimed(engine, applied.revision, isFounding ? wholeMs(clock) : 0),
+  };
+}
+
+/** An older release changes users without the record, and then every grant may be new. */
+function openGrants(engine: KvEngine, auth: AuthTable, revision: number): GrantsRecord {
+  const value = engine.getSync(META_KEYS.grants);
+  const stored = value && decodeGrants(engine.location, value);
+  if (stored?.authRevision === auth.revision) return stored;
+  return { authRevision: auth.revision, otherRevision: revision, revisions: new Map() };
+}
+
+/** Without the record, only a founder's new state is known to be current. */
+function openUntimed(engine: KvEngine, revision: number, currentMs: number): UntimedRecord {
+  const value = engine.getSync(META_KEYS.untimed);
+  if (value !== undefined) return decodeUntimed(engine.location, value);
+  const retention = engine.getSync(META_KEYS.retention);
+  const timed = retention && decodeRetained(engine.location, retention).timeline.at(-1);
+  return { judgedRevision: timed?.revision ?? revision, currentMs, spans: [] };
+}
+
 /**
  * A state without the record was written by an older release, or received as a snapshot. Below its
  * compact revision, records may be missing and deleted values may have been dropped.
  */
-export async function openRetained(
+async function openRetention(
   engine: KvEngine,
   { applied: { revision, compactRevision }, sweeps }: SweepPosition,
   clock: Clock | undefined,

@@ -1,43 +1,50 @@
 /** Reads pairs and events down to what a member retains, with the readers that all clients use. */
 import { isInRange } from '../../key-range';
-import type { ListResult, Revision, WatchEvent } from '../../kv';
-import { futureError } from '../../mvcc';
+import type { KeyRange, ListResult, Revision, WatchEvent } from '../../kv';
+import { compactedError, futureError } from '../../mvcc';
 import type { RetainedEventsPage, RetainedEventsRequest } from '../../retained';
 import type { RetainedListRequest } from '../../retained';
 import type { PartRequest } from '../../watch';
 import { EventReader } from '../read/event-reader';
 import { RangeReader, type RangeReaderOptions } from '../read/range-reader';
-import type { ReadView, ViewSource } from '../read/read-view';
+import type { ReadView, ViewSource, VisibleState } from '../read/read-view';
 import type { Sweeper } from '../sweep/sweeper';
-import { eventsRevisionOf } from './retainer';
+import { eventsRevisionOf, type Retainer } from './retainer';
 
 /** The parts of a state that it reads. */
 export interface RetainedReaderOptions extends RangeReaderOptions {
   readonly sweeper: Sweeper;
+  readonly retainer: Pick<Retainer, 'readableSince'>;
 }
 
-/** Fails with `STORE_COMPACTED` below what is retained, and names that revision. */
+/**
+ * Fails with `STORE_COMPACTED` below what is retained, and names that revision. For a `user`, who is
+ * not root, nothing is retained from before their permission.
+ */
 export class RetainedReader {
   readonly #ranges: RangeReader;
   readonly #events: EventReader;
   readonly #views: ViewSource;
+  readonly #retainer: RetainedReaderOptions['retainer'];
 
   constructor(options: RetainedReaderOptions) {
     const { engine, views, sweeper } = options;
     const atRetained = compactedAt(views, (view) => view.retainedRevision);
     this.#views = views;
+    this.#retainer = options.retainer;
     this.#ranges = new RangeReader({ ...options, views: atRetained });
     this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper);
   }
 
-  list({ range, revision, limit }: RetainedListRequest): Promise<ListResult> {
+  async list({ range, revision, limit }: RetainedListRequest, user?: string): Promise<ListResult> {
+    if (revision !== 0) this.#refuseEarlier(revision, 0, user, range);
     return this.#ranges.list(range, { revision, limit });
   }
 
-  async events(request: RetainedEventsRequest): Promise<RetainedEventsPage> {
+  async events(request: RetainedEventsRequest, user?: string): Promise<RetainedEventsPage> {
     const { range, revision, sub, noPuts } = request;
-    const view = this.#views.acquire();
-    view.release();
+    this.#refuseEarlier(revision, 1, user, range);
+    const view = this.#view();
     if (revision > view.revision) throw futureError(revision, view);
     const needs: PartRequest['needs'] = (kind, key) =>
       !(noPuts && kind === 'put') && isInRange(key, range) ? 'previous' : 'nothing';
@@ -55,6 +62,21 @@ export class RetainedReader {
     const { events, nextSub } = await this.#events.readPart({ revision, fromSub: sub, needs });
     if (nextSub === undefined) return endingAt(revision, events);
     return { events, next: { revision, sub: nextSub } };
+  }
+
+  /** A revision's events show the values of the one before, so they have a `lead` of 1. */
+  #refuseEarlier(revision: Revision, lead: 0 | 1, user: string | undefined, range: KeyRange): void {
+    if (user === undefined) return;
+    const view = this.#view();
+    const since = Math.min(this.#retainer.readableSince(user, range), view.compactRevision);
+    const compactRevision = (since + lead) as Revision;
+    if (revision < compactRevision) throw compactedError(revision, { ...view, compactRevision });
+  }
+
+  #view(): VisibleState {
+    const view = this.#views.acquire();
+    view.release();
+    return view;
   }
 }
 

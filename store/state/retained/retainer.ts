@@ -7,19 +7,29 @@
  */
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
+import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
 import type { EngineWriteOptions, KvEngine } from '../../engine';
-import type { Revision } from '../../kv';
-import { putRetained, RecordWriter, type AppliedRecord, type RetainedRecord } from '../../mvcc';
-import type { RecordSink, SweepQueue } from '../../mvcc';
+import type { KeyRange, Revision } from '../../kv';
+import { putGrants, putRetained, putUntimed, RecordWriter } from '../../mvcc';
+import type {
+  AppliedRecord,
+  GrantsRecord,
+  RecordSink,
+  SweepQueue,
+  UntimedRecord,
+} from '../../mvcc';
 import type { Reach } from '../../retained';
 import { appliedBy, type Timeline } from '../../timeline';
 import type { StoreTuning } from '../../tuning';
+import type { StagedBatch } from '../apply/stage-batch';
 import type { ChoreQueue } from '../chore-queue';
 import type { Flusher } from '../flusher';
 import type { ReadViews } from '../read/read-view';
+import { readableSince, withStep } from './grant-revisions';
 import { HistoryTimes, type HistoryBounds } from './history-times';
-import { sweepMarkOf } from './open-retained';
+import { sweepMarkOf, type OpenedRetained } from './open-retained';
 import { RetainedSize } from './retained-size';
+import { withSample } from './untimed';
 import { WantedPasses } from './wanted-passes';
 
 /** The parts of a state that it works on. */
@@ -45,11 +55,21 @@ export class Retainer {
   readonly #times: HistoryTimes;
   #releasedRevision: number;
   #sweepMark: Uint8Array;
+  #grants: GrantsRecord;
+  /** The table that `#grants` describes. */
+  #auth: AuthTable;
+  /** A start may have assumed the grants' revisions, and the next start would assume later ones. */
+  #hasUnsavedGrants: boolean;
+  #untimed: UntimedRecord;
 
-  constructor(options: RetainerOptions, stored: RetainedRecord) {
+  constructor(options: RetainerOptions, stored: OpenedRetained) {
     this.#options = options;
     this.#releasedRevision = stored.releasedRevision;
     this.#sweepMark = stored.sweepMark;
+    this.#grants = stored.grants;
+    this.#auth = stored.auth;
+    this.#hasUnsavedGrants = stored.auth.revision > EMPTY_AUTH_TABLE.revision;
+    this.#untimed = stored.untimed;
     this.#times = new HistoryTimes(options.clock, stored.timeline);
     this.size = new RetainedSize({ ...options, times: this.#times, bounds: () => this.#bounds });
   }
@@ -69,23 +89,44 @@ export class Retainer {
     });
   }
 
+  /** The oldest revision at which a user who is not root may read compacted keys of a range. */
+  readableSince(user: string, range: KeyRange): number {
+    return readableSince(this.#grants, this.#auth, user, range);
+  }
+
+  /** Adds to a batch of entries the records that must change with it. */
+  addTo({ records, staged, outcome, position }: StagedBatch): void {
+    if (outcome.sweeps.length > 0) this.putSweepMark(records, position.sweeps);
+    if (staged.authSteps.length === 0) return;
+    this.#grants = staged.authSteps.reduce(withStep, this.#grants);
+    this.#auth = staged.auth;
+    if (this.#isStored) putGrants(new RecordWriter(), records, this.#grants);
+  }
+
   /** Adds to a batch that changes the sweeps the proof that this build has written it. */
   putSweepMark(sink: RecordSink, sweeps: SweepQueue): void {
-    const { isOn, clock } = this.#options;
-    if (!isOn && clock === undefined) return;
+    if (!this.#isStored) return;
     this.#sweepMark = sweepMarkOf(sweeps);
     const releasedRevision = Math.max(this.#releasedRevision, this.retainedRevision);
-    putRetained(new RecordWriter(), sink, this.#recordOf(releasedRevision));
+    this.#put(sink, releasedRevision);
   }
 
   /** The timeline, after ending its last period at the current revision. */
   timeline(): Timeline {
+    this.#sample(false);
     return this.#times.endPeriod(this.#bounds);
   }
 
+  /** Called when the member is known to have all of the cluster's writes. */
+  noteCurrent(): void {
+    this.#sample(true);
+  }
+
   reach(): Reach {
-    const { retainedRevision, removableBelow } = this;
-    return { retainedRevision, eventsRevision: removableBelow, periods: this.timeline() };
+    const { retainedRevision, removableBelow: eventsRevision } = this;
+    const periods = this.timeline();
+    const { nowMs } = this.#times;
+    return { retainedRevision, eventsRevision, periods, nowMs, untimed: this.#untimed.spans };
   }
 
   /** The time since which every change can be read; 0 if no change was ever removed. */
@@ -140,19 +181,33 @@ export class Retainer {
     const { engine } = this.#options;
     const releasedRevision = Math.max(revision, this.#releasedRevision, this.retainedRevision);
     const batch = engine.batch();
-    putRetained(new RecordWriter(), batch, this.#recordOf(releasedRevision));
+    this.#put(batch, releasedRevision);
+    if (this.#hasUnsavedGrants) putGrants(new RecordWriter(), batch, this.#grants);
+    this.#hasUnsavedGrants = false;
     this.#times.saved();
     await batch.write(options);
     this.#releasedRevision = releasedRevision;
   }
 
-  #recordOf(releasedRevision: number): RetainedRecord {
-    return { releasedRevision, timeline: this.#times.periods, sweepMark: this.#sweepMark };
+  #put(sink: RecordSink, releasedRevision: number): void {
+    const writer = new RecordWriter();
+    const timeline = this.#times.periods;
+    putRetained(writer, sink, { releasedRevision, timeline, sweepMark: this.#sweepMark });
+    putUntimed(writer, sink, this.#untimed);
+  }
+
+  #sample(isCurrent: boolean): void {
+    const { nowMs } = this.#times;
+    this.#untimed = withSample(this.#untimed, { ...this.#bounds, nowMs, isCurrent });
   }
 
   get #bounds(): HistoryBounds {
     const { revision, compactRevision } = this.#options.applied();
     return { retainedRevision: this.retainedRevision, compactRevision, revision };
+  }
+
+  get #isStored(): boolean {
+    return this.#options.isOn || this.#options.clock !== undefined;
   }
 
   get #retainsAny(): boolean {

@@ -102,13 +102,16 @@ export class UserStore {
     return this.#read(reading(request.range), () => this.#store.sizes(request));
   }
 
-  /** The permissions of now apply, as for any read at an old revision. */
+  /** The permissions of now apply, and below the compact revision also those of that time. */
   get retained(): RetainedHistory {
     const { retained } = this.#store;
+    const reader = (): string | undefined => (this.isRoot() ? undefined : this.#userName());
     return {
       reach: () => this.#read(anyUser, () => retained.reach()),
-      list: (request) => this.#read(reading(request.range), () => retained.list(request)),
-      events: (request) => this.#read(reading(request.range), () => retained.events(request)),
+      list: (request) => this.#read(reading(request.range), () => retained.list(request, reader)),
+      events: (request) =>
+        this.#read(reading(request.range), () => retained.events(request, reader)),
+      leaseGrants: (leaseIds) => this.#read(anyUser, () => retained.leaseGrants(leaseIds)),
       erase: () => this.requireRoot().then(() => retained.erase()),
     };
   }
@@ -361,9 +364,14 @@ export class UserStore {
   }
 
   #error(reason: AuthRefusal): StoreError {
+    const user = this.#userName();
+    return authRefused(reason, user === '' ? 'the store requires a login' : `user "${user}"`);
+  }
+
+  /** Empty for a caller that is no user. */
+  #userName(): string {
     const caller = this.#identity.identify(this.#store.auth());
-    const isNamed = typeof caller !== 'string' && caller.user !== '';
-    return authRefused(reason, isNamed ? `user "${caller.user}"` : 'the store requires a login');
+    return typeof caller === 'string' ? '' : caller.user;
   }
 
   /** The store that proposes commands as the caller. */

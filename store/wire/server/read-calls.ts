@@ -46,7 +46,7 @@ export function callRead(
 /** A request that may read below the compact revision. */
 export type RetainedBody = Extract<
   ClientBody,
-  { readonly kind: 'reach' | 'retainedList' | 'retainedEvents' }
+  { readonly kind: 'reach' | 'retainedList' | 'retainedEvents' | 'leaseGrants' }
 >;
 
 /** Serves a read of the retained history. */
@@ -61,5 +61,7 @@ export async function callRetained(
       return { kind: 'list', ...(await retained.list(body)) };
     case 'retainedEvents':
       return { kind: 'retainedEvents', ...(await retained.events(body)) };
+    case 'leaseGrants':
+      return { kind: 'leaseGrants', revisions: await retained.leaseGrants(body.leaseIds) };
   }
 }

@@ -278,6 +278,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'reach':
       case 'retainedList':
       case 'retainedEvents':
+      case 'leaseGrants':
         return callRetained(store.retained, body);
       case 'currentRevision':
         return store.currentRevision().then((revision) => ({ kind: 'revision', revision }));

@@ -1,0 +1,59 @@
+/** `keelson undelete` beside other clients that delete keys, or reuse the ID of a lease. */
+import t from 'tap';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import { APP, open } from './test-support';
+
+const YES = { ...APP, yes: true };
+
+t.test('a key that is written and deleted between two batches gets no older value', async (t) => {
+  const s = await open(t);
+  await s.fill(200, 'old').then(() => s.remove('/app/'));
+  s.delayWatches();
+  s.onTxn(async (send, call) => {
+    const result = await send();
+    if (call === 1) await s.put('/app/199', 'new').then(() => s.remove('/app/199'));
+    return result;
+  });
+  t.match(await s.run(YES), { result: { changed: { keys: ['/app/199'] } }, failure: /1 key/ });
+  t.equal(await s.read('/app/199'), '-');
+});
+
+t.test('one that is written and deleted while its batch is on the way is reported', async (t) => {
+  const s = await open(t);
+  await s.fill(2, 'old').then(() => s.remove('/app/'));
+  s.delayWatches();
+  let at = 0;
+  s.onTxn(async (send) => {
+    at ||= await s.put('/app/1', 'new').then(() => s.remove('/app/1'));
+    return send();
+  });
+  const { result, failure } = await s.run(YES);
+  t.same([result?.restored?.keys, result?.overtaken?.keys], [['/app/0'], ['/app/1']]);
+  t.match(failure, `--deleted ${at} --overwrite`);
+  t.notOk((await s.run({ ...YES, deleted: { from: at, to: at }, overwrite: true })).failure);
+  t.equal(await s.read('/app/1'), 'new');
+});
+
+t.test('a key does not attach to a later lease with the same ID', async (t) => {
+  for (const moment of ['before the plan', 'at the question', 'in flight']) {
+    const s = await open(t);
+    const { leaseId } = await s.kv.grantLease(3600);
+    await s.put('/app/a', 'v', leaseId).then(() => s.put('/app/b'));
+    await s.remove('/app/');
+    const reuse = async (now: string) => {
+      if (now !== moment) return;
+      await s.kv.revokeLease(leaseId).then(() => s.kv.grantLease(600, { leaseId }));
+    };
+    await reuse('before the plan');
+    s.onTxn((send) => reuse('in flight').then(send));
+    const { plan, result, failure } = await s.run(APP, () => reuse('at the question'));
+    t.match(failure, '1 key did not return', moment);
+    if (moment === 'in flight') {
+      t.same(result?.leaseReplaced?.keys, ['/app/a']);
+      continue;
+    }
+    t.same((plan.leaseGone ?? result?.leaseGone)?.keys, ['/app/a']);
+    t.notOk((await s.run({ ...YES, withoutLease: true })).failure);
+    t.equal((await s.get('/app/a'))?.leaseId, NO_ID);
+  }
+});
