@@ -75,8 +75,9 @@ export interface LoadedState extends OpenedState {
 /** Like {@link openState}, with the retained history's record and the count index. */
 export async function loadState(options: StateStoreOptions): Promise<LoadedState> {
   const { engine, clusterId, initialMembers = [], clock, tuning = DEFAULT_TUNING } = options;
+  const isFounding = initialMembers.length > 0 && (await isEmpty(engine));
   const opened = await openState(engine, clusterId, initialMembers);
-  const retained = await openRetained(engine, opened, clock);
+  const retained = await openRetained(engine, { ...opened, isFounding }, clock);
   return { ...opened, retained, counts: await openCounts(engine, opened, tuning) };
 }
 

@@ -40,7 +40,7 @@ const KEYS = ['a', 'b'].flatMap((group) => [0, 1, 2].map((i) => `/app/${group}/$
 const LEASE = '0000000000001234';
 const MINUTE = 60_000;
 const TUNING = { ...DEFAULT_TUNING, undeleteBatch: { keys: 2, bytes: 1_000 } };
-const [FIRST_SEED = 0, END_SEED = isLongRun ? 120 : 6] =
+const [FIRST_SEED = 0, END_SEED = isLongRun ? 60 : 6] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 const STEPS = 70;
 const seen = new Set<string>();

@@ -14,7 +14,6 @@ import {
   revisionLogKey,
   type Bounds,
   type GrantsRecord,
-  type MemberTable,
   type RetainedRecord,
   type SweepQueue,
   type UntimedRecord,
@@ -51,11 +50,10 @@ export interface OpenedRetained extends RetainedRecord {
 /** Reads the records, or replaces them by what is safe to assume. */
 export async function openRetained(
   engine: KvEngine,
-  opened: SweepPosition & { readonly auth: AuthTable; readonly members: MemberTable },
+  opened: SweepPosition & { readonly auth: AuthTable; readonly isFounding: boolean },
   clock: Clock | undefined,
 ): Promise<OpenedRetained> {
-  const { auth, applied, members } = opened;
-  const isFounding = applied.index === 0 && members.members.size > 0;
+  const { auth, applied, isFounding } = opened;
   return {
     ...(await openRetention(engine, opened, clock)),
     auth,
