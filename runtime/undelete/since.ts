@@ -75,9 +75,10 @@ export class SinceSearch {
     if (this.#hasReached) return versionsDeletedSince(past, found, this.from);
     if (backups !== undefined) return this.#firstOfEach(this.#fromAll(backups));
     const isWhole = withWholeTermination(found, found.from) === found.from;
-    const advice = isWhole
-      ? `For the keys that were deleted from then on, pass --since ${found.from}. For earlier ones,`
-      : 'The deletion began before that, so';
+    const advice =
+      isWhole && found.deletions.length > 0
+        ? `For the keys that were deleted from then on, pass --since ${found.from}. For earlier ones,`
+        : 'For a deletion that began before that,';
     throw compactedError(this.#store, `${advice} add a --backup.`);
   }
 

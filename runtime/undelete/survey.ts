@@ -40,7 +40,10 @@ export async function survey(past: Past, span: Span, obstacleOf: LeaseObstacle):
     return await read(past, span, obstacleOf);
   } catch (error) {
     const from = Number(hasCode(error, 'STORE_COMPACTED') && error.details['compactRevision']);
-    if (from > span.from) return survey(past, { from, to: Math.max(from, span.to) }, obstacleOf);
+    // A user may have none of the events, and then `from` is after the store's last revision.
+    if (from > span.from)
+      return survey(past, { from, to: Math.max(from - 1, span.to) }, obstacleOf);
+    if (from > span.to) return survey(past, { from, to: from }, obstacleOf);
     throw error;
   }
 }

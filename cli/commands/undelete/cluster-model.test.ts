@@ -241,6 +241,7 @@ class World {
     })
       .catch((error: unknown) => {
         if (!(error instanceof CommandError)) throw error;
+        assert.match(error.message, /compacted|No matching key|No deletion/);
         say(error.message);
         return undefined;
       })

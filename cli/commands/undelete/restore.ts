@@ -248,9 +248,11 @@ async function decide(run: Run): Promise<Report> {
 /** What to pass in place of a choice that is in doubt. */
 function refusalOf({ flags, proposal: { search, choice } }: Run): string {
   if (search !== undefined) return 'The backups are in doubt. Name one file as --backup.';
-  const since = choice ? `--since ${choice.since} if the accident began there, or else ` : '';
+  const since = choice
+    ? `--since ${choice.since} if the accident began at that revision, or else `
+    : '';
   const other = flags.backup === undefined ? '' : ', or the flags of a row';
-  return `Several deletions could be meant. Pass ${since}the --since of its start${other}.`;
+  return `Several deletions could be meant. Pass ${since}--since with the time when it began${other}.`;
 }
 
 /** Returns further reasons why the restore may be incomplete. */

@@ -87,6 +87,18 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
   t.match(await asAnn('/own/'), { exitCode: 0, stdout: 'Restored: 1 key' });
   t.match(await asAnn('/read/'), { exitCode: 1, stderr: /permission denied/i });
   t.match(await asAnn('/'), { exitCode: 1, stdout: /^$/, stderr: /permission denied/i });
+
+  for (const line of ['del /own/a', 'put /later 1', 'user add bob:b', 'user grant-role bob team']) {
+    etcdctl(url, `--user=root:r ${line}`);
+  }
+  await keelson(['kv', 'compact', `--endpoints=${url}`, '--user=root:r']);
+  const since = (user: string) => keelson([...undelete, user, '--prefix=/own/', '--since=2']);
+  t.match(await since('--user=bob:b'), {
+    exitCode: 1,
+    stdout: /^$/,
+    stderr: /only root or a user/,
+  });
+  t.match(await since('--user=root:r'), { exitCode: 0, stdout: 'Restored: 1 key' });
 });
 
 t.test("backups of etcd and keelson, into a library's open store", { skip }, async (t) => {

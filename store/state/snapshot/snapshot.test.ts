@@ -207,7 +207,8 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
   const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
   const { flushed, installed, damaged, sweeping, retention, unchecked, counts } = META_KEYS;
   const ofOneEngine = [flushed, installed, damaged, sweeping, retention, unchecked, counts];
-  t.same(local, ofOneEngine, 'what is about one engine stays there');
+  const ofOneMember = [META_KEYS.grants, META_KEYS.untimed];
+  t.same(local, [...ofOneEngine, ...ofOneMember], 'what is about one engine stays there');
   t.end();
 });
 
