@@ -69,6 +69,7 @@ function lagging(store: ServedStore, lag: { table?: AuthTable }): ServedStore {
     retained: {
       ...retained,
       reach: () => retained.reach().then(caughtUp),
+      leaseGrants: (leaseIds) => retained.leaseGrants(leaseIds).then(caughtUp),
       list: (request) => retained.list(request).then(caughtUp),
       events: (request) => retained.events(request).then(caughtUp),
     },
