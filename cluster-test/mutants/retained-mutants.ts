@@ -65,6 +65,21 @@ const OF_MEMBER: readonly Row[] = [
   ],
 ];
 
+const OF_GRANTS: readonly Row[] = [
+  [
+    'a later user reads compacted history',
+    'store/state/retained/retained-reader.ts',
+    `(since + lead) as Revision`,
+    `Math.min(since, lead) as Revision`,
+  ],
+  [
+    'the grants are trusted after an older release has changed users',
+    'store/state/retained/open-retained.ts',
+    `stored?.authRevision === auth.revision`,
+    `stored !== undefined`,
+  ],
+];
+
 function mutantsOf(rows: readonly Row[], killer: string): Mutant[] {
   return rows.map(([name, file, old, changed]) => ({
     name,
@@ -77,5 +92,6 @@ function mutantsOf(rows: readonly Row[], killer: string): Mutant[] {
 /** Bugs in retained history. */
 export const RETAINED_MUTANTS: readonly Mutant[] = [
   ...mutantsOf(OF_STATE, 'store/state/retained/retainer'),
+  ...mutantsOf(OF_GRANTS, 'store/state/retained/grant-revisions'),
   ...mutantsOf(OF_MEMBER, 'runtime/undelete/retained'),
 ];

@@ -115,6 +115,16 @@ class World {
     await random.pick([...common, restore, ...rare.map((each) => each.bind(this))])();
   }
 
+  /** Only an absent member has the accident, and the others have a routine delete 90 minutes on. */
+  async hideAccident(): Promise<Report | undefined> {
+    for (const key of KEYS) await this.run(this.#put(key, false));
+    await this.run(this.#remove('/app/').then(() => this.#put('/other', false)));
+    await this.#defrag(2).then(() => this.#restart(90 * MINUTE, 2));
+    for (const key of KEYS.slice(0, 2)) await this.run(this.#put(key, false));
+    await this.run(this.#remove('/app/'));
+    return this.run(this.#command('root', { yes: true }));
+  }
+
   get #user(): AuthChange[] {
     return [
       { kind: 'userAdd', user: 'app', passwordHash: 'secret' },
@@ -190,23 +200,25 @@ class World {
     await this.run(this.kv.compact((this.compacted = this.revision) as Revision));
   }
 
-  async #defrag(): Promise<void> {
+  async #defrag(count = 1 + this.random.below(3)): Promise<void> {
     await this.#compact();
-    for (const { name, replica } of this.running.slice(0, 1 + this.random.below(3))) {
+    for (const { name, replica } of this.running.slice(0, count)) {
       await this.run(replica!.kv.currentRevision().then(() => replica!.kv.retained.erase()));
       this.erased.set(name, this.compacted);
     }
   }
 
   /** All members stop or crash, and after a while a majority or all are back. */
-  async #restart(): Promise<void> {
+  async #restart(
+    downMs = this.random.pick([0, 30_000, 90 * MINUTE]),
+    count = 2 + this.random.below(2),
+  ): Promise<void> {
     const { cluster, random } = this;
     for (const member of this.running) {
       if (random.below(2) === 0) cluster.kill(member);
       else await cluster.stop(member);
     }
-    await cluster.simulator.runFor(random.pick([0, 30_000, 90 * MINUTE]));
-    const count = cluster.members.length === 3 ? 2 + random.below(2) : 1;
+    await cluster.simulator.runFor(downMs);
     for (const member of cluster.members.slice(0, count)) await cluster.start(member);
     await cluster.leader();
     await this.run(this.#record());
@@ -331,6 +343,12 @@ class World {
 }
 
 t.setTimeout(280_000);
+
+t.test('--yes takes no routine delete for an accident within a long retention', async (t) => {
+  const world = new World(0);
+  await world.start();
+  t.match(await world.hideAccident(), { warnings: [/r3/, /shorter/], failure: /--since/ });
+});
 
 t.test('generated incidents', { timeout: 280_000 }, async (t) => {
   for (let seed = FIRST_SEED; seed < END_SEED; seed++) {

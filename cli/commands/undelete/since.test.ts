@@ -175,7 +175,7 @@ t.test("another cluster's backup is not trusted", async (t) => {
   await s.compact();
   t.match((await s.run({ ...flags, backup: s.directory })).failure, 'Name one file');
   t.equal(await s.count(), 1);
-  t.match(await s.run({ ...flags, backup }), { result: {}, failure: /another cluster/ });
+  t.match(await s.run({ ...flags, backup }), { result: Object, failure: /another cluster/ });
 });
 
 t.test("a namespace's termination may begin in a backup and end in the store", async (t) => {
