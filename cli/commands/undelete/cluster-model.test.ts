@@ -299,15 +299,21 @@ class World {
       ({ revision, key }) => revision >= first.revision && !before.has(key),
     );
     if (isSuccess) for (const { key } of wanted) assert.ok(this.now.has(key), `${key} is back`);
+    const hidden = user === 'root' ? 0 : Math.min(this.granted, this.compacted);
+    const isOutOfReach = first.revision < this.#erasedByAll || first.revision <= hidden;
+    if (isOutOfReach) assert.equal(report, undefined, 'the history does not reach that far');
     const isPlain = 'revision' in since && flags.withoutLease && raced === undefined;
     if (isPlain && this.#mustHave(first, user)) assert.ok(isSuccess, 'the history has it');
   }
 
+  get #erasedByAll(): number {
+    return Math.min(...this.running.map(({ name }) => this.erased.get(name) ?? 0));
+  }
+
   /** Whether a delete within the set time is erased on every member that runs. */
   #lacksRecentHistory(): boolean {
-    const erased = Math.min(...this.running.map(({ name }) => this.erased.get(name) ?? 0));
     const isRecent = ({ timeMs }: Delete) => this.nowMs - timeMs < this.keptMs - 5_000;
-    return this.deletes.some((each) => each.revision < erased && isRecent(each));
+    return this.deletes.some((each) => each.revision < this.#erasedByAll && isRecent(each));
   }
 
   #mustHave({ revision, timeMs }: Delete, user: string): boolean {
