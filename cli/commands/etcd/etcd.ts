@@ -8,6 +8,7 @@ import { UsageError } from '../../flags/go/go-flags';
 import { print } from '../../output/print';
 import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
+import { ETCD_DESCRIPTIONS } from './descriptions';
 import { logOptionsOf, memberOptionsOf } from './member-options';
 import { MEMBER_FLAGS } from './settings';
 import { readSettings, type GivenSettings } from './sources';
@@ -24,7 +25,10 @@ check reports what would fail or differ if the etcd member with these settings m
 BACKUP is a file from etcdctl snapshot save. It changes nothing, and etcd keeps running.`;
 
 /** The output of `--help`. */
-export const ETCD_HELP: string = helpText(MEMBER_FLAGS, HEADING);
+export const ETCD_HELP: string = helpText(
+  { ...MEMBER_FLAGS, descriptions: ETCD_DESCRIPTIONS },
+  HEADING,
+);
 
 /** Runs until it is stopped or its member is removed. `args` are flags of etcd. */
 export async function runEtcd(args: readonly string[]): Promise<void> {
@@ -59,6 +63,7 @@ function readOrFail(args: readonly string[]): GivenSettings {
     return readSettings(args, process.env);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    throw new CommandError(`${error.message}. See keelson etcd --help.`);
+    const fix = error.similarFlag === undefined ? '' : ` Did you mean --${error.similarFlag}?`;
+    throw new CommandError(`${error.message}.${fix} See keelson etcd --help.`);
   }
 }

@@ -1,4 +1,5 @@
 /** Classifies the flags of an upstream program by what keelson does with them. */
+import { isTypoOf } from '../../../base/arguments/typos';
 
 /** `strings` is comma-separated, and accumulates when repeated. */
 export type FlagType = 'bool' | 'int' | 'duration' | 'string' | 'strings';
@@ -19,6 +20,8 @@ export interface FlagTable {
   readonly equivalents: Readonly<Record<string, readonly string[] | undefined>>;
   /** Why an ignored flag is not needed, where a user may doubt that. */
   readonly reasons?: Readonly<Record<string, string | undefined>>;
+  /** What each flag does, for `--help`. */
+  readonly descriptions?: Readonly<Record<string, string | undefined>>;
   /** The default values of honoured flags. */
   readonly defaults?: Readonly<Record<string, string | undefined>>;
 }
@@ -55,20 +58,21 @@ export function typeOfFlag(table: FlagTable, name: string): FlagType | undefined
   return classes.find((flags) => Object.hasOwn(flags, name))?.[name];
 }
 
+/** The flag that an unknown name is probably meant to be. */
+export function similarFlag(table: FlagTable, name: string): string | undefined {
+  const names = [table.honoured, table.rejected, table.ignored].flatMap(Object.keys);
+  return names.find((known) => isTypoOf(name, known));
+}
+
 /** The output of `--help`. controller-runtime searches it for lines that start with a flag. */
 export function helpText(
   table: FlagTable,
   heading = `keelson's stand-in for ${table.program}, written by \`keelson envtest\`.`,
 ): string {
   const lines = (flags: FlagTypes): string[] =>
-    Object.entries(flags).map(([name, type]) => {
-      const usage = type === 'bool' ? `--${name}` : `--${name} ${type}`;
-      const byDefault = table.defaults?.[name];
-      if (byDefault !== undefined) return `  ${usage} (default: ${byDefault})`;
-      const reason = table.reasons?.[name];
-      if (reason !== undefined) return `  ${usage} (${reason})`;
-      const values = table.equivalents[name]?.join(', ') ?? '';
-      return values === '' ? `  ${usage}` : `  ${usage} (accepted: ${values})`;
+    Object.entries(flags).flatMap(([name, type]) => {
+      const description = table.descriptions?.[name];
+      return [usageLine(table, name, type), ...(description ? [`        ${description}`] : [])];
     });
   return [
     heading,
@@ -79,4 +83,14 @@ export function helpText(
     '\nIgnored with a warning:',
     ...lines(table.ignored),
   ].join('\n');
+}
+
+function usageLine(table: FlagTable, name: string, type: FlagType): string {
+  const usage = type === 'bool' ? `--${name}` : `--${name} ${type}`;
+  const byDefault = table.defaults?.[name];
+  if (byDefault !== undefined) return `  ${usage} (default: ${byDefault})`;
+  const reason = table.reasons?.[name];
+  if (reason !== undefined) return `  ${usage} (${reason})`;
+  const values = table.equivalents[name]?.join(', ') ?? '';
+  return values === '' ? `  ${usage}` : `  ${usage} (accepted: ${values})`;
 }

@@ -5,10 +5,18 @@
 import { parseDurationNanos } from '../../../base/encoding/go-duration';
 import { CommandError } from '../../../base/failure';
 import { commaList } from '../parsers';
-import { typeOfFlag, type FlagTable, type FlagType } from './flag-table';
+import { similarFlag, typeOfFlag, type FlagTable, type FlagType } from './flag-table';
 
 /** A command line that the upstream program rejects too. */
-export class UsageError extends Error {}
+export class UsageError extends Error {
+  /** For an unknown flag, the one that it resembles. The message stays that of upstream. */
+  readonly similarFlag: string | undefined;
+
+  constructor(message: string, similar?: string) {
+    super(message);
+    this.similarFlag = similar;
+  }
+}
 
 const SYNTAX: Readonly<Partial<Record<FlagType, Pick<RegExp, 'test'>>>> = {
   bool: /^([01tfTF]|true|True|TRUE|false|False|FALSE)$/,
@@ -119,5 +127,6 @@ function splitFlag(table: FlagTable, arg: string): Flag {
   if (type !== undefined) return { name, type, inline };
   throw new UsageError(
     isPflag ? `unknown flag: --${spelling}` : `flag provided but not defined: -${spelling}`,
+    similarFlag(table, name),
   );
 }
