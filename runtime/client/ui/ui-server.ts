@@ -113,6 +113,12 @@ async function serve(
     return;
   }
   const body = await upstream.open(route, query, gone.signal);
+  // The page polls this route on every server, and a browser logs each 404 as an error.
+  if (route === 'findings' && body.statusCode === 404) {
+    body.resume();
+    begin(response, 200).end('null');
+    return;
+  }
   const isStream = route === 'changes' && body.statusCode === 200;
   begin(response, body.statusCode ?? 502, isStream ? 'application/x-ndjson' : undefined);
   await pipeline(body, response);

@@ -1,7 +1,6 @@
 /** Polls the findings for the whole page. */
 import { useRef } from 'preact/hooks';
 import type { FindingPage } from '../../../apiserver/control/inspection/contract';
-import { RouteError } from '../../model/response';
 import { get } from '../data/api';
 import { useLive, type Live } from '../data/use-live';
 
@@ -15,11 +14,7 @@ export function useFindings(server: string): Live<FindingPage | null> {
   return useLive(`findings ${server}`, INTERVAL_MS, async function* (_previous, signal) {
     const startMs = performance.now();
     const query = { server, workloads: true, settleMs: 0 };
-    const page = await get('findings', query, signal).catch((error: unknown) => {
-      if (error instanceof RouteError && error.code === 404) return null;
-      throw error;
-    });
-    yield page;
+    yield await get('findings', query, signal);
     const readMs = performance.now() - startMs;
     // One slow read may have waited for a failover, and says nothing about the size.
     const pauseMs = PAUSE_FACTOR * Math.min(readMs, lastReadMs.current) - INTERVAL_MS;
