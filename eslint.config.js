@@ -164,6 +164,8 @@ module.exports = tseslint.config(
       // The kernel's files, and keelson's own installation.
       'base/node/{inherited-descriptors,level-descriptors,memory-limit,open-files-limit,process-metrics}.ts',
       'base/node/{api-files,child-process,compiled-code,is-executable,package-info}.ts',
+      // A path that has just been denied, so its volume responds.
+      'base/node/denial.ts',
       // Steps that end before the process serves.
       'runtime/apiserver/{check-options,front-proxy,last-version,oidc-flags}.ts',
       'runtime/cluster/{replica-ports,separate-copy,machines/check-bundle}.ts',
@@ -186,7 +188,7 @@ module.exports = tseslint.config(
     ignores: [
       '**/*.test.ts',
       '**/test-support{.ts,/**}',
-      'base/node/{child-process,open-files-limit}.ts',
+      'base/node/{child-process,inheritance,open-files-limit}.ts',
     ],
     rules: {
       'no-restricted-modules': ['error', 'child_process', 'node:child_process'],
@@ -198,6 +200,12 @@ module.exports = tseslint.config(
               regex: '^(node:)?(child_process|cluster)$',
               allowTypeImports: true,
               message: 'Use base/node/child-process.ts.',
+            },
+            {
+              regex: '^(node:)?worker_threads$',
+              importNames: ['Worker'],
+              allowTypeImports: true,
+              message: 'Use base/node/inheritance.ts.',
             },
           ],
         },

@@ -3,6 +3,7 @@
  * for each of libuv's threads, so it would never finish.
  */
 import { setTimeout } from 'node:timers/promises';
+import { helperEnvironment } from '../base/node/inheritance';
 
 /** A call that is still running after this long counts as hung. */
 const HUNG_MS = 2_000;
@@ -45,7 +46,7 @@ export function exitAtOnce(exitCode: number): void {
   (process as Internals).execve?.(
     process.execPath,
     [process.execPath, '-e', `process.exit(${exitCode})`],
-    { ...process.env, NODE_OPTIONS: '' },
+    helperEnvironment(),
   );
   process.removeAllListeners('SIGTERM');
   // For systemd, only the first is a clean end.

@@ -14,6 +14,7 @@ import {
   StderrLogger,
   systemRandom,
 } from '../base/node';
+import { explainDenial } from '../base/node/denial';
 import { throttleWarnings } from '../runtime/apiserver/throttled-logger';
 import { ownDirectory } from '../runtime/data-dir/own-directories';
 import type { LogOptions } from '../runtime/options';
@@ -63,7 +64,8 @@ export async function runService(
     if (isHung) exitAtOnce(exitCode);
     process.exit(exitCode);
   };
-  const fail = (error: unknown): Promise<never> => {
+  const fail = (thrown: unknown): Promise<never> => {
+    const error = explainDenial(thrown);
     const stack = error instanceof Error ? error.stack : undefined;
     logger.error(describeFailure(error), isExpected(error) ? {} : { stack });
     // A restart would take whatever is at the path. After a deletion, that is nothing.

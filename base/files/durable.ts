@@ -41,6 +41,11 @@ export function syncDirectorySync(path: string): void {
  */
 export async function makeDirectory(path: string): Promise<void> {
   await createWithParents(path);
+  await syncWithParents(path);
+}
+
+/** Syncs an existing directory as {@link makeDirectory} does. */
+export async function syncWithParents(path: string): Promise<void> {
   for (const each of await withParents(path)) await syncDirectory(each);
 }
 

@@ -10,7 +10,8 @@
  * accepting it would acknowledge a write that is not on disk.
  */
 import type * as Fs from 'node:fs';
-import { Worker, type MessagePort } from 'node:worker_threads';
+import type { MessagePort, Worker } from 'node:worker_threads';
+import { startThread } from './inheritance';
 
 /** What one request may carry; longer writes take several, and the last one syncs. */
 const DATA_BYTES = 1024 * 1024;
@@ -60,12 +61,11 @@ export class DiskWorker {
     this.#onSynced = onSynced;
     // The thread's code is the text of one self-contained function, so that it starts in
     // milliseconds and needs no path to itself, compiled or not.
-    this.#worker = new Worker(
+    this.#worker = startThread(
       `(${runDiskWorker.toString()})(require('node:fs'), require('node:worker_threads').parentPort)`,
       {
         eval: true,
         name: 'disk',
-        execArgv: [],
         resourceLimits: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 },
       },
     );

@@ -6,9 +6,10 @@ import { once } from 'node:events';
 import { isBuiltin } from 'node:module';
 import { spawn } from '../../base/node/child-process';
 import { splitAnchored } from '../../base/node/held-directory';
+import { helperEnvironment } from '../../base/node/inheritance';
 
 const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
-/** A module in NODE_OPTIONS may block the child before it runs the script. */
+/** A volume that hangs may block the child before it runs the script. */
 const LOAD_TIMEOUT_MS = 30_000;
 
 /**
@@ -39,6 +40,7 @@ export async function probeLevel(directory: string): Promise<string | undefined>
     const anchored = splitAnchored(directory);
     const path = anchored === undefined ? directory : `/proc/self/fd/3${anchored.rest}`;
     const child = spawn(process.execPath, ['-e', SCRIPT, require.resolve('level'), path], {
+      env: helperEnvironment(),
       stdio: ['pipe', 'pipe', 'ignore', anchored?.fd ?? 'ignore'],
     });
     await once(child, 'spawn');

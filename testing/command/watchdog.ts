@@ -5,6 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import { spawn } from '../../base/node/child-process';
+import { helperEnvironment } from '../../base/node/inheritance';
 import { builtPath } from '../../base/node/package-info';
 import type { TreeRoot } from './process-tree';
 
@@ -30,7 +31,7 @@ export function startWatchdog(): Watchdog {
     // A signal to this process's group must not reach it.
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
-    env: { ...process.env, NODE_OPTIONS: '' },
+    env: helperEnvironment(),
   });
   // It is a second line of defence: the command works without it, as in an image without a shell.
   shell.on('error', () => undefined);

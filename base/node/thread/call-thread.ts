@@ -1,16 +1,10 @@
 /** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
-import { createRequire } from 'node:module';
-import { MessagePort, Worker, type ResourceLimits } from 'node:worker_threads';
+import { MessagePort, type ResourceLimits, type Worker } from 'node:worker_threads';
 import { describeWithCauses } from '../../thrown';
+import { startThread } from '../inheritance';
 import type { Call, Methods, Reply } from './messages';
 
 type CallResult = { readonly value: unknown } | { readonly error: Error };
-
-/** Under Yarn Plug'n'Play, only Yarn's own runtime can find keelson's dependencies. */
-function resolverOptions(): string {
-  if (process.versions['pnp'] === undefined) return '';
-  return `--require ${JSON.stringify(createRequire(__filename).resolve('pnpapi'))}`;
-}
 
 /** The test's side of the thread. It uses no timer, since the test may have faked them. */
 export class CallThread<Calls extends Methods<Calls>> {
@@ -28,9 +22,7 @@ export class CallThread<Calls extends Methods<Calls>> {
     resourceLimits: ResourceLimits = {},
     workerData?: string,
   ) {
-    // The test runner's loaders, mocks and coverage are not for the server.
-    const env = { ...process.env, NODE_OPTIONS: resolverOptions(), NODE_V8_COVERAGE: '' };
-    this.#worker = new Worker(script, { execArgv: [], env, resourceLimits, workerData });
+    this.#worker = startThread(script, { resourceLimits, workerData });
     this.#worker.on('message', (reply: Reply) => {
       if (reply.kind === 'log') log?.(reply.serverId, reply.line);
       else this.#pending.get(reply.callId)?.(reply);

@@ -1,4 +1,5 @@
 /** `keelson serve`: runs a machine in the foreground. */
+import { serverArguments } from '../../../base/node/inheritance';
 import { startMachineWithBackups } from '../../../runtime/cluster/backups/machine-backups';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
 import { startMachine } from '../../../runtime/cluster/machines/start-machine';
@@ -7,7 +8,7 @@ import { runService } from '../../run-service';
 
 /** Runs until it is stopped or its member is removed. */
 export async function runServe(flags: MachineOptions): Promise<void> {
-  const nodeArgs = [...process.execArgv, process.argv[1] as string];
+  const nodeArgs = serverArguments();
   await runService('serve', flags, (context) => {
     const warning = unusedServeFlags(flags);
     if (warning !== undefined) context.logger.warn(warning);

@@ -4,6 +4,7 @@ import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { spawn } from '../../../base/node/child-process';
 import { CommandError } from '../../../base/failure';
+import { serverArguments, serverVariables } from '../../../base/node/inheritance';
 import { withoutInherited } from '../../../base/node/inherited-descriptors';
 import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
 import { print } from '../../output/print';
@@ -40,8 +41,8 @@ export function startDetached(
   const logFile = join(logs, 'up.log');
   const log = openSync(logFile, 'a', 0o600);
   const readsInput = args.some((argument) => STANDARD_INPUT.test(argument));
-  const words = [...process.execArgv, process.argv[1] as string, ...args];
-  const childEnv = { ...env, [DETACHED_VARIABLE]: '1' };
+  const words = [...serverArguments(), ...args];
+  const childEnv = { ...serverVariables(env), [DETACHED_VARIABLE]: '1' };
   const child = withoutInherited(
     [readsInput ? 'inherit' : 'ignore', log, log, 'ipc'] as const,
     (stdio) => spawn(process.execPath, words, { detached: true, cwd, env: childEnv, stdio }),

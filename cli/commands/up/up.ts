@@ -1,6 +1,7 @@
 /** `keelson up`: runs a supervised cluster until a signal stops it. */
 import { CommandError, describeFailure } from '../../../base/failure';
 import { LineWriter } from '../../../base/node';
+import { serverArguments } from '../../../base/node/inheritance';
 import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import { droppedLoginWarnings, providerWarnings } from '../../../runtime/cluster/login-warnings';
@@ -65,7 +66,7 @@ async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
     out.write(line);
     reportStart({ kind: 'line', line });
   };
-  const nodeArgs = [...process.execArgv, process.argv[1] as string];
+  const nodeArgs = serverArguments();
   const cluster = await prepareCluster(flags, { log, nodeArgs });
   let signals = 0;
   let outlivesParent = false;

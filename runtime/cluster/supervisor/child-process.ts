@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { setImmediate } from 'node:timers';
 import { spawn } from '../../../base/node/child-process';
+import { serverVariables } from '../../../base/node/inheritance';
 import { atOwnPath } from '../../data-dir/own-directories';
 import type { BackupStatus } from '../backups/status';
 import {
@@ -84,7 +85,7 @@ export function startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
   try {
     child = spawn(spec.execPath ?? process.execPath, [...spec.args()], {
       stdio: ['ignore', spec.sharesStdout === true ? 'inherit' : output, output, 'ipc'],
-      env: { ...process.env, ...spec.env, [SUPERVISED_VARIABLE]: '1' },
+      env: { ...serverVariables(), ...spec.env, [SUPERVISED_VARIABLE]: '1' },
     });
   } finally {
     if (log !== undefined) closeSync(log.fd);

@@ -1,0 +1,23 @@
+import t from 'tap';
+import { serverArguments, serverVariables } from './inheritance';
+
+t.test('a server inherits all flags but a debugger on a fixed port', (t) => {
+  const kept = (...execArgv: string[]) => serverArguments({ execArgv, argv: ['node', 'main'] });
+  for (const flag of ['--inspect', '--inspect-brk', '--inspect=9230', '--inspect-wait=[::1]:90']) {
+    t.strictSame(kept('-r', 'agent', flag), ['-r', 'agent', 'main'], flag);
+  }
+  for (const flags of [
+    ['--inspect=0'],
+    ['--inspect-brk=::1:0'],
+    ['--inspect', '--inspect-port=0'],
+  ]) {
+    t.strictSame(kept(...flags), [...flags, 'main']);
+  }
+  const preload = '--require "/a \\" --inspect b/agent.js"';
+  t.strictSame(serverVariables({ NODE_OPTIONS: `--inspect ${preload}`, A: '1' }), {
+    NODE_OPTIONS: preload,
+    A: '1',
+  });
+  t.strictSame(serverVariables({}), {});
+  t.end();
+});
