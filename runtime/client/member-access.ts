@@ -2,10 +2,11 @@
 import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
 import { mayBeHeld } from '../../base/node/directory-lock';
-import { askEndpoint } from '../../store/wire';
+import { askEndpoint, withHelloCheck } from '../../store/wire';
 import { requireMemberFile } from '../data-dir/member-file';
 import { readPeerAccess } from '../etcd/member/peer-access';
 import type { StoreOptions } from '../options';
+import { ownStoreCheck } from './own-store';
 import { openStoreAccess, type StoreAccess } from './store-access';
 
 const TIMEOUT_MS = 5_000;
@@ -21,7 +22,8 @@ export async function openMemberAccess(
       `The member in ${directory} is not running. Start it, or pass another's --endpoints.`,
     );
   }
-  const { tls, advertiseUrls = [], listenUrls = [] } = readPeerAccess(directory).client ?? {};
+  const { client, logMark } = readPeerAccess(directory);
+  const { tls, advertiseUrls = [], listenUrls = [] } = client ?? {};
   const local = listenUrls.map((url) => url.replace(/\/\/(0\.0\.0\.0|\[::])/, '//127.0.0.1'));
   const showsOwn = tls?.ca !== undefined && (options.cert ?? options.key) === undefined;
   const files = tls && {
@@ -33,7 +35,9 @@ export async function openMemberAccess(
   // An advertised URL comes last, since it may lead to another cluster.
   for (const url of new Set([...local, ...advertiseUrls].filter((it) => it.startsWith('http')))) {
     try {
-      const access = openStoreAccess({ ...options, ...files, endpoints: [url], clusterId });
+      const opened = openStoreAccess({ ...options, ...files, endpoints: [url], clusterId });
+      const check = ownStoreCheck(logMark, (address) => opened.endpoints.includes(address));
+      const access = { ...opened, network: withHelloCheck(opened.network, check) };
       const edges = {
         network: access.network,
         clock: new RealClock(),

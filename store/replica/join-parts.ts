@@ -310,6 +310,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       view: () => proposer.leadership(),
       onChange: (tell) => proposer.onLeadershipChange(tell),
     },
+    logMarks: options.clientUrls && (() => foundings.knownLogs()),
     credentials: options.credentials,
     members:
       keys &&

@@ -21,6 +21,7 @@ import { isOldCopyError } from '../../raft/transport/peer-runs';
 import { peersOf } from '../../raft/service';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
+import type { LogMarks } from '../founding';
 import { SESSION_SCHEMA_VERSION } from '../mvcc';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
@@ -193,6 +194,11 @@ export class Replica {
   /** A sentence for each member of another founding that it has recently met (S69). */
   get foundingConflicts(): readonly string[] {
     return this.#parts.foundings.conflicts();
+  }
+
+  /** The logs of its founding that it knows, its own among them (S69). */
+  get logMarks(): LogMarks {
+    return this.#parts.foundings.knownLogs();
   }
 
   /** The term that this member is in. */

@@ -41,3 +41,4 @@ export type { ClaimRequest, TurnGrant } from './messages';
 export type { MemberTurns } from './server/member-turns';
 export { Turns } from './turns';
 export type { Gap, StateGate } from './server/state-gate';
+export { withHelloCheck, type HelloCheck } from './client/with-hello-check';

@@ -206,6 +206,7 @@ export type ServerBody =
       readonly hasSizes?: boolean;
       readonly hasLoad?: boolean;
       readonly hasRetained?: boolean;
+      readonly logMarks?: readonly string[];
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }

@@ -8,9 +8,15 @@ import { assert } from '../../../base/assert';
 import { CommandError } from '../../../base/failure';
 import { nullLogger } from '../../../base/ports/logger';
 import type { MemberAddress } from '../../../store/membership';
-import { createKvClient, withLogin, type EndpointStatus } from '../../../store/wire';
+import {
+  createKvClient,
+  withHelloCheck,
+  withLogin,
+  type EndpointStatus,
+} from '../../../store/wire';
 import { mostRecent } from '../../admin/current-members';
 import { namedStatus } from '../../admin/named-status';
+import { ownStoreCheck } from '../../client/own-store';
 import { writePrivateFile } from '../../data-dir/data-directory';
 import { loadOnce } from '../../pki/certificate-reloader';
 import type { ClientPorts, PeerPorts } from '../../replica/ports';
@@ -25,6 +31,8 @@ export interface PeerAccess {
   /** For the commands that use the store. Releases up to 0.6.0 do not write it. */
   readonly client?: ClientPorts;
   readonly memberId: string;
+  /** Stands for the member's log ID. Releases up to 0.8.0 do not write it. */
+  readonly logMark?: string | undefined;
   /** As of the member's last start. */
   readonly members: readonly MemberAddress[];
 }
@@ -49,14 +57,20 @@ export async function askPeers(
   directory: string,
   { clock, random }: Pick<ServiceContext, 'clock' | 'random'>,
 ): Promise<{ responses: readonly EndpointStatus[]; members: readonly MemberAddress[] }> {
-  const { peer, memberId, members: recorded } = readPeerAccess(directory);
+  const { peer, memberId, logMark, members: recorded } = readPeerAccess(directory);
   const ownAddress = recorded.find((each) => each.memberId === memberId)?.address;
   // Nothing listens: only its dialler is used.
   const ports = new SeparatePorts(
     { peer, client: { listenUrls: ['http://127.0.0.1:0'] } },
     { certificates: loadOnce, clock, logger: nullLogger, ownAddress },
   );
-  const network = withLogin(ports.network, { isMember: true });
+  const ownUrls = ownAddress === undefined ? [] : ports.peerUrlsOf(ownAddress);
+  const check = ownStoreCheck(logMark, () => false);
+  // A peer of another founding stays in the status, which reports the conflict.
+  const checked = withHelloCheck(ports.network, (hello, address) =>
+    ownUrls.includes(address) ? check(hello, address) : undefined,
+  );
+  const network = withLogin(checked, { isMember: true });
   const urlsOf = ({ address }: MemberAddress): readonly string[] => ports.peerUrlsOf(address);
   const ask = async <T>(
     members: readonly MemberAddress[],

@@ -76,6 +76,13 @@ export class FoundingCheck implements Foundings {
     return { ...this.#options.size(), logs: [...recorded, ...awaited].sort() };
   }
 
+  /** The announced logs, with this member's own even if the cluster has not recorded it. */
+  knownLogs(): LogMarks {
+    const { identity } = this.#options;
+    const others = this.announce().logs.filter((mark) => memberOfMark(mark) !== identity.memberId);
+    return [logMark(identity), ...others].sort();
+  }
+
   /** A sentence for each member of another founding that is still running. */
   conflicts(): readonly string[] {
     const sinceMs = this.#options.clock.monotonicMs() - CONFLICT_LASTS_MS;

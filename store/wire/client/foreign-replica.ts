@@ -1,5 +1,6 @@
 /** Tells by its hello whether a replica belongs to the cluster that the caller means. */
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { readServerFrame } from '../codec/server-codec';
 import type { ServerBody } from '../messages';
 
 export type Hello = Extract<ServerBody, { readonly kind: 'hello' }>;
@@ -14,4 +15,16 @@ export function whyForeign(
 ): string | undefined {
   if (expectedId === undefined || clusterId === expectedId) return undefined;
   return memberId === NO_ID ? NO_DATA_YET : `it belongs to cluster ${clusterId}, not ${expectedId}`;
+}
+
+/** The hello with which a link's first frame begins, if it does. */
+export function helloIn(frame: Uint8Array): Hello | undefined {
+  try {
+    const body = readServerFrame(frame)[0]?.body;
+    return body?.kind === 'hello' ? body : undefined;
+  } catch (error) {
+    // The connection reads the frame too, and reports it.
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
 }

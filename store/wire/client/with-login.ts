@@ -6,9 +6,8 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Link, LinkHandler, Network } from '../../../base/ports/network';
 import { MessageBuffer } from '../../../base/protobuf';
 import { writeClientMessage } from '../codec/client-codec';
-import { readServerFrame } from '../codec/server-codec';
 import type { Login } from '../messages';
-import { whyForeign, type Hello } from './foreign-replica';
+import { helloIn, whyForeign } from './foreign-replica';
 
 /** What the links of one network share. */
 interface SharedLogin {
@@ -115,16 +114,5 @@ class LoginLink implements Link {
     this.#handler.onFrame(frame);
     if (shared.login.password !== '' && !this.#isClosedByOwner)
       shared.clusterId ??= store?.clusterId;
-  }
-}
-
-function helloIn(frame: Uint8Array): Hello | undefined {
-  try {
-    const body = readServerFrame(frame)[0]?.body;
-    return body?.kind === 'hello' ? body : undefined;
-  } catch (error) {
-    // The connection reads the frame too, and reports it.
-    if (error instanceof RangeError) return undefined;
-    throw error;
   }
 }

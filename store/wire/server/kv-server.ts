@@ -3,6 +3,7 @@ import type { Credentials } from '../../../base/ports/credentials';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
 import { ANONYMOUS } from '../../auth';
+import type { LogMarks } from '../../founding';
 import type { LoadMonitor } from '../../load/load-monitor';
 import { Passwords } from '../access/passwords';
 import { PROTOCOL_VERSION, type LeaderView, type ServerBody } from '../messages';
@@ -37,6 +38,8 @@ export interface KvServerOptions {
   readonly health: LeaderHealth;
   /** Absent for a store without elections. */
   readonly elections?: Elections;
+  /** For a member that commands find by URLs, which may lead to another store. */
+  readonly logMarks?: (() => LogMarks) | undefined;
   /** Checks passwords. Absent for a store whose every client is trusted. */
   readonly credentials?: Credentials | undefined;
   readonly members?: Authentication['members'];
@@ -152,7 +155,7 @@ export class KvServer {
   }
 
   #hello(origin: LinkOrigin): ServerBody {
-    const { clusterId, memberId, elections } = this.#options;
+    const { clusterId, memberId, elections, logMarks } = this.#options;
     return {
       kind: 'hello',
       protocolVersion: PROTOCOL_VERSION,
@@ -168,6 +171,7 @@ export class KvServer {
       ...(this.#options.load && { hasLoad: true }),
       ...(this.#authentication && { takesLogin: true }),
       ...(elections && { electionTimeoutMs: Math.ceil(elections.timeoutMs) }),
+      ...(logMarks && { logMarks: logMarks() }),
       ...this.#health(),
     };
   }
