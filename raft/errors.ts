@@ -33,7 +33,10 @@ export const RAFT_ERRORS = {
   RAFT_TRANSFER_FAILED: { retriable: true, outcome: 'none' },
   /** A member's directory is locked, is not its own, or has no intact snapshot. */
   RAFT_DIRECTORY_UNUSABLE: { retriable: false, outcome: 'none' },
-  /** The node is closing or closed. For a call that it did not begin, the outcome is `none`. */
+  /**
+   * The node is closing or closed. For a call that it did not begin, the outcome is `none`. From a
+   * member of `startRaftNode`, it is not retriable.
+   */
   RAFT_STOPPED: { retriable: true, outcome: 'unknown' },
   /** A setting is outside of what the protocol allows. */
   RAFT_CONFIG_INVALID: { retriable: false, outcome: 'none' },

@@ -57,6 +57,8 @@ export type { ConnectStoreOptions } from './library/store/connect-store';
 export type { OpenStoreOptions } from './library/store/open-options';
 export { openStore } from './library/store/open-store';
 export type { OpenedStore } from './library/store/opened-store';
+export { restoreStore } from './library/store/restore-store';
+export type { RestoredStore, RestoreStoreOptions } from './library/store/restore/contract';
 
 /** A client of a cluster's replicas. Its network code loads at the first call. */
 export function connectStore(options?: Connect.ConnectStoreOptions): StoreClient {

@@ -21,6 +21,7 @@ export const STORE_ERRORS = {
   STORE_MEMBER_REMOVED: { retriable: false, outcome: 'none' },
   STORE_OVERLOADED: { retriable: true, outcome: 'none' },
   STORE_TIMEOUT: { retriable: true, outcome: 'unknown' },
+  /** A member is stopping. From a closed client or a store that has failed, it is not retriable. */
   STORE_STOPPED: { retriable: true, outcome: 'none' },
   STORE_UNREACHABLE: { retriable: true, outcome: 'none' },
   STORE_CONNECTION_LOST: { retriable: true, outcome: 'unknown' },
@@ -52,6 +53,11 @@ export function storeError(
   options: Pick<KeelsonErrorOptions, 'cause' | 'details'> = {},
 ): StoreError {
   return new KeelsonError(code, message, { ...STORE_ERRORS[code], ...options });
+}
+
+/** @internal An error of something that has ended for good, so that no retry on it can succeed. */
+export function finalError(code: StoreErrorCode, message: string, cause?: unknown): StoreError {
+  return new KeelsonError(code, message, { ...STORE_ERRORS[code], retriable: false, cause });
 }
 
 /** The error for corrupt state files. `what` names the file or record and the defect. */

@@ -50,3 +50,6 @@ export const LOCK_TTL_SECONDS = 15;
  * store, so it must never change.
  */
 export const LIFELONG_TTL_SECONDS = 999_999_937;
+
+/** What a restore adds to the revision by default: more than a cluster writes after a backup. */
+export const BUMP_REVISION = 1_000_000_000;

@@ -100,8 +100,8 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     rule: 'S26',
     patches: patch(
       REQUEST,
-      `if (!this.#isInDoubt || error.outcome === 'unknown') {`,
-      `if (code.length > 0) {`,
+      `if (!this.#isInDoubt || outcome === 'unknown') return undefined;`,
+      `if (outcome.length > 0) return undefined;`,
     ),
     killers: [test('store/wire/client/fail-over'), sim()],
   },

@@ -142,9 +142,9 @@ function route(
   }
 }
 
-/** The error of a request that a stopped member did not begin. */
+/** The error of a request that a stopped member did not begin. The member never runs again. */
 export function stoppedError(message: string): KeelsonError {
-  return new KeelsonError('RAFT_STOPPED', message, { retriable: true, outcome: 'none' });
+  return new KeelsonError('RAFT_STOPPED', message, { retriable: false, outcome: 'none' });
 }
 
 function createTransport(
@@ -223,7 +223,7 @@ function withConfiguredAddresses(
 function proposerOf(node: RaftNode, explain: (message: string) => string): Proposer {
   const rethrow = (error: unknown): never => {
     if (!isRaftError(error)) throw error;
-    const facts = { retriable: true, outcome: 'none' } as const;
+    const facts = { retriable: error.code !== 'RAFT_STOPPED', outcome: 'none' } as const;
     throw new KeelsonError(error.code, explain(error.message), facts);
   };
   return {
@@ -253,5 +253,9 @@ function likelyCause(transport: PeerTransport, { machine, agreement }: StatePart
     const name = table.members.get(id)?.name;
     return name === undefined || reason === undefined ? [] : [`${name} at ${address}: ${reason}`];
   });
-  return unreachable.length === 0 ? '' : `. Not connected to ${unreachable.join('; ')}`;
+  if (unreachable.length === 0) return '';
+  const { voters } = machine.applied().confState;
+  const lost = transport.peers().filter(({ id, reason }) => voters.includes(id) && reason);
+  const quorum = lost.length * 2 >= voters.length ? '. No quorum is reachable' : '';
+  return `${quorum}. Not connected to ${unreachable.join('; ')}`;
 }

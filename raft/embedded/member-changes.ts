@@ -96,7 +96,10 @@ export class MemberChanges {
         this.#waiting.delete(key);
         resolve(error);
       };
-      const cancel = clock.after(attemptMs, () => settle(unknown('the leader did not respond')));
+      const silence = 'Request outcome unknown: the leader did not respond';
+      const cancel = clock.after(attemptMs, () =>
+        settle(createError('unknownOutcome', silence) as RaftError),
+      );
       this.#waiting.set(key, settle);
       if (isLeader) void this.#serve(request).then((failure) => this.#settle(key, failure));
       else this.#send(leaderId, { kind: 'request', key, request });

@@ -1,6 +1,7 @@
 /** Writes the snapshot of `OpenedStore.saveSnapshot`. It loads at the first call. */
 import { abortable } from '../../base/async/abortable';
 import { CommandError } from '../../base/failure';
+import { requireSync } from '../../base/node/denial';
 import { installNativeCrc32 } from '../../base/node/native-crc32';
 import { storeError, type Revision } from '../../store';
 import { saveFrom, type SaveOptions } from '../../store/backup/save';
@@ -31,6 +32,7 @@ async function save(
   { network, clock, address }: Source,
   signal: AbortSignal | undefined,
 ): Promise<Saved> {
+  requireSync();
   installNativeCrc32();
   await prepareTarget(path, false, 'delete it first').catch((error: unknown) => {
     throw error instanceof CommandError ? storeError('STORE_INVALID', error.message) : error;

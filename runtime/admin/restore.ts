@@ -143,10 +143,13 @@ export async function restoreMember(
 }
 
 /** Opens the snapshot, and lets `fill` write the directory that becomes `root`. */
-function restoreInto<T>(
+export function restoreInto<T>(
   root: string,
   options: RestoreSettings &
-    Pick<ConvertOptions, 'tokenSeed' | 'onProgress'> & { readonly path: string },
+    Pick<ConvertOptions, 'tokenSeed' | 'onProgress'> & {
+      readonly path: string;
+      readonly requireRoom?: Parameters<typeof buildDirectory>[3];
+    },
   fill: (building: DataPaths, plan: RestorePlan) => Promise<T>,
 ): Promise<T & Omit<Restored, keyof RestoredState>> {
   const {
@@ -158,7 +161,7 @@ function restoreInto<T>(
     requestBytesMax,
   } = options;
   installNativeCrc32();
-  return buildDirectory(root, 'restore', (building) => {
+  const build = (building: DataPaths): Promise<T & Omit<Restored, keyof RestoredState>> => {
     const scratch = join(building.root, '.converting');
     const keepsHistory = bumpRevision === 0;
     const settings = {
@@ -174,7 +177,8 @@ function restoreInto<T>(
       const { keys, revision } = plan;
       return { ...(await fill(building, plan)), ...source, root, keys, revision };
     });
-  });
+  };
+  return buildDirectory(root, 'restore', build, options.requireRoom);
 }
 
 /** Runs `use` on a keelson snapshot of `source`, which may be a stopped member. */

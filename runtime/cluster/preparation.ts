@@ -4,6 +4,7 @@
  * cluster, a port in use.
  */
 import { argumentsOf } from '../../base/arguments/settings';
+import { requireSync } from '../../base/node/denial';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import {
@@ -13,7 +14,7 @@ import {
   systemRandom,
   type HeldDirectory,
 } from '../../base/node';
-import { rejectUnfinishedRestore } from '../data-dir/build-directory';
+import { rejectUnfinishedRestore } from '../data-dir/unfinished-build';
 import {
   newCluster,
   probePort,
@@ -176,6 +177,7 @@ export async function checkPorts(options: ClusterOptions): Promise<void> {
 
 /** Fails for options that a replica or an API server would reject, which no restart could fix. */
 export function checkProcessOptions(options: ClusterOptions): void {
+  requireSync();
   historyOf(options);
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;

@@ -3,7 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { lockDirectory } from '../../base/node';
-import { buildDirectory, buildingPath } from './build-directory';
+import { buildDirectory } from './build-directory';
+import { buildingPath } from './unfinished-build';
 
 const restore = (root: string): Promise<void> =>
   buildDirectory(root, 'restore', ({ cluster }) => writeFile(cluster, ''));

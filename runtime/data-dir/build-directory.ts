@@ -19,51 +19,43 @@ import { HeldDirectory, lockDirectory, RealDisk } from '../../base/node';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { dataPaths, holdDirectory, makePrivateDirectory, type DataPaths } from './data-directory';
 import { leftByFirstStart, lockMemberDirectory } from './member-file';
+import { buildingPath, type BuildOperation } from './unfinished-build';
 
-const SUFFIXES = { init: 'initializing', restore: 'restoring' } as const;
 /** Shows that a directory holds only an unfinished build, which the next one may delete. */
 const MARKER = '.keelson-unfinished';
 const LOCK = 'lock';
 const IDENTIFYING = ['cluster.json', 'member.json'];
 
-/** Where `operation` builds a missing `root`. It remains if the process is killed. */
-export function buildingPath(root: string, operation: keyof typeof SUFFIXES): string {
-  return `${root}.${SUFFIXES[operation]}`;
-}
-
-/** Call this before starting empty in `root`. */
-export function rejectUnfinishedRestore(root: string): void {
-  const found = [root, join(root, 'keelson')]
-    .map((it) => buildingPath(it, 'restore'))
-    .find(existsSync);
-  if (found === undefined) return;
-  throw new CommandError(
-    `${found} exists, so a restore is running or was interrupted. Wait for it, or run the ` +
-      'restore again.',
-  );
-}
-
 /**
  * Runs `fill` on a new directory that then becomes `root`, which must be empty or missing. The
  * paths that `fill` gets are anchored: they are for calls of `fs`, not to be shown or stored.
+ * `requireRoom` gets the entries of a `root` that is not empty, and may accept them by returning.
  */
 export async function buildDirectory<T>(
   root: string,
-  operation: keyof typeof SUFFIXES,
+  operation: BuildOperation,
   fill: (paths: DataPaths) => Promise<T>,
+  requireRoom: Build['requireRoom'] = () => rejectAsNotEmpty(root),
 ): Promise<T> {
   const isInPlace = existsSync(root) && !existsSync(buildingPath(root, operation));
   const parent = holdDirectory(isInPlace ? root : dirname(root));
-  const build = { root, operation, isInPlace, parent };
+  const build = { root, operation, isInPlace, parent, requireRoom };
   return parent.use(() => buildIn(build, fill)).finally(() => parent.close());
 }
 
 interface Build {
   readonly root: string;
-  readonly operation: keyof typeof SUFFIXES;
+  readonly operation: BuildOperation;
   readonly isInPlace: boolean;
   /** Where the temporary directory is: `root` itself, or the directory above. */
   readonly parent: HeldDirectory;
+  readonly requireRoom: (names: readonly string[]) => void;
+}
+
+function rejectAsNotEmpty(root: string): never {
+  throw new CommandError(
+    `Data directory ${root} is not empty; nothing was changed. Choose a new --data-dir.`,
+  );
 }
 
 async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>): Promise<T> {
@@ -72,11 +64,10 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
   const path = buildingPath(isInPlace ? join(target, 'keelson') : target, operation);
   if (isInPlace) await clearFirstStart(parent);
   const ignored = isInPlace ? ['lost+found', basename(path), ...movedUp(path)] : [];
-  if (existsSync(target) && readdirSync(target).some((name) => !ignored.includes(name))) {
-    throw new CommandError(
-      `Data directory ${root} is not empty; nothing was changed. Choose a new --data-dir.`,
-    );
-  }
+  const others = existsSync(target)
+    ? readdirSync(target).filter((it) => !ignored.includes(it))
+    : [];
+  if (others.length > 0) build.requireRoom(others);
   const taken = await takeOver(path);
   if (taken === undefined) {
     throw new CommandError(
@@ -91,6 +82,7 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
     const result = await building.use((at) => fill(dataPaths(at)));
     await building.use(syncDirectory);
     for (const each of [parent, building]) each.confirm();
+    if (isInPlace && others.length === 0) restrictToOwner(parent);
     await (isInPlace ? moveUp(building, parent) : moveWhole(building, target));
     parent.confirm();
     return result;
@@ -136,9 +128,12 @@ async function discard(building: HeldDirectory, parent: HeldDirectory): Promise<
   rmdirSync(building.path);
 }
 
+function restrictToOwner(root: HeldDirectory): void {
+  if (statSync(root.anchored).uid === process.geteuid?.()) chmodSync(root.anchored, 0o700);
+}
+
 /** The marker records each name first, so that the next build can take it back. */
 async function moveUp(building: HeldDirectory, root: HeldDirectory): Promise<void> {
-  if (statSync(root.anchored).uid === process.geteuid?.()) chmodSync(root.anchored, 0o700);
   const names = readdirSync(building.anchored).filter((name) => name !== MARKER && name !== LOCK);
   for (const name of names.filter((each) => !IDENTIFYING.includes(each))) {
     makePrivateDirectory(join(building.anchored, MARKER, name));

@@ -138,16 +138,22 @@ export function checkMemberDirectory(directory: string, otherFiles: OtherFiles):
   // After the listing, because another process may be creating the member.
   if (entries.length === 0 || existsSync(join(directory, 'member.json'))) return;
   const isInTheWay = (entry: string): boolean =>
-    otherFiles === 'rejected' ||
-    isMemberEntry(entry) ||
-    OTHER_DATA.test(entry) ||
-    // The path is one level too high, and an empty store would look like lost data.
-    ['member.json', 'state'].every((name) => existsSync(join(directory, entry, name)));
+    otherFiles === 'rejected' || blocksNewMember(directory, entry);
   const name = hasForeignLock(directory) ? 'lock' : entries.find(isInTheWay);
   if (name === undefined) return;
   throw new CommandError(
     `${directory} is not a member directory: it is not empty and has no member.json. ` +
       `${join(directory, name)} is in the way. Choose a store's own directory, or a new one.`,
+  );
+}
+
+/** Whether an entry keeps `directory` from becoming a member's, even if other files are allowed. */
+export function blocksNewMember(directory: string, entry: string): boolean {
+  return (
+    isMemberEntry(entry) ||
+    OTHER_DATA.test(entry) ||
+    // The path is one level too high, and an empty store would look like lost data.
+    ['member.json', 'state'].every((name) => existsSync(join(directory, entry, name)))
   );
 }
 

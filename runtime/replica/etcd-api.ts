@@ -143,6 +143,7 @@ export class EtcdFace implements WebHandler {
       tokenTtlMs: options.login?.tokenTtlMs,
       jwt: options.login?.jwt,
       holderOf: options.holderOf,
+      logger: options.logger,
     };
   }
 }

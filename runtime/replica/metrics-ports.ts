@@ -61,3 +61,9 @@ export class MetricsPorts {
     return own?.address ?? first;
   }
 }
+
+/** Throws if the ports cannot be opened, and leaves them closed. */
+export async function tryMetricsPorts(options: MetricsPortsOptions): Promise<void> {
+  const ports = new MetricsPorts(options);
+  await ports.listen().finally(() => ports.close());
+}

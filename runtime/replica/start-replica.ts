@@ -8,6 +8,7 @@ import {
   RealDisk,
   systemRandom,
 } from '../../base/node';
+import { requireSync } from '../../base/node/denial';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
@@ -16,9 +17,10 @@ import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';
 import { dataPaths, holdDirectory } from '../data-dir/data-directory';
-import { checkMemberFile } from '../data-dir/member-file';
+import { checkMemberFile, lacksData } from '../data-dir/member-file';
 import { ownDirectory } from '../data-dir/own-directories';
 import { followMembership } from '../cluster/machines/membership';
+import { prepareUndo } from '../data-dir/undo-first-start';
 import type { DataOptions, SlowOptions } from '../options';
 import { CertificateReloader } from '../pki/certificate-reloader';
 import { withLoadedFiles } from '../pki/loaded-files';
@@ -33,7 +35,7 @@ import { joinLoginOf } from './join-login';
 import { KnownPeers } from './known-peers';
 import { membershipOf, type IdentityOptions, type Membership } from './member-identity';
 import { sharedPort, type MemberNetwork } from './member-network';
-import { MetricsPorts } from './metrics-ports';
+import { MetricsPorts, tryMetricsPorts } from './metrics-ports';
 import { observeCluster } from './observe-cluster';
 import { olderCopiesBeside } from './older-copies';
 import { openOnFullDisk } from './open-on-full-disk';
@@ -90,6 +92,7 @@ async function assemble(
   defer: Defer,
 ): Promise<Omit<RunningReplica, 'close'>> {
   const { clock, random, logger } = context;
+  requireSync();
   const membership = membershipOf(options);
   const { config, directory } = membership;
   const metrics = new ReplicaMetrics(clock);
@@ -103,6 +106,11 @@ async function assemble(
   const lock = await takeMemberDirectory(disk, directory, clock);
   defer(() => lock.release());
   defer(() => disk.close());
+  const undo = prepareUndo(held, 'store');
+  let hasListened = false;
+  defer(() => {
+    if (!hasListened) undo();
+  });
   held.useSync((at) => checkMemberFile(at, config, options.existing === true));
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
@@ -130,7 +138,10 @@ async function assemble(
   const thresholds = tuningWith({ flushBytes, changeIndexBytes, ...attachHarness() });
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
-  const metricsPorts = new MetricsPorts({ plain: options.metricsListen, ports, connections });
+  const metricsOptions = { plain: options.metricsListen, ports, connections };
+  // They open last, when peers may know a new member's log, which must then stay.
+  if (held.useSync(lacksData)) await tryMetricsPorts(metricsOptions);
+  const metricsPorts = new MetricsPorts(metricsOptions);
   defer(() => metricsPorts.close());
   // After a failure, the call below tries again.
   const onSlow = (): void => void metricsPorts.listen().catch(() => undefined);
@@ -181,6 +192,7 @@ async function assemble(
     logger,
   });
   const replica = await unlessLostFirst(opening, lost).finally(() => slow.end());
+  hasListened = true;
   defer(() => replica.close());
   held.confirm();
   defer(disk.waitForDescriptors(context));

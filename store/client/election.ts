@@ -2,6 +2,7 @@
 import { SIGNAL } from '../../base/arguments/check-fields';
 import { readExactFields } from '../../base/arguments/read-fields';
 import { onAbort } from '../../base/async/abortable';
+import { prepareRejections } from '../../base/async/rejections';
 import { delay } from '../../base/ports/clock';
 import { childSignal } from '../../base/async/child-signal';
 import type { KeyValue } from '../kv';
@@ -44,7 +45,7 @@ export interface Election {
 
 /** Implements {@link Election}. `closed` aborts when the client closes. */
 export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal): Election {
-  return {
+  const election: Election = {
     campaign: async (value, options = {}) => {
       const request = toLockRequest('campaign', name, options);
       const claim = await acquire(host, { ...request, value: toBytes('campaign', 'value', value) });
@@ -60,11 +61,13 @@ export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal
       return observe(host, name, closed, signal);
     },
   };
+  prepareRejections(election, ['campaign', 'leader'], () => host.clock);
+  return election;
 }
 
-function leadershipOf({ kv }: LockHost, claim: Claim): Leadership {
+function leadershipOf({ kv, clock }: LockHost, claim: Claim): Leadership {
   const { entry, lease } = claim;
-  return {
+  const leadership: Leadership = {
     ...ownershipOf(claim),
     proclaim: async (value, options) => {
       const bytes = toBytes('proclaim', 'value', value);
@@ -79,6 +82,8 @@ function leadershipOf({ kv }: LockHost, claim: Claim): Leadership {
     },
     resign: () => lease.revoke(),
   };
+  prepareRejections(leadership, ['proclaim'], () => clock);
+  return leadership;
 }
 
 async function* observe(

@@ -8,10 +8,11 @@
  */
 import { abortable } from '../../base/async/abortable';
 import { checkBeforeReads } from '../../base/async/checked-signal';
+import { prepareRejections } from '../../base/async/rejections';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
-import { isStoreError, storeError, type StoreError } from '../errors';
+import { finalError, isStoreError, storeError, type StoreError } from '../errors';
 import type { LeaseGrant, TxnKv } from '../kv';
 import { LIFELONG_TTL_SECONDS } from '../limits';
 import { retryUnknown, retryUntilAborted } from './retry';
@@ -80,7 +81,7 @@ export class Leases {
 
   /** Runs `work`, and rejects if the lock was lost before it returned. `drain` waits for it. */
   async hold<T>(lease: RenewedLease, lock: HeldLock, work: () => T): Promise<Awaited<T>> {
-    lease.signal.throwIfAborted();
+    if (lease.signal.aborted) throw lease.failureOfLock(lease.signal.reason);
     const section = new Section(lease, lock, this.#clock);
     this.#running.set(lease.leaseId, section);
     lease.beforeRevoke = () => section.inspect();
@@ -89,6 +90,8 @@ export class Leases {
       if (!this.#isOwnAct(section)) lease.throwIfLost();
       await section.throwIfDeleted();
       return result;
+    } catch (error) {
+      throw lease.failureOfLock(error);
     } finally {
       lease.beforeRevoke = undefined;
       this.#running.delete(lease.leaseId);
@@ -239,6 +242,10 @@ export class RenewedLease implements Lease {
   #cancelDeadline: Cancel | undefined;
   #revoking: Promise<void> | undefined;
 
+  static {
+    prepareRejections(this.prototype, ['revoke'], (lease) => lease.#host.clock);
+  }
+
   constructor({ leaseId, ttlSeconds }: LeaseGrant, sentMs: number, host: LeaseHost) {
     this.leaseId = leaseId;
     this.ttlSeconds = ttlSeconds;
@@ -302,11 +309,21 @@ export class RenewedLease implements Lease {
     if (this.#host.clock.monotonicMs() >= this.#excusedUntilMs) this.kept.throwIfAborted();
   }
 
+  /**
+   * What a call for a lock rejects with after `error`. A timeout is final for every call with this
+   * lease's signal, but another call for the lock gets a new lease.
+   */
+  failureOfLock(error: unknown): unknown {
+    if (error !== this.kept.reason || !hasCode(error, 'STORE_TIMEOUT')) return error;
+    // A waiter's own signal may have aborted with the timeout of another lease.
+    return this.#lastedUntilMs === undefined ? error : storeError(error.code, error.message);
+  }
+
   revoke(): Promise<void> {
     this.#checkDeadline();
     const preparing = this.kept.aborted ? undefined : this.beforeRevoke?.();
     if (!this.kept.aborted) this.#excusedUntilMs = Infinity;
-    this.abort(storeError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
+    this.abort(finalError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
     this.#revoking ??= this.#revoke(preparing);
     return this.#revoking;
   }
@@ -350,7 +367,8 @@ export class RenewedLease implements Lease {
 
   #timeOut(): void {
     const message = `Lease ${this.leaseId} is lost: no renewal succeeded within its TTL`;
-    this.lose(storeError('STORE_TIMEOUT', `${message} of ${this.ttlSeconds} s`));
+    const causes = 'The store may be unreachable or without a quorum, or this process was paused';
+    this.lose(finalError('STORE_TIMEOUT', `${message} of ${this.ttlSeconds} s. ${causes}`));
   }
 
   async #revoke(preparing: Promise<void> | undefined): Promise<void> {

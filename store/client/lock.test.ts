@@ -236,10 +236,15 @@ t.test('every check of a signal sees a deadline that no timer has reported', asy
 });
 
 t.test('a call rejects if its callback blocked for longer than the lock lasts', async (t) => {
-  const { store, clock, run } = await startStalling('blocked');
+  const { store, clock, run, simulator } = await startStalling('blocked');
   const block = () => clock.stall(15_000);
-  await t.rejects(run(store.withLock('a', block)), LOST);
-  await t.rejects(run(store.locks.request('a', block)), LOST);
+  for (const call of [() => store.withLock('a', block), () => store.locks.request('a', block)]) {
+    const failure = t.rejects(call(), LOST);
+    await simulator.runFor(5_000);
+    // A retriable error waits for a turn of the event loop.
+    clock.advance(0);
+    await run(failure);
+  }
   const releaseAndBlock = (lock: Lock) => lock.release().then(block);
   await t.resolves(run(store.withLock('a', releaseAndBlock)), 'an early release is no loss');
 });

@@ -183,7 +183,7 @@ export async function onLockLease<T>(
       delay(host.clock, CLEANUP_MS, cleanup.signal),
     ]);
     cleanup.abort();
-    throw error;
+    throw lease.failureOfLock(error);
   } finally {
     stopListening();
   }

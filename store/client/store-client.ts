@@ -6,9 +6,10 @@ import { allowAsCallbacks } from '../../base/arguments/callbacks';
 import { checkArgument, FUNCTION, isOptions } from '../../base/arguments/check-fields';
 import { essential, readExactFields, readFields } from '../../base/arguments/read-fields';
 import { assert } from '../../base/assert';
+import { prepareRejections } from '../../base/async/rejections';
 import { equalBytes } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
-import { storeError, type StoreError } from '../errors';
+import { finalError, type StoreError } from '../errors';
 import type {
   CountResult,
   GetResult,
@@ -32,6 +33,7 @@ import type {
 import { leaseIdOf, Waiters, withoutNested } from '../lock';
 import type { AbortableKvClient, KvClient } from '../wire';
 import { keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
+import type { ClientParts } from './client-parts';
 import { CLOSE_STEPS, type CloseSteps } from './close-steps';
 import { electionOf, type Election } from './election';
 import {
@@ -43,7 +45,7 @@ import {
   type Target,
 } from './keys';
 import { keepAlive, timeToLive } from './lease-calls';
-import { Leases, type Lease, type LockTracker } from './lease';
+import { Leases, type Lease } from './lease';
 import {
   acquire,
   findLoss,
@@ -77,6 +79,7 @@ import {
 } from './options';
 import { iterateRange } from './pages';
 import { toCount, toGet, toIterate, toList, toWatch } from './reads';
+import { REQUESTS } from './request-names';
 import { keysPutBy, operationsOf, toPut, toTxn, type TxnInput } from './txn';
 import type { BranchedResult, Kinds, PlainResult, PlainTxn, TxnOfKinds } from './typed-txn';
 import { Transactions } from './values/transactions';
@@ -104,13 +107,15 @@ export class StoreClient extends MemberCalls implements KvClient {
   static {
     allowAsCallbacks(this.prototype, ['get', 'list', 'iterate', 'count', 'delete', 'watch']);
     allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive']);
+    prepareRejections(this.prototype, REQUESTS, (client) => client.#host.clock);
   }
 
-  constructor(kv: AbortableKvClient, clock: Clock, cluster = kv, lockTracker?: LockTracker) {
+  constructor(kv: AbortableKvClient, clock: Clock, parts: ClientParts = {}) {
+    const { cluster = kv, lockTracker, logger } = parts;
     super(kv, cluster);
     allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
-    const waiters = new Waiters(withoutNested(kv));
+    const waiters = new Waiters(withoutNested(kv), logger);
     this.#host = { kv, clock, leases: new Leases(kv, clock), waiters, lockTracker };
     this.locks = webLocksOf(this.#host);
     const transactions = new Transactions(kv, clock);
@@ -238,7 +243,7 @@ export class StoreClient extends MemberCalls implements KvClient {
 
   /** Watches a key or a range, without gaps or repetitions across failovers. */
   watch(target: Target, options: WatchOptions = {}): Watch {
-    return watchOf(this.#kv.watch(...toWatch(target, options)));
+    return watchOf(this.#kv.watch(...toWatch(target, options)), this.#host.clock);
   }
 
   /** Grants a lease, and renews it until it is revoked or lost. */
@@ -390,5 +395,5 @@ export class StoreClient extends MemberCalls implements KvClient {
 }
 
 function closedError(): StoreError {
-  return storeError('STORE_STOPPED', 'The store client is closed');
+  return finalError('STORE_STOPPED', 'The store client is closed');
 }

@@ -1,4 +1,6 @@
 /** A watch that delivers Buffers, in batches or event by event. */
+import { prepareRejections } from '../../base/async/rejections';
+import type { Clock } from '../../base/ports/clock';
 import type { KvWatch, WatchBatch, WatchEvent } from '../kv';
 import { batchOf } from './buffers';
 
@@ -11,7 +13,7 @@ export interface Watch extends KvWatch {
 }
 
 /** Wraps a watch of `KvClient`. */
-export function watchOf(inner: KvWatch): Watch {
+export function watchOf(inner: KvWatch, clock: Clock): Watch {
   const watch: Watch = {
     // Not a generator, whose `return` would wait for a pending `next`.
     [Symbol.asyncIterator]: () => {
@@ -37,5 +39,6 @@ export function watchOf(inner: KvWatch): Watch {
       return Promise.resolve();
     },
   };
+  prepareRejections(watch, ['requestProgress'], () => clock);
   return watch;
 }

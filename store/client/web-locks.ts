@@ -14,6 +14,7 @@ import {
 } from '../../base/arguments/check-fields';
 import { abortable } from '../../base/async/abortable';
 import { deferred } from '../../base/async/deferred';
+import { prepareRejections } from '../../base/async/rejections';
 import type { KeyValue } from '../kv';
 import {
   blockersOf,
@@ -99,7 +100,7 @@ const RULES: Record<keyof WebLockOptions, Rule> = {
 export function webLocksOf(host: LockHost): WebLocks {
   // The queue of a Web Lock includes its nested keys.
   const requests = new WebLockRequests({ ...host, waiters: new Waiters(host.kv) });
-  return {
+  const locks: WebLocks = {
     request: async (name: unknown, ...rest: unknown[]) => {
       const [options, callback] = rest.length < 2 ? [{}, rest[0]] : rest;
       checkArgument(CALLER, 'callback', callback, FUNCTION);
@@ -107,6 +108,8 @@ export function webLocksOf(host: LockHost): WebLocks {
     },
     query: () => requests.query(),
   };
+  prepareRejections(locks, ['request', 'query'], () => host.clock);
+  return locks;
 }
 
 function toRequest(given: unknown, options: WebLockOptions): Request {

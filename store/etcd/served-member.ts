@@ -1,6 +1,7 @@
 /** What the etcd services need from the replica that they serve. */
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials, JwtKey } from '../../base/ports/credentials';
+import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import type { Revision } from '../kv';
 import { STORE_LIMITS } from '../limits';
@@ -55,6 +56,7 @@ export interface ServedMember {
   readonly isBehindAuthentication: () => boolean;
   readonly term: () => number;
   readonly quotaBytes: number;
+  readonly logger?: Pick<Logger, 'warn'> | undefined;
   /** The memory for all clients' partial requests and unsent responses. */
   readonly heldBytesMax?: number | undefined;
   /** The member's own limits, if it has any. */

@@ -13,7 +13,9 @@ import {
   prefixRangeEnd,
   utf8,
 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
+import type { Logger } from '../../base/ports/logger';
 import { asRange } from '../key-range';
 import type {
   Compare,
@@ -29,6 +31,9 @@ import type {
 export interface QueueStore extends Pick<TxnKv, 'get' | 'list' | 'txn'> {
   watch(range: KeyRange, options: WatchOptions): AsyncIterable<WatchBatch>;
 }
+
+/** Where a waiter reports a key that holds it up. */
+export type QueueLogger = Pick<Logger, 'warn'>;
 
 /** A client's key. */
 export interface QueueEntry {
@@ -52,6 +57,24 @@ export function entryKey(name: Uint8Array, leaseId: string): Uint8Array {
 export function leaseIdOf(key: Uint8Array): string {
   const text = Buffer.from(key).toString();
   return text.slice(text.lastIndexOf('/') + 1).padStart(16, '0');
+}
+
+/** Warns if `blocker` is no client's entry, and so may never leave the queue `name`. */
+export function warnOfDataKey(
+  logger: QueueLogger | undefined,
+  name: Uint8Array,
+  blocker: Pick<QueueEntry, 'key' | 'leaseId'>,
+): void {
+  const { leaseId } = blocker;
+  const key = Buffer.from(blocker.key).toString();
+  // The etcd3 package writes the lease's ID in decimal.
+  const namesLease =
+    leaseIdOf(blocker.key) === leaseId || key.endsWith(`/${BigInt(`0x${leaseId}`)}`);
+  if (leaseId !== NO_ID && namesLease) return;
+  logger?.warn(
+    'a data key below the name of a lock counts as its holder. Give the lock a name of its own',
+    { lock: Buffer.from(name).toString(), key },
+  );
 }
 
 /** A comparison that holds as long as the entry exists. */
@@ -129,6 +152,7 @@ export async function awaitTurn(
   name: Uint8Array,
   entry: QueueEntry,
   signal: AbortSignal,
+  logger?: QueueLogger,
 ): Promise<void> {
   const selection = {
     sortBy: 'createRevision',
@@ -143,6 +167,7 @@ export async function awaitTurn(
     });
     const [predecessor] = keyValues;
     if (predecessor === undefined) return;
+    warnOfDataKey(logger, name, predecessor);
     await awaitChange(store, asRange(predecessor), revision, { noPuts: true, signal });
     signal.throwIfAborted();
   }

@@ -8,7 +8,15 @@ import { abortable } from '../../base/async/abortable';
 import { deferred, type Deferred } from '../../base/async/deferred';
 import { ABORTED } from '../../base/async/shared-abort';
 import { firstEntry, OLDEST_FIRST, type FirstEntry } from './observe';
-import { awaitRemoval, awaitTurn, queueRange, type QueueEntry, type QueueStore } from './queue';
+import {
+  awaitRemoval,
+  awaitTurn,
+  queueRange,
+  warnOfDataKey,
+  type QueueEntry,
+  type QueueLogger,
+  type QueueStore,
+} from './queue';
 
 /** Up to this many wait on their own, since every release of any client wakes a shared reader. */
 const SEPARATE_MAX = 16;
@@ -17,11 +25,13 @@ const PAGE_SIZE = 1_000;
 /** Reads queues for all locks of a client. */
 export class Waiters {
   readonly #store: QueueStore;
+  readonly #logger: QueueLogger | undefined;
   readonly #queues = new Map<string, { count: number; reader?: QueueReader }>();
   readonly #firstReads = new Map<string, Promise<FirstEntry>>();
 
-  constructor(store: QueueStore) {
+  constructor(store: QueueStore, logger?: QueueLogger) {
     this.#store = store;
+    this.#logger = logger;
   }
 
   /** Like {@link awaitTurn}. */
@@ -30,8 +40,13 @@ export class Waiters {
     const queue = this.#queues.get(id) ?? { count: 0 };
     this.#queues.set(id, queue);
     try {
-      if (++queue.count <= SEPARATE_MAX) await awaitTurn(this.#store, name, entry, signal);
-      else await (queue.reader ??= new QueueReader(this.#store, name)).reach(entry, signal);
+      if (++queue.count <= SEPARATE_MAX)
+        await awaitTurn(this.#store, name, entry, signal, this.#logger);
+      else
+        await (queue.reader ??= new QueueReader(this.#store, name, this.#logger)).reach(
+          entry,
+          signal,
+        );
     } finally {
       if (--queue.count === 0) {
         assert(this.#queues.get(id) === queue, 'a queue is listed until its last waiter leaves');
@@ -49,7 +64,9 @@ export class Waiters {
       read ??= firstEntry(this.#store, name).finally(() => this.#firstReads.delete(id));
       this.#firstReads.set(id, read);
       const { revision, first } = await read;
-      if (revision >= entry.createRevision) return first?.leaseId === entry.leaseId;
+      if (revision < entry.createRevision) continue;
+      if (first !== undefined) warnOfDataKey(this.#logger, name, first);
+      return first?.leaseId === entry.leaseId;
     }
   }
 }
@@ -57,6 +74,7 @@ export class Waiters {
 class QueueReader {
   readonly #store: QueueStore;
   readonly #name: Uint8Array;
+  readonly #logger: QueueLogger | undefined;
   readonly #closed = new AbortController();
   /** Oldest first. */
   readonly #waiting: (Deferred & { readonly revision: number })[] = [];
@@ -64,9 +82,10 @@ class QueueReader {
   #reached = 0;
   #isReading = false;
 
-  constructor(store: QueueStore, name: Uint8Array) {
+  constructor(store: QueueStore, name: Uint8Array, logger: QueueLogger | undefined) {
     this.#store = store;
     this.#name = name;
+    this.#logger = logger;
   }
 
   /** Resolves when no older entry is left. */
@@ -97,6 +116,7 @@ class QueueReader {
         if (keyValues.length === 0) this.#advance(revision);
         for (const entry of keyValues) {
           this.#advance(entry.createRevision);
+          if (this.#waiting.length > 0) warnOfDataKey(this.#logger, this.#name, entry);
           await awaitRemoval(this.#store, entry, signal);
         }
       }

@@ -53,7 +53,7 @@ export const ROWS: readonly Row[] = [
   ['store/watch/', 'store'],
   ['store/lease/', 'store', 'etcd'],
   ['store/mvcc/', 'store', 'etcd', 'commands'],
-  ['store/backup/', 'store', 'etcd', 'commands'],
+  ['store/backup/', 'store', 'etcd', 'library', 'commands'],
   ['store/state/', 'store', 'etcd', 'commands'],
   ['store/replica/', 'store', 'etcd', 'library', 'testing', 'commands'],
   ['store/', 'store', 'etcd', 'library', 'apiserver', 'testing', 'commands'],

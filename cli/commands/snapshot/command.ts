@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander';
 import { CommandError } from '../../../base/failure';
 import type { RestoreOptions } from '../../../runtime/admin/restore';
+import { BUMP_REVISION } from '../../../store/limits';
 import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 import { replicaCount, wholeNumber } from '../../flags/parsers';
@@ -9,8 +10,6 @@ import { etcdutlOptions } from './etcdutl-flags';
 import type { SalvageFlags } from './salvage';
 import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
-/** The default revision bump of a restore: more than any cluster writes after its last backup. */
-const BUMP_REVISION = 1_000_000_000;
 /** The flags of a restore that only a whole cluster has. */
 const CLUSTER_FLAGS = ['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan'];
 
@@ -101,7 +100,8 @@ function registerRestore(snapshot: Command): void {
         'clients of the old cluster relist instead of trusting stale caches.\n\n' +
         'With --name or an --initial-* flag, or without --data-dir, it writes one member for ' +
         '`keelson etcd`, and keeps the revision and the history as etcdutl does. ' +
-        'Restore each member from the same file.',
+        'Restore each member from the same file.\n\n' +
+        'For the directories of openStore, call restoreStore of keelson/store instead.',
     )
     .option(
       '--data-dir <dir>',

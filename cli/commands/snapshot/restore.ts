@@ -10,7 +10,9 @@ import { printBundles } from '../../output/bundles';
 import { print } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 
-const STORE_NOTE = 'It has no Kubernetes objects. For the store alone, add --apiservers 0.';
+const STORE_NOTE =
+  'It has no Kubernetes objects. For the store alone, add --apiservers 0.\n' +
+  'For the directories of openStore, call restoreStore of keelson/store instead.';
 const KUBERNETES_NOTE =
   'Note: To browse a Kubernetes backup without garbage collection or calls to its admission ' +
   'webhooks, start it with:\n' +

@@ -1,5 +1,5 @@
 /** Creates a member's self-signed certificates, and checks its others before a move. */
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { CommandError } from '../../../base/failure';
@@ -16,6 +16,17 @@ import {
 import { etcdPaths, type BootstrapFlags } from './identity';
 
 const ORGANIZATION = '2.5.4.10';
+
+/**
+ * Call this before `prepareCertificates`. The result removes the pairs that it signs itself, for a
+ * start that fails before any client has seen them: they may name a wrong address.
+ */
+export function prepareCertificateUndo({ client, peer }: ReplicaPorts): () => void {
+  const files = [client.tls, peer.tls]
+    .map((tls) => (tls?.selfSignedDays === undefined ? [] : [tls.cert, tls.key]))
+    .filter((pair) => !pair.some(existsSync));
+  return () => files.flat().forEach((path) => rmSync(path, { force: true }));
+}
 
 /** Call this before the files are loaded. Throws a `CommandError`. */
 export async function prepareCertificates(

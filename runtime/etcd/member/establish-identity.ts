@@ -1,6 +1,7 @@
 /** Decides who a member is: from its directory if that has data, else from its settings. */
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
+import { ConnectionLimit } from '../../../base/node/connection-limit';
 import { HeldDirectory } from '../../../base/node/held-directory';
 import type { Network } from '../../../base/ports/network';
 import { hasRun, withStoppedMember } from '../../admin/offline-member';
@@ -13,6 +14,7 @@ import {
   type MemberFile,
 } from '../../data-dir/member-file';
 import { CertificateReloader } from '../../pki/certificate-reloader';
+import { tryMetricsPorts } from '../../replica/metrics-ports';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
@@ -48,7 +50,8 @@ export async function establishIdentity(
   await adoptRestoredCluster(bootstrap, context, () => tryListening(networkOf(ports, context)));
   if (storedIdentity(bootstrap) !== undefined) return resume(bootstrap, ports, context);
   // First, so that a trial start beside a running etcd also checks the certificates.
-  const { network, originOf } = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
+  const ownPorts = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
+  const { network, originOf } = ownPorts;
   rejectOtherData(bootstrap, bootstrap.walDir);
   checkRelativeDirectory(bootstrap, context.logger);
   if (bootstrap.discovery.length > 0) {
@@ -59,6 +62,8 @@ export async function establishIdentity(
   const listed = etcdIdentityOf(bootstrap);
   // A start that cannot listen must leave no data, which would override corrected settings.
   await tryListening({ network });
+  const connections = new ConnectionLimit(context);
+  await tryMetricsPorts({ plain: undefined, ports: ownPorts, connections });
   // A volume may have been mounted during that wait.
   if (storedIdentity(bootstrap) !== undefined) return resume(bootstrap, ports, context);
   rejectOtherData(bootstrap, bootstrap.walDir);

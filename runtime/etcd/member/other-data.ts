@@ -9,7 +9,7 @@ import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
 import { systemCode } from '../../../base/node';
 import type { Logger } from '../../../base/ports/logger';
-import { rejectUnfinishedRestore } from '../../data-dir/build-directory';
+import { rejectUnfinishedRestore } from '../../data-dir/unfinished-build';
 import type { MemberFile } from '../../data-dir/member-file';
 import { DEFAULT_NAME, etcdPaths, type BootstrapFlags } from './identity';
 import { hasEtcdData, RETIRED } from './retire-etcd';

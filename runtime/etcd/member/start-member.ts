@@ -1,14 +1,16 @@
 /** Starts a replica from etcd's settings. */
 import { CommandError } from '../../../base/failure';
 import { realCredentials } from '../../../base/node';
+import { requireSync } from '../../../base/node/denial';
+import { markIn } from '../../../store/founding';
 import type { BackupSchedule } from '../../cluster/backups/options';
 import type { RunningBackups } from '../../cluster/backups/start-backups';
-import { updateMemberFile } from '../../data-dir/member-file';
+import { readMemberFile, updateMemberFile } from '../../data-dir/member-file';
 import type { DataOptions } from '../../options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
-import { prepareCertificates } from './certificates';
+import { prepareCertificates, prepareCertificateUndo } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { shownToken } from './empty-start';
 import { establishIdentity, type Bootstrap, type IdentifiedMember } from './establish-identity';
@@ -35,7 +37,13 @@ export async function startEtcdMember(
   given: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
-  const member = await prepareMember(given, context);
+  requireSync();
+  const undo = prepareCertificateUndo(given.ports);
+  const member = await prepareMember(given, context).catch((error: unknown) => {
+    // Another process may have started in the directory, with these files.
+    if (readMemberFile(etcdPaths(given.bootstrap).directory) === 'missing') undo();
+    throw error;
+  });
   return startIdentified(member, given, context).finally(() => member.directory.close());
 }
 
@@ -121,12 +129,13 @@ async function prepareMember(
 /** Writes `peer-access.json`. The given members count until the replica knows any. */
 async function recordPeerAccess(
   directory: string,
-  { membership }: RunningReplica['replica'],
+  { membership, logMarks }: RunningReplica['replica'],
   given: Omit<PeerAccess, 'memberId'>,
   { logger }: ServiceContext,
 ): Promise<void> {
   const { memberId, members } = await membership.memberList();
-  const access = { ...given, memberId, ...(members.length > 0 && { members }) };
+  const logMark = markIn(logMarks, memberId);
+  const access = { ...given, memberId, logMark, ...(members.length > 0 && { members }) };
   tryToRecord('how to reach the peers', logger, () => writePeerAccess(directory, access));
 }
 

@@ -8,6 +8,7 @@ import {
   isRecord,
   SIGNAL,
 } from '../../../base/arguments/check-fields';
+import { prepareRejections } from '../../../base/async/rejections';
 import {
   ConnectionLimit,
   installNativeCrc32,
@@ -16,6 +17,7 @@ import {
   systemRandom,
   type HeldDirectory,
 } from '../../../base/node';
+import { explainDenial, requireSync, throwExplained } from '../../../base/node/denial';
 import { libraryLogger } from '../../../base/node/library-logger';
 import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
 import {
@@ -25,6 +27,7 @@ import {
   type RaftMember,
 } from '../../../raft/embedded';
 import { memberIdOf } from '../../data-dir/data-directory';
+import { prepareUndo } from '../../data-dir/undo-first-start';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
 import { withLibraryCode } from './directory-error';
@@ -39,6 +42,14 @@ import { WatchedNetwork } from './watched-network';
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const SNAPSHOT_EVERY_ENTRIES = 10_000;
+const REQUESTS = [
+  'propose',
+  'read',
+  'addMember',
+  'removeMember',
+  'snapshot',
+  'transferLeadership',
+] as const;
 
 /**
  * Starts one member of a cluster that replicates the given state machine. Resolves once the member
@@ -50,14 +61,17 @@ export async function startRaftNode<Command, Result, State>(
 ): Promise<RaftMember<Command, Result>> {
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
+  requireSync();
   installNativeCrc32();
   const settings = settingsOf(options);
   const peers = openNetwork('startRaftNode', options, [options.id], new ConnectionLimit(settings));
   const network = new WatchedNetwork(peers);
   const directory = resolve(options.directory);
   const disk = new RealDisk(directory);
-  const release = await takeDirectory(disk, directory);
+  const release = await takeDirectory(disk, directory).catch(throwExplained);
+  let undo: (() => void) | undefined;
   try {
+    undo = prepareUndo(disk.directory, 'raft');
     warnOfEmptyStart(options, settings.logger);
     const member = await openMember(
       { ...settings, directory, disk, network },
@@ -65,10 +79,16 @@ export async function startRaftNode<Command, Result, State>(
       disk.directory,
     );
     const stopWaiting = disk.waitForDescriptors(settings);
-    return checkedMember(member, options, { release, stopWaiting }) as RaftMember<Command, Result>;
+    const checked = checkedMember(member, options, { release, stopWaiting });
+    prepareRejections(checked, REQUESTS, () => settings.clock);
+    return checked as RaftMember<Command, Result>;
   } catch (error) {
-    await release();
-    throw withLibraryCode(error);
+    try {
+      if (!network.mayHaveMetPeer) undo?.();
+    } finally {
+      await release();
+    }
+    throw explainDenial(withLibraryCode(error));
   }
 }
 
@@ -156,7 +176,7 @@ function checkedMember(
 ): RaftMember {
   const released = member.ended
     .catch((error: unknown) => {
-      throw withLibraryCode(error);
+      throw explainDenial(withLibraryCode(error));
     })
     .finally(release);
   const stop = async (): Promise<void> => {

@@ -30,11 +30,21 @@ export class WatchedNetwork implements Network {
   /** Where a member of another cluster has connected from. */
   foreignCaller: string | undefined;
   readonly #network: Network;
+  /** The addresses that have got this member's hello, with whether another cluster is there. */
+  readonly #greeted = new Map<string, { readonly isStranger: boolean }>();
+  #hasShakenHands = false;
   /** By address. Each resolves once the first dial was answered or has failed. */
   readonly #contacts = new Map<string, Promise<void>>();
 
   constructor(network: Network) {
     this.#network = network;
+  }
+
+  /** False only if no member of its cluster can have recorded or rejected this member's log. */
+  get mayHaveMetPeer(): boolean {
+    if (this.#hasShakenHands || this.rejection !== undefined || this.hasMetOtherFounding)
+      return true;
+    return [...this.#greeted.values()].some((it) => !it.isStranger);
   }
 
   listen(address: string, accept: Acceptor): Promise<Listener> {
@@ -43,6 +53,11 @@ export class WatchedNetwork implements Network {
       if (protocol !== 'raft' || handler === undefined) return handler;
       return {
         ...handler,
+        onFrame: (frame) => {
+          handler.onFrame(frame);
+          // A caller whose hello is rejected gets none in return.
+          this.#hasShakenHands ||= link.isClosedHere !== true;
+        },
         onClose: (reason) => {
           this.#closed(link, reason);
           if (reason.code === CLOSE_CODES.cluster) this.foreignCaller = link.remoteAddress;
@@ -58,7 +73,12 @@ export class WatchedNetwork implements Network {
     if (!this.#contacts.has(address)) this.#contacts.set(address, contact);
     const link = this.#network.dial(address, protocol, {
       ...handler,
+      onOpen: () => {
+        if (!this.#greeted.has(address)) this.#greeted.set(address, { isStranger: false });
+        handler.onOpen?.();
+      },
       onFrame: (frame) => {
+        this.#hasShakenHands = true;
         this.rejecters.delete(address);
         contacted();
         handler.onFrame(frame);
@@ -68,7 +88,10 @@ export class WatchedNetwork implements Network {
         // First, so that the member has the details that its verdict reports.
         handler.onClose(reason);
         this.#closed(link, reason, address);
-        if (reason.code === CLOSE_CODES.cluster) this.stranger = address;
+        if (reason.code === CLOSE_CODES.cluster) {
+          this.stranger = address;
+          this.#greeted.set(address, { isStranger: true });
+        }
         contacted();
       },
     });

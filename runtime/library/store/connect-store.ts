@@ -2,10 +2,12 @@
 import { BOOLEAN, isRecord, STRING } from '../../../base/arguments/check-fields';
 import { orFalsy, readExactFields, type LenientRule } from '../../../base/arguments/read-fields';
 import { parseAddress, RealClock, systemRandom } from '../../../base/node';
+import { explainDenial } from '../../../base/node/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
+import { libraryLogger } from '../../../base/node/library-logger';
 import { StoreClient } from '../../../store/client';
 import { createKvClient } from '../../../store/wire';
-import { openStoreAccess } from '../../client/store-access';
+import { openStoreAccess, type StoreAccess } from '../../client/store-access';
 
 /**
  * Where the store is: either the `dataDir` of a local cluster, or `endpoints` with the file `ca`,
@@ -61,7 +63,7 @@ const OPTION_RULES: Record<keyof ConnectStoreOptions, LenientRule> = {
 export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
   const options = readOptions(given);
   const { dataDir = '', requestTimeoutMs } = options;
-  const { network, endpoints } = openStoreAccess({ ...options, dataDir });
+  const { network, endpoints } = openAccess({ ...options, dataDir });
   const clock = new RealClock();
   const kv = createKvClient({
     network,
@@ -71,7 +73,15 @@ export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
     followsMembers: true,
     ...(requestTimeoutMs !== undefined && { requestTimeoutMs }),
   });
-  return new StoreClient(kv, new ElapsedClock());
+  return new StoreClient(kv, new ElapsedClock(), { logger: libraryLogger('keelson/store', clock) });
+}
+
+function openAccess(...given: Parameters<typeof openStoreAccess>): StoreAccess {
+  try {
+    return openStoreAccess(...given);
+  } catch (error) {
+    throw explainDenial(error);
+  }
 }
 
 function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {

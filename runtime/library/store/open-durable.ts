@@ -2,13 +2,25 @@
  * The forms of `openStore` with a directory. The build replaces this module with a bundle, because
  * loading its hundreds of files would take most of a short program's time.
  */
+import { throwExplained } from '../../../base/node/denial';
 import type * as Member from './member/open-member';
+import type * as Restore from './restore/restore-member';
 import type { DurableOptions } from './open-options';
 import type { OpenedStore } from './opened-store';
 import type * as Shared from './shared/open-shared';
 
 /** Opens a shared directory, or starts a member. Each checks the options. */
-export async function openDurable(options: DurableOptions): Promise<OpenedStore> {
+export function openDurable(options: DurableOptions): Promise<OpenedStore> {
+  return open(options).catch(throwExplained);
+}
+
+/** Implements `restoreStore`. */
+export const restoreDurable: typeof Restore.restoreMember = (...given) =>
+  (require('./restore/restore-member') as typeof Restore)
+    .restoreMember(...given)
+    .catch(throwExplained);
+
+async function open(options: DurableOptions): Promise<OpenedStore> {
   if ((options as Partial<DurableOptions> | null)?.shared === true) {
     const { openShared } = require('./shared/open-shared') as typeof Shared;
     return (await openShared(options)).store;

@@ -6,6 +6,7 @@
 import { checkFields } from '../../../base/arguments/check-fields';
 import { deferred } from '../../../base/async/deferred';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
+import { libraryLogger } from '../../../base/node/library-logger';
 import { acceptPort, dialPort } from '../../../base/node/port-link';
 import { RealClock } from '../../../base/node/real-clock';
 import { nullLogger } from '../../../base/ports/logger';
@@ -48,5 +49,7 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
     server.close();
     return local.close();
   };
-  return new OpenedStore({ clock, kv, network, address: 'memory', cluster: kv, failed, stop });
+  const logger = libraryLogger('keelson/store', clock);
+  const address = 'memory';
+  return new OpenedStore({ clock, kv, network, address, cluster: kv, logger, failed, stop });
 }

@@ -24,11 +24,16 @@ export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedS
   if (hasNoDirectory && Object.keys(options).every((name) => name in COMMON_RULES)) {
     return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
   }
-  return (durable ??= loadDurable()).openDurable(options as DurableOptions);
+  return loadDurable().openDurable(options as DurableOptions);
+}
+
+/** @internal The code of the forms with a directory. */
+export function loadDurable(): typeof Durable {
+  return (durable ??= requireDurable());
 }
 
 /** Uses the code cache, unless a bundler, a test runner or another runtime has loaded this file. */
-function loadDurable(): typeof Durable {
+function requireDurable(): typeof Durable {
   const isNode = !('Bun' in globalThis || 'Deno' in globalThis);
   const isOwnFile = isNode && module instanceof Module && module.filename.endsWith(OWN_FILE);
   // Vitest's contexts have a `Module` of their own.

@@ -1,8 +1,10 @@
 /** The client of a store that runs in this process, which it owns. */
 import { checkArgument, checkFields, SIGNAL, STRING } from '../../../base/arguments/check-fields';
 import { deferred } from '../../../base/async/deferred';
+import { explainDenial, throwExplained } from '../../../base/node/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import { KeelsonError } from '../../../base/error';
 import { describeWithCauses } from '../../../base/thrown';
@@ -31,6 +33,7 @@ export interface RunningStore {
   /** Connects to any member. */
   readonly cluster: AbortableKvClient;
   readonly lockTracker?: LockTracker;
+  readonly logger: Pick<Logger, 'warn'>;
   /** Resolves with the cause if the store stops by itself. */
   readonly failed: Promise<unknown>;
   /** Releases all that the store holds, also after a failure. It is called once. */
@@ -50,7 +53,7 @@ export class OpenedStore extends StoreClient {
 
   constructor(running: RunningStore) {
     const { kv, cluster } = running;
-    super(kv, new ElapsedClock(), cluster, running.lockTracker);
+    super(kv, new ElapsedClock(), running);
     this.#running = running;
     this.ended = this.#ending.promise.then(async (failure) => {
       if (failure !== undefined) this[CLOSE_STEPS].abortLeases(failure);
@@ -79,7 +82,7 @@ export class OpenedStore extends StoreClient {
   }
 
   /**
-   * Saves a backup for `keelson snapshot restore` while the store serves. It has every write that
+   * Saves a backup for `restoreStore` while the store serves. It has every write that
    * was acknowledged before the call. The file appears once it is complete and verified.
    */
   async saveSnapshot(
@@ -91,7 +94,7 @@ export class OpenedStore extends StoreClient {
     // Unlike the download, a read waits for a host or a leader, and fails if the store is closed.
     await this.currentRevision(options);
     const { saveSnapshot } = require('../../admin/library-snapshot') as typeof Save;
-    return saveSnapshot(path, this.#running, options.signal);
+    return saveSnapshot(path, this.#running, options.signal).catch(throwExplained);
   }
 
   /**
@@ -122,6 +125,6 @@ export class OpenedStore extends StoreClient {
 /** Never retriable: a retry loop would spin on a store that does not come back. */
 function toFailure(cause: unknown): StoreError {
   const code = isStoreError(cause) ? cause.code : 'STORE_STOPPED';
-  const why = describeWithCauses(cause);
+  const why = describeWithCauses(explainDenial(cause));
   return new KeelsonError(code, `The store has stopped: ${why}`, { retriable: false, cause });
 }

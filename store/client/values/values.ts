@@ -1,5 +1,6 @@
 /** A typed view of a prefix, and transactions across views. See docs/store/values.md. */
 import { checkArgument, checkFields, FUNCTION } from '../../../base/arguments/check-fields';
+import { prepareRejections } from '../../../base/async/rejections';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
 import type { Kv, Revision } from '../../kv';
@@ -72,6 +73,11 @@ export class Values<Value, Input = Value> {
   readonly prefix: string;
   readonly #host: ValuesHost;
   readonly #format: ValueFormat<Value>;
+
+  static {
+    const names = ['get', 'getMany', 'set', 'delete', 'update', 'list'] as const;
+    prepareRejections(this.prototype, names, (view) => view.#host.clock);
+  }
 
   /** @internal Users call `store.values`. */
   constructor(host: ValuesHost, prefix: string, options: ValuesOptions<Value, Input>) {

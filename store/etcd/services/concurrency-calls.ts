@@ -66,13 +66,13 @@ export function electionCalls(member: ServedMember, access: Access): readonly Im
 }
 
 function partsOf(
-  { clock }: ServedMember,
+  { clock, logger }: ServedMember,
   access: Access,
   call: Call<never>,
   key: Uint8Array,
 ): TurnParts {
   if (call.trace !== undefined) [call.trace.range, call.trace.isOpenEnded] = [{ key }, true];
-  return { store: access.storeOf(call), clock };
+  return { store: access.storeOf(call), clock, logger };
 }
 
 /** Yields each leader and each value that it proclaims, in order. */

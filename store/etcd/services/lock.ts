@@ -1,5 +1,6 @@
 /** Acquires a lock on behalf of an etcd client, for the `Lock` and `Election` services. */
 import { delay, type Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { awaitTurn, dequeue, enqueue, isQueued, type QueueEntry } from '../../lock';
 import { GrpcError } from '../grpc';
@@ -13,6 +14,7 @@ export interface TurnParts {
     'get' | 'grantLease' | 'keepAliveLease' | 'list' | 'txn' | 'watch'
   >;
   readonly clock: Clock;
+  readonly logger?: Pick<Logger, 'warn'> | undefined;
 }
 
 /** A client's request for a lock or an election. */
@@ -45,7 +47,7 @@ export async function takeTurn(parts: TurnParts, wanted: WantedTurn): Promise<Qu
   let place: QueueEntry | undefined;
   try {
     place = await enqueue(store, { ...wanted, leaseId });
-    await awaitTurn(store, name, place, signal);
+    await awaitTurn(store, name, place, signal, parts.logger);
     if (await isQueued(store, place)) return place;
     throw new GrpcError('unknown', 'mutex: session is expired');
   } catch (error) {

@@ -78,6 +78,7 @@ export class ClientChannel {
       current: (): ClientConnection | undefined => this.selector.current,
       nextId: (): number => this.#nextId(),
       want: (): void => this.selector.want(),
+      reason: (): string => this.selector.reason,
     };
     this.watches = new WatchTable({
       ...common,
@@ -101,7 +102,6 @@ export class ClientChannel {
       watches: this.watches,
       leave: (connection, reason) => this.selector.leave(connection, reason),
       settle: (connection) => this.selector.settle(connection),
-      reason: () => this.selector.reason,
       expire: (nowMs) => this.watches.expire(nowMs),
     });
   }

@@ -12,6 +12,7 @@ import type { ClientConnection } from './client-connection';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ClientBody, ServerBody } from '../messages';
 import { isReplicaUnusable, PendingRequest, type RequestKind } from './pending-request';
+import { closedError, neverSentError, timeoutError, withLostQuorum } from './request-errors';
 import type { RunningTime } from './running-time';
 import { writeRequest } from './write-request';
 import type { WriteSessions } from './write-sessions';
@@ -160,9 +161,10 @@ export class ClientRequests {
   }
 
   /** A failure arrived; false if it is for no request of this table. */
-  fail(connection: ClientConnection, id: number, error: StoreError): boolean {
+  fail(connection: ClientConnection, id: number, failure: StoreError): boolean {
     const pending = this.#sent.get(id);
     if (pending?.connection !== connection) return false;
+    const error = withLostQuorum(failure, connection);
     this.#sent.delete(id);
     const { sessions } = this.#host;
     const isExpired = error.code === 'STORE_SESSION_EXPIRED';
@@ -224,7 +226,7 @@ export class ClientRequests {
     for (const pending of [...this.#sent.values(), ...this.#waiting, ...this.#queued]) {
       this.#unqueue(pending);
       pending.abandon(pending.isSent);
-      pending.giveUp(failure ?? closedError(pending.start.body), 'STORE_CONNECTION_LOST');
+      pending.close(failure ?? closedError(pending.start.body));
     }
     this.#sent.clear();
     this.#waiting.clear();
@@ -327,10 +329,10 @@ export class ClientRequests {
     for (const [id, pending] of this.#sent) {
       if (pending.start.deadlineMs > nowMs) continue;
       this.#sent.delete(id);
-      const message = `Store request ${pending.start.body.kind} timed out: no response`;
-      pending.reject(storeError('STORE_TIMEOUT', message));
+      const error = timeoutError(pending.start.body, pending.connection);
+      pending.reject(error);
       if (pending.connection === undefined) continue;
-      this.#host.leave(pending.connection, message);
+      this.#host.leave(pending.connection, error.message);
       this.#host.settle(pending.connection);
     }
   }
@@ -352,18 +354,8 @@ export class ClientRequests {
     pending.giveUp(isServing ? storeError('STORE_OVERLOADED', message) : this.#neverSent(body));
   }
 
-  #neverSent({ kind }: ClientBody): StoreError {
-    const connection = this.#host.current();
-    const failed = `Store request ${kind} failed`;
-    if (connection === undefined) {
-      const message = `${failed}: all replicas are unreachable: ${this.#host.reason()}`;
-      return storeError('STORE_UNREACHABLE', message);
-    }
-    if (!connection.hasLeader) {
-      return storeError('RAFT_NO_LEADER', `${failed}: ${connection.address} has no leader`);
-    }
-    const message = `${failed}: the cluster did not respond in time through ${connection.address}`;
-    return storeError('STORE_UNREACHABLE', message);
+  #neverSent(body: ClientBody): StoreError {
+    return neverSentError(body, this.#host.current(), this.#host.reason());
   }
 
   #abort(pending: PendingRequest, reason: unknown): void {
@@ -382,8 +374,4 @@ function bytesOf(body: ClientBody): number {
   if (body.kind === 'txn') bytes = txnBytes(body.txn);
   else if (body.kind === 'optimisticPut') bytes = body.key.length + body.value.length;
   return bytes > WIRE_LIMITS.requestBytesMax ? 0 : bytes;
-}
-
-function closedError({ kind }: ClientBody): StoreError {
-  return storeError('STORE_STOPPED', `Store request ${kind} failed: the client is closed`);
 }

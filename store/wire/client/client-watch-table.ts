@@ -3,12 +3,13 @@
  * number of them, and responses name the watches as they become up to date.
  */
 import { onAbort } from '../../../base/async/abortable';
-import { storeError, type StoreError } from '../../errors';
+import { finalError, type StoreError } from '../../errors';
 import type { KeyRange, KvWatch, Revision, WatchOptions } from '../../kv';
 import type { ClientConnection } from './client-connection';
 import { checkWatch } from '../../watch';
 import { ClientWatch, type WatchClient } from './client-watch';
 import type { ServerBody } from '../messages';
+import { lostQuorumAt } from './request-errors';
 import { fromWireFailure } from '../wire-failure';
 
 /** What the table needs of its client. */
@@ -16,6 +17,8 @@ export interface WatchTableHost {
   current(): ClientConnection | undefined;
   nextId(): number;
   want(): void;
+  /** Why there is no connection. */
+  reason(): string;
   /** The deadline for a wait that starts now. */
   deadlineMs(): number;
   /** A watch without a start revision has learnt it, or has ended. */
@@ -89,7 +92,7 @@ export class WatchTable implements WatchClient {
     });
     if (this.#isClosed) {
       watch.fail(
-        this.#failure ?? storeError('STORE_STOPPED', 'Watch failed: the client is closed'),
+        this.#failure ?? finalError('STORE_STOPPED', 'Watch failed: the client is closed'),
       );
       return watch;
     }
@@ -183,7 +186,9 @@ export class WatchTable implements WatchClient {
   /** Fails progress requests past their deadline. Returns whether any remain. */
   expire(nowMs: number): boolean {
     let isWaiting = false;
-    for (const watch of this.#watches) if (watch.expire(nowMs)) isWaiting = true;
+    const cause = (): string =>
+      this.#connection ? (lostQuorumAt(this.#connection) ?? 'no response') : this.#host.reason();
+    for (const watch of this.#watches) if (watch.expire(nowMs, cause)) isWaiting = true;
     for (const [id, watches] of this.#asked) {
       if (!watches.some((watch) => watch.isAsking(id))) this.#asked.delete(id);
     }

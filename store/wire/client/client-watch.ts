@@ -4,7 +4,7 @@
  * slow consumer cannot exhaust the memory of either end.
  */
 import { BoundedQueue } from '../../../base/async/bounded-queue';
-import { storeError, type StoreError } from '../../errors';
+import { finalError, storeError, type StoreError } from '../../errors';
 import type { KeyRange, KvWatch, Revision, WatchBatch, WatchEvent, WatchFilter } from '../../kv';
 import { eventsBytes, WIRE_LIMITS } from '../flow-control';
 import { FragmentCursor } from '../fragment-cursor';
@@ -198,7 +198,7 @@ export class ClientWatch implements KvWatch {
   }
 
   /** Fails progress waiters past their deadline. Returns whether any remain. */
-  expire(nowMs: number): boolean {
+  expire(nowMs: number, cause: () => string): boolean {
     const isLate = (waiter: ProgressWaiter): boolean => waiter.deadlineMs <= nowMs;
     const late = [this.#due, ...this.#asked.values()].flat().filter(isLate);
     this.#due = this.#due.filter((waiter) => !isLate(waiter));
@@ -208,7 +208,7 @@ export class ClientWatch implements KvWatch {
       else this.#asked.set(id, left);
     }
     for (const { reject } of late) {
-      reject(storeError('STORE_TIMEOUT', 'Watch progress request timed out'));
+      reject(storeError('STORE_TIMEOUT', `Watch progress request timed out: ${cause()}`));
     }
     return this.#due.length > 0 || this.#asked.size > 0;
   }
@@ -247,5 +247,5 @@ export class ClientWatch implements KvWatch {
 }
 
 function closedError(): StoreError {
-  return storeError('STORE_STOPPED', 'Progress request failed: the watch is closed');
+  return finalError('STORE_STOPPED', 'Progress request failed: the watch is closed');
 }

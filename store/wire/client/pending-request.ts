@@ -6,7 +6,7 @@
 import { onAbort } from '../../../base/async/abortable';
 import type { Ticket } from '../../../base/async/admission/admission';
 import type { Clock } from '../../../base/ports/clock';
-import { storeError, type StoreError, type StoreErrorCode } from '../../errors';
+import { finalError, storeError, type StoreError, type StoreErrorCode } from '../../errors';
 import type { WriteAttempt } from '../../write-id';
 import type { ClientBody, ServerBody } from '../messages';
 import type { ClientConnection } from './client-connection';
@@ -181,13 +181,15 @@ export class PendingRequest {
   }
 
   /** Ends it without a result. `error` says why, and keeps its outcome unless it is in doubt. */
-  giveUp(error: StoreError, code: StoreErrorCode = 'STORE_TIMEOUT'): void {
-    if (!this.#isInDoubt || error.outcome === 'unknown') {
-      this.#end(error);
-      return;
-    }
-    const message = `Outcome of ${this.start.body.kind} unknown: it could not be repeated`;
-    this.#end(storeError(code, `${message}: ${error.message}`, { cause: error }));
+  giveUp(error: StoreError): void {
+    const doubt = this.#doubtAfter(error);
+    this.#end(doubt === undefined ? error : storeError('STORE_TIMEOUT', doubt, { cause: error }));
+  }
+
+  /** Like {@link giveUp}, when its client ends for good. */
+  close(error: StoreError): void {
+    const doubt = this.#doubtAfter(error);
+    this.#end(doubt === undefined ? error : finalError('STORE_CONNECTION_LOST', doubt, error));
   }
 
   /** Ends it at its caller's request. An attempt that has a connection leaves in this turn. */
@@ -200,6 +202,12 @@ export class PendingRequest {
     this.#end(
       isUnknown ? storeError('STORE_TIMEOUT', message, { cause: reason }) : (reason as Error),
     );
+  }
+
+  /** The message for a write in doubt, unless `error` already leaves the outcome unknown. */
+  #doubtAfter({ outcome, message }: StoreError): string | undefined {
+    if (!this.#isInDoubt || outcome === 'unknown') return undefined;
+    return `Outcome of ${this.start.body.kind} unknown: it could not be repeated: ${message}`;
   }
 
   #end(error: Error): void {

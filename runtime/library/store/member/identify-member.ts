@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { makeDirectory } from '../../../../base/files/durable';
+import { requireSync } from '../../../../base/node/denial';
 import { HeldDirectory } from '../../../../base/node/held-directory';
 import { raftError } from '../../../../raft';
 import type { FirstIdentity } from '../../../../store/replica';
@@ -14,8 +15,7 @@ import type { DurableOptions } from '../open-options';
 import { planMember } from './plan';
 
 const RECOVERY =
-  'Otherwise close all members, run keelson snapshot restore with a backup or a remaining ' +
-  'directory, and open the directories that it creates';
+  'Otherwise close all members, and call restoreStore for each of them with the same backup';
 
 /** Returns the directory in which the member must start. The caller closes it. */
 export async function identifyMember(
@@ -26,6 +26,7 @@ export async function identifyMember(
   const location = resolve(options.directory);
   const { config } = planMember({ ...options, bootstrap: true, join: false });
   const { name, clusterId, peers: members } = config;
+  requireSync();
   await makeDirectory(location);
   const directory = HeldDirectory.hold(location);
   try {

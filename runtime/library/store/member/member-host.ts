@@ -2,9 +2,8 @@
 import type { MessagePort } from 'node:worker_threads';
 import { KeelsonError } from '../../../../base/error';
 import { CommandError } from '../../../../base/failure';
-import { makeDirectory } from '../../../../base/files/durable';
+import { makeDirectory, syncWithParents } from '../../../../base/files/durable';
 import { ConnectionLimit } from '../../../../base/node/connection-limit';
-import { systemCode } from '../../../../base/node/errors';
 import { HeldDirectory } from '../../../../base/node/held-directory';
 import { openFilesLimit } from '../../../../base/node/open-files-limit';
 import { RealClock } from '../../../../base/node/real-clock';
@@ -14,8 +13,6 @@ import { systemRandom } from '../../../../base/node/real-random';
 import { ElapsedClock } from '../../../../base/node/elapsed-clock';
 import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
-import { describeWithCauses } from '../../../../base/thrown';
-import { raftError } from '../../../../raft';
 import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set';
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { Replica } from '../../../../store/replica';
@@ -25,12 +22,12 @@ import {
   lockMemberDirectory,
   checkMemberDirectory,
 } from '../../../data-dir/member-file';
+import { prepareUndo } from '../../../data-dir/undo-first-start';
 import { openOnFullDisk } from '../../../replica/open-on-full-disk';
 import { probeLevel } from '../../../replica/probe-level';
 import { ClusterLog } from '../../../replica/cluster-log';
 import { observeCluster } from '../../../replica/observe-cluster';
 import { startService, type Defer, type RunningService } from '../../../service';
-import { withLibraryCode } from '../../raft/directory-error';
 import {
   checkWithPeers,
   otherClusterError,
@@ -44,19 +41,12 @@ import {
   takeSharedFolder,
   type HostFolder,
 } from '../shared/shared-directory';
+import { failureOf, type Failure } from './failure';
 import { MemberNetwork } from './member-network';
 import type { MemberPlan } from './plan';
 
 /** On a full disk nothing can expire, and the store must open nevertheless. */
 const EXPIRY_WAIT_MS = 5_000;
-
-/** An error as data, since a copy between threads loses the class and the code. */
-export interface Failure {
-  readonly code: string;
-  readonly message: string;
-  readonly retriable: boolean;
-  readonly cause: unknown;
-}
 
 /** The calls that the program makes, `open` first. */
 export class MemberHost {
@@ -115,6 +105,7 @@ export class MemberHost {
     const logger = this.#logger;
     const held = (this.#held = await holdDirectory(plan, defer));
     const disk = await takeDirectory(plan, held, defer);
+    this.#claimDirectory(plan, held, defer);
     const folder = await held.use((at) => takeFolder(plan, at));
     const connections = new ConnectionLimit({ clock, logger });
     const network = (this.#network = new MemberNetwork(plan, connections));
@@ -173,6 +164,23 @@ export class MemberHost {
       if (isShared) defer(await network.share(folder.socketPath));
     }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  /** Checks or writes `member.json`. A first start that fails takes its files back. */
+  #claimDirectory(plan: MemberPlan, held: HeldDirectory, defer: Defer): void {
+    const undo = prepareUndo(held, 'store');
+    defer(() => {
+      if (this.#isUnseenFounder(plan)) undo();
+    });
+    held.useSync((at) => checkMemberFile(at, plan.config, false, 'allowed'));
+    held.useSync(requireNotRejected);
+  }
+
+  /** Whether the start has failed before any program or peer could know of this member. */
+  #isUnseenFounder({ network }: MemberPlan): boolean {
+    const hasMetPeer = this.#network?.peers.mayHaveMetPeer === true;
+    // A store without `members` stores no option, and others may share its directory.
+    return this.#service === undefined && network !== undefined && !hasMetPeer;
   }
 
   /** A process that has just opened the store must find no overdue key, nor a stale lock. */
@@ -259,7 +267,8 @@ export class MemberHost {
       },
     });
     // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
-    const isNew = replica.term === 0;
+    // So does another backup, from which a state begins at index 1.
+    const isNew = replica.term === 0 || replica.figures().commitIndex === 1;
     const strangerError = (): Error | undefined =>
       peers.stranger !== undefined && (isNew || !hasData() || replica.voters.length === 1)
         ? otherClusterError(directory, peers.stranger)
@@ -312,6 +321,7 @@ async function holdDirectory(plan: MemberPlan, defer: Defer): Promise<HeldDirect
   const held = HeldDirectory.hold(plan.directory, plan.directoryId);
   defer(() => held.close());
   defer(() => held.confirm());
+  if (plan.isUnsynced === true) await syncWithParents(plan.directory);
   return held;
 }
 
@@ -320,7 +330,7 @@ async function takeDirectory(
   held: HeldDirectory,
   defer: Defer,
 ): Promise<RealDisk> {
-  const { directory, config } = plan;
+  const { directory } = plan;
   const disk = RealDisk.on(held);
   // Before the lock, which would overwrite a foreign file of its name.
   held.useSync((at) => checkMemberDirectory(at, 'allowed'));
@@ -332,20 +342,5 @@ async function takeDirectory(
   }
   defer(() => disk.close());
   disk.prepareWriter();
-  held.useSync((at) => checkMemberFile(at, config, false, 'allowed'));
-  held.useSync(requireNotRejected);
   return disk;
-}
-
-function failureOf(cause: unknown): Failure {
-  const error =
-    cause instanceof CommandError
-      ? raftError('RAFT_DIRECTORY_UNUSABLE', cause.message)
-      : withLibraryCode(cause);
-  return {
-    code: systemCode(error) ?? 'STORE_STOPPED',
-    message: describeWithCauses(error),
-    retriable: error instanceof KeelsonError && error.retriable,
-    cause,
-  };
 }

@@ -7,7 +7,8 @@ import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields, Logger } from '../../../../base/ports/logger';
 import { replicaThreadLimits } from '../../../process-tuning';
 import type { RaftLogger } from '../../raft/options';
-import type { Failure, MemberHost } from './member-host';
+import type { Failure } from './failure';
+import type { MemberHost } from './member-host';
 import type { MemberPlan } from './plan';
 
 /** A store without peers logs this as information, because a stall costs it no election. */

@@ -52,6 +52,7 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
       expectedClusterId: config.clusterId,
       followsMembers: 'members' in options,
     }),
+    logger,
     failed: thread.failed,
     stop: thread.stop,
   });

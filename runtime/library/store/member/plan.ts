@@ -24,6 +24,7 @@ import type { ReplicaConfig } from '../../../../store/replica';
 import { tokenDigest } from '../../../../store/replica/membership/log-mark';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
+import { buildingPath, unfinishedRestoreText } from '../../../data-dir/unfinished-build';
 import { readKnownPeers } from '../../../replica/known-peers';
 import { NAME, NETWORK_RULES, openNetwork, type NetworkOptions } from '../../raft/create-network';
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
@@ -39,6 +40,8 @@ export interface MemberPlan {
   readonly directoryId?: string | undefined;
   /** The program then holds the directory's lock. */
   readonly isShared?: boolean;
+  /** The program has created the directory, but its thread may not sync. */
+  readonly isUnsynced?: boolean;
 }
 
 type PeerOptions = NetworkOptions & { readonly id: string };
@@ -46,7 +49,7 @@ type PeerOptions = NetworkOptions & { readonly id: string };
 const CALLER = 'openStore';
 
 /** Defaults that are stored in the directory, or determine its ids, and so must never change. */
-const DEFAULT_CLUSTER = 'store';
+export const DEFAULT_CLUSTER = 'store';
 export const SOLE_ID = 'local';
 export const SOLE_ADDRESS = 'localhost:0';
 
@@ -105,9 +108,10 @@ export function planMember(options: DurableOptions): MemberPlan {
       `${directory} holds no store, and "bootstrap" is false. Pass true to found a new store. ` +
         'To add this member to a running store, pass "join: true". ' +
         'If this member has lost its data, remove it with memberRemove, then open a new "id" ' +
-        'with "join: true".',
+        'with "join: true". If no quorum has the data, restore a backup with restoreStore.',
     );
   }
+  if (found === 'missing') requireNoRestore(directory);
   const stored = typeof found === 'object' ? found : undefined;
   const id = options.id ?? stored?.name ?? SOLE_ID;
   if (stored?.name === SOLE_ID && id !== SOLE_ID) {
@@ -155,8 +159,14 @@ export function planMember(options: DurableOptions): MemberPlan {
   };
 }
 
+/** An empty store would take the place of the restored one. */
+function requireNoRestore(directory: string): void {
+  const path = buildingPath(directory, 'restore');
+  if (existsSync(path)) throw raftError('RAFT_DIRECTORY_UNUSABLE', unfinishedRestoreText(path));
+}
+
 /** The system's error would name a path below the file. */
-function rejectFile(directory: string): void {
+export function rejectFile(directory: string): void {
   let path = directory;
   while (!existsSync(path) && path !== dirname(path)) path = dirname(path);
   if (statSync(path).isDirectory()) return;
@@ -184,33 +194,33 @@ export function peerNetworkOf(
 }
 
 /** Throws a `TypeError` that names the first wrong option. */
-export function checkOptions(options: DurableOptions): void {
+export function checkOptions(options: DurableOptions, caller = CALLER): void {
   // First, because the other messages show the value.
   if (isOptions(options) && !['string', 'undefined'].includes(typeof options.joinPassword)) {
-    throw new TypeError(`${CALLER}: "joinPassword" must be a string`);
+    throw new TypeError(`${caller}: "joinPassword" must be a string`);
   }
-  checkFields(CALLER, options, RULES);
+  checkFields(caller, options, RULES);
   if ((options.joinUser === undefined) !== (options.joinPassword === undefined)) {
-    throw new TypeError(`${CALLER}: "joinUser" and "joinPassword" go together`);
+    throw new TypeError(`${caller}: "joinUser" and "joinPassword" go together`);
   }
   for (const [name, result] of Object.entries(IF_LEFT_OUT)) {
     if (!(name in options) || Reflect.get(options, name) !== undefined) continue;
     throw new TypeError(
-      `${CALLER}: "${name}" is undefined, perhaps from an unset environment variable. ` +
+      `${caller}: "${name}" is undefined, perhaps from an unset environment variable. ` +
         `If you want ${result}, leave the option out.`,
     );
   }
   const { id, members } = options;
   if (!STRING.accepts(options.directory)) {
     const stray = Object.keys(options).find((name) => !(name in COMMON_RULES));
-    throw new TypeError(`${CALLER}: "${stray}" requires "directory"`);
+    throw new TypeError(`${caller}: "${stray}" requires "directory"`);
   }
   if (members !== undefined) {
     if (options.shared === true) {
-      throw new TypeError(`${CALLER}: "shared" cannot be combined with "members"`);
+      throw new TypeError(`${caller}: "shared" cannot be combined with "members"`);
     }
-    checkArgument(CALLER, 'id', id, NAME);
-    checkMembers(CALLER, { ...options, id: id ?? '', members });
+    checkArgument(caller, 'id', id, NAME);
+    checkMembers(caller, { ...options, id: id ?? '', members });
     return;
   }
   const names = [
@@ -224,5 +234,5 @@ export function checkOptions(options: DurableOptions): void {
     'id',
   ] as const;
   const stray = names.find((name) => options[name] !== undefined);
-  if (stray !== undefined) throw new TypeError(`${CALLER}: "${stray}" requires "members"`);
+  if (stray !== undefined) throw new TypeError(`${caller}: "${stray}" requires "members"`);
 }

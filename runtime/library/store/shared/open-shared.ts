@@ -1,5 +1,6 @@
 /** The form of `openStore` that any number of processes open at once. See docs/store/shared.md. */
 import { hasCode } from '../../../../base/error';
+import { maySync } from '../../../../base/node/denial';
 import { RealClock } from '../../../../base/node/real-clock';
 import { systemRandom } from '../../../../base/node/real-random';
 import { libraryLogger } from '../../../../base/node/library-logger';
@@ -36,7 +37,8 @@ export async function openShared(
   let { bootstrap } = options;
   const start = async (): ReturnType<typeof startMemberThread> => {
     const plan = planMember({ ...options, directory: path, bootstrap });
-    return startMemberThread({ ...plan, isShared: true, directoryId: held.id }, logger);
+    const shared = { isShared: true, isUnsynced: !maySync(), directoryId: held.id };
+    return startMemberThread({ ...plan, ...shared }, logger);
   };
   const network = new HostNetwork({ directory, clock, logger, start });
   const { random } = systemRandom();
@@ -64,6 +66,7 @@ export async function openShared(
     failed,
     stop,
     lockTracker: owner,
+    logger,
   });
   try {
     await network.tryToHost();

@@ -1,0 +1,93 @@
+/** Runs `restoreStore` in a worker thread, which spares the program's event loop and may sync. */
+import { join } from 'node:path';
+import { CommandError } from '../../../../base/failure';
+import { raftError } from '../../../../raft';
+import { storeError, type Revision } from '../../../../store';
+import { digesting } from '../../../../store/backup/restore';
+import { restoreInto, writeMember, type NewMember } from '../../../admin/restore';
+import { memberIdOf } from '../../../data-dir/data-directory';
+import { blocksNewMember } from '../../../data-dir/member-file';
+import type { RestoredStore } from './contract';
+import { failureOf, type Failure } from '../member/failure';
+
+/** The checked arguments of `restoreStore`, as plain data. */
+export interface RestoreTask {
+  readonly path: string;
+  readonly directory: string;
+  readonly id: string;
+  readonly members: Readonly<Record<string, string>>;
+  readonly cluster: string;
+  readonly bumpRevision: number;
+}
+
+type Restored = RestoredStore & { readonly warnings: readonly string[] };
+
+/** The calls that the program makes. */
+export class RestoreHost {
+  readonly #aborted = new AbortController();
+
+  /** After a failure, the directory is as it was. */
+  restore(task: RestoreTask): Promise<Restored | Failure> {
+    return restoreMember(task, this.#aborted.signal).catch((error: unknown) =>
+      failureOf(error instanceof CommandError ? storeError('STORE_INVALID', error.message) : error),
+    );
+  }
+
+  /** Ends the restore at its next piece. */
+  abort(): void {
+    this.#aborted.abort();
+  }
+}
+
+async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Restored> {
+  const { path, directory, id, members, cluster, bumpRevision } = task;
+  const onProgress = (): void => signal.throwIfAborted();
+  const requireRoom = (names: readonly string[]): void => requireNoStore(directory, names);
+  const settings = { path, dataDir: directory, bumpRevision, tokenSeed: cluster };
+  const { clusterId, revision, keys, warnings } = await restoreInto(
+    directory,
+    { ...settings, onProgress, requireRoom },
+    async ({ root }, planned) => {
+      const { plan, digest } = digesting(planned);
+      const identify: NewMember['identify'] = () => identityOf(task, [plan.revision, digest()]);
+      const memberCount = Object.keys(members).length;
+      const member = { name: id, directory: root, memberCount, identify };
+      // Deferred, so that two copies of this directory cannot pass for one member (R66).
+      await writeMember(member, plan, 'deferred', onProgress);
+      return identify();
+    },
+  );
+  return { clusterId, revision: revision as Revision, keys, warnings };
+}
+
+/**
+ * The cluster's ID depends on all that members must agree on. So they reject the old cluster, and a
+ * member that was restored from another backup or with other addresses.
+ */
+function identityOf(
+  { id, members, cluster }: RestoreTask,
+  state: readonly unknown[],
+): ReturnType<NewMember['identify']> {
+  const listed = Object.entries(members).sort(([a], [b]) => (a < b ? -1 : 1));
+  const clusterId = memberIdOf(cluster, JSON.stringify([listed, state]));
+  return {
+    clusterId,
+    memberId: memberIdOf(clusterId, id),
+    members: listed.map(([name, address]) => ({
+      memberId: memberIdOf(clusterId, name),
+      name,
+      address,
+    })),
+  };
+}
+
+/** As for `openStore`, the directory may hold other files of the project. */
+function requireNoStore(directory: string, names: readonly string[]): void {
+  const name = names.find((each) => blocksNewMember(directory, each));
+  if (name === undefined) return;
+  throw raftError(
+    'RAFT_DIRECTORY_UNUSABLE',
+    `Cannot restore into ${directory}: ${join(directory, name)} is in the way, and nothing was ` +
+      'changed. If the backup is to replace the store there, close it and move its files aside.',
+  );
+}

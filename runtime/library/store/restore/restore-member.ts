@@ -1,0 +1,69 @@
+/** `restoreStore`, on the program's side of the thread that does the work. */
+import { resolve } from 'node:path';
+import { checkArgument, checkFields, STRING } from '../../../../base/arguments/check-fields';
+import { onAbort } from '../../../../base/async/abortable';
+import { KeelsonError } from '../../../../base/error';
+import { libraryLogger } from '../../../../base/node/library-logger';
+import { RealClock } from '../../../../base/node/real-clock';
+import { builtPath, requireNative } from '../../../../base/node/package-info';
+import { CallThread } from '../../../../base/node/thread/call-thread';
+import { BUMP_REVISION } from '../../../../store/limits';
+import { checkMembers } from '../../raft/options';
+import type { DurableOptions } from '../open-options';
+import type { RestoredStore, RestoreStoreOptions } from './contract';
+import { checkOptions, DEFAULT_CLUSTER, rejectFile, SOLE_ADDRESS, SOLE_ID } from '../member/plan';
+import type { RestoreHost, RestoreTask } from './restore-host';
+
+const CALLER = 'restoreStore';
+
+const RULES = {
+  bumpRevision: {
+    expected: 'a non-negative integer',
+    accepts: (value: unknown) => Number.isSafeInteger(value) && Number(value) >= 0,
+  },
+};
+
+/** Checks the arguments, and resolves once the directory is complete and the thread has ended. */
+export async function restoreMember(
+  path: string,
+  options: DurableOptions,
+  restoreOptions: RestoreStoreOptions,
+): Promise<RestoredStore> {
+  const task = taskOf(path, options, restoreOptions);
+  const { signal, logger = libraryLogger('keelson/store', new RealClock()) } = options;
+  signal?.throwIfAborted();
+  // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
+  requireNative('level');
+  const entry = builtPath('runtime/library/store/restore/entry.ts');
+  const thread = new CallThread<RestoreHost>(entry, undefined, {}, 'restore');
+  const restoring = thread.call('restore', task);
+  // The restore reports a thread that has ended.
+  const stopListening = onAbort(signal, () => void thread.call('abort').catch(() => undefined));
+  const result = await restoring.finally(stopListening).finally(() => thread.exit());
+  if ('code' in result) {
+    signal?.throwIfAborted();
+    throw new KeelsonError(result.code, result.message, result);
+  }
+  const { warnings, ...restored } = result;
+  for (const warning of warnings) logger.warn(warning);
+  return restored;
+}
+
+function taskOf(path: string, options: DurableOptions, given: RestoreStoreOptions): RestoreTask {
+  checkArgument(CALLER, 'path', path, STRING);
+  checkOptions(options, CALLER);
+  checkFields(CALLER, given, RULES);
+  const { id = SOLE_ID, members, cluster = DEFAULT_CLUSTER } = options;
+  // All of them become voters, even if this one had joined.
+  if (members !== undefined) checkMembers(CALLER, { ...options, id, members, join: false });
+  const directory = resolve(options.directory);
+  rejectFile(directory);
+  return {
+    path: resolve(path),
+    directory,
+    id,
+    members: { ...(members ?? { [SOLE_ID]: SOLE_ADDRESS }) },
+    cluster,
+    bumpRevision: given.bumpRevision ?? BUMP_REVISION,
+  };
+}
