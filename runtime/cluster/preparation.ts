@@ -4,6 +4,7 @@
  * cluster, a port in use.
  */
 import { argumentsOf } from '../../base/arguments/settings';
+import { requireSync } from '../../base/node/denial';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import {
@@ -13,7 +14,7 @@ import {
   systemRandom,
   type HeldDirectory,
 } from '../../base/node';
-import { rejectUnfinishedRestore } from '../data-dir/build-directory';
+import { rejectUnfinishedRestore } from '../data-dir/unfinished-build';
 import {
   newCluster,
   probePort,
@@ -179,6 +180,7 @@ export function checkProcessOptions(
   options: ClusterOptions,
   warn?: (message: string) => void,
 ): void {
+  requireSync();
   historyOf(options);
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;

@@ -208,6 +208,7 @@ export type ServerBody =
       readonly hasSizes?: boolean;
       readonly hasLoad?: boolean;
       readonly hasRetained?: boolean;
+      readonly logMarks?: readonly string[];
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }
