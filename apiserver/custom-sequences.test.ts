@@ -49,7 +49,6 @@ for (const [what, object, kubernetes] of [
     async (api) => {
       await define(api);
       const first = (await api.apply(WIDGET, 'm', object)).json.metadata;
-      api.clock.advance(1000);
       const { resourceVersion, generation } = (await api.apply(WIDGET, 'm', object)).json.metadata;
       return [resourceVersion !== first.resourceVersion, generation];
     },

@@ -238,6 +238,10 @@ t.test('an invalid configuration is rejected by field, without revealing its sec
     ],
     [provider('{kms: {name: k}}'), `${at}.kms: not supported by keelson`],
     [provider('{aesgmc: {}}'), `unknown field "${at}.aesgmc"`],
+    [
+      provider('{aesgcm: {keys: [{name: a, secret:dG9v}]}}'),
+      `unknown field "${at}.aesgcm.keys[0].secret:…"`,
+    ],
     [provider('{aesgcm: {keys: []}}'), `${at}.aesgcm.keys: Required value`],
     [
       provider('{aesgcm: {keys: {name: a, secret: dG9v}}}'),

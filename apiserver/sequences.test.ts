@@ -123,11 +123,12 @@ verdicts(
 );
 
 verdicts(
-  'the status of a deleted Service, with its uid and without',
-  { kubernetes: [409, 201], durable: [404, 404] },
+  'the status of a deleted Service, with its uid, with its address, and with neither',
+  { kubernetes: [409, 422, 201], durable: [404, 404, 404] },
   async (api) => [
     (await api.put(`${SERVICES}/a/status`, service({ uid: 'old' }))).status,
     (await api.put(`${SERVICES}/a/status`, service())).status,
+    (await api.put(`${SERVICES}/a/status`, named({}, { spec: { ports: [{ port: 80 }] } }))).status,
   ],
 );
 
@@ -266,5 +267,17 @@ verdicts(
       'generateName' in json.metadata,
       (await api.apply(`${PODS}/a`, 'm', pod('next'))).status,
     ];
+  },
+);
+
+verdicts(
+  'the error of a strategic patch quotes the patch, and nothing of the stored object',
+  { kubernetes: 'map[metadata:map[labels:map[a:2]]]' },
+  async (api) => {
+    await api.post(`${NS}/secrets`, named({}, { stringData: { key: 'stored' } }));
+    const { json } = await api.patch(`${NS}/secrets/a`, 'strategic', {
+      metadata: { labels: { a: 2 } },
+    });
+    return /Invalid value: "(.*?)": /.exec(json.message)?.[1];
   },
 );

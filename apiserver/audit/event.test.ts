@@ -7,13 +7,17 @@ const NS = '/api/v1/namespaces/default';
 
 async function audited(test: Parameters<typeof startTestApi>[0], level: string, options = {}) {
   const lines: string[] = [];
-  const rules = [{ level, users: ['admin'], omitStages: ['RequestReceived'] }];
+  const rules = [{ level, users: ['admin'], omitManagedFields: true }, { level }];
   const policy = parseAuditPolicy(
     JSON.stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules }),
   );
   const auditLog = { policy, write: (line: string) => lines.push(line) > 0 };
   const api = await startTestApi(test, { auditLog, ...options });
-  return { api, last: () => JSON.parse(lines.at(-1) ?? '') as Record<string, object | undefined> };
+  return {
+    api,
+    lines,
+    last: () => JSON.parse(lines.at(-1) ?? '') as Record<string, object | undefined>,
+  };
 }
 
 t.test('the level Metadata names the object of a body, and shows nothing else of it', async (t) => {
@@ -48,6 +52,32 @@ t.test('only a durable server logs a generated name', async (t) => {
     await api.post(`${NS}/secrets`, { metadata: { generateName: 'a' } });
     t.equal('name' in (last()['objectRef'] ?? {}), !failAsKubernetes);
   }
+});
+
+t.test('a test server logs a failed authentication once', async (t) => {
+  for (const [failAsKubernetes, stages] of [
+    [true, ['ResponseStarted']],
+    [false, ['RequestReceived', 'ResponseComplete']],
+  ] as const) {
+    const { api, lines } = await audited(t, 'Metadata', { failAsKubernetes });
+    await api.get(NS, { 'x-user': 'wrong' });
+    const failed = lines.filter((line) => line.includes('"user":{}'));
+    t.strictSame(
+      failed.map((line) => /"stage":"(\w+)"/.exec(line)?.[1]),
+      stages,
+    );
+  }
+});
+
+t.test('omitManagedFields covers the rows of a Table', async (t) => {
+  const { api, last } = await audited(t, 'RequestResponse');
+  await api.post(`${NS}/secrets`, { metadata: { name: 'a' } });
+  const { text } = await api.get(`${NS}/secrets`, {
+    accept: 'application/json;as=Table;v=v1;g=meta.k8s.io',
+  });
+  t.match(text, 'managedFields');
+  t.has(last(), { responseObject: { rows: [{ object: { metadata: { name: 'a' } } }] } });
+  t.notMatch(JSON.stringify(last()), 'managedFields');
 });
 
 t.test("the peer's address is always the last source", (t) => {

@@ -98,13 +98,20 @@ function objectRefOf({
   };
 }
 
-/** The object, or each item of a list, without `managedFields`. */
+/** The object, or each one of a list or Table, without `managedFields`. */
 function withoutManagedFields(object: Json): Json {
   if (!isJsonObject(object)) return object;
-  const { metadata, items } = object;
+  const { metadata, items, rows } = object;
   return {
     ...object,
     ...(isJsonObject(metadata) ? { metadata: { ...metadata, managedFields: undefined } } : {}),
     ...(isJsonArray(items) ? { items: items.map(withoutManagedFields) } : {}),
+    ...(object['kind'] === 'Table' && isJsonArray(rows)
+      ? { rows: rows.map(rowWithoutManagedFields) }
+      : {}),
   };
+}
+
+function rowWithoutManagedFields(row: Json): Json {
+  return isJsonObject(row) ? { ...row, object: withoutManagedFields(row['object'] ?? null) } : row;
 }

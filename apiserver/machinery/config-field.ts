@@ -156,7 +156,8 @@ export class ConfigField {
 }
 
 function unknownField(path: string): string {
-  return `unknown field ${JSON.stringify(path)}`;
+  // A missing space or colon makes the value, which may be a key, part of the field's name.
+  return `unknown field ${JSON.stringify(path.replace(/([:=\s]).+/s, '$1…'))}`;
 }
 
 /** Parses a file. Throws a {@link ConfigError}. */

@@ -61,6 +61,7 @@ export function hiddenChange(
 /** The fields that the server does not fill in. */
 const OPTIONAL_METADATA = [
   'generateName',
+  'namespace',
   'finalizers',
   'ownerReferences',
   'deletionTimestamp',

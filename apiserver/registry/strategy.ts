@@ -124,6 +124,8 @@ export interface Strategy {
   validateUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
   /** Validates the JSON that was sent, where Kubernetes tells an empty field from an absent one. */
   validateDocument(document: JsonObject, old: KubernetesObject): readonly FieldError[];
+  /** What is wrong with a new object that gets no addresses, since /status creates it. */
+  unallocatedErrors(object: KubernetesObject): readonly FieldError[];
   /** Warnings for the client about an object that is accepted. */
   warnings(object: KubernetesObject, old?: KubernetesObject): readonly string[];
   /** Warnings about a write through /status. */
@@ -173,6 +175,7 @@ const commonStrategy: Strategy = {
   validate: () => [],
   validateUpdate: () => [],
   validateDocument: () => [],
+  unallocatedErrors: () => [],
   validateStatusUpdate: () => [],
   warnings: () => [],
   statusWarnings: () => [],

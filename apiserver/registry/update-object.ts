@@ -7,7 +7,7 @@ import { hasSameOwnerOrder, withoutIdleTimes } from '../apply';
 import { encodeJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
 import { isApiError, notFound } from '../machinery/status';
-import type { StoredObject, WriteOptions } from '../storage';
+import type { StoredObject, UpdatedObject, WriteOptions } from '../storage';
 import { admitMutating, admitValidating, requestView } from './admit';
 import { beforeUpdate } from './before-update';
 import { claiming } from './claims';
@@ -87,7 +87,7 @@ async function update(
           return current === undefined
             ? createInstead(parts, name, change, context)
             : {
-                object: await changed(parts, { name, change, current }, context),
+                ...(await changed(parts, { name, change, current }, context)),
                 // k8s: rewriting an Event restarts its TTL.
                 ...ttlOf(parts),
               };
@@ -119,7 +119,7 @@ async function createInstead(
   name: string,
   change: ObjectChange,
   context: ClaimingContext,
-): Promise<{ readonly object: KubernetesObject; readonly ttlSeconds?: number }> {
+): Promise<UpdatedObject> {
   if (!change.mayCreate) throw notFound(parts.definition, name);
   await context.authorizeCreate();
   const { object: sent } = await proposal(parts, change, undefined, context);
@@ -131,6 +131,8 @@ async function createInstead(
   // Kubernetes would store an object that admission renamed under the key of its former name.
   checkName(admitted, name);
   // Kubernetes allocates nothing for a Service that is created through /status.
+  if (context.subresource !== '')
+    rejectInvalid(parts, name, parts.definition.strategy.unallocatedErrors(admitted));
   const allocating = context.subresource === '' ? context : { ...context, claims: undefined };
   const prepared = await prepareNew(parts, { object: admitted, name }, allocating);
   // Only a POST clears these in Kubernetes.
@@ -190,7 +192,7 @@ async function changed(
   parts: StoreParts,
   { name, change, current }: { name: string; change: ObjectChange; current: StoredObject },
   context: ClaimingContext,
-): Promise<KubernetesObject> {
+): Promise<UpdatedObject> {
   const { definition, failAsKubernetes } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
@@ -227,7 +229,7 @@ async function changed(
   const metadata = { ...result.metadata, resourceVersion: current.resourceVersion };
   await admitValidating(parts, context, { name, object: { ...result, metadata }, old });
   if (mayBeRemoved(definition, result)) throw new FinalizersEmptied(current, result);
-  return result;
+  return { object: result, isForced: hidden !== 'none' };
 }
 
 /** Removes the object. Returns undefined if it changed meanwhile and the update must be retried. */

@@ -5,6 +5,7 @@
  * `$retainKeys`. k8s: apimachinery/pkg/util/strategicpatch.
  */
 import { withoutFields } from '../machinery/fields';
+import { goPrint } from '../machinery/go-quote';
 import { canonicalJson, isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
 import { setField } from '../../base/encoding/json-parser';
 import type { GroupVersionKind, Json, JsonObject } from '../machinery/object';
@@ -245,7 +246,7 @@ function asMap(item: Json): JsonObject {
 }
 
 function missingKey(item: JsonObject, key: string): string {
-  return `map: ${stringifyJson(item)} does not contain declared merge key: ${key}`;
+  return `map: ${goPrint(item)} does not contain declared merge key: ${key}`;
 }
 
 function deleteItems(merged: Record<string, Json>, name: string, values: Json | undefined): void {

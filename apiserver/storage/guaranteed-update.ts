@@ -174,7 +174,7 @@ export async function guaranteedUpdate(
     }
     const value = encodeForStore(result.object, resource.format);
     const ttlSeconds = result.ttlSeconds ?? options.ttlSeconds;
-    if (current?.isStoredAs(value) === true) {
+    if (result.isForced !== true && current?.isStoredAs(value) === true) {
       if (known.isFresh) return observed(current, current);
       const fresh = await read(resource, path);
       // The cache may have read it before the keys of encryption changed.

@@ -148,9 +148,15 @@ export interface WriteOptions {
 }
 
 /** Computes the new object from the stored one. Throws an `ApiError` to abort the update. */
-export type UpdateFunction = (
-  current: StoredObject | undefined,
-) => Promise<{ readonly object: KubernetesObject; readonly ttlSeconds?: number }>;
+export type UpdateFunction = (current: StoredObject | undefined) => Promise<UpdatedObject>;
+
+/** The result of an {@link UpdateFunction}. */
+export interface UpdatedObject {
+  readonly object: KubernetesObject;
+  readonly ttlSeconds?: number;
+  /** Stores the object even if it is unchanged. */
+  readonly isForced?: boolean;
+}
 
 /** One resource's objects. Failures are `ApiError`s of `machinery/status.ts`. */
 export interface Storage {

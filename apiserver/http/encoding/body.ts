@@ -66,6 +66,7 @@ export interface DecodeOptions extends ParseOptions {
   readonly fieldValidation: FieldValidation;
   /** `body` by default. */
   readonly source?: ObjectSource;
+  readonly strategicPatch?: JsonObject | undefined;
 }
 
 /** A parsed body that is not typed yet, with the duplicate fields that the parser found. */
@@ -141,16 +142,20 @@ export async function readBytes(context: RequestContext, bytesMax: number): Prom
 export function decodeObject(
   context: RequestContext,
   parsed: ParsedBody,
-  { types, kind, custom, fieldValidation, source = 'body' }: DecodeOptions,
+  { types, kind, custom, fieldValidation, source = 'body', strategicPatch }: DecodeOptions,
 ): KubernetesObject {
   const { value } = parsed;
   const decoded =
     custom?.decode(value, { keepsNulls: source === 'apply' }) ?? decodeTyped(types, kind, value);
-  if (decoded.kind === 'invalid') throw decodeError({ source, kind, value }, decoded.message);
+  if (decoded.kind === 'invalid')
+    throw decodeError({ source, kind, value, strategicPatch }, decoded.message);
   const errors = [...duplicateErrorsOf(parsed), ...decoded.unknownFields];
   const faults = parsed.structJson === undefined ? errors : inBodyOrder(errors, parsed.structJson);
   if (fieldValidation === 'Strict' && faults.length > 0) {
-    throw decodeError({ source, kind, value }, `strict decoding error: ${faults.join(', ')}`);
+    throw decodeError(
+      { source, kind, value, strategicPatch },
+      `strict decoding error: ${faults.join(', ')}`,
+    );
   }
   if (fieldValidation === 'Warn') for (const fault of faults) context.warnings.add(fault);
   const { metadata } = decoded.object;

@@ -61,7 +61,7 @@ async function written(
   const decision = auditLog.policy.decide(attributes);
   if (decision.level === 'None') return next(context);
   const audit = new RequestAudit(parts, context, { attributes, decision });
-  audit.log('RequestReceived');
+  if (!hasOneEvent(context)) audit.log('RequestReceived');
   try {
     return audit.following(await next(context));
   } catch (error) {
@@ -69,6 +69,11 @@ async function written(
     else audit.log('Panic', { status: 'Failure', reason: 'InternalError', code: 500 });
     throw error;
   }
+}
+
+/** Kubernetes logs a failed authentication once, at the stage `ResponseStarted`. */
+function hasOneEvent({ record, isLenient }: RequestContext): boolean {
+  return record.user === undefined && !isLenient;
 }
 
 const STATUS_KIND = { group: '', version: 'v1', kind: 'Status' };
@@ -153,7 +158,11 @@ class RequestAudit {
     const { method, path } = this.#context.request;
     const { status } = this.#parts.isTestServer ? error : namingRequest(error, method, path);
     const hasResponse = this.#decision.level === 'RequestResponse';
-    this.log('ResponseComplete', status, hasResponse ? status : undefined);
+    this.log(
+      hasOneEvent(this.#context) ? 'ResponseStarted' : 'ResponseComplete',
+      status,
+      hasResponse ? status : undefined,
+    );
   }
 
   /** Writes an event, unless the policy omits this stage. */

@@ -78,7 +78,13 @@ function patched(
   const object = decodeObject(
     context,
     { value, duplicateFields: patch.duplicateFields },
-    { ...type, types: parts.types, fieldValidation, source: 'patch' },
+    {
+      ...type,
+      types: parts.types,
+      fieldValidation,
+      source: 'patch',
+      strategicPatch: patch.type === 'strategic' ? patch.document : undefined,
+    },
   );
   checkUrlMatch(context, resource, object);
   return { object, document: value };

@@ -65,23 +65,11 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     ...ONLY_THE_REVISION,
   },
   {
-    reason: 'an idle apply with an empty namespace is stored there, for a cluster-scoped object',
-    caseName: /^gadget: apply.* metadata\.namespace /,
-    ...ONLY_THE_REVISION,
-  },
-  {
     reason: 'a Service that /status has created has no addresses, which later requests allocate',
     caseName: /^service(?!account|cidr)/,
     history: /^(update|apply) \/status.* 201 stored$/m,
     aspects: ['code', 'body', 'events', 'audit'],
     at: /clusterIP|ipFamil|nodePort|NodePort|resourceVersion$|^\[0\]$/,
-  },
-  {
-    reason: 'kube-apiserver cannot create a headless Service through /status',
-    caseName: /^service-headless: (update|apply) \/status/,
-    aspects: ['code', 'events'],
-    at: /^201 for 422 spec\.|^\[0\]$/,
-    keelson: /^accepted$|"ADDED"/,
   },
   {
     reason:

@@ -1,7 +1,8 @@
 /** Services: their defaults, preparation, validation and warnings put together. */
+import { requiredField, type FieldError } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
-import { textAt } from '../../../../machinery/fields';
-import type { JsonObject } from '../../../../machinery/object';
+import { objectAt, textAt } from '../../../../machinery/fields';
+import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
 import type { GatedKind } from '../../builtin-kind';
 import type { Fill } from '../../defaults/fill';
 import * as fill from '../../defaults/fill';
@@ -50,6 +51,14 @@ const listClusterIp: Fill = (spec) =>
     ? spec
     : fill.absent({ clusterIPs: [textAt(spec, 'clusterIP')] })(spec);
 
+/** Without that list, a Service has no addresses, and does not count as headless either. */
+function unallocatedErrors(service: KubernetesObject): readonly FieldError[] {
+  const { clusterIP, clusterIPs, ports } = objectAt(service, 'spec');
+  if (isUnset(clusterIP) || !isUnset(clusterIPs)) return [];
+  const missing = isUnset(ports) ? ['spec.ports', 'spec.clusterIPs'] : ['spec.clusterIPs'];
+  return missing.map((field) => requiredField(field, ''));
+}
+
 const completeSpec = fill.ofObject(
   fill.inside(
     'spec',
@@ -75,6 +84,7 @@ export const serviceKind: GatedKind = (gates) => ({
   validateStatusUpdate: withLegacyAddresses(gates, statusErrors),
   warnings: (service) => serviceWarnings(service, gates),
   validate: serviceValidation(gates),
+  unallocatedErrors,
   statusWarnings: (service) => loadBalancerWarnings(service, gates),
   selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
   printer: servicePrinter,
