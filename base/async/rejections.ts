@@ -23,14 +23,19 @@ export function prepareRejections<Owner>(
   for (const name of names) {
     const method = owner[name] as Method;
     owner[name] = function (this: Owner, ...given: unknown[]): Promise<unknown> {
-      return method.apply(this, given).catch(async (error: unknown) => {
-        if (!(error instanceof KeelsonError)) throw error;
-        if (error.retriable) await delay(clockOf(this), 0);
-        addCallers(error);
-        throw error;
-      });
+      return prepareRejection(method.apply(this, given), () => clockOf(this));
     } as Owner[keyof Owner];
   }
+}
+
+/** Does for one call what {@link prepareRejections} does for methods. */
+export function prepareRejection<T>(call: Promise<T>, clockOf: () => Clock): Promise<T> {
+  return call.catch(async (error: unknown) => {
+    if (!(error instanceof KeelsonError)) throw error;
+    if (error.retriable) await delay(clockOf(), 0);
+    addCallers(error);
+    throw error;
+  });
 }
 
 /** V8 finds the functions that await the promise whose callback is running. */

@@ -8,7 +8,7 @@
  */
 import { abortable } from '../../base/async/abortable';
 import { checkBeforeReads } from '../../base/async/checked-signal';
-import { prepareRejections } from '../../base/async/rejections';
+import { prepareRejection } from '../../base/async/rejections';
 import { sharedAbortController } from '../../base/async/shared-abort';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
@@ -242,10 +242,6 @@ export class RenewedLease implements Lease {
   #cancelDeadline: Cancel | undefined;
   #revoking: Promise<void> | undefined;
 
-  static {
-    prepareRejections(this.prototype, ['revoke'], (lease) => lease.#host.clock);
-  }
-
   constructor({ leaseId, ttlSeconds }: LeaseGrant, sentMs: number, host: LeaseHost) {
     this.leaseId = leaseId;
     this.ttlSeconds = ttlSeconds;
@@ -310,13 +306,15 @@ export class RenewedLease implements Lease {
   }
 
   /**
-   * What a call for a lock rejects with after `error`. A timeout is final for every call with this
-   * lease's signal, but another call for the lock gets a new lease.
+   * Returns `error`, for a call for a lock to reject with. A timeout is final for the calls with
+   * this lease's signal, but another call for the lock gets a new lease. The error is changed and
+   * not copied, because programs compare it with the signal's reason.
    */
   failureOfLock(error: unknown): unknown {
     if (error !== this.kept.reason || !hasCode(error, 'STORE_TIMEOUT')) return error;
     // A waiter's own signal may have aborted with the timeout of another lease.
-    return this.#lastedUntilMs === undefined ? error : storeError(error.code, error.message);
+    if (this.#lastedUntilMs !== undefined) Reflect.set(error, 'retriable', true);
+    return error;
   }
 
   revoke(): Promise<void> {
@@ -324,7 +322,8 @@ export class RenewedLease implements Lease {
     const preparing = this.kept.aborted ? undefined : this.beforeRevoke?.();
     if (!this.kept.aborted) this.#excusedUntilMs = Infinity;
     this.abort(finalError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
-    this.#revoking ??= this.#revoke(preparing);
+    // One promise for all callers, so that a disposal handles a revocation that nothing awaits.
+    this.#revoking ??= prepareRejection(this.#revoke(preparing), () => this.#host.clock);
     return this.#revoking;
   }
 

@@ -37,3 +37,44 @@ t.test('a write in flight at a close has an unknown outcome, and is not retriabl
   store.close();
   await run(failure);
 });
+
+t.test("a call whose lock is lost rejects with the signal's reason itself", async (t) => {
+  const { connect, run, simulator } = await startReplicas('reason');
+  const { store, isolate } = connect();
+  const signals: AbortSignal[] = [];
+  const work = ({ signal }: { signal: AbortSignal }) => {
+    signals.push(signal);
+    return new Promise((resolve) => signal.addEventListener('abort', resolve));
+  };
+  const options = { ttlSeconds: 5 };
+  const calls = [store.withLock('job', work, options), store.locks.request('job', options, work)];
+  const failures = calls.map((call) => call.catch((error: unknown) => error));
+  await simulator.runFor(1_000);
+  isolate();
+  for (const error of await run(Promise.all(failures))) {
+    t.ok(signals.some(({ reason }) => reason === error));
+    t.match(error, { code: 'STORE_TIMEOUT', retriable: true });
+  }
+});
+
+t.test("a wait with a lost lease's signal is not retriable", async (t) => {
+  const { connect, run, simulator } = await startReplicas('nested');
+  const { store, isolate } = connect();
+  const { signal } = await run(store.lease(5));
+  await run(connect().store.lock('job'));
+  const failure = t.rejects(store.lock('job', { signal, ttlSeconds: 60 }), { retriable: false });
+  await simulator.runFor(1_000);
+  isolate();
+  await run(failure);
+});
+
+t.test('a disposal handles the failure of a revocation that nothing awaits', async (t) => {
+  const { connect, run } = await startReplicas('unawaited');
+  const { store, isolate } = connect();
+  const lease = await run(store.lease(600));
+  isolate();
+  // An unhandled rejection would fail this test.
+  void lease.revoke();
+  await t.resolves(run(lease[Symbol.asyncDispose]()));
+  await setImmediate();
+});
