@@ -1,7 +1,7 @@
 /** After a first start that fails, the corrected call gives what a clean start gives. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -163,8 +163,10 @@ t.test('keelson replica', async (t) => {
     await t.rejects(startMember(t, { ...right, ...changes }), /in use/);
     t.strictSame(filesIn(dataDir), []);
   }
-  const { replica } = await startMember(t, right);
-  t.match((await replica.membership.memberList()).members, [{ address }]);
+  const member = await startMember(t, right);
+  t.match((await member.replica.membership.memberList()).members, [{ address }]);
+  await member.close();
+  t.ok(existsSync(join(dataDir, 'm0', 'wal')), 'a first start that succeeds keeps its files');
 });
 
 t.test('keelson up', async (t) => {
@@ -199,4 +201,10 @@ t.test('keelson etcd', async (t) => {
   const path = filesIn(dataDir).find((name) => /client.*cert\.pem$/.test(name))!;
   const { subjectAltName } = new X509Certificate(readFileSync(join(dataDir, path)));
   t.equal(subjectAltName, 'DNS:localhost, IP Address:127.0.0.1');
+
+  const [other] = await planCluster(join(folders, 'etcd'), 1);
+  const otherDir = String(other!['data-dir']);
+  cpSync(join(dataDir, 'fixtures'), join(otherDir, 'fixtures'), { recursive: true });
+  await t.rejects(startFromFlags(t, { ...other, name: 'typo' }), /typo/);
+  t.equal(filesIn(otherDir).length, 4, 'certificates that it has found stay');
 });

@@ -69,3 +69,15 @@ t.test('a build takes back what an interrupted one has moved, unless that was al
   t.same(readdirSync(join(parent, 'half')), ['cluster.json']);
   await t.rejects(restore(join(parent, 'whole')), /is not empty/);
 });
+
+t.test('an interrupted build is repeated in a directory that has since got files', async (t) => {
+  const unfinished = { '.keelson-unfinished': {}, state: {} };
+  const parent = t.testdir({ data: { 'notes.txt': 'mine' }, 'data.restoring': unfinished });
+  const fill = ({ cluster }: { cluster: string }) => writeFile(cluster, '');
+  await buildDirectory(join(parent, 'data'), 'restore', fill, () => undefined);
+  t.same(readdirSync(parent, { recursive: true }).sort(), [
+    'data',
+    'data/cluster.json',
+    'data/notes.txt',
+  ]);
+});

@@ -76,6 +76,12 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
     );
   }
   const { building, lock } = taken;
+  const release = (): Promise<void> => lock.release().finally(() => building.close());
+  if (!isInPlace && others.length > 0) {
+    // `root` has got files since an interrupted build beside it, so no rename can replace it.
+    await discard(building, parent).finally(release);
+    return buildDirectory(root, operation, fill, build.requireRoom);
+  }
   try {
     makePrivateDirectory(join(building.anchored, MARKER));
     await clear(building, parent);
@@ -90,7 +96,7 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
     if (building.loss() === undefined) await discard(building, parent);
     throw error;
   } finally {
-    await lock.release().finally(() => building.close());
+    await release();
   }
 }
 

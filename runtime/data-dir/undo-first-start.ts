@@ -25,7 +25,8 @@ const AGREED = ['first-start.json', 'healing-id'];
  */
 export function prepareUndo(held: HeldDirectory, kind: keyof typeof CREATED): () => void {
   const names = CREATED[kind];
-  const before = held.useSync((at) => readdirSync(at));
+  // macOS ignores the case, so a user's `Snapshot` would be removed too.
+  const before = held.useSync((at) => readdirSync(at)).map((name) => name.toLowerCase());
   if ([...names, ...AGREED].some((name) => before.includes(name))) return () => undefined;
   return () => {
     if (held.loss() !== undefined) return;
