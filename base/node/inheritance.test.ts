@@ -1,5 +1,6 @@
+import { once } from 'node:events';
 import t from 'tap';
-import { serverArguments, serverVariables } from './inheritance';
+import { serverArguments, serverVariables, startThread } from './inheritance';
 
 t.test('a server inherits all flags but a debugger on a fixed port', (t) => {
   const kept = (...execArgv: string[]) => serverArguments({ execArgv, argv: ['node', 'main'] });
@@ -20,4 +21,11 @@ t.test('a server inherits all flags but a debugger on a fixed port', (t) => {
   });
   t.strictSame(serverVariables({}), {});
   t.end();
+});
+
+t.test("a thread that is given its code loads no runtime of Yarn Plug'n'Play", async (t) => {
+  process.versions['pnp'] = '3';
+  t.teardown(() => void delete process.versions['pnp']);
+  const code = "require('node:worker_threads').parentPort.postMessage(process.env.NODE_OPTIONS)";
+  t.same(await once(startThread(code, { eval: true }), 'message'), ['']);
 });

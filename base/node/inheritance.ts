@@ -22,17 +22,19 @@ export function startThread(
   script: string,
   options: Omit<WorkerOptions, 'env' | 'execArgv'>,
 ): Worker {
+  // Code that is given as text loads no package, and its heap may be too small for Yarn's runtime.
+  const env = helperEnvironment(options.eval === true ? '' : resolverOptions());
   try {
-    return new Worker(script, { ...options, execArgv: [], env: helperEnvironment() });
+    return new Worker(script, { ...options, execArgv: [], env });
   } catch (error) {
     throw explainDenial(error);
   }
 }
 
 /** The variables of a Node.js process that runs only keelson's code, for a job of its own. */
-export function helperEnvironment(): NodeJS.ProcessEnv {
+export function helperEnvironment(nodeOptions = resolverOptions()): NodeJS.ProcessEnv {
   // Node.js would pass on its own NODE_V8_COVERAGE if the variable were left out.
-  return { ...process.env, NODE_OPTIONS: resolverOptions(), NODE_V8_COVERAGE: '' };
+  return { ...process.env, NODE_OPTIONS: nodeOptions, NODE_V8_COVERAGE: '' };
 }
 
 /** The arguments with which Node.js runs this command again, as a server process. */
