@@ -25,7 +25,7 @@ t.test('a server inherits all flags but a debugger on a fixed port', (t) => {
 
 t.test("a thread that is given its code loads no runtime of Yarn Plug'n'Play", async (t) => {
   process.versions['pnp'] = '3';
-  t.teardown(() => void delete process.versions['pnp']);
+  t.teardown(() => delete process.versions['pnp']);
   const code = "require('node:worker_threads').parentPort.postMessage(process.env.NODE_OPTIONS)";
   t.same(await once(startThread(code, { eval: true }), 'message'), ['']);
 });

@@ -15,8 +15,9 @@ function afterUndo(t: Test, kind: 'store' | 'raft', before: string): string[] {
   return readdirSync(directory).sort();
 }
 
-t.test('it removes only what the start has created', async (t) => {
+t.test('it removes only what the start has created', (t) => {
   t.same(afterUndo(t, 'store', 'notes.txt'), ['notes.txt']);
+  t.end();
 });
 
 for (const [kind, name] of [
@@ -28,7 +29,8 @@ for (const [kind, name] of [
   ['store', 'State'],
   ['raft', 'Snapshot'],
 ] as const) {
-  t.test(`it removes nothing from a directory that had ${name}`, async (t) => {
+  t.test(`it removes nothing from a directory that had ${name}`, (t) => {
     t.same(afterUndo(t, kind, name), [name, 'wal']);
+    t.end();
   });
 }

@@ -62,7 +62,8 @@ t.test("a wait with a lost lease's signal is not retriable", async (t) => {
   const { store, isolate } = connect();
   const { signal } = await run(store.lease(5));
   await run(connect().store.lock('job'));
-  const failure = t.rejects(store.lock('job', { signal, ttlSeconds: 60 }), { retriable: false });
+  const expected = { code: 'STORE_TIMEOUT', retriable: false };
+  const failure = t.rejects(store.lock('job', { signal, ttlSeconds: 60 }), expected);
   await simulator.runFor(1_000);
   isolate();
   await run(failure);
