@@ -2,12 +2,16 @@
 import { deepEqual } from 'node:assert';
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
-import type { Operation } from '../../store';
+import { realCredentials } from '../../base/node';
+import { SeededRandom } from '../../base/ports/random';
+import type { Operation, WatchOptions } from '../../store';
+import type { AuthChange } from '../../store/auth';
 import type { ReplicaConfig } from '../../store/replica';
 import { ReleaseJob } from '../../store/replica/maintenance/release-job';
 import { Reclaimer } from '../../store/state/reclaimer';
 import { ALL, at, put, remove } from '../../store/state/test-support';
 import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
+import { createKvClient, withLogin } from '../../store/wire';
 import { openRetained, type Retained } from './retained';
 import { revisionBefore, startOf, timeOf } from './times';
 
@@ -15,6 +19,7 @@ const KEPT = { undeleteKeptMs: 60_000, historyKeptMs: 0 };
 
 async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {}) {
   const cluster = new SimReplicas(t.name, size, { ...KEPT, ...config });
+  cluster.credentials = { ...realCredentials(4), isPassword: () => Promise.resolve(true) };
   await cluster.startAll();
   t.teardown(() => deepEqual(cluster.failures, []));
   const run = <T>(promise: Promise<T>) => cluster.simulator.runUntilSettled(promise);
@@ -159,6 +164,48 @@ t.test('a time leads to no later revision, whichever clock is ahead', (t) => {
   t.same([before(10_000, false), before(-10_000, false)], [20, 10]);
   t.equal(revisionBefore([], { timeMs: 0, isOwnClock: true }), undefined);
   t.end();
+});
+
+t.test('a watch at the compact revision shows a later user no previous value', async (t) => {
+  const { cluster, run, write } = await setUp(t, 1);
+  const { kv } = cluster.members[0]!.replica!;
+  const change = (...changes: AuthChange[]) =>
+    run(Promise.all(changes.map((it) => kv.changeAuth(it))));
+  const addUser = (user: string, role: string) =>
+    change({ kind: 'userAdd', user, passwordHash: 'x' }, { kind: 'userGrantRole', user, role });
+  const range = { start: utf8('a'), end: utf8('c') };
+  const permission = { kind: 'read', range } as const;
+  await change(
+    { kind: 'roleAdd', role: 'r' },
+    { kind: 'roleGrantPermission', role: 'r', permission },
+  );
+  await write(put('a', 'secret'));
+  await addUser('early', 'r');
+  const startRevision = await write(remove('a'), put('b', 'new'));
+  await addUser('root', 'root').then(() => addUser('late', 'r'));
+  await change({ kind: 'enable', tokenSecret: '0'.repeat(64) });
+  const process = cluster.simulator.process('reader');
+  const firstOf = async (user: string, options: WatchOptions = {}, start = range.start) => {
+    const client = createKvClient({
+      network: withLogin(cluster.network.of(process), { user, password: 'x' }),
+      endpoints: cluster.endpoints,
+      clock: process.clock,
+      random: new SeededRandom(user),
+    });
+    const watch = client.watch({ ...range, start }, { startRevision, ...options });
+    const first = watch[Symbol.asyncIterator]().next();
+    return run(first.then((it): unknown => it.value).catch((error: unknown) => error)).finally(() =>
+      client.close(),
+    );
+  };
+  const shown = { events: [{ previous: { value: utf8('secret') } }] };
+  t.match(await firstOf('late'), shown, 'not compacted yet');
+  await run(kv.compact(startRevision));
+  for (const user of ['root', 'early']) t.match(await firstOf(user), shown, user);
+  const details = { compactRevision: startRevision + 1 };
+  t.match(await firstOf('late'), { code: 'STORE_COMPACTED', details });
+  t.match(await firstOf('late', { noPrevious: true }), { events: { length: 2 } });
+  t.match(await firstOf('late', {}, utf8('b')), { events: [{ kind: 'put' }] });
 });
 
 t.test('an erasure removes the records, and then rewrites the files', async (t) => {

@@ -326,6 +326,10 @@ export class ReplicatedStore implements ServedStore {
       await this.#writes.submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised });
   }
 
+  readableSince(user: string, range: KeyRange): number {
+    return this.#options.state.current.retainer.readableSince(user, range);
+  }
+
   auth(): AuthTable {
     return this.#options.state.current.auth();
   }

@@ -267,6 +267,12 @@ export class UserStore {
     return this.#refusedTo(reading(range)) === undefined;
   }
 
+  /** Whether a revision's previous values are compacted, and older than the permission (S71). */
+  hidesPrevious(range: KeyRange, revision: Revision): boolean {
+    if (revision !== this.#store.compactRevision() || this.isRoot()) return false;
+    return this.#store.readableSince(this.#userName(), range) >= revision;
+  }
+
   /** Whether the caller may write a key, as far as this member knows. */
   mayWrite(key: Uint8Array): boolean {
     return this.#refusedTo((rights) => rights.mayWrite({ key })) === undefined;

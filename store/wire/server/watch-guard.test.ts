@@ -14,6 +14,7 @@ function guarded() {
   const rights = { mayRead: true, denial: storeError('STORE_AUTH_REFUSED', 'denied') };
   const user = {
     mayRead: () => rights.mayRead,
+    hidesPrevious: () => false,
     lastingReader: () => () => rights.mayRead,
     requireReading: () => (rights.mayRead ? Promise.resolve() : Promise.reject(rights.denial)),
   } as unknown as UserStore;

@@ -2,8 +2,11 @@
  * Stands between the store and a user's watch. The watch opens once the user may read its range,
  * and ends at the first batch after that permission is gone. While a doubt is being settled, by a
  * password check or by catching up with the cluster, batches wait in the store's history.
+ *
+ * The previous values of the compact revision are compacted data. A watch that would show one to a
+ * later user ends as compacted, because clients rely on these values (S31, S71).
  */
-import { isStoreError, type StoreError } from '../../errors';
+import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { KeyRange, Revision, WatchBatch } from '../../kv';
 import type { UserStore } from '../access/user-store';
 import type { WatchHandle, WatchSink } from './watch-source';
@@ -31,6 +34,8 @@ export class WatchGuard implements WatchSink, WatchHandle {
   /** Asked for before the watch was open. */
   #progressAt: Revision | undefined;
   #isClosed = false;
+  /** Decided when the watch opens: a later compaction hides nothing that it could not have read. */
+  #hidesPrevious = false;
 
   constructor(user: UserStore, watch: GuardedWatch) {
     this.#user = user;
@@ -42,7 +47,7 @@ export class WatchGuard implements WatchSink, WatchHandle {
 
   offer(batch: WatchBatch): boolean {
     if (this.#mayRead === undefined) return false;
-    if (this.#mayRead()) return this.#watch.sink.offer(batch);
+    if (this.#mayRead()) return this.#pass(batch);
     this.#check();
     return false;
   }
@@ -65,6 +70,20 @@ export class WatchGuard implements WatchSink, WatchHandle {
   close(): void {
     this.#isClosed = true;
     this.#handle?.close();
+  }
+
+  #pass(batch: WatchBatch): boolean {
+    if (!this.#hidesPrevious || !hasPreviousAt(this.startRevision, batch)) {
+      return this.#watch.sink.offer(batch);
+    }
+    const message =
+      `Cannot watch from revision ${this.startRevision}: its previous values are compacted, and ` +
+      "older than the user's permission";
+    const details = { compactRevision: this.startRevision + 1 };
+    this.end(storeError('STORE_COMPACTED', message, { details }));
+    // The store must not be called back while it offers.
+    void Promise.resolve().then(() => this.close());
+    return false;
   }
 
   #check(): void {
@@ -92,7 +111,15 @@ export class WatchGuard implements WatchSink, WatchHandle {
       this.#handle.resume();
       return;
     }
+    this.#hidesPrevious = this.#user.hidesPrevious(this.#watch.range, this.startRevision);
     this.#handle = this.#watch.open(this);
     if (this.#progressAt !== undefined) this.#handle.progressAt(this.#progressAt);
   }
+}
+
+function hasPreviousAt(revision: Revision, batch: WatchBatch): boolean {
+  if (batch.kind !== 'events') return false;
+  return batch.events.some(
+    (it) => it.keyValue.modRevision === revision && it.previous !== undefined,
+  );
 }

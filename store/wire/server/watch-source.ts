@@ -153,6 +153,8 @@ export interface ServedStore
   /** Reads this member's own state, so it needs no quorum. */
   sizes(request: SizesRequest): Promise<SizesPage>;
   readonly retained: RetainedHistory;
+  /** The oldest revision since which a user's roles are known to have covered a range (S71). */
+  readableSince(user: string, range: KeyRange): number;
   /** Raises or clears an alarm by hand. A member raises its own again if the cause persists. */
   setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
   /** The members, and changes of them. */
