@@ -166,6 +166,28 @@ t.test('a time leads to no later revision, whichever clock is ahead', (t) => {
   t.end();
 });
 
+t.test('a time is not taken from a member whose clock was slow until its restart', (t) => {
+  const member = (lateMs: number, changes = {}) => {
+    const periods = [1, 2, 3, 4].map((it) => ({
+      revision: 10 * it,
+      timeMs: it * 100_000 + lateMs,
+    }));
+    const reach = { retainedRevision: at(1), eventsRevision: at(1), periods, nowMs: 500_000 };
+    return { reach: { ...reach, ...changes }, aheadMs: 0 };
+  };
+  const before = (...members: ReturnType<typeof member>[]) =>
+    revisionBefore(members, { timeMs: 250_000, isOwnClock: true });
+  const right = member(0);
+  const slow = member(-100_000);
+  const late = member(200_000);
+  t.same([before(slow, right, right), before(slow, right)], [20, 20]);
+  t.equal(before(late, right, right), 20, 'nor from one that is alone with later times');
+  t.equal(before(member(-55_000), member(-45_000)), 30, 'a time may be some seconds late');
+  t.equal(before(right, member(200_000, { untimed: [{ from: 1, to: 40 }] })), 20);
+  t.equal(before(right, member(200_000, { nowMs: undefined })), 20, '0.8.0 may be much too late');
+  t.end();
+});
+
 t.test('a watch at the compact revision shows a later user no previous value', async (t) => {
   const { cluster, run, write } = await setUp(t, 1);
   const { kv } = cluster.members[0]!.replica!;

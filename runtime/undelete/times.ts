@@ -28,6 +28,9 @@ export interface HistoryStart {
   readonly isShort: boolean;
 }
 
+/** A time that a member knows is late by at most the sum of these. */
+const LATE = { ms: 20_000, ageShare: 1 / 60 } as const;
+
 /** The earliest time that a member knows. Its first period has no known start. */
 export function timeOf(members: readonly Dated[], revision: number): number | undefined {
   const times = members
@@ -37,14 +40,32 @@ export function timeOf(members: readonly Dated[], revision: number): number | un
   return times.length === 0 ? undefined : Math.min(...times);
 }
 
-/** The last revision that is known to be older than a moment; undefined if no member has times. */
+/**
+ * The last revision that is known to be older than a moment; undefined if no member has times.
+ * A member whose clock was set forward while it was down has times that are too early. So a
+ * revision counts only if more members take it for older than for clearly younger.
+ */
 export function revisionBefore(members: readonly Dated[], moment: Moment): number | undefined {
-  const revisions = members.map(({ reach, aheadMs }) => {
+  const views = members.map((member) => {
+    const { reach, aheadMs } = member;
     // A time that the user has typed may be by either clock.
     const limitMs = moment.timeMs + (moment.isOwnClock ? aheadMs : Math.min(aheadMs, 0));
-    return reach.periods.findLast(({ timeMs }) => timeMs < limitMs)?.revision ?? 0;
+    const last = reach.periods.findLast(({ timeMs }) => timeMs < limitMs)?.revision ?? 0;
+    return { member, limitMs, last };
   });
+  const isOlder = (revision: number): boolean =>
+    views.filter(({ last }) => revision <= last).length >
+    views.filter(({ member, limitMs }) => earliestTimeOf(member, revision) >= limitMs).length;
+  const revisions = views.map(({ last }) => last).filter(isOlder);
   return revisions.length === 0 ? undefined : Math.max(...revisions);
+}
+
+/** A time before which a revision was not written. 0.8.0 does not tell which times it knows. */
+function earliestTimeOf(member: Dated, revision: number): number {
+  const { nowMs } = member.reach;
+  const timeMs = timeOf([member], revision);
+  if (timeMs === undefined || nowMs === undefined) return -Infinity;
+  return timeMs - LATE.ms - Math.max(0, nowMs - timeMs) * LATE.ageShare;
 }
 
 /** `members` begins with the one that reaches furthest. An absent one may keep the default. */
