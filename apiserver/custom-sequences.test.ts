@@ -26,14 +26,14 @@ const version = {
   },
 };
 
-async function define(api: TestApi) {
-  await api.post(DEFINITIONS, widgets([version]));
+async function define(api: TestApi, versions = [version]) {
+  await api.post(DEFINITIONS, widgets(versions));
   await api.until(async () => (await api.get(WIDGETS)).status === 200);
 }
 
 const withMetadata = (metadata: object) =>
   widget('a', {}, { metadata: { name: 'a', ...metadata } });
-const embedding = (metadata: object) =>
+const embedding = (metadata: object | null) =>
   widget('a', {}, { template: { apiVersion: 'v1', kind: 'Pod', metadata } });
 
 for (const [what, object, kubernetes] of [
@@ -41,6 +41,7 @@ for (const [what, object, kubernetes] of [
   ['empty labels', withMetadata({ labels: {} }), [true, 1]],
   ['null finalizers', withMetadata({ finalizers: null }), [true, 1]],
   ['a null creationTimestamp', withMetadata({ creationTimestamp: null }), [false, 1]],
+  ['null embedded metadata', embedding(null), [true, 2]],
   ['an embedded null creationTimestamp', embedding({ creationTimestamp: null }), [true, 2]],
 ] as const) {
   verdicts(
@@ -122,5 +123,53 @@ verdicts(
     const late = await api.post(WIDGETS, widget('late'));
     if (late.status < 400) throw new Error('the new object would outlive its CRD');
     return [held, await reason()];
+  },
+);
+
+verdicts(
+  'an apply of a null status, and of malformed embedded metadata',
+  { kubernetes: [200, 422], options },
+  async (api) => {
+    await define(api);
+    await api.post(WIDGETS, widget('a'));
+    return [
+      (await api.apply(`${WIDGET}/status`, 'm', widget('a', {}, { status: null }))).status,
+      (await api.apply(WIDGET, 'm', embedding({ creationTimestamp: '' }))).status,
+    ];
+  },
+);
+
+verdicts(
+  'an apply keeps a finalizer without a manager, in a list that another version manages',
+  { kubernetes: ['example.com/hold', 'orphan'], options },
+  async (api) => {
+    await define(api, [version, { ...version, name: 'v2', storage: false }]);
+    const inV2 = (metadata: object) =>
+      api.apply(WIDGET.replace('v1', 'v2'), 'm', {
+        ...withMetadata(metadata),
+        apiVersion: 'example.com/v2',
+      });
+    await api.post(WIDGETS, withMetadata(HOLD));
+    await inV2(HOLD);
+    await api.delete(WIDGET, { propagationPolicy: 'Orphan' });
+    return (await inV2({})).json.metadata.finalizers;
+  },
+);
+
+verdicts('a CRD gives up its short names', { kubernetes: false, options }, async (api) => {
+  await define(api);
+  await api.patch(DEFINITION, 'merge', { spec: { names: { shortNames: null } } });
+  const hasName = async () => (await api.get(DEFINITION)).text.includes('"wd"');
+  await api.until(async () => !(await hasName()));
+  return hasName();
+});
+
+verdicts(
+  'whether a second DELETE of a CRD records a grace period',
+  { kubernetes: true, durable: false },
+  async (api) => {
+    await api.post(DEFINITIONS, widgets());
+    await api.delete(DEFINITION);
+    return (await api.delete(DEFINITION)).text.includes('"deletionGracePeriodSeconds":0');
   },
 );

@@ -9,8 +9,13 @@ const PODS = `${NS}/pods`;
 const CLAIMS = `${NS}/persistentvolumeclaims`;
 
 /** Starts a server with one quota, whose usage has been counted. */
-async function withQuota(test: Parameters<typeof startTestApi>[0], spec: object): Promise<TestApi> {
+async function withQuota(
+  test: Parameters<typeof startTestApi>[0],
+  spec: object,
+  kubernetesVersion = '1.36',
+): Promise<TestApi> {
   const api = await startTestApi(test, {
+    kubernetesVersion,
     admissionPlugins: allPlugins,
     controllers: ['quota-usage'],
   });
@@ -90,12 +95,16 @@ t.test(
     const second = claim('second', { volumeAttributesClassName: 'fast' });
     t.match((await api.post(CLAIMS, second)).json, exceeded);
     const status = { currentVolumeAttributesClassName: 'fast' };
-    t.match((await api.patch(`${CLAIMS}/slow/status`, 'merge', { status })).json, exceeded);
+    t.equal((await api.patch(`${CLAIMS}/slow/status`, 'merge', { status })).status, 200);
+    t.match((await api.get(`${NS}/resourcequotas/q`)).json, {
+      status: { used: { persistentvolumeclaims: '2' } },
+    });
   },
 );
 
 t.test('K74: a claim counts with the storage that was allocated to it', async (t) => {
-  const api = await withQuota(t, { hard: { 'requests.storage': '2Gi' } });
+  // Later versions charge a status beyond the limit.
+  const api = await withQuota(t, { hard: { 'requests.storage': '2Gi' } }, '1.32');
   await make(api, CLAIMS, claim('a'));
   const status = { allocatedResources: { storage: '3Gi' } };
   t.match((await api.patch(`${CLAIMS}/a/status`, 'merge', { status })).json, {

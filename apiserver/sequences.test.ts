@@ -281,3 +281,34 @@ verdicts(
     return /Invalid value: "(.*?)": /.exec(json.message)?.[1];
   },
 );
+
+verdicts(
+  'a shorter grace period that has passed, and an eviction that drops the last finalizer',
+  { kubernetes: [1, 201] },
+  async (api) => {
+    await api.post(PODS, named({}, { spec: { ...podSpec, nodeName: 'n' } }));
+    await api.delete(`${PODS}/a`, { propagationPolicy: 'Orphan' });
+    api.clock.advance(10_000);
+    const { text } = await api.delete(`${PODS}/a`, { gracePeriodSeconds: 5 });
+    await api.delete(`${PODS}/a`, { gracePeriodSeconds: 0 });
+    const eviction = named({}, { deleteOptions: { propagationPolicy: 'Background' } });
+    const { status } = await api.post(`${PODS}/a/eviction`, eviction);
+    return [Number(/"deletionGracePeriodSeconds":(\d+)/.exec(text)?.[1]), status];
+  },
+);
+
+verdicts("a Pod's status ignores a deletionTimestamp", { kubernetes: 200 }, async (api) => {
+  await api.post(PODS, named({}, { spec: podSpec }));
+  const metadata = { deletionTimestamp: '2015-01-01T00:00:00Z' };
+  return (await api.patch(`${PODS}/a/status`, 'merge', { metadata })).status;
+});
+
+verdicts("a Job's status without labels leaves their default", { kubernetes: 'b' }, async (api) => {
+  const jobs = '/apis/batch/v1/namespaces/default/jobs';
+  const template = {
+    metadata: { labels: { a: 'b' } },
+    spec: { ...podSpec, restartPolicy: 'Never' },
+  };
+  await api.post(jobs, named({}, { spec: { template } }));
+  return (await api.put(`${jobs}/a/status`, named())).json.metadata.labels?.['a'];
+});

@@ -103,6 +103,10 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     NodeDeclaredFeatureValidator: nodeDeclaredFeatureValidator(storage('nodes')),
     PodResizeValidator: podResizeValidator(storage('nodes')),
     ...dynamicPlugins(parts),
-    ResourceQuota: new ResourceQuota({ quotas: storage('resourcequotas'), clock }),
+    ResourceQuota: new ResourceQuota({
+      quotas: storage('resourcequotas'),
+      clock,
+      admitsStatus: parts.gates.isEnabled('QuotaAdmitsClaimStatus'),
+    }),
   };
 }

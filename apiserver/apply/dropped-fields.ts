@@ -7,6 +7,7 @@ import { compareObjects } from './compare';
 import {
   childOf,
   difference,
+  intersection,
   isMember,
   isNothing,
   MEMBER,
@@ -39,12 +40,17 @@ export async function withoutDropped(
     withNamedFields(form.type, owned.get(previous.apiVersion) ?? {}),
   );
   if (isNothing(dropped)) return merged;
-  let left = await form.toHub(removeFields(form.type, await form.fromHub(merged), dropped));
+  const own = await form.fromHub(merged);
+  const pruned = await form.toHub(removeFields(form.type, own, dropped));
+  let left = pruned;
   for (const [apiVersion, fields] of owned) {
     const other = apiVersion === previous.apiVersion ? undefined : kind.version(apiVersion);
     if (other !== undefined) left = await restored(other, { merged, left, fields });
   }
-  return left;
+  if (left === pruned) return left;
+  // A restored list or map gets back its items that have no manager, such as the finalizer `orphan`.
+  const { removed } = compareObjects(form.type, own, await form.fromHub(left));
+  return form.toHub(removeFields(form.type, own, intersection(removed, dropped)));
 }
 
 /** The pruned object, with the fields that are owned in another version restored. */

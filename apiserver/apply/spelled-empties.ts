@@ -1,13 +1,13 @@
 /**
- * Kubernetes compares an atomic list or struct as a Go value, in which an empty list differs from
- * an absent one. So an update that spells one out there takes the whole field from its managers.
+ * Kubernetes compares an atomic list as a Go value, in which an empty list differs from an absent
+ * one. So an update that spells one out there takes the whole list from its managers.
  */
 import { isEmptyJson, lacksAny } from '../machinery/dropped-values';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { fieldTypeOf, type MergeType } from './merge-type';
 
-/** The decoded object, with each such field as the document has it. */
+/** The decoded object, with each such list as the document has it. */
 export function withSpelledEmpties(
   type: MergeType,
   decoded: JsonObject,
@@ -24,7 +24,6 @@ function spelled({ list, map }: MergeType, decoded: Json, sent: Json | undefined
     return list.isAtomic ? sent : decoded.map((item, i) => spelled(list.items, item, sent[i]));
   }
   if (map === undefined || !isJsonObject(decoded) || !isJsonObject(sent)) return decoded;
-  if (map.isAtomic) return sent;
   const fields = Object.entries(decoded).map(([name, value]) => [
     name,
     value && spelled(fieldTypeOf(map, name), value, sent[name]),

@@ -37,7 +37,9 @@ export function definitionNames({ client, lister, clock }: ControllerContext): C
       if (judged === definition) return;
       const { acceptedNames, conditions } = objectAt(judged, 'status');
       const { resourceVersion } = definition.metadata;
-      const body = { metadata: { resourceVersion }, status: { acceptedNames, conditions } };
+      // A merge patch keeps the lists that it does not name.
+      const names = { shortNames: null, categories: null, ...objectAt(acceptedNames) };
+      const body = { metadata: { resourceVersion }, status: { acceptedNames: names, conditions } };
       await client.patch(DEFINITIONS, definition, body, { subresource: 'status' });
     },
   };

@@ -19,5 +19,10 @@ export function lacksAny(
     return sent.some((item, index) => lacksAny(kept[index], item, isCounted));
   }
   if (!isJsonObject(sent) || !isJsonObject(kept)) return false;
-  return Object.keys(sent).some((name) => lacksAny(kept[name], sent[name], isCounted));
+  return Object.entries(sent).some(([name, value]) =>
+    // Null metadata is decoded as empty metadata.
+    name === 'metadata' && value === null
+      ? isCounted(value)
+      : lacksAny(kept[name], value, isCounted),
+  );
 }

@@ -158,6 +158,7 @@ function decider(
       requestedSeconds: request.gracePeriodSeconds,
       propagationPolicy: ignoresPolicy(parts, object) ? undefined : request.propagationPolicy,
       nowMs: parts.clock.wallMs(),
+      failAsKubernetes: parts.failAsKubernetes,
     });
     if (decision.kind === 'keep' && isWindingDown(parts, object)) return decision;
     if (resourceVersion === admittedVersion) return decision;

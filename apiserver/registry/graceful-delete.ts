@@ -32,13 +32,14 @@ export interface DeletionWish {
   readonly requestedSeconds: number | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
   readonly nowMs: number;
+  readonly failAsKubernetes?: boolean;
 }
 
 /** Decides whether a DELETE removes the object, marks it or leaves it unchanged. */
 export function decideDeletion(
   definition: ResourceDefinition,
   object: KubernetesObject,
-  { requestedSeconds, propagationPolicy, nowMs }: DeletionWish,
+  { requestedSeconds, propagationPolicy, nowMs, failAsKubernetes = false }: DeletionWish,
 ): DeletionDecision {
   // k8s: a Namespace that is being emptied takes no other policy.
   if (isMarkedDeleted(object) && specFinalizers(definition, object).length > 0)
@@ -50,7 +51,15 @@ export function decideDeletion(
   const finalizers = deletionFinalizers(definition, object, propagationPolicy);
   const finalized = withMetadata(object, { resourceVersion: undefined, finalizers });
   const isHeld = pendingFinalizers(definition, finalized).length > 0;
-  if (isMarkedDeleted(object)) return decideAgain(object, { finalized, requested, grace, isHeld });
+  if (isMarkedDeleted(object)) {
+    const left = object.metadata.deletionGracePeriodSeconds;
+    // Kubernetes records a grace period of zero if the mark has none that applies.
+    if (failAsKubernetes && left !== 0 && (left === undefined || period === undefined)) {
+      const marked = withMetadata(finalized, { deletionGracePeriodSeconds: 0 });
+      return isHeld ? { kind: 'mark', object: marked } : { kind: 'remove' };
+    }
+    return decideAgain(object, { finalized, requested, grace, isHeld, nowMs });
+  }
   const { cleanup } = definition.strategy;
   const isTimestampOnly = cleanup !== undefined;
   // Pods and namespaces are always marked first, so that watchers see the deletionTimestamp.
@@ -73,6 +82,7 @@ function decideAgain(
     readonly requested: number | undefined;
     readonly grace: number;
     readonly isHeld: boolean;
+    readonly nowMs: number;
   },
 ): DeletionDecision {
   const { finalized } = facts;
@@ -83,9 +93,12 @@ function decideAgain(
   // k8s: during a grace period, only a request for a shorter one has any effect.
   if (wanted === left && (isSamePolicy || left > 0)) return { kind: 'keep' };
   const end = parseTime(object.metadata.deletionTimestamp ?? '') ?? 0;
+  const endMs = end - (left - wanted) * 1000;
+  // k8s: a shortened period that has already passed ends now, and counts as one second.
+  const isOver = wanted < left && endMs < facts.nowMs;
   const changed = withMetadata(finalized, {
-    deletionTimestamp: formatTime(end - (left - wanted) * 1000),
-    deletionGracePeriodSeconds: wanted,
+    deletionTimestamp: formatTime(isOver ? facts.nowMs : endMs),
+    deletionGracePeriodSeconds: isOver ? Math.min(wanted, 1) : wanted,
   });
   return { kind: 'mark', object: changed };
 }

@@ -4,6 +4,7 @@
  * in the normal form that `normal-form.ts` describes. Every body and every patched object passes
  * through here, whatever its encoding.
  */
+import type { FieldError } from '../machinery/field-error';
 import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { fieldPath, setField } from '../../base/encoding/json-parser';
@@ -23,7 +24,12 @@ export type DecodeResult =
       readonly unknownFields: readonly string[];
     }
   /** `message` is the whole text of the 400 (K30). */
-  | { readonly kind: 'invalid'; readonly message: string };
+  | {
+      readonly kind: 'invalid';
+      readonly message: string;
+      /** Set if the metadata of an embedded resource is malformed. */
+      readonly fieldError?: FieldError | undefined;
+    };
 
 /** k8s: strict errors beyond the hundredth are not listed. */
 const unknownFieldsMax = 100;

@@ -19,6 +19,8 @@ import { refusal } from './refusal';
 export interface ResourceQuotaParts {
   readonly quotas: Pick<Storage, 'list' | 'guaranteedUpdate'>;
   readonly clock: Clock;
+  /** Whether a claim's status is charged even beyond the limit; by default it is rejected. */
+  readonly admitsStatus?: boolean;
 }
 
 /** A write with its new object. */
@@ -59,14 +61,15 @@ export class ResourceQuota implements AdmissionPlugin {
 
   async #charge(quota: KubernetesObject, write: Write): Promise<void> {
     const { metadata } = quota;
-    const { quotas, clock } = this.#parts;
+    const { quotas, clock, admitsStatus = false } = this.#parts;
+    const isLimited = !admitsStatus || write.subresource !== 'status';
     const asked = askedBy(write, quota, clock.wallMs());
     try {
       await quotas.guaranteedUpdate(
         `${write.namespace}/${metadata.name ?? ''}`,
         { uid: metadata.uid, resourceVersion: undefined },
         (current) => {
-          const charged = current && chargedQuota(current.object, asked, write);
+          const charged = current && chargedQuota(current.object, asked, write, isLimited);
           if (charged === undefined) return Promise.reject(new NothingToCharge());
           return Promise.resolve({ object: charged });
         },
@@ -102,6 +105,7 @@ function chargedQuota(
   quota: KubernetesObject,
   asked: Amounts,
   write: Write,
+  isLimited: boolean,
 ): KubernetesObject | undefined {
   const name = quota.metadata.name ?? '';
   const limited = amountsAt(quota, 'status', 'hard');
@@ -123,7 +127,7 @@ function chargedQuota(
   const exceeded = [...more.keys()]
     .filter((each) => (used.get(each)?.nanos ?? 0n) > (limited.get(each)?.nanos ?? 0n))
     .sort();
-  if (exceeded.length === 0) {
+  if (exceeded.length === 0 || !isLimited) {
     return { ...quota, status: { ...objectAt(quota, 'status'), used: amountsJson(used) } };
   }
   const text = (amounts: Amounts): string =>

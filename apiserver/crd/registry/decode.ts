@@ -1,6 +1,6 @@
 /** Decodes the bodies of custom resources (K30, K50): metadata by type, the rest by the schema. */
 import { conform, type DecodeResourceField } from '../schema';
-import { fieldErrorsText, invalidField } from '../../machinery/field-error';
+import { fieldErrorsText, invalidField, type FieldError } from '../../machinery/field-error';
 import { fieldPath } from '../../../base/encoding/json-parser';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import {
@@ -16,6 +16,8 @@ export const OBJECT_META = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 class BadMetadata extends Error {
   override readonly name = 'BadMetadata';
+  /** Set for the metadata of an embedded resource. */
+  fieldError: FieldError | undefined;
 }
 
 /** Decodes a body. The result has the version's kind and apiVersion; the caller compared them. */
@@ -39,7 +41,8 @@ export function decodeCustom(
       return { value: decoded.object, unknownFields: decoded.unknownFields };
     }
     if (at.length === 1) throw new BadMetadata(decoded.message);
-    throw new BadMetadata(fieldErrorsText([invalidField(fieldPath(at), field, decoded.message)]));
+    const fieldError = invalidField(fieldPath(at), field, decoded.message);
+    throw Object.assign(new BadMetadata(fieldErrorsText([fieldError])), { fieldError });
   };
   try {
     const metadata = decodeResourceField(value['metadata'] ?? {}, ['metadata']);
@@ -56,6 +59,7 @@ export function decodeCustom(
     };
   } catch (error) {
     if (!(error instanceof BadMetadata)) throw error;
-    return { kind: 'invalid', message: decodeErrorPrefix(kind) + error.message };
+    const { message, fieldError } = error;
+    return { kind: 'invalid', message: decodeErrorPrefix(kind) + message, fieldError };
   }
 }

@@ -42,8 +42,11 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
       !sameJson(withoutFields(object, 'metadata'), withoutFields(old, 'metadata')),
     prepareForCreate: (object) => (hasStatus ? withStatus(object, undefined) : object),
     prepareForUpdate: (object, old) => (hasStatus ? withStatus(object, old['status']) : object),
-    prepareForStatusUpdate: (object, old) =>
-      withStatus(withOwnersOf(old, object), object['status']),
+    prepareForStatusUpdate(object, old) {
+      // To ratcheting, an applied null is no change from a missing status.
+      const isStillNone = ratchetsStatus && object['status'] === null && !('status' in old);
+      return withStatus(withOwnersOf(old, object), isStillNone ? undefined : object['status']);
+    },
     validate: (object, old) =>
       withRules(compiler, schema, { object, old }, [
         ...validateValue(schema, object, { old, ignoredFormats }),

@@ -40,7 +40,14 @@ export async function evictPod(
   const at = { namespace: context.namespace, name };
   const pod = await parts.pods.get(at, { kind: 'consistent' }, context.signal);
   const plain = { ...context, subresource: '' };
-  if (isNoLoss(pod.object)) {
+  // A marked pod stays marked, so only its uid matters.
+  if (pod.object.metadata.deletionTimestamp !== undefined) {
+    const { uid = pod.object.metadata.uid } = request.preconditions;
+    const preconditions = { ...request.preconditions, uid };
+    await markAndDelete(parts, name, { ...request, preconditions }, plain);
+    return;
+  }
+  if (isIdle(pod.object)) {
     await deleteAsSeen(parts, pod, request, plain);
     return;
   }
@@ -62,10 +69,10 @@ export async function evictPod(
   }
 }
 
-/** Whether the pod is not running or is already being deleted. */
-function isNoLoss({ metadata, status }: KubernetesObject): boolean {
+/** Whether the pod is not running. */
+function isIdle({ status }: KubernetesObject): boolean {
   const phase = isJsonObject(status) ? status['phase'] : undefined;
-  return metadata.deletionTimestamp !== undefined || IDLE_PHASES.has(phase);
+  return IDLE_PHASES.has(phase);
 }
 
 const IDLE_PHASES: ReadonlySet<Json | undefined> = new Set(['Pending', 'Succeeded', 'Failed']);

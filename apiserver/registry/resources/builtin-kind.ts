@@ -150,7 +150,12 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
       prepare(hasStatus ? { ...object, status: old['status'] } : object, old, context),
     unownedFields: statusKeepsMetadata ? { status: ['metadata'] } : {},
     ...kind,
-    prepareForStatusUpdate: (object, old, context) =>
-      drop(withStatus(object, old, context), old, context),
+    prepareForStatusUpdate(object, old, context) {
+      const written = drop(withStatus(object, old, context), old, context);
+      // The labels of a Job or ReplicationController default to those of the stored template.
+      const losesLabels =
+        written.metadata.labels === undefined && old.metadata.labels !== undefined;
+      return losesLabels ? ofObject(defaults)(written) : written;
+    },
   });
 }

@@ -9,7 +9,7 @@ interface SequenceAllowance extends AllowedDifference {
   readonly history?: RegExp;
 }
 
-const EMPTY_METADATA = String.raw`apply.* metadata\.\S+ (null|dropped|\[\]|\{\}|""|\{"a":null\})`;
+const EMPTY_METADATA = String.raw`apply.* \S*metadata\S* (null|dropped|\[\]|\{\}|""|\{"a":null\})`;
 
 /** Matches a history in which this was the last write that was stored before the present step. */
 function lastStored(step: string): RegExp {
@@ -36,7 +36,59 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     caseName: /: strategic/,
     aspects: ['code'],
     at: /^422 for 500/,
-    reference: /^(list element types are not identical|unable to find api field in struct Raw)/,
+    reference: /^list element types are not identical/,
+  },
+  {
+    reason: "a strategic patch into a ControllerRevision's data is a bare 500 there",
+    caseName: /^controllerrevision: strategic.* data\./,
+    aspects: ['code'],
+    reference: /^unable to find api field in struct RawExtension/,
+  },
+  {
+    reason: 'both reject an invalid Service, kube-apiserver first for its addresses',
+    caseName: /^service(?!account|cidr)/,
+    aspects: ['causes'],
+    history: /(spec\.ipFamilies[^\n]*|\/status[^\n]* 201 stored\n.*) 422$/s,
+  },
+  {
+    reason: 'both reject an apply of malformed embedded metadata, keelson before other checks',
+    caseName: /^crate: apply.* template\.metadata\.creationTimestamp empty/,
+    aspects: ['code'],
+    at: /^422 for 40[39]/,
+  },
+  {
+    reason: 'kube-apiserver loses track of a ServiceAccount that lists a Secret without a name',
+    caseName: /^serviceaccount/,
+    history: /secrets\.0(\.name (null|empty|dropped)| null| empty).* stored\n/,
+    aspects: ['code', 'body', 'events', 'audit'],
+    at: /^\d+ for 500$|managedFields|^\[0\]|responseObject$|resourceVersion$/,
+  },
+  {
+    reason: 'null bytes differ from the empty ones that they are stored as, and count as a change',
+    caseName: /^(secret|configmap)\S*: .*[dD]ata\.\S+ null/,
+    aspects: ['code', 'body', 'events', 'audit'],
+    at: /^200 for 422 (binaryD|d)ata Forbidden|managedFields|[dD]ata\.|resourceVersion$|^\[0\]$/,
+  },
+  {
+    reason: 'keelson excuses an error that the stored object already has',
+    caseName: /^node/,
+    history: /swap\.capacity zero.* stored\n/,
+    aspects: ['code', 'events'],
+    at: /^200 for 422 metadata\.nodeSwapStatus|^\[0\]$/,
+  },
+  {
+    reason: "keelson ignores a deletionTimestamp in a write to an APIService's status",
+    caseName: /^apiservice: \w+ \/status.* metadata\.deletionTimestamp "/,
+    aspects: ['code', 'events'],
+    at: /^200 for 422 metadata\.deletionTimestamp|^\[0\]$/,
+  },
+  {
+    reason: "kube-apiserver puts a namespace's finalizers in any order when it adds one",
+    caseName: /^namespace: delete/,
+    aspects: ['body', 'events', 'audit'],
+    at: /finalizers\[\d\]$/,
+    keelson: /^"/,
+    reference: /^"/,
   },
   {
     reason: 'both reject an unknown schema type; its follow-on errors in defaults and rules differ',
@@ -75,16 +127,16 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reason:
       'an object that an update removes is shown there with its empty fields as they were sent',
     caseName: /./,
-    aspects: ['body'],
+    aspects: ['body', 'audit'],
     keelson: /^(null|\(absent\))$/,
     reference: /^(null|\[\]|\{\}|"")$/,
     isOnRemoval: true,
   },
   {
-    reason: 'a second apply of a list item that has no field at all removes it there',
-    caseName: /: apply .*\.\d+ empty/,
+    reason: 'a second apply of a list item without its key removes it there',
+    caseName: /: apply .*\.\d+( empty|\.type (dropped|null))/,
     aspects: ['body', 'events'],
-    history: /^apply .*\.\d+ empty.* stored\n/m,
+    history: /^apply .*\.\d+( empty|\.type (dropped|null)).* stored\n/m,
     at: /conditions$|resourceVersion$|\.time$|^\[0\]$/,
   },
   {
@@ -94,12 +146,5 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     at: /^\.status\.reason$/,
     keelson: /^"RBAC: allowed by/,
     reference: /^"RBAC: allowed by/,
-  },
-  {
-    reason: 'the audit log shows null bytes as empty',
-    caseName: /data\.\S+ null/i,
-    aspects: ['audit'],
-    keelson: /^""$/,
-    reference: /^null$/,
   },
 ];

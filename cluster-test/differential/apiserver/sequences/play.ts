@@ -4,8 +4,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { textAt, valueAt } from '../../../../apiserver/machinery/fields';
+import { conditionOf, textAt, textsAt, valueAt } from '../../../../apiserver/machinery/fields';
 import type { Json, JsonObject } from '../../../../apiserver/machinery/object';
+import { DEFINITION_FINALIZER } from '../../../../apiserver/registry';
 import type { Step } from '../cases/case';
 import { digest } from '../play';
 import type { Response } from '../servers/server';
@@ -38,6 +39,15 @@ const NAMESPACE = '/api/v1/namespaces/$NS';
 
 /** How long kube-apiserver's controllers get before their object is read. */
 const SETTLING_MS = 1000;
+
+const SETTLING_TRIES = 10;
+
+/** Whether the controllers have nothing left to do for a CRD or an APIService. */
+function isSettled(object: JsonObject): boolean {
+  const isCleaning = textsAt(object, 'metadata', 'finalizers').includes(DEFINITION_FINALIZER);
+  const ready = conditionOf(object, object['kind'] === 'APIService' ? 'Available' : 'Established');
+  return !isCleaning && ready?.['status'] === 'True';
+}
 
 const second = (): number => Math.floor(Date.now() / 1000);
 
@@ -157,8 +167,15 @@ class Player {
     const isWhole =
       ['apiVersion', 'kind'].every((field) => shown[field] === manifest[field]) &&
       valueAt(shown, 'metadata', 'deletionTimestamp') === undefined;
-    if (target.isControlled) await sleep(SETTLING_MS);
-    else if (isWhole && method !== 'DELETE') return shown;
+    if (!target.isControlled) return isWhole && method !== 'DELETE' ? shown : this.#read();
+    for (let tries = 1; ; tries++) {
+      await sleep(SETTLING_MS);
+      const object = await this.#read();
+      if (object === undefined || isSettled(object) || tries === SETTLING_TRIES) return object;
+    }
+  }
+
+  async #read(): Promise<JsonObject | undefined> {
     const read = await this.#send({ method: 'GET', path: objectPathOf(this.#sequence) });
     return read.code === 404 ? undefined : (JSON.parse(read.text) as JsonObject);
   }

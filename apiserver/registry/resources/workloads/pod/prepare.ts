@@ -165,7 +165,11 @@ export function preparePodStatus(
       keeping('observedGeneration', oldConditions.get(textAt(condition, 'type'))?.pop())(condition),
     ),
   )(objectAt(pod, 'status'));
-  const metadata = { ...pod.metadata, ownerReferences: old.metadata['ownerReferences'] };
+  const { ownerReferences, deletionTimestamp } = old.metadata;
+  const { metadata } = withMetadata(
+    { metadata: { ...pod.metadata, ownerReferences } },
+    { deletionTimestamp },
+  );
   const written = { ...old, metadata, status };
   return context.gates.isEnabled('PodStatusWriteDropsFields')
     ? dropGatedPodStatus(written, old, context)
