@@ -5,6 +5,7 @@ import type { KeyValue, Kv, Revision } from '../../store';
 import { unlessForbidden } from './forbidden';
 import type { History } from './history';
 import { isControllerMade, isTerminating, metadataOf, namespaceKeyOf } from './kubernetes';
+import type { Scope } from './kubernetes';
 import type { LeaseObstacle } from './leases';
 import type { Survey } from './survey';
 import { intactVersion, type Version } from './versions';
@@ -85,6 +86,16 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     const { key, value, aliveAt } = old;
     return { write: { key, value, leaseId, modRevision, aliveAt }, isOlder };
   };
+}
+
+/** Whether a key that another client has written since the plan may stay in place of the old one. */
+export function isAcceptedInPlace(
+  scope: Scope,
+  now: KeyValue,
+  { isSince, overwrite }: Pick<JudgeOptions, 'isSince' | 'overwrite'>,
+): boolean {
+  if (isTerminating(scope, now)) return isSince && isControllerMade(scope, now);
+  return isControllerMade(scope, now) || (isSince && overwrite !== true);
 }
 
 /** Whether the key was never deleted. In another cluster, a revision can be the same by chance. */

@@ -32,6 +32,8 @@ interface Metadata {
   readonly ownerNames: readonly string[];
   readonly isTerminating: boolean;
   readonly isEncrypted?: boolean;
+  /** Whether it has the label of the APIServices that kube-apiserver registers by itself. */
+  readonly isAutoManaged?: boolean;
   /** For keelson's claim on a cluster IP or node port: the namespace of its Service. */
   readonly parentNamespace?: string;
 }
@@ -47,6 +49,7 @@ const ENCRYPTED: Metadata = {
 /** The resources of the claims on cluster IPs and node ports. */
 const CLAIM = /^(ipaddresses|ranges)\//;
 
+const AUTO_MANAGED = 'kube-aggregator.kubernetes.io/automanaged';
 const CRDS = 'apiextensions.k8s.io/customresourcedefinitions/';
 /** Kubernetes' controllers keep these in every namespace. */
 const STANDARD = /^(configmaps\/[^/]+\/kube-root-ca\.crt|serviceaccounts\/[^/]+\/default)$/;
@@ -161,7 +164,11 @@ export function isStandard(scope: Scope, key: Uint8Array): boolean {
 
 /** Whether an object is one that Kubernetes' own controllers create. */
 export function isControllerMade(scope: Scope, pair: Pair): boolean {
-  const isWorkload = /^(pods|replicasets|controllerrevisions)\//.test(pathOf(scope, pair));
+  const path = pathOf(scope, pair);
+  if (path.startsWith('apiregistration.k8s.io/')) {
+    return metadataOf(scope, pair)?.isAutoManaged === true;
+  }
+  const isWorkload = /^(pods|replicasets|controllerrevisions)\//.test(path);
   if (!isWorkload) return isReplaceable(scope, pair.key);
   return (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0;
 }
@@ -190,6 +197,7 @@ function ofJson(object: Json): Metadata {
     ownerUids: listAt(object, 'metadata', 'ownerReferences').map((each) => textAt(each, 'uid')),
     ownerNames: listAt(object, 'metadata', 'ownerReferences').map((each) => textAt(each, 'name')),
     isTerminating: textAt(object, 'metadata', 'deletionTimestamp') !== '',
+    isAutoManaged: textAt(object, 'metadata', 'labels', AUTO_MANAGED) !== '',
     parentNamespace: textAt(object, 'spec', 'parentRef', 'namespace'),
   };
 }
@@ -202,6 +210,7 @@ function ofProtobuf(value: Uint8Array): Metadata {
     ownerUids: fields(fields(metadata, 13), 4).map(String),
     ownerNames: fields(fields(metadata, 13), 3).map(String),
     isTerminating: fields(metadata, 9).length > 0,
+    isAutoManaged: fields(fields(metadata, 11), 1).map(String).includes(AUTO_MANAGED),
   };
 }
 

@@ -23,6 +23,8 @@ export class Outcome {
   readonly lost = new Set<string>();
   /** The written keys of which another client had just deleted a later value. */
   readonly overtaken: string[] = [];
+  /** The keys that are lost only because another client has written them since the plan. */
+  readonly changed: string[] = [];
   /** The selected CRDs whose objects are outside the scope. */
   readonly crds = new Set<string>();
   readonly #scope: Scope;
@@ -46,10 +48,18 @@ export class Outcome {
 
   applied(result: Result, key: Uint8Array): void {
     const isReplaced = result === 'changed' && isReplaceable(this.#scope, key);
+    if (result === 'changed' && !isReplaced && !this.lost.has(bytesId(key))) {
+      this.changed.push(this.#idOf(key));
+    }
     const id = this.#add(this.result, result, key, result !== 'restored' && !isReplaced);
     if (result === 'overtaken') this.overtaken.push(id);
     const isRefused = ['leaseGone', 'tooLarge', 'forbidden'].includes(result);
     if (isRefused && !this.#existed(id)) this.#markAbsent(id);
+  }
+
+  /** Notes that one of the {@link changed} keys may stay as it is. */
+  accepted(id: string): void {
+    this.lost.delete(id);
   }
 
   /** Notes that another client has deleted a key since the survey. */

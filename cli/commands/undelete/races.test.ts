@@ -1,7 +1,7 @@
-/** `keelson undelete` beside other clients that delete keys, or reuse the ID of a lease. */
+/** `keelson undelete` beside other clients that write or delete keys, or reuse the ID of a lease. */
 import t from 'tap';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { APP, open } from './test-support';
+import { APP, object, open } from './test-support';
 
 const YES = { ...APP, yes: true };
 
@@ -55,5 +55,45 @@ t.test('a key does not attach to a later lease with the same ID', async (t) => {
     t.same((plan.leaseGone ?? result?.leaseGone)?.keys, ['/app/a']);
     t.notOk((await s.run({ ...YES, withoutLease: true })).failure);
     t.equal((await s.get('/app/a'))?.leaseId, NO_ID);
+  }
+});
+
+t.test("a controller's replacement is no failure, before or after the plan", async (t) => {
+  const labels = { 'kube-aggregator.kubernetes.io/automanaged': 'true' };
+  const field = (number: number, ...parts: string[]) =>
+    String.fromCharCode(8 * number + 2, parts.join('').length) + parts.join('');
+  const label = field(11, field(1, Object.keys(labels).join()), field(2, 'true'));
+  const apiService = '/registry/apiregistration.k8s.io/apiservices/v1.example.com';
+  for (const [key, value, isMade] of [
+    [apiService, JSON.stringify({ metadata: { uid: 'new', labels } }), true],
+    [apiService, `k8s\0${field(2, field(1, field(5, 'new'), label))}`, true],
+    [apiService, object('new'), false],
+    ['/registry/replicasets/shop/web', object('new', 'deployment'), true],
+    ['/registry/replicasets/shop/web', object('new'), false],
+  ] as const) {
+    for (const moment of ['before', 'after']) {
+      const s = await open(t);
+      await s.put(key, object('old')).then(() => s.put('/registry/secrets/shop/a', object('a')));
+      const at = await s.remove('/registry/');
+      const replace = (now: string) => now === moment && s.put(key, value);
+      await replace('before');
+      const flags = { prefix: '/registry/', deleted: { from: at, to: at } };
+      const { failure } = await s.run(flags, async () => void (await replace('after')));
+      t.same([failure === undefined, await s.read(key)], [isMade, value], `${key} ${moment}`);
+    }
+  }
+});
+
+t.test('with --since, a key that exists again after the plan is no failure', async (t) => {
+  for (const course of ['exists', 'deleted again', 'overwrite']) {
+    const s = await open(t);
+    await s.fill(2);
+    const since = { revision: await s.remove('/app/') };
+    const report = await s.run({ ...APP, since, overwrite: course === 'overwrite' }, async () => {
+      await s.put('/app/0', 'new');
+      if (course === 'deleted again') await s.remove('/app/0');
+    });
+    t.same(report.result?.changed?.keys, ['/app/0']);
+    t.equal(report.failure === undefined, course === 'exists', course);
   }
 });

@@ -15,7 +15,7 @@ import { splitAtPauses } from '../../../runtime/undelete/choice';
 import type { Removal } from '../../../runtime/undelete/deletions';
 import { unlessForbidden } from '../../../runtime/undelete/forbidden';
 import { History } from '../../../runtime/undelete/history';
-import { judgeWith } from '../../../runtime/undelete/judge';
+import { isAcceptedInPlace, judgeWith } from '../../../runtime/undelete/judge';
 import {
   isInScope,
   isReplaceable,
@@ -292,6 +292,11 @@ async function apply({
       const isOlder = (store.found.present.get(id) ?? Infinity) < loopFrom;
       if (isOlder && !isReplaceable(scope, key)) late.add(STILL_DELETING);
       outcome.deleted(id, (await kv.get(key)).keyValue !== undefined);
+    }
+    const wish = { ...flags, isSince: search !== undefined };
+    for (const id of outcome.changed) {
+      const { keyValue } = await kv.get(Buffer.from(id, 'latin1'));
+      if (keyValue && isAcceptedInPlace(scope, keyValue, wish)) outcome.accepted(id);
     }
   } finally {
     groupLines(outcome.result).forEach(say);
