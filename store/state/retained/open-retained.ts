@@ -2,15 +2,18 @@
 import { EMPTY_BYTES, equalBytes, utf8 } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
 import type { AuthTable } from '../../auth';
-import type { KvEngine } from '../../engine';
+import { chunksOf, type KvEngine } from '../../engine';
 import {
   decodeGrants,
+  decodeMetaCounter,
   decodeRetained,
+  decodeRevisionLog,
   decodeUntimed,
   FIRST_REVISION,
   META_KEYS,
   NAMESPACE,
   namespaceBounds,
+  revisionBounds,
   revisionLogKey,
   type Bounds,
   type GrantsRecord,
@@ -45,6 +48,8 @@ export interface OpenedRetained extends RetainedRecord {
   readonly grants: GrantsRecord;
   readonly auth: AuthTable;
   readonly untimed: UntimedRecord;
+  /** See `Retainer.wholeRevision`. */
+  readonly wholeRevision: number;
 }
 
 /** Reads the records, or replaces them by what is safe to assume. */
@@ -59,7 +64,27 @@ export async function openRetained(
     auth,
     grants: openGrants(engine, auth, applied.revision),
     untimed: openUntimed(engine, applied.revision, isFounding ? wholeMs(clock) : 0),
+    wholeRevision: await wholeRevisionOf(engine, applied.compactRevision),
   };
+}
+
+/**
+ * A restored state has no events up to its base revision. Its first may be those of etcd's compact
+ * revision, whose deletes lack their previous values. 0 for a state that has had all events.
+ */
+async function wholeRevisionOf(engine: KvEngine, compactRevision: number): Promise<number> {
+  const { location } = engine;
+  const stored = engine.getSync(META_KEYS.baseRevision);
+  const base = stored && decodeMetaCounter(location, META_KEYS.baseRevision, stored);
+  if (base === undefined || base <= FIRST_REVISION) return 0;
+  const first = base + 1;
+  if (first !== compactRevision) return first;
+  const bounds = revisionBounds(NAMESPACE.revisionLog, first, first + 1);
+  for await (const chunk of chunksOf(engine.iterate(bounds))) {
+    const changes = chunk.map(({ key, value }) => decodeRevisionLog(location, key, value));
+    if (changes.some((it) => it.type === 'delete' && it.previousMain === 0)) return first + 1;
+  }
+  return first;
 }
 
 /** An older release changes users without the record, and then every grant may be new. */

@@ -14,7 +14,7 @@ import { eventsRevisionOf, type Retainer } from './retainer';
 /** The parts of a state that it reads. */
 export interface RetainedReaderOptions extends RangeReaderOptions {
   readonly sweeper: Sweeper;
-  readonly retainer: Pick<Retainer, 'readableSince'>;
+  readonly retainer: Pick<Retainer, 'readableSince' | 'wholeRevision'>;
 }
 
 /**
@@ -33,7 +33,11 @@ export class RetainedReader {
     this.#views = views;
     this.#retainer = options.retainer;
     this.#ranges = new RangeReader({ ...options, views: atRetained });
-    this.#events = new EventReader(engine, compactedAt(views, eventsRevisionOf), sweeper);
+    const atWhole = compactedAt(
+      views,
+      (view) => Math.max(eventsRevisionOf(view), this.#retainer.wholeRevision) as Revision,
+    );
+    this.#events = new EventReader(engine, atWhole, sweeper);
   }
 
   async list({ range, revision, limit }: RetainedListRequest, user?: string): Promise<ListResult> {
@@ -84,7 +88,7 @@ function endingAt(revision: number, events: readonly WatchEvent[]): RetainedEven
   return { events, next: { revision: (revision + 1) as Revision, sub: 0 } };
 }
 
-/** Views with a lower revision in place of the compact revision. */
+/** Views with another revision in place of the compact revision. */
 function compactedAt(views: ViewSource, revisionOf: (view: ReadView) => Revision): ViewSource {
   const lowered = (view: ReadView): ReadView => ({ ...view, compactRevision: revisionOf(view) });
   return {

@@ -167,6 +167,21 @@ t.test('history that a process without retention has touched is not offered', as
   t.equal(await reach(older.engine), 9, 'it has begun to remove');
 });
 
+t.test('a kill before the first release loses nothing that is retained', async (t) => {
+  const options = { ...RETAINS, clock: new ManualClock() };
+  const reopen = ({ engine }: Bench) => Bench.open(engine.fork(), options);
+  const first = await deleted();
+  t.equal((await reopen(first)).store.retainer.retainedRevision, 1, 'after a large delete');
+  const fresh = await Bench.open(undefined, options);
+  for (const bench of [fresh, await reopen(await exported(first.store))]) {
+    const from = bench.store.revision();
+    await bench.apply(put('a', 'value'), remove('a'), put('z', '2'), compact(from + 3));
+    const { store } = await reopen(bench);
+    t.equal(store.retainer.retainedRevision, from);
+    t.equal(fromUtf8((await eventsOf(store, ALL, from + 2))[0]!.previous!.value), 'value');
+  }
+});
+
 t.test('a kill after any slice of a sweep loses nothing that is retained', async (t) => {
   const first = await deleted();
   await first.store.retainer.saveLast();

@@ -51,6 +51,8 @@ export interface RetainerOptions {
 export class Retainer {
   readonly size: RetainedSize;
   readonly passes = new WantedPasses();
+  /** A restore has brought no earlier revision with all its events and previous values. */
+  readonly wholeRevision: Revision;
   readonly #options: RetainerOptions;
   readonly #times: HistoryTimes;
   #releasedRevision: number;
@@ -61,10 +63,13 @@ export class Retainer {
   /** A start may have assumed the grants' revisions, and the next start would assume later ones. */
   #hasUnsavedGrants: boolean;
   #untimed: UntimedRecord;
+  /** A start may have assumed what is released, and the next start would assume more. */
+  #isFirstBatch = true;
 
   constructor(options: RetainerOptions, stored: OpenedRetained) {
     this.#options = options;
     this.#releasedRevision = stored.releasedRevision;
+    this.wholeRevision = stored.wholeRevision as Revision;
     this.#sweepMark = stored.sweepMark;
     this.#grants = stored.grants;
     this.#auth = stored.auth;
@@ -96,7 +101,10 @@ export class Retainer {
 
   /** Adds to a batch of entries the records that must change with it. */
   addTo({ records, staged, outcome, position }: StagedBatch): void {
-    if (outcome.sweeps.length > 0) this.putSweepMark(records, position.sweeps);
+    if (this.#isFirstBatch || outcome.sweeps.length > 0) {
+      this.putSweepMark(records, position.sweeps);
+    }
+    this.#isFirstBatch = false;
     if (staged.authSteps.length === 0) return;
     this.#grants = staged.authSteps.reduce(withStep, this.#grants);
     this.#auth = staged.auth;
@@ -123,7 +131,8 @@ export class Retainer {
   }
 
   reach(): Reach {
-    const { retainedRevision, removableBelow: eventsRevision } = this;
+    const { retainedRevision } = this;
+    const eventsRevision = Math.max(this.removableBelow, this.wholeRevision) as Revision;
     const periods = this.timeline();
     const { nowMs } = this.#times;
     return { retainedRevision, eventsRevision, periods, nowMs, untimed: this.#untimed.spans };

@@ -7,9 +7,11 @@ import { EMPTY_AUTH_TABLE } from '../../auth';
 import { MemoryEngine } from '../../engine';
 import type { Revision } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
+import { ALL, at, Bench, CLUSTER } from '../test-support';
 import { buildSnapshot, type ForeignState } from './snapshot-builder';
 import { SnapshotCheck } from './snapshot-check';
 import { VALUE_BYTES_MAX } from './snapshot-format';
+import { StateRestore } from './state-restore';
 
 /** A store without leases, in which `values` were put under one key. Offsets are their indexes. */
 function stateOf(leaseId: string, ...values: readonly string[]): ForeignState {
@@ -68,4 +70,31 @@ t.test('a value that is too large is named, and not passed on as a corrupt recor
     for await (const piece of pieces()) check.look(piece);
   };
   await t.rejects(read, new RegExp(`an old version of "a" .${VALUE_BYTES_MAX + 1} bytes`));
+});
+
+t.test('a delete at the compact revision is offered only with its previous value', async (t) => {
+  const state = { ...stateOf(NO_ID, 'old', 'new', 'again'), compactRevision: at(3) };
+  const [old, changed, again] = [...state.changes];
+  const tombstone = { ...changed!, pair: undefined };
+  const later = { ...again!, pair: { ...again!.pair!, createRevision: at(4), version: 1 } };
+  for (const [name, changes, first] of [
+    ['etcd 3.4 keeps nothing of it', [later], 4],
+    ['newer releases keep the tombstone', [tombstone, later], 4],
+    ['nothing follows it', [tombstone], 4],
+    ['keelson keeps the value', [old!, tombstone, later], 3],
+    ['a put', [changed!, again!], 3],
+  ] as const) {
+    const { header, pieces } = await buildSnapshot({ ...state, changes }, new MemoryEngine(), true);
+    const engine = new MemoryEngine();
+    const revision = changes.at(-1)!.main;
+    const restore = new StateRestore({ engine, header, memberCount: 1, revision });
+    for await (const piece of pieces()) await restore.write(piece);
+    const members = [{ memberId: CLUSTER, name: 'a', address: 'a:1' }];
+    await restore.finish({ clusterId: CLUSTER, members });
+    const { store } = await Bench.open(engine, { retainsHistory: true });
+    t.equal(store.retainer.reach().eventsRevision, first, name);
+    const read = store.retained.events({ range: ALL, revision: at(3), sub: 0, noPuts: false });
+    if (first === 3) await t.resolves(read);
+    else await t.rejects(read, { code: 'STORE_COMPACTED', details: { compactRevision: 4 } });
+  }
 });
