@@ -13,13 +13,9 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import type { BackupVersions } from '../admin/backup-versions';
 import { BackupPast, spanOf } from './backup';
-import {
-  isBackupDirectory,
-  listBackups,
-  type DirectorySearch,
-  type Head,
-} from './backup-directory';
+import { listBackups, type DirectorySearch, type Head } from './backup-directory';
 import type { Termination } from './deletions';
+import { kinshipOf, type Kinship, type Relative } from './kinship';
 import { isTerminating } from './kubernetes';
 import { compactedError, refuseEncrypted, type Source } from './selection';
 import { survey, type Survey } from './survey';
@@ -33,7 +29,7 @@ export interface Start {
 }
 
 /** The backups that the user has named. */
-export interface Backups extends DirectorySearch {
+export interface Backups extends DirectorySearch, Pick<Relative, 'pastKv'> {
   readonly path: string;
   /** The running store's. */
   readonly clusterId: string;
@@ -110,8 +106,8 @@ export class SinceSearch {
     this.doubts.push(...doubts);
     const isOlder = ({ timeMs, clusterId }: Head): boolean =>
       timeMs < (this.#moment?.timeMs ?? 0) && !isForeign(clusterId, backups);
-    const { revision = 0 } = files.find(isOlder) ?? {};
-    this.from = Math.max(this.from, withWholeTermination(found, revision + 1));
+    const older = files.find(isOlder);
+    if (older !== undefined) await this.#startAfter(older, backups);
     yield* versionsDeletedSince(past, found, Math.max(this.from, found.from));
     for (const { path } of files) {
       if (this.#hasReached) return;
@@ -119,6 +115,14 @@ export class SinceSearch {
     }
     if (this.#hasReached) return;
     this.gaps.push(`No history or backup has the deletions before revision ${this.#readFrom}.`);
+  }
+
+  /** Nothing was deleted since the moment in a backup from before it, if that is the store's own. */
+  async #startAfter({ path, revision, clusterId }: Head, backups: Backups): Promise<void> {
+    const from = withWholeTermination(this.#store.found, revision + 1);
+    if (from <= this.from) return;
+    const kinship = await backups.open(path, (backup) => refuseForeign(path, backup, backups));
+    if (kinship === 'own' || clusterId !== NO_ID) this.from = from;
   }
 
   async *#fromBackup(
@@ -129,7 +133,8 @@ export class SinceSearch {
     const { from } = spanOf(backup);
     const to = Math.min(backup.revision, this.#readFrom - 1);
     if (from > to) return;
-    this.#noteBackup(path, backup, backups);
+    await refuseForeign(path, backup, backups);
+    this.#noteBackup(path, backup);
     const past = new BackupPast(backup, backups.scope);
     const found = await survey(past, { from, to }, backups.obstacleOf);
     const begun = withWholeTermination(found, Math.min(this.from, to));
@@ -144,7 +149,7 @@ export class SinceSearch {
     this.#readFrom = from + 1;
   }
 
-  #noteBackup(path: string, backup: BackupVersions, backups: Backups): void {
+  #noteBackup(path: string, backup: BackupVersions): void {
     this.files.push(path);
     this.warnings.push(...backup.warnings);
     // One revision cannot both write a key and delete it, so such a hole hides nothing.
@@ -154,11 +159,24 @@ export class SinceSearch {
           'Keys that were created in them are lacking, and changed keys have older values.',
       );
     }
-    if (!isForeign(backup.clusterId, backups)) return;
-    const foreign = `${path} is another cluster's backup, or from before a restore.`;
-    this.gaps.push(`${foreign} Its revisions may not be the store's.`);
-    if (isBackupDirectory(backups.path)) this.doubts.push('Not every backup is of this cluster.');
   }
+}
+
+/** Throws for a backup whose revisions are not the store's. */
+async function refuseForeign(
+  path: string,
+  backup: BackupVersions,
+  backups: Backups,
+): Promise<Kinship> {
+  const isOther = isForeign(backup.clusterId, backups);
+  const store = { ...backups, range: backups.scope.range };
+  const kinship = isOther ? 'foreign' : await kinshipOf(backup, store);
+  if (kinship !== 'foreign') return kinship;
+  throw new CommandError(
+    `${path} ${isOther ? 'has another cluster ID' : "does not fit the store's history"}: it is ` +
+      "another cluster's backup, or from before a restore or a new start. Nothing was changed. " +
+      "Pass only this store's backups, or name that file as --backup without --since.",
+  );
 }
 
 /** A backup in etcd's format names no cluster. */

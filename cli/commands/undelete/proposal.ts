@@ -54,7 +54,7 @@ export interface Proposal extends Selection {
 }
 
 /** What a proposal is made with. */
-export interface Setting extends Pick<Parts, 'revisionBefore' | 'enteredMs'> {
+export interface Setting extends Pick<Parts, 'revisionBefore' | 'enteredMs' | 'pastKv'> {
   readonly store: Origin;
   readonly flags: UndeleteFlags;
   readonly openBackup: Parts['openBackup'];
@@ -123,10 +123,11 @@ function searchOf({ store, obstacleOf, openBackup }: Setting): DirectorySearch {
 }
 
 function sinceProposal(since: Since, setting: Setting): Proposal {
-  const { store, flags, clusterId } = setting;
+  const { store, flags, clusterId, pastKv } = setting;
   const { backup: path } = flags;
   const search = new SinceSearch(store.source, startOf(since, setting));
-  const backups = path === undefined ? undefined : { ...searchOf(setting), path, clusterId };
+  const backups =
+    path === undefined ? undefined : { ...searchOf(setting), path, clusterId, pastKv };
   const versions = search.versions(backups);
   const { doubts, gaps, warnings } = search;
   return {

@@ -1,5 +1,6 @@
 /** `keelson undelete --since`, from the store's history and from backups, and `--crd`. */
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { parseSince } from './since-flag';
 import { APP, NAMESPACE, object, open, openWithBackups, SHOP, terminating } from './test-support';
 
@@ -173,9 +174,68 @@ t.test("another cluster's backup is not trusted", async (t) => {
   const backup = await s.save('1', '2');
   const flags = { ...APP, ...since(await s.remove('/app/')) };
   await s.compact();
-  t.match((await s.run({ ...flags, backup: s.directory })).failure, 'Name one file');
+  for (const path of [s.directory, backup]) {
+    await t.rejects(s.run({ ...flags, backup: path }), { message: /another cluster.*Nothing was/ });
+  }
   t.equal(await s.count(), 1);
-  t.match(await s.run({ ...flags, backup }), { result: Object, failure: /another cluster/ });
+  t.notOk((await s.run({ ...APP, yes: true, backup })).failure, 'without --since it is used');
+  t.equal(await s.count(), 3);
+});
+
+/** Two stores. A step is `KEY=VALUE`, or a `KEY` to delete. The first one's backup names no cluster. */
+async function twoLives(t: Test, saved: string, own: string) {
+  const [other, s] = [await openWithBackups(t), await openWithBackups(t)];
+  for (const [store, steps] of [
+    [other, saved],
+    [s, own],
+  ] as const) {
+    for (const step of steps.split(' ')) {
+      const [key, value] = `/${step}`.split('=') as [string, string?];
+      if (step === 'compact') await store.compact();
+      else await (value === undefined ? store.remove(key) : store.put(key, value));
+    }
+  }
+  const backup = await other.save('1', NO_ID);
+  s.backups.set(backup, other.backups.get(backup)!);
+  return { ...s, backup };
+}
+
+t.test('a backup that contradicts the store is refused', async (t) => {
+  for (const [name, saved, own] of [
+    ['it lacks a key', 'app/a=1', 'x=1 app/a=1 app/a compact'],
+    ['another creation', 'app/a=1 x=1', 'x=1 x=1 compact'],
+    ['another change', 'x=1 x=1 app/a=1', 'x=1 app/a=1 app/a compact'],
+    ['another value', 'x=1 app/a=1', 'x=2 app/a=1 app/a compact'],
+    ['too many versions', 'x=1 x=1 x=1 app/a=1', 'x=1 y=1 y=1 y=1 y x=2 compact'],
+    ['a later revision', 'app/a=1 x=1 x=1 x=1 x=1', 'y=1 y compact'],
+    ['a further key', 'x=1 x=1 other=secret app/a=1 y=1', 'x=1 x=1 compact z=1 z'],
+  ] as const) {
+    const s = await twoLives(t, saved, own);
+    const run = s.run({ ...APP, ...since(2), backup: s.backup });
+    await t.rejects(run, { message: /does not fit the store's history.*Nothing was/ }, name);
+    t.equal(await s.read('/app/a'), '-');
+  }
+  const s = await twoLives(t, 'x=1 y=1 app/a=1', 'x=1 y=1 app/a=1 y=2 app/a compact');
+  await s.run({ ...APP, ...since(2), backup: s.backup });
+  t.equal(await s.read('/app/a'), '1', "the store's own backup");
+});
+
+t.test("a backup is checked against the deletes at the history's start", async (t) => {
+  const s = await twoLives(t, 'app/a=1', 'app/b=1');
+  await s.kv.compact(await s.remove('/app/b'));
+  await t.rejects(s.run({ ...APP, ...since(2), backup: s.backup }), { message: /does not fit/ });
+});
+
+t.test("only the time of the store's own backup says where to start", async (t) => {
+  const fromTime = async (saved: string, own: string) => {
+    const s = await twoLives(t, saved, own);
+    s.parts.revisionBefore = () => 0;
+    return s.run({ ...APP, since: { timeMs: 2 }, backup: s.backup, yes: true });
+  };
+  const lost = 'app/a=1 app/a compact app/b=1 app/b';
+  await t.rejects(fromTime('x=1 x=1 x=1', lost), { message: /does not fit/ });
+  t.match(await fromTime('x=1 x', lost), { since: 1 }, 'no key in common');
+  t.match(await fromTime('x=1', `x=1 ${lost}`), { since: 3 });
 });
 
 t.test("a namespace's termination may begin in a backup and end in the store", async (t) => {
