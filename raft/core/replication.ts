@@ -125,6 +125,7 @@ export function handleAppendEntries(state: RaftState, message: AppendEntries): v
   const { log } = state;
   const { prevIndex, prevTerm, entries } = message;
   assertContiguous(prevIndex, entries);
+  state.heardCommitIndex = Math.max(state.heardCommitIndex, message.commitIndex) as Index;
   if (!state.tracker.hasConfiguration) {
     // The initial configuration is not in the log; only a snapshot carries it (R42).
     mark('append refused without a configuration');

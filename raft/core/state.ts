@@ -121,6 +121,8 @@ export interface RaftState extends ElectionBackoff {
 
   /** The last match index sent to the leader since its last heartbeat, if any. */
   toldMatch: Index | undefined;
+  /** The highest commitIndex in a leader's append. It may be beyond this member's log. */
+  heardCommitIndex: Index;
 
   /** No unapplied membership change exists at or below this index (R10). */
   searchedIndex: Index;
@@ -203,6 +205,7 @@ export function createState(options: StateOptions): RaftState {
     pacing: newPacing(),
     isAfterDisconnect: false,
     toldMatch: undefined,
+    heardCommitIndex: 0 as Index,
     failedElections: 0,
     hasHeardPeer: false,
     calmTicks: 0,

@@ -27,6 +27,8 @@ export interface RaftStatus {
   readonly role: Role;
   readonly leaderId: MemberId | undefined;
   readonly commitIndex: Index;
+  /** How far the cluster is known to have committed. Above `commitIndex` during a catch-up. */
+  readonly clusterCommitIndex: Index;
   /** Handed to apply and acknowledged by it. */
   readonly appliedIndex: Index;
   readonly lastIndex: Index;
@@ -47,6 +49,7 @@ export function statusOf(state: RaftState): RaftStatus {
     role,
     leaderId: state.leaderId,
     commitIndex: log.commitIndex,
+    clusterCommitIndex: Math.max(log.commitIndex, state.heardCommitIndex) as Index,
     appliedIndex: log.appliedIndex,
     lastIndex: log.lastIndex,
     stableIndex: log.stableIndex,

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
+import { RAFT_DEFAULTS } from '../../raft';
 import type { Operation, WatchOptions } from '../../store';
 import type { AuthChange } from '../../store/auth';
 import type { ReplicaConfig } from '../../store/replica';
@@ -153,6 +154,27 @@ t.test('a member shows no time for what it applied after a crash or an absence',
     t.ok(retained.revisionBefore({ timeMs: missedMs + 30_000, isOwnClock: true })! < unnoted);
     for (const member of cluster.members) await cluster.stop(member);
   }
+});
+
+t.test('a member shows no time for what it applies in a long catch-up', async (t) => {
+  const raft = { ...RAFT_DEFAULTS, maxMessageBytes: 1, maxInflightMessages: 1 };
+  const { cluster, run, wait, write } = await setUp(t, 3, { undeleteKeptMs: 3_600_000, raft });
+  const third = cluster.members[2]!;
+  await wait(3_000);
+  cluster.kill(third);
+  await cluster.leader();
+  const missed: number[] = [];
+  for (let i = 0; i < 100; i++) missed.push(await write(put('a', '')));
+  await wait(60_000);
+  Object.assign(cluster.network.conditions, { delayMinMs: 40, delayMaxMs: 40 });
+  await cluster.start(third);
+  await wait(4_000);
+  t.ok((await run(third.replica!.status())).revision < missed.at(-1)!, 'it is still behind');
+  await wait(20_000);
+  const known = await write(put('b', ''));
+  const member = { reach: await run(third.replica!.kv.retained.reach()), aheadMs: 0 };
+  const timed = [...missed, known].filter((it) => timeOf([member], it) !== undefined);
+  t.same(timed, [known]);
 });
 
 t.test('a time leads to no later revision, whichever clock is ahead', (t) => {

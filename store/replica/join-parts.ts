@@ -284,6 +284,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     isLeader: () => proposer.leadership().isLeader,
     hasLeader: () => node.status().leaderId !== undefined,
     commitIndex: () => node.status().commitIndex,
+    clusterCommitIndex: () => node.status().clusterCommitIndex,
     submit: (body) => assembled.submit(body),
     send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
     onWhole: () => forgetStarts(options.disk),

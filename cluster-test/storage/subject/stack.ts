@@ -132,6 +132,7 @@ function startParts(state: ReplicaState, engines: OverlayEngineSet, options: Sta
     isLeader: () => true,
     hasLeader: () => true,
     commitIndex: () => state.current.applied().index,
+    clusterCommitIndex: () => state.current.applied().index,
     send: () => undefined,
     onWhole: () => Promise.resolve(),
   });

@@ -36,6 +36,7 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly isLeader: () => boolean;
   readonly hasLeader: () => boolean;
   readonly commitIndex: () => number;
+  readonly clusterCommitIndex: () => number;
   readonly submit: (body: CommandBody) => Promise<unknown>;
   /** Sends to one member, or to all others (N10). */
   readonly send: (data: Uint8Array, to?: string) => void;

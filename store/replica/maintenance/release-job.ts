@@ -15,7 +15,8 @@ export interface ReleaseJobOptions {
   readonly undeleteKeptMs: number;
   readonly quotaBytes: number;
   readonly hasLeader: () => boolean;
-  readonly commitIndex: () => number;
+  /** The member's own commit index ends with its log, however far behind that is. */
+  readonly clusterCommitIndex: () => number;
 }
 
 const QUOTA_SHARE = 0.25;
@@ -29,7 +30,7 @@ const LOG_EVERY_MS = 60 * 60_000;
 export class ReleaseJob implements Job {
   readonly #options: ReleaseJobOptions;
   #nextLogMs = 0;
-  /** The commit index at the previous step, if the member had a leader. */
+  /** The cluster's commit index at the previous step, if the member had a leader. */
   #earlierIndex = Infinity;
 
   constructor(options: ReleaseJobOptions) {
@@ -50,10 +51,10 @@ export class ReleaseJob implements Job {
 
   /** A busy member is always some entries behind, so the previous step's index is enough. */
   #isCurrent(state: StateStore): boolean {
-    const { hasLeader, commitIndex } = this.#options;
+    const { hasLeader, clusterCommitIndex } = this.#options;
     const earlierIndex = this.#earlierIndex;
-    this.#earlierIndex = hasLeader() ? commitIndex() : Infinity;
-    return hasLeader() && state.applied().index >= Math.min(earlierIndex, commitIndex());
+    this.#earlierIndex = hasLeader() ? clusterCommitIndex() : Infinity;
+    return hasLeader() && state.applied().index >= Math.min(earlierIndex, clusterCommitIndex());
   }
 
   async #oldestFitting(state: StateStore): Promise<number> {
