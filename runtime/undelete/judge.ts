@@ -88,7 +88,7 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
   };
 }
 
-/** Whether a key that another client has written since the plan may stay in place of the old one. */
+/** Whether a key that another client has written since the plan may stay as it is. */
 export function isAcceptedInPlace(
   scope: Scope,
   now: KeyValue,

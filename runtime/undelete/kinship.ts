@@ -35,7 +35,7 @@ export async function kinshipOf(backup: BackupVersions, store: Relative): Promis
   }
 }
 
-/** Compares the backup's last keys with the store's at that revision, or at the next that it has. */
+/** Compares the backup's last keys with the store's at that revision, or the next that it has. */
 async function compare(
   backup: BackupVersions,
   { pastKv, found }: Relative,

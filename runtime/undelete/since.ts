@@ -117,7 +117,7 @@ export class SinceSearch {
     this.gaps.push(`No history or backup has the deletions before revision ${this.#readFrom}.`);
   }
 
-  /** Nothing was deleted since the moment in a backup from before it, if that is the store's own. */
+  /** Skips the revisions of a backup from before the moment, if it is known to be of this store. */
   async #startAfter({ path, revision, clusterId }: Head, backups: Backups): Promise<void> {
     const from = withWholeTermination(this.#store.found, revision + 1);
     if (from <= this.from) return;

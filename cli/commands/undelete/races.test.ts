@@ -1,4 +1,4 @@
-/** `keelson undelete` beside other clients that write or delete keys, or reuse the ID of a lease. */
+/** `keelson undelete` beside other clients that write or delete keys, or reuse a lease's ID. */
 import t from 'tap';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { APP, object, open } from './test-support';
@@ -78,7 +78,7 @@ t.test("a controller's replacement is no failure, before or after the plan", asy
       const replace = (now: string) => now === moment && s.put(key, value);
       await replace('before');
       const flags = { prefix: '/registry/', deleted: { from: at, to: at } };
-      const { failure } = await s.run(flags, async () => void (await replace('after')));
+      const { failure } = await s.run(flags, () => replace('after') || true);
       t.same([failure === undefined, await s.read(key)], [isMade, value], `${key} ${moment}`);
     }
   }

@@ -182,9 +182,10 @@ t.test("another cluster's backup is not trusted", async (t) => {
   t.equal(await s.count(), 3);
 });
 
-/** Two stores. A step is `KEY=VALUE`, or a `KEY` to delete. The first one's backup names no cluster. */
+/** Two stores, and the first one's backup. A step is `KEY=VALUE`, or a `KEY` to delete. */
 async function twoLives(t: Test, saved: string, own: string) {
-  const [other, s] = [await openWithBackups(t), await openWithBackups(t)];
+  const other = await openWithBackups(t);
+  const s = await openWithBackups(t);
   for (const [store, steps] of [
     [other, saved],
     [s, own],
