@@ -66,7 +66,9 @@ export function decideDeletion(
   if (period === undefined && !isHeld && cleanup === undefined) return { kind: 'remove' };
   const marked = withMetadata(finalized, {
     deletionTimestamp: formatTime(nowMs + grace * 1000),
-    deletionGracePeriodSeconds: isTimestampOnly ? undefined : grace,
+    deletionGracePeriodSeconds: isTimestampOnly
+      ? object.metadata.deletionGracePeriodSeconds
+      : grace,
     generation: isTimestampOnly ? object.metadata.generation : nextGeneration(object),
   });
   const terminating = cleanup?.withTerminatingStatus(marked, formatTime(nowMs));

@@ -48,7 +48,7 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reason: 'both reject an invalid Service, kube-apiserver first for its addresses',
     caseName: /^service(?!account|cidr)/,
     aspects: ['causes'],
-    history: /(spec\.ipFamilies[^\n]*|\/status[^\n]* 201 stored\n.*) 422$/s,
+    history: /(spec\.(ipFamilies|clusterIP)[^\n]*|\/status[^\n]* 201 stored\n.*) 422$/s,
   },
   {
     reason: 'both reject an apply of malformed embedded metadata, keelson before other checks',
@@ -61,13 +61,22 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     caseName: /^serviceaccount/,
     history: /secrets\.0(\.name (null|empty|dropped)| null| empty).* stored\n/,
     aspects: ['code', 'body', 'events', 'audit'],
-    at: /^\d+ for 500$|managedFields|^\[0\]|responseObject$|resourceVersion$/,
+    at: /^\d+ for 500|managedFields|^\[0\]|responseObject$|resourceVersion$/,
   },
   {
     reason: 'null bytes differ from the empty ones that they are stored as, and count as a change',
-    caseName: /^(secret|configmap)\S*: .*[dD]ata\.\S+ null/,
+    caseName: /^(secret|configmap)/,
+    history: /[dD]ata\.\S+ null.*( stored(\n.*(?<! stored))*\n.*)?$/,
     aspects: ['code', 'body', 'events', 'audit'],
     at: /^200 for 422 (binaryD|d)ata Forbidden|managedFields|[dD]ata\.|resourceVersion$|^\[0\]$/,
+  },
+  {
+    reason:
+      'an empty caBundle differs from the absent one that it is read as, and counts as a change',
+    caseName: /webhook/,
+    history: /caBundle empty.* stored/,
+    aspects: ['body', 'events', 'audit'],
+    at: /\.metadata\.(generation|resourceVersion)$|^\[0\]$/,
   },
   {
     reason: 'keelson excuses an error that the stored object already has',
@@ -106,9 +115,24 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason:
       'an idle write is stored once there, if the stored bytes lack a default or a conversion',
+    caseName: /^job/,
+    history: lastStored(String.raw`template\.metadata\S* (dropped|null|empty).* 201`),
+    ...ONLY_THE_REVISION,
+  },
+  {
+    reason:
+      "an autoscaler's status does not survive v1 unchanged, so either may store an idle write",
     caseName: /^horizontalpodautoscaler-v1/,
     history: /\/status.* 200 stored\n/,
-    ...ONLY_THE_REVISION,
+    aspects: ['body', 'events', 'audit'],
+    at: /\.metadata\.resourceVersion$|\.time$|^\[0\]$/,
+  },
+  {
+    reason: 'an apply that only releases empty fields renews its time here, and not there',
+    caseName: /^(event-new|ingress|deviceclass): apply/,
+    history: /^apply.* stored\n(.*\n)*apply.* stored$/m,
+    aspects: ['body', 'events', 'audit'],
+    at: /managedFields\.(\(\w+ Apply .*\)\.time|order)$/,
   },
   {
     reason: 'an idle write is stored once there, after an apply that stored empty metadata',

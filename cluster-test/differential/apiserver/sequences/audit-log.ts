@@ -18,7 +18,12 @@ export const AUDITED_USERS: readonly string[] = RULES.map(({ users: [first = '']
 export const AUDIT_POLICY = JSON.stringify({
   apiVersion: 'audit.k8s.io/v1',
   kind: 'Policy',
-  rules: RULES,
+  // The last rule is for failed authentications, which have no user.
+  rules: [
+    ...RULES,
+    { level: 'None', userGroups: ['system:authenticated', 'system:masters'] },
+    { level: 'Metadata' },
+  ],
 });
 
 const TIMEOUT = { clock: new RealClock(), ms: 20_000 };
@@ -41,7 +46,7 @@ export class AuditLog {
   /** The events of a request, as a JSON list. It lacks the last if that is not written in time. */
   async take(auditId: string): Promise<string> {
     const lines = (): readonly string[] => this.#linesById.get(auditId) ?? [];
-    const isComplete = (): boolean => /"stage":"(ResponseComplete|Panic)"/.test(lines().join());
+    const isComplete = (): boolean => /"stage":"(Response\w+|Panic)"/.test(lines().join());
     await this.#changed.until(isComplete, undefined, TIMEOUT);
     const list = `[${lines().join()}]`;
     this.#linesById.delete(auditId);

@@ -24,7 +24,8 @@ const VERBS: Readonly<Record<Guess, Weights<Verb>>> = {
 
 const DELETE_OPTIONS: readonly JsonObject[] = [
   ...['Background', 'Foreground', 'Orphan'].map((propagationPolicy) => ({ propagationPolicy })),
-  ...[0, 5, 60].map((gracePeriodSeconds) => ({ gracePeriodSeconds })),
+  // No period ends within a sequence, or the result would depend on each server's pace.
+  ...[0, 1, 600, 900].map((gracePeriodSeconds) => ({ gracePeriodSeconds })),
   { orphanDependents: false },
 ];
 
@@ -35,6 +36,7 @@ const HEADERS: readonly Readonly<Record<string, string>>[] = [
   { 'impersonate-user': 'alice' },
   { 'impersonate-user': 'root', 'impersonate-group': 'system:masters' },
   { authorization: 'Bearer alice' },
+  { authorization: 'Bearer unknown' },
   { accept: 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io,application/json' },
 ];
 
