@@ -115,7 +115,7 @@ export function makePrivateDirectory(path: string): void {
   } catch (error) {
     if (hasCode(error, 'DIRECTORY_LOST')) throw error;
     throw new CommandError(
-      `Cannot create directory ${path}: ${(error as Error).message}. Use a different --data-dir.`,
+      `Cannot create directory ${path}: ${(error as Error).message}. Use a different directory.`,
     );
   }
 }

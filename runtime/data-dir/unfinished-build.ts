@@ -13,11 +13,14 @@ export function buildingPath(root: string, operation: BuildOperation): string {
   return `${root}.${SUFFIXES[operation]}`;
 }
 
+/** The directory of a restore into `root`, which is beside or inside it. */
+export function findUnfinishedRestore(root: string): string | undefined {
+  return [root, join(root, 'keelson')].map((it) => buildingPath(it, 'restore')).find(existsSync);
+}
+
 /** Call this before starting empty in `root`. */
 export function rejectUnfinishedRestore(root: string): void {
-  const found = [root, join(root, 'keelson')]
-    .map((it) => buildingPath(it, 'restore'))
-    .find(existsSync);
+  const found = findUnfinishedRestore(root);
   if (found !== undefined) throw new CommandError(unfinishedRestoreText(found));
 }
 

@@ -11,6 +11,10 @@ import type { NamedMember } from '../options';
 const GRACE_MS = 2_000;
 const REMINDER_MS = 5 * 60_000;
 
+const WRONG_ADDRESS =
+  'a peer responds at another address than the stored one. Call memberMove with its id and that ' +
+  'address, or restart it at the stored one';
+
 /** What a replica knows at one moment. */
 export interface ClusterView {
   readonly nowMs: number;
@@ -24,6 +28,7 @@ export class ClusterLog {
   readonly #configured: readonly NamedMember[];
   readonly #quorum: Outage;
   readonly #peers = new Map<string, Outage>();
+  readonly #addresses = new Map<string, Outage>();
   #leaderTerm: number | undefined;
 
   /** `configured` are the members that the replica was started with. */
@@ -55,6 +60,20 @@ export class ClusterLog {
     }
     const unreachable = this.#observePeers(view).join(',') || undefined;
     this.#quorum.update(nowMs, leaderId === undefined, { term, unreachable });
+  }
+
+  /** For members of `openStore`: warns of a peer that is reached only where it says it is (N12). */
+  observeAddresses({ list, peers, nowMs }: ClusterView, addressOf: Replica['addressOf']): void {
+    for (const { id, address: stored, isConnected } of peers) {
+      const outage =
+        this.#addresses.get(id) ??
+        new Outage(this.#logger, WRONG_ADDRESS, 'a peer is no longer used at another address');
+      const address = addressOf(id);
+      const isElsewhere = isConnected && address !== stored;
+      outage.update(nowMs, isElsewhere, { peer: this.#nameOf(id, list), id, address, stored });
+      if (isElsewhere) this.#addresses.set(id, outage);
+      else this.#addresses.delete(id);
+    }
   }
 
   /** Returns the names of the unreachable peers. */

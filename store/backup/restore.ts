@@ -64,7 +64,7 @@ export async function planRestore(
   if (!Number.isSafeInteger(revision)) {
     throw new CommandError(
       `Revision ${header.applied.revision} plus ${bumpRevision} exceeds the maximum revision: ` +
-        'choose a lower --bump-revision.',
+        'choose a smaller bump.',
     );
   }
   return { ...snapshot, revision: revision as Revision };

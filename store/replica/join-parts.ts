@@ -368,6 +368,7 @@ function announcedAddress(
   { config, peerUrlsOf }: ReplicaOptions,
   state: ReplicaState,
 ): (() => string) | undefined {
+  if (config.announcesAddress === true) return () => config.address;
   if (peerUrlsOf === undefined) return undefined;
   const listed = (): string =>
     state.current.members().members.get(config.memberId)?.address ?? config.address;

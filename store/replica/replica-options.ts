@@ -91,6 +91,8 @@ export interface ReplicaConfig {
   readonly smallWal?: { readonly firstSegmentBytes: number; readonly catchUpBytes: number };
   /** As a learner, it is promoted without an operator. It then takes no files of a sole voter. */
   readonly votesOnceCaughtUp?: boolean;
+  /** A peer that fails at its stored address is also dialled at the one that it gives (N12). */
+  readonly announcesAddress?: boolean;
   /** How many entries the log writes at once; default of `raft/limits`. */
   readonly walBatchEntriesMax?: number;
   /** How much of the applied log is kept; default of `raft/node`. */

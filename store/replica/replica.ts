@@ -231,6 +231,11 @@ export class Replica {
     return this.#parts.transport.peers();
   }
 
+  /** Where a peer responds, which may not be its stored address (N12). */
+  addressOf(id: MemberId): string | undefined {
+    return this.#parts.transport.addressOf(id);
+  }
+
   /** Calls `listener` when the term or the leader changes. Returns how to unsubscribe. */
   onLeadershipChange(listener: () => void): () => void {
     return this.#parts.node.onLeadershipChange(listener);

@@ -60,7 +60,8 @@ export function otherClusterError(directory: string, address: string): Error {
     'RAFT_DIRECTORY_UNUSABLE',
     `${directory} and the member at ${address} belong to different clusters. All founders need ` +
       'the same "members" and "cluster". A member that is added later needs a new directory ' +
-      'and "join: true". After a loss, all members must be restored from the same backup.',
+      'and "join: true". After a loss, all members must be restored from the same backup, ' +
+      'with the same options.',
   );
 }
 

@@ -47,6 +47,11 @@ export class WatchedNetwork implements Network {
     return [...this.#greeted.values()].some((it) => !it.isStranger);
   }
 
+  /** How many of the dialled addresses have answered as members of another cluster. */
+  get strangerCount(): number {
+    return [...this.#greeted.values()].filter((it) => it.isStranger).length;
+  }
+
   listen(address: string, accept: Acceptor): Promise<Listener> {
     return this.#network.listen(address, (link, protocol) => {
       const handler = accept(link, protocol);

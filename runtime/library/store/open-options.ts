@@ -5,7 +5,10 @@ import type { RaftLogger } from '../raft/options';
 
 /** What a store takes whether or not it has a directory. */
 export interface CommonOptions {
-  /** How long a request may take, elections included. Default 10 s. */
+  /**
+   * How long a request may take, elections included. Default 10 s. A call that needs a new lease,
+   * such as `lease` or `lock`, tries up to three times, and so can take three times as long.
+   */
   readonly requestTimeoutMs?: number | undefined;
   /** How long old revisions are kept. Default 5 minutes; `Infinity` leaves it to `compact`. */
   readonly historyKeptMs?: number | undefined;

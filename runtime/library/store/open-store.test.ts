@@ -207,7 +207,6 @@ t.test("a project's files may stay, and an error names one that is in the way", 
       b: 'b/wal',
       c: 'c',
       'c/d': 'c',
-      e: 'e/keelson.restoring',
       f: 'f/app',
     };
     for (const [name, file] of Object.entries(obstacles)) {
@@ -216,6 +215,10 @@ t.test("a project's files may stay, and an error names one that is in the way", 
         message: new RegExp(`/${file} is in the way`),
       });
     }
+    await t.rejects(openStore({ directory: join(root, 'e'), shared }), {
+      code: 'RAFT_DIRECTORY_UNUSABLE',
+      message: /\/e\/keelson.restoring exists, .* run the restore again/,
+    });
   }
 });
 

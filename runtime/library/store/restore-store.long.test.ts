@@ -1,5 +1,13 @@
 /** `restoreStore`, by the steps of "Restoring members" in store-client.md. */
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Revision } from '../../../store';
@@ -10,6 +18,7 @@ import type { DurableOptions } from './open-options';
 import { freeMembers, memberOptions, newIssuer, warningLog } from './test-support';
 
 const IDS = ['a', 'b', 'c'];
+const NOW = { restoredAt: new Date() };
 const ROOT = { name: 'root', password: 'secret' };
 
 async function openAll(t: Test, all: readonly DurableOptions[]): Promise<OpenedStore[]> {
@@ -67,12 +76,14 @@ for (const hasTls of [false, true]) {
       });
       const all = await Promise.all(IDS.map((id) => optionsOf(id)));
       const first = hasUsers ? await dataWithUsers(t, root) : undefined;
-      for (const options of first === undefined ? [] : all) await restoreStore(first!, options);
+      const now = { restoredAt: new Date() };
+      for (const options of first === undefined ? [] : all)
+        await restoreStore(first!, options, now);
       const old = await openAll(
         t,
         all.map((options) => ({ ...options, bootstrap: !hasUsers })),
       );
-      const { revision } = await old[0]!.put('key', 'saved');
+      await old[0]!.put('key', 'saved');
       const backup = join(root, 'backup');
       await old[1]!.saveSnapshot(backup);
       const { clusterId: oldId } = await old[0]!.status();
@@ -80,10 +91,14 @@ for (const hasTls of [false, true]) {
       rmSync(join(root, 'data'), { recursive: true });
       await t.rejects(openStore(all[0]), /holds no store.*restoreStore/);
 
-      const results = await Promise.all(all.map((options) => restoreStore(backup, options)));
+      const restoredAt = new Date();
+      const revision = restoredAt.getTime() * 1000;
+      const results = await Promise.all(
+        all.map((options) => restoreStore(backup, options, { restoredAt })),
+      );
       const { clusterId } = results[0]!;
       t.not(clusterId, oldId);
-      t.strictSame(results, Array(3).fill({ clusterId, revision: revision + 1e9, keys: 1 }));
+      t.strictSame(results, Array(3).fill({ clusterId, revision, keys: 1 }));
       const { lines, logger } = warningLog();
       const stores = await openAll(
         t,
@@ -125,13 +140,13 @@ t.test('a member from another backup, or restored a second time, stays out', asy
   const all = IDS.map((id) => ({ ...memberOptions(root, id, members), bootstrap: false }));
   const right = await backupWith(root, 'right');
   const wrong = await backupWith(root, 'wrong');
-  const { clusterId } = await restoreStore(right, all[0]!);
-  await restoreStore(right, all[1]!);
+  const { clusterId } = await restoreStore(right, all[0]!, NOW);
+  await restoreStore(right, all[1]!, NOW);
   const stores = await openAll(t, all.slice(0, 2));
   const third = all[2]!;
   const restoreThird = async (path: string, options: DurableOptions = third) => {
     rmSync(third.directory, { recursive: true, force: true });
-    return restoreStore(path, options);
+    return restoreStore(path, options, NOW);
   };
 
   const moved = { ...third, members: { ...members, ...(await freeMembers('c')) } };
@@ -149,13 +164,81 @@ t.test('a member from another backup, or restored a second time, stays out', asy
   t.equal(await valueAt(stores[0]!, 'key'), 'newer');
 });
 
+t.test('the majority serves beside a member from another backup that started first', async (t) => {
+  const root = t.testdir();
+  const members = await freeMembers(...IDS);
+  const all = IDS.map((id) => ({ ...memberOptions(root, id, members), bootstrap: false }));
+  await restoreStore(await backupWith(root, 'wrong'), all[0]!, NOW);
+  const right = await backupWith(root, 'right');
+  for (const options of all.slice(1)) await restoreStore(right, options, NOW);
+  const odd = await openStore(all[0]);
+  t.teardown(() => odd.close());
+  for (const store of await openAll(t, all.slice(1))) t.equal(await valueAt(store, 'key'), 'right');
+  await odd.close();
+  await t.rejects(openStore(all[0]), /different clusters/);
+});
+
+t.test('a second restore of a backup repeats no cluster ID or revision', async (t) => {
+  const root = t.testdir();
+  const members = await freeMembers(...IDS);
+  const data = join(root, 'data');
+  const all = IDS.map((id) => ({ ...memberOptions(data, id, members), bootstrap: false }));
+  const backup = await backupWith(root, 'saved');
+  const restoreAll = async () => {
+    rmSync(data, { recursive: true, force: true });
+    const restoredAt = new Date();
+    for (const options of all) await restoreStore(backup, options, { restoredAt });
+    return openAll(t, all);
+  };
+  const first = await restoreAll();
+  const endpoints = Object.values(members);
+  await using client = connectStore({ endpoints, insecurePlaintext: true, requestTimeoutMs: 2000 });
+  const { revision } = await client.put('key', 'first');
+  const events = client.watch('key', { startRevision: revision }).events()[Symbol.asyncIterator]();
+  await events.next();
+  const next = events.next().then(
+    ({ value }) => value as unknown,
+    (error: unknown) => error,
+  );
+  await closeAll(first);
+
+  const [second] = await restoreAll();
+  t.ok((await second!.put('key', 'second')).revision > revision);
+  await second!.put('key', 'third');
+  await t.rejects(client.get('key'), /belongs to cluster/);
+  client.close();
+  t.notMatch(await next, { kind: 'put' }, 'the watch does not resume');
+});
+
+t.test('restoredAt is the current time, and only a single member may omit it', async (t) => {
+  const root = t.testdir();
+  const backup = await backupWith(root, 'saved');
+  const options = memberOptions(root, 'a', await freeMembers(...IDS));
+  await t.rejects(restoreStore(backup, options), /"restoredAt" is required.*new Date\(/);
+  for (const days of [-2, 2]) {
+    const restoredAt = new Date(Date.now() + days * 86_400_000);
+    await t.rejects(restoreStore(backup, options, { restoredAt }), /over a day from now/);
+  }
+  await t.rejects(restoreStore(backup, options, { restoredAt: new Date('') }), /a valid Date/);
+
+  const sole = (name: string) => ({ directory: join(root, name) });
+  const one = await restoreStore(backup, sole('1'));
+  const two = await restoreStore(backup, sole('2'));
+  t.ok(two.revision > one.revision);
+  const keeping = (name: string) => restoreStore(backup, sole(name), { bumpRevision: 0 });
+  t.not((await keeping('3')).clusterId, (await keeping('4')).clusterId);
+  await using store = await openStore(sole('2'));
+  await store.saveSnapshot(backup);
+  await t.rejects(restoreStore(backup, options, NOW), /is not below "restoredAt"/);
+});
+
 t.test('a restored member that loses its directory heals itself', async (t) => {
   const root = t.testdir();
   const members = await freeMembers(...IDS);
   const healing = { bootstrap: false, selfHeal: true };
   const all = IDS.map((id) => ({ ...memberOptions(root, id, members), ...healing }));
   const backup = await backupWith(root, 'saved');
-  for (const options of all) await restoreStore(backup, options);
+  for (const options of all) await restoreStore(backup, options, NOW);
   const stores = await openAll(t, all);
   await stores[2]!.put('other', '1');
   await stores[2]!.close();
@@ -202,10 +285,26 @@ t.test('a restore that fails leaves nothing, and an interrupted one is repeated'
   const wrong = { ...options, member: {} };
   await t.rejects(restoreStore(backup, wrong), /restoreStore: .*"member"/);
   await t.rejects(restoreStore(backup, options, { bumpRevision: -1 }), /"bumpRevision" must be/);
+  const link = join(root, 'backups', 'link');
+  symlinkSync(join(root, 'missing', 'target'), link);
+  const uncreatable = restoreStore(backup, { directory: join(link, 'data') });
+  await t.rejects(uncreatable, /Cannot create directory .* Use a different directory/);
   t.strictSame(readdirSync(root), ['backups']);
 
   mkdirSync(join(root, 'data.restoring', '.keelson-unfinished'), { recursive: true });
-  await t.rejects(openStore(options), /a restore is running or was interrupted/);
+  const inside = { directory: join(root, 'project') };
+  mkdirSync(join(inside.directory, 'keelson.restoring', '.keelson-unfinished'), {
+    recursive: true,
+  });
+  for (const given of [options, inside]) {
+    for (const bootstrap of [true, false]) {
+      await t.rejects(
+        openStore({ ...given, bootstrap }),
+        /a restore is running or was interrupted/,
+      );
+    }
+  }
+  await restoreStore(backup, inside);
   await restoreStore(backup, options);
   await using store = await openStore(options);
   t.equal(await valueAt(store, 'key'), 'saved');

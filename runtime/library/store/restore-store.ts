@@ -5,7 +5,8 @@ import type { RestoredStore, RestoreStoreOptions } from './restore/contract';
 
 /**
  * Fills the directory of `options` from the backup at `path`, for a later `openStore(options)`. In
- * a cluster, call it for each member. It rejects if the directory holds a store, and opens no port.
+ * a cluster, call it for each member with the same `restoredAt`. It rejects if the directory holds
+ * a store, and opens no port.
  */
 export async function restoreStore(
   path: string,

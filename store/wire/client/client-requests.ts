@@ -12,7 +12,13 @@ import type { ClientConnection } from './client-connection';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ClientBody, ServerBody } from '../messages';
 import { isReplicaUnusable, PendingRequest, type RequestKind } from './pending-request';
-import { closedError, neverSentError, timeoutError, withLostQuorum } from './request-errors';
+import {
+  closedError,
+  neverSentError,
+  timeoutError,
+  whyLeft,
+  withLostQuorum,
+} from './request-errors';
 import type { RunningTime } from './running-time';
 import { writeRequest } from './write-request';
 import type { WriteSessions } from './write-sessions';
@@ -177,7 +183,7 @@ export class ClientRequests {
     // A rejection for overload overtakes earlier writes, and must not make room for more.
     if (error.code === 'STORE_OVERLOADED' && pending.ticket) this.#admission.backOff();
     else if (!isRetried) this.#served(pending);
-    if (isReplicaUnusable(error.code)) this.#host.leave(connection, error.message);
+    if (isReplicaUnusable(error.code)) this.#host.leave(connection, whyLeft(connection, error));
     if (isRetried && !isExpired) this.#retryLater();
     this.#host.settle(connection);
     return true;
@@ -332,7 +338,7 @@ export class ClientRequests {
       const error = timeoutError(pending.start.body, pending.connection);
       pending.reject(error);
       if (pending.connection === undefined) continue;
-      this.#host.leave(pending.connection, error.message);
+      this.#host.leave(pending.connection, whyLeft(pending.connection, error));
       this.#host.settle(pending.connection);
     }
   }

@@ -57,6 +57,15 @@ t.test('a repeat that meets corruption leaves the outcome unknown', async (t) =>
   await t.rejects(world.run(write), { code: 'STORE_TIMEOUT', outcome: 'unknown' });
 });
 
+t.test("a request that finds no replica does not report another call's error", async (t) => {
+  const world = new World('other call');
+  const { kv } = await world.store();
+  const reject = () => Promise.reject(storeError('RAFT_NO_LEADER', 'Cannot serve the other call'));
+  await world.serve('a', double(kv, { openSession: reject }), { hasLeader: () => false });
+  const write = world.client(['a']).optimisticPut(utf8('k'), utf8('1'), NONE);
+  await t.rejects(world.run(write), { message: /unreachable: a:1: a:1 has no leader[^:]*$/ });
+});
+
 for (const call of ['optimisticPut', 'openSession'] as const) {
   t.test(`a full disk that rejects ${call} fails a write with its cause`, async (t) => {
     const world = new World('full');

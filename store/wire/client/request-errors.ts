@@ -43,6 +43,11 @@ export function withLostQuorum(error: StoreError, connection: ClientConnection):
   return storeError(code, `${message} (${cause})`, { details });
 }
 
+/** Why `error` made the client leave a replica. Other requests report it, so it names no call. */
+export function whyLeft(connection: ClientConnection, { code }: StoreError): string {
+  return lostQuorumAt(connection) ?? `it did not serve an earlier request (${code})`;
+}
+
 /** For every request of a client that was closed. */
 export function closedError({ kind }: ClientBody): StoreError {
   return finalError('STORE_STOPPED', `Store request ${kind} failed: the client is closed`);

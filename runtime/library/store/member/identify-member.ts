@@ -15,7 +15,7 @@ import type { DurableOptions } from '../open-options';
 import { planMember } from './plan';
 
 const RECOVERY =
-  'Otherwise close all members, and call restoreStore for each of them with the same backup';
+  'Otherwise close all members, and call restoreStore for each with the same backup and time';
 
 /** Returns the directory in which the member must start. The caller closes it. */
 export async function identifyMember(

@@ -122,7 +122,7 @@ export class MemberHost {
     const { random } = systemRandom();
     const { random: logRandom } = systemRandom();
     const replica = await openOnFullDisk({
-      config: { ...config, votesOnceCaughtUp: true },
+      config: { ...config, votesOnceCaughtUp: true, announcesAddress: true },
       clock,
       random,
       logRandom,
@@ -143,8 +143,7 @@ export class MemberHost {
     defer(disk.waitForDescriptors({ clock, logger }));
     this.#password = replica.keys?.sign(MEMBER_LOGIN) ?? '';
     if (plan.network === undefined) await this.#checkMembers(plan, replica);
-    const log = new ClusterLog(logger, config.peers);
-    defer(observeCluster(replica, clock, (view) => log.observe(view)));
+    defer(logCluster(replica, clock, new ClusterLog(logger, config.peers)));
     const running = Promise.race([replica.run(), held.whenLost(clock)]);
     const { checked, refused } = this.#checkWithPeers(plan, held, replica, network, running);
     const failed = refused.then((error) => {
@@ -269,8 +268,10 @@ export class MemberHost {
     // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
     // So does another backup, from which a state begins at index 1.
     const isNew = replica.term === 0 || replica.figures().commitIndex === 1;
+    // A restored member goes on while the rest can be a quorum: the stranger may be the wrong one.
+    const isOutvoted = (): boolean => isNew && 2 * peers.strangerCount >= replica.voters.length;
     const strangerError = (): Error | undefined =>
-      peers.stranger !== undefined && (isNew || !hasData() || replica.voters.length === 1)
+      peers.stranger !== undefined && (isOutvoted() || !hasData() || replica.voters.length === 1)
         ? otherClusterError(directory, peers.stranger)
         : undefined;
     return { checked: checked.then((error) => error ?? strangerError()), refused };
@@ -286,16 +287,24 @@ export class MemberHost {
     );
     if (network !== undefined) {
       if (members.length === 0 || stored === given) return;
-      this.#logger.warn('"members" differs from the stored membership, which counts', {
-        stored,
-        given,
-      });
+      this.#logger.warn(
+        '"members" differs from the stored membership, which counts. If a stored address is ' +
+          'wrong, call memberMove with the right one, even if other members already list that',
+        { stored, given },
+      );
     } else if (members.filter(({ role }) => role !== 'learner').length !== 1) {
       throw new CommandError(
         `${directory} belongs to a cluster (${stored}): pass "members" to openStore, or --endpoints to a command.`,
       );
     }
   }
+}
+
+function logCluster(replica: Replica, clock: RealClock, log: ClusterLog): () => void {
+  return observeCluster(replica, clock, (view) => {
+    log.observe(view);
+    log.observeAddresses(view, (id) => replica.addressOf(id));
+  });
 }
 
 function rejectedText({ directory, config }: MemberPlan, replica: Replica): string {

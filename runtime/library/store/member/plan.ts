@@ -24,7 +24,7 @@ import type { ReplicaConfig } from '../../../../store/replica';
 import { tokenDigest } from '../../../../store/replica/membership/log-mark';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
-import { buildingPath, unfinishedRestoreText } from '../../../data-dir/unfinished-build';
+import { findUnfinishedRestore, unfinishedRestoreText } from '../../../data-dir/unfinished-build';
 import { readKnownPeers } from '../../../replica/known-peers';
 import { NAME, NETWORK_RULES, openNetwork, type NetworkOptions } from '../../raft/create-network';
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
@@ -101,6 +101,7 @@ export function planMember(options: DurableOptions): MemberPlan {
   const directory = resolve(options.directory);
   rejectFile(directory);
   const found = readMemberFile(directory);
+  if (found === 'missing') requireNoRestore(directory);
   const mustExist = options.bootstrap === false && !join;
   if (mustExist && found === 'missing') {
     throw raftError(
@@ -111,7 +112,6 @@ export function planMember(options: DurableOptions): MemberPlan {
         'with "join: true". If no quorum has the data, restore a backup with restoreStore.',
     );
   }
-  if (found === 'missing') requireNoRestore(directory);
   const stored = typeof found === 'object' ? found : undefined;
   const id = options.id ?? stored?.name ?? SOLE_ID;
   if (stored?.name === SOLE_ID && id !== SOLE_ID) {
@@ -161,8 +161,8 @@ export function planMember(options: DurableOptions): MemberPlan {
 
 /** An empty store would take the place of the restored one. */
 function requireNoRestore(directory: string): void {
-  const path = buildingPath(directory, 'restore');
-  if (existsSync(path)) throw raftError('RAFT_DIRECTORY_UNUSABLE', unfinishedRestoreText(path));
+  const path = findUnfinishedRestore(directory);
+  if (path !== undefined) throw raftError('RAFT_DIRECTORY_UNUSABLE', unfinishedRestoreText(path));
 }
 
 /** The system's error would name a path below the file. */

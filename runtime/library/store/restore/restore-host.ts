@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { raftError } from '../../../../raft';
 import { storeError, type Revision } from '../../../../store';
-import { digesting } from '../../../../store/backup/restore';
+import { digesting, type RestorePlan } from '../../../../store/backup/restore';
 import { restoreInto, writeMember, type NewMember } from '../../../admin/restore';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { blocksNewMember } from '../../../data-dir/member-file';
@@ -17,7 +17,8 @@ export interface RestoreTask {
   readonly id: string;
   readonly members: Readonly<Record<string, string>>;
   readonly cluster: string;
-  readonly bumpRevision: number;
+  readonly restoredAtMs: number;
+  readonly bumpRevision: number | undefined;
 }
 
 type Restored = RestoredStore & { readonly warnings: readonly string[] };
@@ -40,36 +41,50 @@ export class RestoreHost {
 }
 
 async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Restored> {
-  const { path, directory, id, members, cluster, bumpRevision } = task;
+  const { path, directory, id, members, cluster, bumpRevision = 1 } = task;
   const onProgress = (): void => signal.throwIfAborted();
   const requireRoom = (names: readonly string[]): void => requireNoStore(directory, names);
   const settings = { path, dataDir: directory, bumpRevision, tokenSeed: cluster };
-  const { clusterId, revision, keys, warnings } = await restoreInto(
+  const { clusterId, first, keys, warnings } = await restoreInto(
     directory,
     { ...settings, onProgress, requireRoom },
     async ({ root }, planned) => {
-      const { plan, digest } = digesting(planned);
+      const { plan, digest } = digesting({ ...planned, revision: firstRevision(task, planned) });
       const identify: NewMember['identify'] = () => identityOf(task, [plan.revision, digest()]);
       const memberCount = Object.keys(members).length;
       const member = { name: id, directory: root, memberCount, identify };
       // Deferred, so that two copies of this directory cannot pass for one member (R66).
       await writeMember(member, plan, 'deferred', onProgress);
-      return identify();
+      return { ...identify(), first: plan.revision };
     },
   );
-  return { clusterId, revision: revision as Revision, keys, warnings };
+  return { clusterId, revision: first, keys, warnings };
 }
 
 /**
- * The cluster's ID depends on all that members must agree on. So they reject the old cluster, and a
- * member that was restored from another backup or with other addresses.
+ * No store makes a revision per microsecond. So the time is above all that the lost store has
+ * issued, even if that was itself restored from this backup.
+ */
+function firstRevision(task: RestoreTask, { revision: bumped }: RestorePlan): Revision {
+  if (task.bumpRevision !== undefined) return bumped;
+  const revision = (task.restoredAtMs * 1000) as Revision;
+  if (revision >= bumped) return revision;
+  throw new CommandError(
+    `The revision of ${task.path} is not below "restoredAt" in microseconds (${revision}). ` +
+      'Pass the current time, or else "bumpRevision".',
+  );
+}
+
+/**
+ * The cluster's ID depends on all that members must agree on. So they reject the old cluster, an
+ * earlier restore, and a member that was restored from another backup or with other addresses.
  */
 function identityOf(
-  { id, members, cluster }: RestoreTask,
+  { id, members, cluster, restoredAtMs }: RestoreTask,
   state: readonly unknown[],
 ): ReturnType<NewMember['identify']> {
   const listed = Object.entries(members).sort(([a], [b]) => (a < b ? -1 : 1));
-  const clusterId = memberIdOf(cluster, JSON.stringify([listed, state]));
+  const clusterId = memberIdOf(cluster, JSON.stringify([listed, restoredAtMs, state]));
   return {
     clusterId,
     memberId: memberIdOf(clusterId, id),

@@ -1,5 +1,6 @@
 /** `restoreStore`, on the program's side of the thread that does the work. */
 import { resolve } from 'node:path';
+import { types } from 'node:util';
 import { checkArgument, checkFields, STRING } from '../../../../base/arguments/check-fields';
 import { onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
@@ -7,7 +8,6 @@ import { libraryLogger } from '../../../../base/node/library-logger';
 import { RealClock } from '../../../../base/node/real-clock';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
-import { BUMP_REVISION } from '../../../../store/limits';
 import { checkMembers } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import type { RestoredStore, RestoreStoreOptions } from './contract';
@@ -16,7 +16,14 @@ import type { RestoreHost, RestoreTask } from './restore-host';
 
 const CALLER = 'restoreStore';
 
+/** Further from the clock, `restoredAt` is mistyped, or left over from an earlier restore. */
+const CLOCK_DISTANCE_MAX_MS = 24 * 3_600_000;
+
 const RULES = {
+  restoredAt: {
+    expected: 'a valid Date',
+    accepts: (value: unknown) => types.isDate(value) && !Number.isNaN(value.getTime()),
+  },
   bumpRevision: {
     expected: 'a non-negative integer',
     accepts: (value: unknown) => Number.isSafeInteger(value) && Number(value) >= 0,
@@ -64,6 +71,21 @@ function taskOf(path: string, options: DurableOptions, given: RestoreStoreOption
     id,
     members: { ...(members ?? { [SOLE_ID]: SOLE_ADDRESS }) },
     cluster,
-    bumpRevision: given.bumpRevision ?? BUMP_REVISION,
+    restoredAtMs: timeOf(given, Object.keys(members ?? {}).length, new RealClock().wallMs()),
+    bumpRevision: given.bumpRevision,
   };
+}
+
+/** Members restore independently, so only the caller can give them the same time. */
+function timeOf({ restoredAt }: RestoreStoreOptions, memberCount: number, nowMs: number): number {
+  if (restoredAt === undefined && memberCount <= 1) return Math.floor(nowMs);
+  if (restoredAt !== undefined && Math.abs(restoredAt.getTime() - nowMs) <= CLOCK_DISTANCE_MAX_MS) {
+    return restoredAt.getTime();
+  }
+  const fault =
+    restoredAt === undefined ? 'is required for several members' : 'is over a day from now';
+  throw new TypeError(
+    `${CALLER}: "restoredAt" ${fault}. Note the current time once, and pass it for every member ` +
+      `in the third argument, as in { restoredAt: new Date('${new Date(nowMs).toISOString()}') }.`,
+  );
 }
