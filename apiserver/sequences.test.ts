@@ -312,3 +312,25 @@ verdicts("a Job's status without labels leaves their default", { kubernetes: 'b'
   await api.post(jobs, named({}, { spec: { template } }));
   return (await api.put(`${jobs}/a/status`, named())).json.metadata.labels?.['a'];
 });
+
+for (const [kubernetesVersion, kubernetes] of [
+  ['1.32', 409],
+  ['1.34', 404],
+] as const) {
+  verdicts(
+    `an update with the uid of a deleted object in ${kubernetesVersion}`,
+    { kubernetes, durable: 404, options: { kubernetesVersion } },
+    async (api) => (await api.put(`${MAPS}/a`, map({ uid: 'old' }))).status,
+  );
+}
+
+verdicts(
+  'an empty list of endpoints is no new generation in 1.32',
+  { kubernetes: 1, options: { kubernetesVersion: '1.32' } },
+  async (api) => {
+    const slices = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
+    const slice = named({}, { addressType: 'IPv4', endpoints: [] });
+    await api.post(slices, slice);
+    return (await api.put(`${slices}/a`, slice)).json.metadata.generation;
+  },
+);

@@ -120,7 +120,14 @@ async function createInstead(
   change: ObjectChange,
   context: ClaimingContext,
 ): Promise<UpdatedObject> {
-  if (!change.mayCreate) throw notFound(parts.definition, name);
+  if (!change.mayCreate) {
+    const checksUid =
+      parts.failAsKubernetes && !parts.types.gates.isEnabled('MissingObjectBeforeUid');
+    if (checksUid && context.verb === 'update') {
+      checkUid(parts, context, name, (await change.apply(undefined)).object, undefined);
+    }
+    throw notFound(parts.definition, name);
+  }
   await context.authorizeCreate();
   const { object: sent } = await proposal(parts, change, undefined, context);
   // A uid refers to an object that no longer exists. A resourceVersion alone is ignored.

@@ -3,7 +3,7 @@ import t from 'tap';
 import type { ApiServerOptions } from '../api-server';
 import { startTestApi, type TestApi } from './test-api';
 
-/** What kube-apiserver 1.34 ends with, and a durable server if that is kinder. */
+/** What kube-apiserver, by default 1.34, ends with, and a durable server if that is kinder. */
 interface Verdicts {
   readonly kubernetes: unknown;
   readonly durable?: unknown;
@@ -18,7 +18,7 @@ export function verdicts(
 ): void {
   void t.test(name, async (t) => {
     const start = (failAsKubernetes: boolean): Promise<TestApi> =>
-      startTestApi(t, { ...options, kubernetesVersion: '1.34', failAsKubernetes });
+      startTestApi(t, { kubernetesVersion: '1.34', ...options, failAsKubernetes });
     t.strictSame(await story(await start(true)), kubernetes, 'a test server');
     t.strictSame(await story(await start(false)), durable, 'a durable server');
   });

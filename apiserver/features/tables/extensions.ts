@@ -46,6 +46,8 @@ export const EXTENSION_CHANGES = {
   CrdStatusOwnsMetadata: '1.36',
   /** A create under a CRD that is being deleted is 403, and not 405. */
   TerminatingCrdForbidsCreate: '1.34',
+  /** A decoded custom resource has no `creationTimestamp: null` in its audit event. */
+  CustomCreationTimeOmitted: '1.34',
   /** A webhook's `failurePolicy` applies to a patch that cannot be decoded. */
   UndecodablePatchFailsWebhook: '1.34',
   /** Warns of the names that are reserved for admission configurations in files. */

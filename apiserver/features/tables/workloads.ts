@@ -96,6 +96,8 @@ export const WORKLOAD_CHANGES = {
   EmptyJobWithoutStartTime: '1.33',
   /** A write through `/ephemeralcontainers` is recorded in `managedFields`. */
   EphemeralContainerOwners: '1.33',
+  /** A PUT with the uid of a deleted object is 404, and not 409. */
+  MissingObjectBeforeUid: '1.34',
   /** A claim's status may take a quota beyond its limit. */
   QuotaAdmitsClaimStatus: '1.33',
   /** The warning for a `gitRepo` volume says that it is disabled. */

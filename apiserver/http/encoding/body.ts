@@ -125,9 +125,10 @@ function asDecoded(
 ): JsonObject {
   const isReset = forgottenOwners(sent).managedFields !== undefined;
   const object = isReset ? withMetadata(body, { managedFields: undefined }) : body;
-  return custom === undefined
-    ? new KindCodec(types, kind).marshal(defaulted?.(object) ?? object)
-    : object;
+  if (custom === undefined)
+    return new KindCodec(types, kind).marshal(defaulted?.(object) ?? object);
+  if (types.gates.isEnabled('CustomCreationTimeOmitted')) return object;
+  return { ...object, metadata: { creationTimestamp: null, ...object.metadata } };
 }
 
 /** Reads the body, then waits for another scheduler turn, since it arrives after the request's. */

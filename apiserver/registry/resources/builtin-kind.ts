@@ -6,8 +6,8 @@
 import type { FeatureGates } from '../../features';
 import type { SelectableField, UnknownFieldText } from '../../machinery/field-selector';
 import { valueAt } from '../../machinery/fields';
-import { sameJson } from '../../machinery/json';
-import type { JsonObject, KubernetesObject } from '../../machinery/object';
+import { isJsonArray, sameJson } from '../../machinery/json';
+import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import type { TablePrinter } from '../../machinery/table';
 import type { BuiltinResource } from '../../schema';
 import type { ValueFormat } from '../../storage';
@@ -138,7 +138,7 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
     changesGeneration: (object, old, sent = object) => {
       const counted = kind.countsDroppedFields === true ? sent : object;
       return generationPaths.some(
-        (path) => !sameJson(valueAt(counted, ...path), valueAt(old, ...path)),
+        (path) => !sameJson(unlessEmptyList(valueAt(counted, ...path)), valueAt(old, ...path)),
       );
     },
     applyDefaults: ofObject(all(defaults, kind.addedDefaults ?? all())),
@@ -158,4 +158,9 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
       return losesLabels ? ofObject(defaults)(written) : written;
     },
   });
+}
+
+/** An object that was sent may still have an empty list, which its stored form lacks. */
+function unlessEmptyList(value: Json | undefined): Json | undefined {
+  return isJsonArray(value) && value.length === 0 ? undefined : value;
 }

@@ -39,9 +39,9 @@ export class Connection {
   readonly #sessions: readonly Session[];
   readonly #login: Readonly<Record<string, string>>;
 
-  constructor({ url, tls, token }: Endpoint) {
+  constructor({ url, tls, token }: Endpoint, sessions = SESSIONS) {
     this.#login = token === undefined ? {} : { authorization: `Bearer ${token}` };
-    this.#sessions = Array.from({ length: SESSIONS }, () => ({
+    this.#sessions = Array.from({ length: sessions }, () => ({
       // A failed connection fails its requests, which report it.
       http2: connect(url, tls).on('error', () => undefined),
       streams: 0,

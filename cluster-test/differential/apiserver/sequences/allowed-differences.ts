@@ -9,7 +9,7 @@ interface SequenceAllowance extends AllowedDifference {
   readonly history?: RegExp;
 }
 
-const EMPTY_METADATA = String.raw`apply.* \S*metadata\S* (null|dropped|\[\]|\{\}|""|\{"a":null\})`;
+const EMPTY_METADATA = String.raw`apply.* \S*metadata\S* (null|dropped|empty|\[\]|\{\}|""|\{"a":null\})`;
 
 /** Matches a history in which this was the last write that was stored before the present step. */
 function lastStored(step: string): RegExp {
@@ -41,8 +41,8 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason: "a strategic patch into a ControllerRevision's data is a bare 500 there",
     caseName: /^controllerrevision: strategic.* data\./,
-    aspects: ['code'],
-    reference: /^unable to find api field in struct RawExtension/,
+    aspects: ['code', 'events'],
+    reference: /^unable to find api field in struct RawExtension|^\(absent\)$/,
   },
   {
     reason: 'both reject an invalid Service, kube-apiserver first for its addresses',

@@ -26,18 +26,30 @@ const CONTROLLERS = ['api-services', 'definition-names', 'definition-removal'];
 export class ObservedServer implements Server {
   readonly connection: Connection;
   readonly audit: AuditLog;
+  readonly #endpoint: Endpoint;
   readonly #stop: () => Promise<unknown>;
   readonly #eventLogs = new Map<string, Promise<EventLog>>();
 
   constructor(endpoint: Endpoint, workspace: Workspace, stop = (): unknown => undefined) {
     this.connection = new Connection({ ...endpoint, token: USERS[0].name });
+    this.#endpoint = endpoint;
     this.audit = new AuditLog(join(workspace.directory, 'audit.log'));
     this.#stop = () => Promise.all([stop(), workspace.close()]);
   }
 
   async send(request: Request): Promise<Response> {
+    const isKnown = ALL_USERS.some(
+      ({ name }) => headersOf(request)['authorization'] === `Bearer ${name}`,
+    );
+    if (isKnown) return this.#sendOn(this.connection, request);
+    // kube-apiserver closes a connection after a failed authentication.
+    const own = new Connection(this.#endpoint, 1);
+    return this.#sendOn(own, request).finally(() => own.close());
+  }
+
+  async #sendOn(connection: Connection, request: Request): Promise<Response> {
     const { method, path, bytes = request.body } = request;
-    const sent = this.connection.request(method, path, headersOf(request), bytes);
+    const sent = connection.request(method, path, headersOf(request), bytes);
     const stream = await sent.catch((error: unknown) => {
       if (!String(error).includes('NGHTTP2_INTERNAL_ERROR')) throw error;
     });

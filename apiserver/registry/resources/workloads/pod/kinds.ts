@@ -64,10 +64,7 @@ export const podKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
   statusWarnings: (pod) => podStatusWarnings(gates, pod),
   gracePeriodSeconds,
   parts: { ephemeralcontainers: ephemeralContainersPart, resize: resizePart(gates) },
-  unownedFields: {
-    status: ['metadata.deletionTimestamp', 'metadata.ownerReferences'],
-    ...(!gates.isEnabled('EphemeralContainerOwners') && { ephemeralcontainers: ['spec'] }),
-  },
+  unownedFields: { status: ['metadata.deletionTimestamp', 'metadata.ownerReferences'] },
   selectableFields: [
     { ...pathField('spec.nodeName', { isIndexed: true }), isIndexedUpstream: true },
     pathField('spec.host', { path: 'spec.nodeName' }),

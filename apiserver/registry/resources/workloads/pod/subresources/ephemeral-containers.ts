@@ -2,7 +2,7 @@
 import { forbiddenField } from '../../../../../machinery/field-error';
 import { listAt, objectAt, objectsAt, textAt, valueAt } from '../../../../../machinery/fields';
 import { sameJson } from '../../../../../machinery/json';
-import { withIdentityOf } from '../../../../object-meta';
+import { withIdentityOf, withMetadata } from '../../../../object-meta';
 import type { ObjectPart } from '../../../../strategy';
 import { collect } from '../../../validation/check';
 import { isMirrorPod } from '../annotations';
@@ -14,7 +14,10 @@ export const ephemeralContainersPart: ObjectPart = {
   prepare(pod, old, context) {
     const ephemeralContainers = valueAt(pod, 'spec', 'ephemeralContainers');
     const spec = { ...objectAt(old, 'spec'), ephemeralContainers };
-    return dropGatedPodFields({ ...withIdentityOf(old, pod, context), spec }, old, context);
+    const written = context.gates.isEnabled('EphemeralContainerOwners')
+      ? withIdentityOf(old, pod, context)
+      : withMetadata(old, { uid: pod.metadata.uid, resourceVersion: undefined });
+    return dropGatedPodFields({ ...written, spec }, old, context);
   },
 
   errors(pod, old) {
