@@ -5,6 +5,7 @@
 import { execSync } from 'node:child_process';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { packageRoot } from '../../base/node/package-info';
+import { withNativeLibraries } from './native';
 import { selectShipped, type Bom } from './select';
 
 const SBOM_FILE = 'sbom.cdx.json';
@@ -37,7 +38,7 @@ const whole = execSync(
   'npm sbom --sbom-format=cyclonedx --package-lock-only --include=dev --include=optional',
   { encoding: 'utf8', maxBuffer: Infinity },
 );
-const bom = selectShipped(JSON.parse(whole) as Bom, {
+const shipped = selectShipped(JSON.parse(whole) as Bom, {
   name: lock.name,
   installed: installedPackages(lock),
   bundled: ['dist/bin/licenses.txt', 'dist/ui/licenses.txt'].flatMap((notice) =>
@@ -45,6 +46,7 @@ const bom = selectShipped(JSON.parse(whole) as Bom, {
   ),
   data: packagesIn('dist/api/NOTICE', /descriptions in (\S+) (\S+)\.$/gm),
 });
+const bom = withNativeLibraries(shipped, (path) => readFileSync(path, 'utf8'));
 // Tests pack in parallel, and none may read half a file.
 const temporary = `dist/.sbom-${process.pid}`;
 writeFileSync(temporary, `${JSON.stringify(bom, null, 2)}\n`);

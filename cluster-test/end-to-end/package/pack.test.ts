@@ -28,7 +28,12 @@ interface Manifest {
 interface Sbom {
   bomFormat: string;
   metadata: { component: Manifest };
-  components: (Manifest & { 'bom-ref': string; scope: string; properties: { name: string }[] })[];
+  components: (Manifest & {
+    'bom-ref': string;
+    purl: string;
+    scope: string;
+    properties: { name: string }[];
+  })[];
   dependencies: { ref: string; dependsOn: string[] }[];
 }
 
@@ -127,6 +132,7 @@ t.test('each package in base/bundled has its licence notice', (t) => {
 const sbom = JSON.parse(read('sbom.cdx.json')) as Sbom;
 const idOf = ({ name, version }: Manifest) => `${name}@${version}`;
 const manifestIn = (folder: string) => JSON.parse(read(join(folder, 'package.json'))) as Manifest;
+const NATIVE_LIBRARIES = ['leveldb@1.20', 'snappy@1.1.4'];
 const isBundled = ({ properties }: Sbom['components'][number]) =>
   properties.some(({ name }) => name === 'cdx:npm:package:bundled');
 
@@ -165,9 +171,23 @@ t.test('the SBOM marks as bundled exactly the packages that are in the packed fi
 
 t.test('the SBOM has the installed packages, and none that only development needs', (t) => {
   const bundled = sbom.components.filter(isBundled).map(idOf);
-  const expected = new Set([...installedPackages(), ...bundled]);
+  const expected = new Set([...installedPackages(), ...bundled, ...NATIVE_LIBRARIES]);
   t.strictSame(sbom.components.map(idOf).sort(), [...expected].sort());
   t.notMatch(read('sbom.cdx.json'), 'cdx:npm:package:development');
+  t.end();
+});
+
+t.test('the SBOM lists LevelDB and Snappy below classic-level', (t) => {
+  const host = idOf(manifestIn('node_modules/classic-level'));
+  const { dependsOn } = sbom.dependencies.find(({ ref }) => ref === host)!;
+  const native = sbom.components.filter(
+    (each) => dependsOn.includes(each['bom-ref']) && !each.purl.startsWith('pkg:npm/'),
+  );
+  t.strictSame(native.map(idOf), NATIVE_LIBRARIES);
+  t.strictSame(
+    native.map(({ purl }) => purl),
+    ['pkg:github/google/leveldb@v1.20', 'pkg:github/google/snappy@1.1.4'],
+  );
   t.end();
 });
 
