@@ -33,6 +33,7 @@ export const PROMISES: Readonly<Record<string, readonly string[]>> = {
   'a deterministic simulator': ['raft/test-support/random-schedule'],
   'a history checker': ['cluster-test/fault-injection/check/revision-order'],
   'bugs that the tests must find': ['cluster-test/mutants/mutants'],
+  'randomly generated bugs': ['tools/mutate/mutate'],
 
   'The API is that of Kubernetes': ['apiserver/kubernetes-versions'],
   validation: ['apiserver/registry/resources/validation/validation'],
