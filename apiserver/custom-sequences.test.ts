@@ -173,3 +173,18 @@ verdicts(
     return (await api.delete(DEFINITION)).text.includes('"deletionGracePeriodSeconds":0');
   },
 );
+
+for (const [kubernetesVersion, kubernetes] of [
+  ['1.34', 422],
+  ['1.36', 200],
+] as const) {
+  verdicts(
+    `an apply that empties a map which its manager still owns, in ${kubernetesVersion}`,
+    { kubernetes, options: { ...options, kubernetesVersion } },
+    async (api) => {
+      await define(api);
+      await api.apply(WIDGET, 'm', widget('a', { open: { a: 'b' } }));
+      return (await api.apply(WIDGET, 'm', widget('a', { open: {} }))).status;
+    },
+  );
+}

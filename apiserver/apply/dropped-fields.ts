@@ -41,16 +41,16 @@ export async function withoutDropped(
   );
   if (isNothing(dropped)) return merged;
   const own = await form.fromHub(merged);
-  const pruned = await form.toHub(removeFields(form.type, own, dropped));
+  const pruned = await form.toHub(removeFields(form.type, own, dropped, kind));
   let left = pruned;
   for (const [apiVersion, fields] of owned) {
     const other = apiVersion === previous.apiVersion ? undefined : kind.version(apiVersion);
     if (other !== undefined) left = await restored(other, { merged, left, fields });
   }
   if (left === pruned) return left;
-  // A restored list or map gets back its items that have no manager, such as the finalizer `orphan`.
+  // A restored list or map gets back its items without a manager, such as the finalizer `orphan`.
   const { removed } = compareObjects(form.type, own, await form.fromHub(left));
-  return form.toHub(removeFields(form.type, own, intersection(removed, dropped)));
+  return form.toHub(removeFields(form.type, own, intersection(removed, dropped), kind));
 }
 
 /** The pruned object, with the fields that are owned in another version restored. */

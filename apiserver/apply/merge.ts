@@ -78,36 +78,51 @@ function mergeItems(
   return merged;
 }
 
+/** What becomes of a map or list that is emptied but still owned. */
+export interface Pruning {
+  /** A map stays empty, and a list goes. By default both become null, which a schema may reject. */
+  readonly keepsEmptied?: boolean | undefined;
+}
+
 /** The object without the fields of a set and their descendants. */
-export function removeFields(type: MergeType, object: JsonObject, fields: FieldSet): JsonObject {
+export function removeFields(
+  type: MergeType,
+  object: JsonObject,
+  fields: FieldSet,
+  pruning: Pruning = {},
+): JsonObject {
   if (isNothing(fields) || type.map?.isAtomic !== false) return object;
   const kept: Record<string, Json> = {};
   for (const [name, value] of Object.entries(object)) {
     if (value === undefined) continue;
     const node = childOf(fields, `f:${name}`);
-    const left = remaining(fieldTypeOf(type.map, name), value, node);
+    const left = remaining(fieldTypeOf(type.map, name), value, node, pruning);
     if (left !== undefined) setField(kept, name, left);
   }
   return kept;
 }
 
-/**
- * What is left of a value; undefined if it is gone. A map or list that is emptied but still owned
- * becomes null, as in Kubernetes, where a CRD's schema may then reject it.
- */
-function remaining(type: MergeType, value: Json, node: FieldSet | undefined): Json | undefined {
+/** What is left of a value; undefined if it is gone. */
+function remaining(
+  type: MergeType,
+  value: Json,
+  node: FieldSet | undefined,
+  pruning: Pruning,
+): Json | undefined {
   if (node === undefined) return value;
   if (isMember(node)) return undefined;
+  const { keepsEmptied = false } = pruning;
   if (isJsonObject(value)) {
-    const kept = removeFields(type, value, node);
-    return Object.keys(kept).length === 0 ? null : kept;
+    const kept = removeFields(type, value, node, pruning);
+    return Object.keys(kept).length === 0 && !keepsEmptied ? null : kept;
   }
   if (!isJsonArray(value) || type.list?.isAtomic !== false) return value;
   const { list } = type;
   const left: Json[] = [];
   for (const { name, item } of namedItems(list, value)) {
-    const each = remaining(list.items, item, childOf(node, name));
+    const each = remaining(list.items, item, childOf(node, name), pruning);
     if (each !== undefined) left.push(each);
   }
-  return left.length === 0 ? null : left;
+  if (left.length > 0) return left;
+  return keepsEmptied ? undefined : null;
 }

@@ -2,6 +2,7 @@
 import { withoutFields } from '../machinery/fields';
 import { isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
+import type { Pruning } from './merge';
 import type { MergeType } from './merge-type';
 
 /** One version of a resource. The hub is the version in which objects are passed in. */
@@ -14,7 +15,7 @@ export interface VersionForm {
 }
 
 /** A resource, seen through the subresource that a request writes. */
-export interface OwnedKind {
+export interface OwnedKind extends Pruning {
   /** Looks up a version. For a removed one it throws, or returns undefined to drop its entries. */
   version(apiVersion: string): VersionForm | undefined;
   /** Whether an apply makes all of Kubernetes' conversions, and so fails if one of them does. */

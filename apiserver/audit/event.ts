@@ -15,7 +15,7 @@ export interface AuditFacts {
   readonly impersonatedUser: UserInfo | undefined;
   /** The name of a created object, which is not in the request's URL. */
   readonly createdName: string | undefined;
-  /** That of the decoded body. It completes what the URL says of the object. */
+  /** The decoded body's metadata, which completes what the URL says of the object. */
   readonly requestMetadata: JsonObject;
   readonly sourceIps: readonly string[];
   readonly userAgent: string | undefined;

@@ -1,6 +1,4 @@
-/** Go's `%q` and `%v`, with which Kubernetes' messages show names and values. */
-import { isJsonArray, isJsonObject, stringifyJson } from './json';
-import type { Json } from './object';
+/** Quotes a string as Go's `%q` does, which is how Kubernetes' messages show names and values. */
 
 const NEEDS_ESCAPE = /["\\]|[^ \p{L}\p{M}\p{N}\p{P}\p{S}]/gu;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = {
@@ -25,15 +23,4 @@ function hexEscape(character: string): string {
   const hex = code.toString(16);
   if (code < 0x80) return `x${hex.padStart(2, '0')}`;
   return code <= 0xffff ? `u${hex.padStart(4, '0')}` : `U${hex.padStart(8, '0')}`;
-}
-
-/** A JSON value as Go's `%v` prints it: `map[a:[1 <nil>]]`. */
-export function goPrint(value: Json | undefined): string {
-  if (value === null || value === undefined) return '<nil>';
-  if (isJsonArray(value)) return `[${value.map(goPrint).join(' ')}]`;
-  if (!isJsonObject(value)) return typeof value === 'string' ? value : stringifyJson(value);
-  const fields = Object.keys(value)
-    .sort()
-    .map((name) => `${name}:${goPrint(value[name])}`);
-  return `map[${fields.join(' ')}]`;
 }

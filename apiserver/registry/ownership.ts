@@ -77,6 +77,7 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
     },
     convertsAsKubernetes: versions.removed === 'fail',
     readsIgnoredFields: parts.failAsKubernetes && hasStatus && definition.conversion === undefined,
+    keepsEmptied: parts.types.gates.isEnabled('ApplyKeepsEmptiedMaps'),
     unowned: unownedFields[subresource],
     writes: (field) => field === 'metadata' || writesAll || (field === 'status') === isStatus,
   };
@@ -161,8 +162,8 @@ export function plainKind(
 }
 
 /**
- * {@link trackOwners} for an update. The fields that a part ignores get no manager, except on a test
- * server: Kubernetes gives them to the writer.
+ * {@link trackOwners} for an update. The fields that a part ignores get no manager, except on a
+ * test server: Kubernetes gives them to the writer.
  */
 export async function trackUpdateOwners(
   parts: StoreParts,

@@ -51,8 +51,8 @@ export function withReplicaOwners(
 /**
  * The object with the Scale's managers as those of its replicas. Kubernetes has two faults here,
  * which only a test server shares. A manager keeps the replicas while it owns any field of the
- * Scale. And an `Update` manager is not recognized in the Scale's version, so its replicas return as
- * a second entry, which the next write drops.
+ * Scale. And an `Update` manager is not recognized in the Scale's version, so its replicas return
+ * as a second entry, which the next write drops.
  */
 export function withScaleOwners(
   parts: StoreParts,

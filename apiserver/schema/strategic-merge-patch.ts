@@ -5,7 +5,7 @@
  * `$retainKeys`. k8s: apimachinery/pkg/util/strategicpatch.
  */
 import { withoutFields } from '../machinery/fields';
-import { goPrint } from '../machinery/go-quote';
+import { goPrint } from '../machinery/go-print';
 import { canonicalJson, isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
 import { setField } from '../../base/encoding/json-parser';
 import type { GroupVersionKind, Json, JsonObject } from '../machinery/object';

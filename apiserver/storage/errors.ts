@@ -33,7 +33,7 @@ export function continueExpired(position: ContinuePosition): ApiError {
 /** The most that kube-apiserver's etcd client sends in one message. */
 const ETCD_SEND_BYTES_MAX = 2 * 2 ** 20;
 
-/** kube-apiserver's failure for a value that is too large to store: the bare error of its client. */
+/** kube-apiserver's failure for a value that is too large to store: its client's bare error. */
 export function tooLargeForEtcd(bytes: number): ApiError {
   const message =
     bytes > ETCD_SEND_BYTES_MAX

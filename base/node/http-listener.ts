@@ -5,8 +5,8 @@
  */
 import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import { errorPage, pageAt, type WebPages } from '../http/pages';
-import { sendPage, type PageRequest } from '../http/send-page';
+import { errorPage, pageAt, type WebPages } from '../pages/pages';
+import { sendPage, type PageRequest } from '../pages/send-page';
 import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../socket-options';
 import { formatAddress, listenError, parseAddress } from './address';
 import type { ConnectionLimit } from './connection-limit';

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { WebPages } from '../../base/http/pages';
+import type { WebPages } from '../../base/pages/pages';
 import { realCredentials, servePage, type WebHandler } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';

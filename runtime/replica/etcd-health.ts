@@ -1,5 +1,5 @@
 /** etcd's `/health`, and the checks that etcd offers below `/livez` and `/readyz`. */
-import type { HttpAnswer } from '../../base/http/pages';
+import type { HttpAnswer } from '../../base/pages/pages';
 import { hasAlarm, isStoreError } from '../../store';
 import type { Replica } from '../../store/replica';
 

@@ -1,5 +1,5 @@
 /** A member's ports for health and metrics. During a slow start they open before its replica. */
-import type { WebPages } from '../../base/http/pages';
+import type { WebPages } from '../../base/pages/pages';
 import {
   startHttpListener,
   type ConnectionLimit,

@@ -9,7 +9,7 @@ import {
   type HealthPath,
   type HealthQuestion,
 } from '../../base/health';
-import { ONLY_GET, PLAIN_TEXT, type HttpAnswer, type WebPages } from '../../base/http/pages';
+import { ONLY_GET, PLAIN_TEXT, type HttpAnswer, type WebPages } from '../../base/pages/pages';
 import type { ReplicaFigures } from '../../store/replica';
 import { packageVersion } from '../../base/node/package-info';
 import {

@@ -5,7 +5,7 @@
  * until the replica has them, because clients wait on them (`held-connections.ts`).
  */
 import { healthAnswer, healthQuestion } from '../../base/health';
-import { errorPage, PLAIN_TEXT, type HttpAnswer } from '../../base/http/pages';
+import { errorPage, PLAIN_TEXT, type HttpAnswer } from '../../base/pages/pages';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';

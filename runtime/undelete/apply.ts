@@ -16,7 +16,7 @@ import type { Plan } from './plan';
 /** Why a planned write was not made. */
 type Refusal = 'changed' | 'leaseGone' | 'tooLarge' | 'forbidden';
 
-/** What became of a planned write. The last two are written, but lost a race that has no compare. */
+/** What became of a planned write. The last two are written, but lost a race without a compare. */
 export type Result = Refusal | 'restored' | 'overtaken' | 'leaseReplaced';
 
 export interface ApplyOptions {

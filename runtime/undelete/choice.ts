@@ -1,6 +1,6 @@
 /**
- * For a command without a selection: picks the deletion that is likely the accident, and says why it
- * might not be. A deletion counts in full until it is undone, so a repeat makes the same pick.
+ * For a command without a selection: picks the deletion that is likely the accident, and says why
+ * it might not be. A deletion counts in full until it is undone, so a repeat makes the same pick.
  */
 import {
   GAP_MAX,

@@ -17,7 +17,7 @@ export type Kinship = 'own' | 'foreign' | 'unknown';
 
 /** The running store. */
 export interface Relative {
-  /** It reads retained history too. */
+  /** The store with its retained history. */
   readonly pastKv: Pick<Kv, 'list' | 'currentRevision'>;
   readonly found: Survey;
   /** The range of the survey. */

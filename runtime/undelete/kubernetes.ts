@@ -16,7 +16,7 @@ export interface Scope {
   readonly crd?: string | undefined;
 }
 
-/** The Namespace or CustomResourceDefinition of a scope, whose deletion takes all its other keys. */
+/** The Namespace or CRD of a scope, whose deletion takes all its other keys. */
 export interface Parent {
   readonly key: string;
   /** For messages, such as `Namespace shop`. */

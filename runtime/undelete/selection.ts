@@ -17,7 +17,7 @@ export interface Source extends Circumstances {
   readonly found: Survey;
   /** The members' large deletes beyond this history, largest first. Undefined if none responded. */
   readonly compacted: readonly KnownDelete[] | undefined;
-  /** It is before `found.from` for a user whose permission is younger than the history. */
+  /** The history's start. A user with a younger permission sees it only from `found.from`. */
   readonly start: HistoryStart;
 }
 

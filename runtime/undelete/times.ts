@@ -24,7 +24,7 @@ export interface HistoryStart {
   readonly revision?: number | undefined;
   /** The time by which all earlier revisions were written. */
   readonly timeMs?: number | undefined;
-  /** It is later than the members' settings call for: by a defrag, the quota, or an absent member. */
+  /** Whether a defrag, the quota or an absent member makes the history shorter than configured. */
   readonly isShort: boolean;
 }
 

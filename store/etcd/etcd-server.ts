@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { hasCode } from '../../base/error';
-import type { WebPages } from '../../base/http/pages';
+import type { WebPages } from '../../base/pages/pages';
 import { Access } from './access';
 import { authCalls } from './services/auth-calls';
 import { clusterCalls } from './services/cluster-calls';

@@ -5,13 +5,18 @@ import {
   PLAIN_TEXT,
   type HttpAnswer,
   type WebPages,
-} from '../../base/http/pages';
+} from '../../base/pages/pages';
 import { ETCD_VERSION, type ServedMember } from './served-member';
 import { etcdMemberOf } from './services/cluster-calls';
 
 /** The paths by which etcd's members talk to each other. */
-const PEER_PROTOCOL =
-  /^\/(raft(\/snapshot|\/stream\/.*)?|leases(\/internal)?|members\/(hashkv|promote\/.*)|downgrade\/enabled)$/;
+const PEER_PATHS = [
+  'raft(/snapshot|/stream/.*)?',
+  'leases(/internal)?',
+  'members/(hashkv|promote/.*)',
+  'downgrade/enabled',
+];
+const PEER_PROTOCOL = new RegExp(`^/(${PEER_PATHS.join('|')})$`);
 
 const NOT_ETCD = errorPage(
   426,

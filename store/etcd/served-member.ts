@@ -1,5 +1,5 @@
 /** What the etcd services need from the replica that they serve. */
-import type { WebPages } from '../../base/http/pages';
+import type { WebPages } from '../../base/pages/pages';
 import type { Clock } from '../../base/ports/clock';
 import type { Credentials, JwtKey } from '../../base/ports/credentials';
 import type { Logger } from '../../base/ports/logger';

@@ -3,7 +3,8 @@
  * have this record, and releases up to 0.8.0 ignore it.
  *
  *   key    00 grants
- *   body   varint authRevision · varint otherRevision · varint grants · each: text id · varint revision
+ *   body   varint authRevision · varint otherRevision · varint grants
+ *          · each: text id · varint revision
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';

@@ -43,7 +43,8 @@ import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
 import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
-import { storedSchemaOf, Sweeper, type StoredPosition } from './sweep/sweeper';
+import { storedSchemaOf, type StoredPosition } from './sweep/stored-position';
+import { Sweeper } from './sweep/sweeper';
 
 /** The state of one replica. */
 export class StateStore {

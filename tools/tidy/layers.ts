@@ -7,6 +7,7 @@
 const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['base/node/', 2],
   ['base/http/', 2],
+  ['base/pages/', 2],
   ['base/arguments/', 2],
   ['base/tls/', 2],
   ['base/digest/', 2],

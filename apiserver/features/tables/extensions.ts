@@ -48,6 +48,8 @@ export const EXTENSION_CHANGES = {
   TerminatingCrdForbidsCreate: '1.34',
   /** A decoded custom resource has no `creationTimestamp: null` in its audit event. */
   CustomCreationTimeOmitted: '1.34',
+  /** A map that an apply empties stays empty, and does not become null. */
+  ApplyKeepsEmptiedMaps: '1.35',
   /** A webhook's `failurePolicy` applies to a patch that cannot be decoded. */
   UndecodablePatchFailsWebhook: '1.34',
   /** Warns of the names that are reserved for admission configurations in files. */

@@ -1,7 +1,7 @@
 /** The error for an object that does not fit its type depends on how the request produced it. */
 import { invalidField } from '../../machinery/field-error';
 import { textAt } from '../../machinery/fields';
-import { goPrint } from '../../machinery/go-quote';
+import { goPrint } from '../../machinery/go-print';
 import { stringifyJson } from '../../machinery/json';
 import type { GroupVersionKind, JsonObject } from '../../machinery/object';
 import { ApiError, badRequest, invalid } from '../../machinery/status';

@@ -28,7 +28,7 @@ t.test('a loop of deletes just before a range delete is not left out in silence'
   t.match(await s.run(YES), { missing: { count: 2 }, failure: `Pass --since ${from} ` });
 });
 
-t.test('nor are compacted deletes just before it, whoever knows of them', async (t) => {
+t.test('nor are compacted deletes just before it, whichever member knows of them', async (t) => {
   const s = await open(t);
   await s.fill(20);
   await s.kv.compact(await s.put('/other'));

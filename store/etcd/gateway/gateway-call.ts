@@ -1,6 +1,6 @@
 /** A call with JSON messages: a plain body for a unary response, one line each for a stream. */
 import type { Writable } from 'node:stream';
-import { sendPage } from '../../../base/http/send-page';
+import { sendPage } from '../../../base/pages/send-page';
 import type { Clock } from '../../../base/ports/clock';
 import {
   CallSignal,

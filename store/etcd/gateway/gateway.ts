@@ -8,8 +8,8 @@ import {
   routeOf,
   type PageTarget,
   type WebPages,
-} from '../../../base/http/pages';
-import { sendPage } from '../../../base/http/send-page';
+} from '../../../base/pages/pages';
+import { sendPage } from '../../../base/pages/send-page';
 import { GatewayCall, respondError, type GatewayCallOptions } from './gateway-call';
 import { RequestBody, type BodyLimits } from './request-body';
 import { GrpcError, type Implementation, type WebExchange } from '../grpc';

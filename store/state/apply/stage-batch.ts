@@ -11,7 +11,7 @@ import { DELETION_SCHEMA_VERSION, LATEST_SCHEMA_VERSION, StagedState } from '../
 import type { Configuration, Encoders } from '../../mvcc';
 import type { WriteId } from '../../write-id';
 import type { StateHashes } from '../integrity/state-hashes';
-import { putPosition, type StoredPosition } from '../sweep/sweeper';
+import { putPosition, type StoredPosition } from '../sweep/stored-position';
 import type { BatchResult, StateEntry } from './batch-result';
 import type { StoredState } from './command-source';
 import { NEEDS_NEXT_BATCH } from './engine-lag';

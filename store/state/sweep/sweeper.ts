@@ -16,18 +16,7 @@ import type { FaultPoint } from '../../../base/ports/fault-point';
 import type { KvEngine } from '../../engine';
 import { isCorruption, storeError } from '../../errors';
 import type { KeyRange, Revision } from '../../kv';
-import {
-  currentBounds,
-  DELETION_SCHEMA_VERSION,
-  META_KEYS,
-  putApplied,
-  putMetaCounter,
-  putSweeping,
-  RecordWriter,
-  SweepQueue,
-  type RecordSink,
-  type Sweep,
-} from '../../mvcc';
+import { currentBounds, putApplied, RecordWriter, SweepQueue, type Sweep } from '../../mvcc';
 import type { BatchLimits, StoreTuning } from '../../tuning';
 import type { ChoreQueue } from '../chore-queue';
 import type { BatchResult } from '../apply/batch-result';
@@ -37,15 +26,10 @@ import type { ReadView, ReadViews } from '../read/read-view';
 import type { Reclaimer } from '../reclaimer';
 import type { Retainer } from '../retained/retainer';
 import { logCrcSlice } from './log-crc-slice';
+import { putPosition, type StoredPosition } from './stored-position';
 import { copyObstacle, unsweptBytes } from './sweep-room';
 import { sweepSlice, type Slice, type SweepPosition } from './sweep-slice';
 import { SweptView } from './swept-view';
-
-/** The meta records that an apply or a slice may change. */
-export interface StoredPosition extends SweepPosition {
-  /** The replicated layout. */
-  readonly schema: number;
-}
 
 /** The parts of a state that its sweeper works on. */
 export interface SweeperOptions {
@@ -77,23 +61,6 @@ const RECORDS_PER_CHANGE = 4;
 
 /** A range that a sweep has passed, with the bytes that it removed there. */
 type Piece = KeyRange & { readonly bytes: number };
-
-/** The layout in `meta.schema`. */
-export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
-  return sweeps.staleCrcs === undefined ? schema : Math.max(schema, DELETION_SCHEMA_VERSION);
-}
-
-/** Writes the sweep position and the layout, as far as they have changed. */
-export function putPosition(
-  writer: RecordWriter,
-  sink: RecordSink,
-  before: StoredPosition,
-  after: StoredPosition,
-): void {
-  if (before.sweeps === after.sweeps && before.schema === after.schema) return;
-  putSweeping(writer, sink, after.sweeps, after.schema);
-  putMetaCounter(writer, sink, META_KEYS.schema, storedSchemaOf(after));
-}
 
 /** Runs the sweeps of one `StateStore`. */
 export class Sweeper {

@@ -5,7 +5,7 @@ import type { AllowedDifference } from '../compare';
 interface SequenceAllowance extends AllowedDifference {
   /** Applies only to a step that removes the object. */
   readonly isOnRemoval?: boolean;
-  /** Matches the steps so far: a line for each, with kube-apiserver's code and `stored` if it wrote. */
+  /** Matches the steps so far: each a line with kube-apiserver's code, and `stored` if it wrote. */
   readonly history?: RegExp;
 }
 

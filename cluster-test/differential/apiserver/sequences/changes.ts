@@ -55,7 +55,7 @@ const PARTS: Readonly<Record<string, readonly NamedMutation[]>> = {
 
 const KEPT_LABELS = / (dropped|null|empty|zero|changed)$/;
 
-/** These would address another object, or make this one the default of all sequences. */
+/** Fields that would address another object, or make this one the default of all sequences. */
 const FIXED_FIELDS = /^(apiVersion|kind|metadata|metadata\.name|globalDefault) /;
 
 const fieldChanges = new WeakMap<JsonObject, readonly NamedMutation[]>();

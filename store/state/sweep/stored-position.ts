@@ -1,0 +1,33 @@
+/** The position of the sweeps and the layout, which a batch of entries and a slice both write. */
+import {
+  DELETION_SCHEMA_VERSION,
+  META_KEYS,
+  putMetaCounter,
+  putSweeping,
+  type RecordSink,
+  type RecordWriter,
+} from '../../mvcc';
+import type { SweepPosition } from './sweep-slice';
+
+/** The meta records that an apply or a slice may change. */
+export interface StoredPosition extends SweepPosition {
+  /** The replicated layout. */
+  readonly schema: number;
+}
+
+/** The layout in `meta.schema`. */
+export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
+  return sweeps.staleCrcs === undefined ? schema : Math.max(schema, DELETION_SCHEMA_VERSION);
+}
+
+/** Writes the sweep position and the layout, as far as they have changed. */
+export function putPosition(
+  writer: RecordWriter,
+  sink: RecordSink,
+  before: StoredPosition,
+  after: StoredPosition,
+): void {
+  if (before.sweeps === after.sweeps && before.schema === after.schema) return;
+  putSweeping(writer, sink, after.sweeps, after.schema);
+  putMetaCounter(writer, sink, META_KEYS.schema, storedSchemaOf(after));
+}
