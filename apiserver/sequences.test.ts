@@ -44,7 +44,7 @@ verdicts(
     ),
   },
   async (api) => {
-    const { uid = '' } = (await api.post(MAPS, map())).json.metadata;
+    const { uid } = (await api.post(MAPS, map())).json.metadata;
     return (await api.put(`${MAPS}/a`, map({ uid: 'old' }))).json.message.replace(uid, 'new');
   },
 );

@@ -154,17 +154,26 @@ async function compareSequences(
   return results.some(({ findings }) => findings.some(isUnexplained)) ? 1 : 0;
 }
 
+function checkCounts(
+  options: Readonly<
+    Record<'cases', string> &
+      Partial<Record<'cel' | 'requests' | 'reads' | 'sequences', string | undefined>>
+  >,
+): void {
+  if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
+  for (const name of ['cel', 'requests', 'reads', 'sequences'] as const) {
+    if (!/^[1-9]\d*$/.test(options[name] ?? '1'))
+      throw new Error(`--${name} must be a positive number`);
+  }
+}
+
 async function main(): Promise<number> {
   const { values: options } = parseArgs({ options: OPTIONS });
   if (options.help) {
     console.log(USAGE);
     return 0;
   }
-  if (!/^\d+$/.test(options.cases)) throw new Error('--cases must be a whole number');
-  for (const name of ['cel', 'requests', 'reads', 'sequences'] as const) {
-    if (!/^[1-9]\d*$/.test(options[name] ?? '1'))
-      throw new Error(`--${name} must be a positive number`);
-  }
+  checkCounts(options);
   const pattern = new RegExp(options.grep);
   const binary = findReference(
     parseKubernetesVersion(options.against ?? referenceVersion() ?? '1.34'),

@@ -83,6 +83,7 @@ export function drawChange(
   const hasFields = !['scale', 'binding', 'token', 'eviction'].includes(subresource);
   if (!hasFields || others.length === 0 || chance(random, 40)) return random.pick(METADATA);
   // Most paths of a large manifest are deep, and the short ones are those that programs change.
-  const [first, second] = [random.pick(others), random.pick(others)];
+  const first = random.pick(others);
+  const second = random.pick(others);
   return first.path.length <= second.path.length ? first : second;
 }

@@ -25,7 +25,8 @@ export function compareSequence(
   const findings: Finding[] = [];
   const history: string[] = [];
   for (const [step, written] of sequence.steps.entries()) {
-    const [our, their] = [ours[step], theirs[step]];
+    const our = ours[step];
+    const their = theirs[step];
     if (our === undefined || their === undefined) continue;
     const call = written.kind === 'repeat' ? (sequence.steps[written.step] ?? written) : written;
     const caseName = `${sequence.target.name}: ${describeStep(call)}`;

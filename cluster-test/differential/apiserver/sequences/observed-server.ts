@@ -131,7 +131,11 @@ export async function observeKeelson(kubernetesVersion: string): Promise<Observe
   writeFileSync(join(workspace.directory, 'tokens.csv'), tokenFileText(ALL_USERS));
   const program = workspace.run(process.execPath, [
     join(packageRoot(), 'dist/bin/keelson.js'),
-    ...['up', '--memory', '--port=0', '--data-dir=data', '--token-file=tokens.csv'],
+    'up',
+    '--memory',
+    '--port=0',
+    '--data-dir=data',
+    '--token-file=tokens.csv',
     `--kubernetes-version=${kubernetesVersion}`,
     `--controllers=${CONTROLLERS.join()}`,
     '--enable-priority-and-fairness=false',

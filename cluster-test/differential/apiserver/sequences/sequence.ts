@@ -72,7 +72,9 @@ export function describeStep(step: SequenceStep): string {
     step.isForced ? 'forced' : '',
     step.isProtobuf ? 'protobuf' : '',
     step.isInOtherVersion ? 'other version' : '',
-    ...Object.entries({ ...options, ...headers }).map((pair) => pair.join('=')),
+    ...Object.entries({ ...options, ...headers }).map(
+      ([name, value]) => `${name}=${JSON.stringify(value)}`,
+    ),
   ]
     .filter((part) => part !== '')
     .join(', ');
