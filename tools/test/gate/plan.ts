@@ -1,9 +1,10 @@
 /**
  * Chooses the gate's test files for a commit, from their recorded times.
  *
- * The time that is left after the files that always run has two halves: one for the groups, and
- * one for the rotation. Each side is divided into parts that fit its half, and the commit's number
- * picks a part of each. The parts do not depend on what has changed, so every file gets its turn.
+ * The groups and the rotation share the time that is left after the files that always run, in
+ * proportion to their costs. Each side is divided into parts that fit its time, and the commit's
+ * number picks a part of each. The parts do not depend on what has changed, so every file gets its
+ * turn.
  * Time that is still left goes to further files of the due groups, and then of the rotation.
  */
 import { quickTests } from '../select';
@@ -76,13 +77,17 @@ export function planGate(
   const filesAt = (place: ReturnType<typeof placeOf>): string[] =>
     slow.filter((file) => (timings.has(file) ? placeOf(file) : 'always') === place);
   const always = filesAt('always');
-  const half = (budgetSeconds - totalOf([...quick, ...always], cost)) / 2;
+  const inGroups = GROUPS.flatMap(filesAt);
+  const inRotation = filesAt('rotation');
+  const secondsLeft = budgetSeconds - totalOf([...quick, ...always], cost);
+  const secondsFor = (side: readonly string[]): number =>
+    (secondsLeft * totalOf(side, cost)) / totalOf([...inGroups, ...inRotation], cost);
 
   const due = dueGroups(commit.changed);
   const dueFiles = due.flatMap(filesAt);
   const isDue = (file: string): boolean => dueFiles.includes(file);
-  const grouped = turnOf(partsOf(GROUPS.flatMap(filesAt), half, cost), commit);
-  const rotation = turnOf(partsOf(filesAt('rotation'), half, cost), commit);
+  const grouped = turnOf(partsOf(inGroups, secondsFor(inGroups), cost), commit);
+  const rotation = turnOf(partsOf(inRotation, secondsFor(inRotation), cost), commit);
   const chosen = [...grouped.own.filter(isDue), ...rotation.own];
   let seconds = totalOf([...quick, ...always, ...chosen], cost);
   for (const file of [...grouped.others.filter(isDue), ...rotation.others]) {
@@ -101,7 +106,7 @@ export function planGate(
     ...GROUPS.map((group) =>
       shareOf(group.name, filesAt(group), due.includes(group) ? grouped.turns : undefined),
     ),
-    shareOf('rotation', filesAt('rotation'), rotation.turns),
+    shareOf('rotation', inRotation, rotation.turns),
   ];
   return { quick, always, shares, seconds };
 }
