@@ -66,5 +66,6 @@ async function runCommands(
 ): Promise<void> {
   const lines = commands.flatMap((command) => [command, 'succeeded']);
   const script = ['. ./prelude.sh', `up_flags='${upFlags}'`, ...lines].join('\n');
-  await runIn(t, project, 'bash', '-c', script);
+  // With a socket as its input, bash reads ~/.bashrc, which may put programs before the stubs.
+  await runIn(t, project, 'bash', '--norc', '-c', script);
 }
