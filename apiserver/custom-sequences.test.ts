@@ -1,5 +1,5 @@
 /** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
-import { objectsAt } from './machinery/fields';
+import { objectsAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
 import type { TestApi } from './test-support/test-api';
 import { verdicts } from './test-support/verdict-pairs';
@@ -91,6 +91,16 @@ verdicts(
     await api.patch(`${DEFINITION}/status`, 'merge', { metadata: { labels: { a: 'b' } } });
     const { metadata } = (await api.delete(DEFINITION, { propagationPolicy: 'Orphan' })).json;
     return [metadata.labels, metadata.finalizers];
+  },
+);
+
+verdicts(
+  "a CRD's /status without versions keeps the storage version among the stored ones",
+  { kubernetes: { storedVersions: ['v1'] } },
+  async (api) => {
+    const { json } = await api.post(DEFINITIONS, widgets());
+    const { text } = await api.put(`${DEFINITION}/status`, { ...json, spec: {}, status: {} });
+    return { storedVersions: textsAt(JSON.parse(text) as Json, 'status', 'storedVersions') };
   },
 );
 

@@ -334,3 +334,15 @@ verdicts(
     return (await api.put(`${slices}/a`, slice)).json.metadata.generation;
   },
 );
+
+verdicts(
+  'duplicate owners are reported beside a stale uid',
+  { kubernetes: [409, true] },
+  async (api) => {
+    await api.post(MAPS, map());
+    const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' };
+    const stale = map({ uid: 'old', ownerReferences: [owner, owner] });
+    const { status, headers } = await api.put(`${MAPS}/a`, stale);
+    return [status, String(headers['warning']).includes('duplicate entries')];
+  },
+);

@@ -179,8 +179,8 @@ async function admittedProposal(
   let sent = proposed.object;
   const old = parts.definition.builtin?.stored.comparable(stored, sent) ?? stored;
   if (change.isPatch !== true) {
-    checkUid(parts, context, name, sent, old);
     sent = withUniqueOwners(sent, context.warn, 'request');
+    checkUid(parts, context, name, sent, old);
   }
   const owned =
     change.hasOwners === true

@@ -44,10 +44,10 @@ function recordStoredVersion(crd: KubernetesObject): KubernetesObject {
   return { ...crd, status: { ...status, storedVersions } };
 }
 
-const firstStoredVersion: Fill = (crd) =>
-  textsAt(crd, 'status', 'storedVersions').length === 0
-    ? recordStoredVersion(crd as KubernetesObject)
-    : crd;
+const withFirstStoredVersion = (crd: KubernetesObject): KubernetesObject =>
+  textsAt(crd, 'status', 'storedVersions').length === 0 ? recordStoredVersion(crd) : crd;
+
+const firstStoredVersion: Fill = (crd) => withFirstStoredVersion(crd as KubernetesObject);
 
 const conversionWebhook = all(
   misplaced('clientConfig', clientConfig, 'webhookClientConfig'),
@@ -143,12 +143,13 @@ export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
     ),
   ],
   unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
-  prepareForStatusUpdate: (crd, old, context) => ({
-    ...old,
-    // Kubernetes means to keep the metadata, and does not.
-    metadata: (failAsKubernetes ? crd : withIdentityOf(old, crd, context)).metadata,
-    status: crd['status'],
-  }),
+  prepareForStatusUpdate: (crd, old, context) =>
+    withFirstStoredVersion({
+      ...old,
+      // Kubernetes means to keep the metadata, and does not.
+      metadata: (failAsKubernetes ? crd : withIdentityOf(old, crd, context)).metadata,
+      status: crd['status'],
+    }),
   validate: (crd, old) => [
     ...definitionErrors(gates, crd, old),
     ...(failAsKubernetes ? selectableLayoutErrors(crd) : []),
