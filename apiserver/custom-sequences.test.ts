@@ -198,3 +198,15 @@ for (const [kubernetesVersion, kubernetes] of [
     },
   );
 }
+
+verdicts(
+  'a Scale without managers fails an apply before the configuration is checked',
+  { kubernetes: 500, durable: 400, options },
+  async (api) => {
+    await define(api);
+    await api.post(WIDGETS, widget('a'));
+    const metadata = { name: 'a', managedFields: [] };
+    const scale = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata };
+    return (await api.apply(`${WIDGET}/scale`, 'm', scale)).status;
+  },
+);

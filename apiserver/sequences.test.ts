@@ -346,3 +346,49 @@ verdicts(
     return [status, String(headers['warning']).includes('duplicate entries')];
   },
 );
+
+verdicts(
+  'an update of an object whose /status has stored invalid annotations',
+  { kubernetes: [422, 200], durable: [200, 200] },
+  async (api) => {
+    const label = async (path: string, annotations: Record<string, string>) => {
+      await api.patch(`${path}/status`, 'merge', { metadata: { annotations } });
+      return (await api.patch(path, 'merge', { metadata: { labels: { a: 'b' } } })).status;
+    };
+    await api.post(SERVICES, service());
+    await api.post(PODS, named({}, { spec: podSpec }));
+    const contradiction = {
+      'service.kubernetes.io/topology-mode': 'Disabled',
+      'service.kubernetes.io/topology-aware-hints': 'Auto',
+    };
+    return [
+      await label(`${SERVICES}/a`, contradiction),
+      await label(`${PODS}/a`, { 'controller.kubernetes.io/pod-deletion-cost': 'high' }),
+    ];
+  },
+);
+
+verdicts(
+  'a status that removes a ReplicationController shows no default labels',
+  { kubernetes: [200, undefined] },
+  async (api) => {
+    const template = { metadata: { labels: { a: 'b' } }, spec: podSpec };
+    await api.post(`${NS}/replicationcontrollers`, named(HOLD, { spec: { template } }));
+    await api.delete(`${NS}/replicationcontrollers/a`, { propagationPolicy: 'Background' });
+    const { status, json } = await api.put(`${NS}/replicationcontrollers/a/status`, named());
+    return [status, json.metadata.labels];
+  },
+);
+
+verdicts(
+  'releasing a field of an empty map is no conflict with the manager of the map',
+  { kubernetes: 200 },
+  async (api) => {
+    const path = '/apis/coordination.k8s.io/v1/namespaces/default/leases/a';
+    const lease = (rest = {}) =>
+      named({}, { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', ...rest });
+    await api.apply(path, 'a', lease({ spec: { holderIdentity: null } }));
+    await api.apply(path, 'b', lease({ spec: {} }));
+    return (await api.apply(path, 'a', lease())).status;
+  },
+);

@@ -2,6 +2,7 @@
  * Merges a configuration into an object (K55), and removes fields from it. Ownership is decided
  * elsewhere. Arguments are never mutated, and the result shares their unchanged parts.
  */
+import { isEmptyJson } from '../machinery/dropped-values';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { setField } from '../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../machinery/object';
@@ -111,6 +112,8 @@ function remaining(
 ): Json | undefined {
   if (node === undefined) return value;
   if (isMember(node)) return undefined;
+  // Only a removal empties a map or list. One that was empty before stays as it is.
+  if (isEmptyJson(value)) return value;
   const { keepsEmptied = false } = pruning;
   if (isJsonObject(value)) {
     const kept = removeFields(type, value, node, pruning);

@@ -47,6 +47,7 @@ export async function applyObject(
   const owner = { ...ownerOf(parts, context, 'Apply'), apiVersion: apiVersionOf(applied) };
   const problem = configurationProblem(form.type, configuration);
   const apply = async (old: KubernetesObject | undefined): Promise<Proposal> => {
+    if (isScale) checkScaleIsTracked(parts, old);
     check();
     if (problem !== undefined) {
       throw failure(
@@ -96,6 +97,23 @@ function isSameContent(a: KubernetesObject, b: KubernetesObject): boolean {
   return sameJson(withMetadata(a, unmanaged), withMetadata(b, unmanaged));
 }
 
+function unconverted(which: 'live' | 'new', scale: JsonObject): string {
+  return (
+    `failed to convert ${which} object (${labelOf(scale, SCALE_KIND)}) to proper version: ` +
+    'request to convert CR to an invalid group/version: autoscaling/v1'
+  );
+}
+
+/** Before it reads the configuration, Kubernetes fails on a custom Scale without managers. */
+function checkScaleIsTracked(
+  { definition, failAsKubernetes }: StoreParts,
+  scale: KubernetesObject | undefined,
+): void {
+  const isTracked = scale?.metadata['managedFields'] !== undefined;
+  if (isTracked || !failAsKubernetes || definition.custom === undefined) return;
+  throw failure(`failed to create manager for existing fields: ${unconverted('live', {})}`);
+}
+
 /** Kubernetes cannot convert the Scale of a custom resource, so only an idle apply succeeds. */
 async function applyToScale(
   { definition, failAsKubernetes }: StoreParts,
@@ -111,12 +129,6 @@ async function applyToScale(
     return serverSideApply({ ...request, configuration }, live);
   }
   if (definition.custom === undefined) return serverSideApply(request, live);
-  const unconverted = (which: string, object: JsonObject): string =>
-    `failed to convert ${which} object (${labelOf(object, SCALE_KIND)}) to proper version: ` +
-    'request to convert CR to an invalid group/version: autoscaling/v1';
-  if (live.metadata['managedFields'] === undefined) {
-    throw failure(`failed to create manager for existing fields: ${unconverted('live', {})}`);
-  }
   const merged = await serverSideApply(request, live);
   const content = ({ metadata, ...rest }: JsonObject): JsonObject => ({
     ...rest,

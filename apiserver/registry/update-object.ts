@@ -221,7 +221,7 @@ async function changed(
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
   rejectInvalid(parts, valid.metadata.name ?? '', [
-    ...updateErrors(definition, { object: valid, old, target: change.target }),
+    ...updateErrors(parts, { object: valid, old, target: change.target }),
     ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),
   ]);
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);

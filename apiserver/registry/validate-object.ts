@@ -27,7 +27,7 @@ export function createErrors(
 
 /** The errors that an update introduces. */
 export function updateErrors(
-  definition: ResourceDefinition,
+  { definition, failAsKubernetes }: StoreParts,
   update: BeforeUpdateInput,
 ): FieldErrors {
   const errors = allErrors(definition, update);
@@ -39,7 +39,8 @@ export function updateErrors(
     definition.custom === undefined
       ? allErrors(definition, { object: writtenBack(definition, old), old, target })
       : validateMetadata(definition, old).filter(isExcusable);
-  const excused = new Set(existing.map(identityOf));
+  const excusable = failAsKubernetes ? existing.filter(mayKubernetesExcuse) : existing;
+  const excused = new Set(excusable.map(identityOf));
   return errors.filter((error) => !excused.has(identityOf(error)));
 }
 
@@ -49,6 +50,11 @@ export function updateErrors(
  */
 export function isExcusable({ field }: FieldError): boolean {
   return !field.endsWith('metadata.labels');
+}
+
+/** A write to /status can store invalid metadata. Kubernetes then rejects every other update. */
+function mayKubernetesExcuse({ field }: FieldError): boolean {
+  return !field.startsWith('metadata.') || field.endsWith('/pod-deletion-cost]');
 }
 
 /** The object after a client has read it and sent it back, which conversion may not preserve. */

@@ -153,9 +153,11 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
     prepareForStatusUpdate(object, old, context) {
       const written = drop(withStatus(object, old, context), old, context);
       // The labels of a Job or ReplicationController default to those of the stored template.
-      const losesLabels =
-        written.metadata.labels === undefined && old.metadata.labels !== undefined;
-      return losesLabels ? ofObject(defaults)(written) : written;
+      // Kubernetes sets them when it reads the object, so not in one that this write removes.
+      const { labels, deletionTimestamp, finalizers = [] } = written.metadata;
+      const losesLabels = labels === undefined && old.metadata.labels !== undefined;
+      const isRemoved = deletionTimestamp !== undefined && finalizers.length === 0;
+      return losesLabels && !isRemoved ? ofObject(defaults)(written) : written;
     },
   });
 }
