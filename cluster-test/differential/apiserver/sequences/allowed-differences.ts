@@ -79,13 +79,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     at: /\.metadata\.(generation|resourceVersion)$|^\[0\]$/,
   },
   {
-    reason: 'keelson excuses an error that the stored object already has',
-    caseName: /^node/,
-    history: /swap\.capacity zero.* stored\n/,
-    aspects: ['code', 'events'],
-    at: /^200 for 422 metadata\.nodeSwapStatus|^\[0\]$/,
-  },
-  {
     reason: "keelson ignores a deletionTimestamp in a write to an APIService's status",
     caseName: /^apiservice: \w+ \/status.* metadata\.deletionTimestamp "/,
     aspects: ['code', 'events'],

@@ -43,33 +43,50 @@ export async function compareSequences(
   binary: ReferenceBinary,
   { seed, count, isWanted = () => true, cache, confirms = true }: SequenceOptions,
 ): Promise<readonly SequenceResult[]> {
-  const keelson = await observeKeelson(binary.version);
-  let reference: Reference | undefined;
-  try {
-    const targets = await loadTargets(
-      keelson,
-      featureGatesOf({ kubernetesVersion: binary.version }),
-    );
-    const servers = { keelson, reference: (reference = new Reference(binary, targets, cache)) };
-    const results = new Map<Sequence, SequenceResult>();
+  const results = new Map<Sequence, SequenceResult>();
+  await withServers(binary, cache, async (servers, targets) => {
     const sequences = generateSequences(seed, count, targets).filter(isWanted);
     await inParallel(sequences, SEQUENCES_AT_ONCE, async (sequence) => {
       results.set(sequence, await attempt(servers, sequence, 0));
     });
-    const differing = [...results.values()].filter(({ findings }) => findings.some(isUnexplained));
-    await inParallel(confirms ? differing : [], SEQUENCES_AT_ONCE / 5, async (first) => {
+  });
+  const differing = [...results.values()].filter(({ findings }) => findings.some(isUnexplained));
+  if (!confirms || differing.length === 0) return [...results.values()];
+  // The first attempt may have left an object that cannot be deleted, and that holds an address.
+  await withServers(binary, cache, (servers) =>
+    inParallel(differing, SEQUENCES_AT_ONCE / 5, async (first) => {
       const again = await attempt(servers, first.sequence, 1);
       const unconfirmed = again.findings.some(isUnexplained) ? [] : first.findings;
       results.set(first.sequence, { ...again, unconfirmed: unconfirmed.filter(isUnexplained) });
-    });
-    return [...results.values()];
+    }),
+  );
+  return [...results.values()];
+}
+
+interface Servers {
+  readonly keelson: ObservedServer;
+  readonly reference: Reference;
+}
+
+async function withServers(
+  binary: ReferenceBinary,
+  cache: string | undefined,
+  use: (servers: Servers, targets: readonly Target[]) => Promise<unknown>,
+): Promise<void> {
+  const keelson = await observeKeelson(binary.version);
+  let reference: Reference | undefined;
+  try {
+    const gates = featureGatesOf({ kubernetesVersion: binary.version });
+    const targets = await loadTargets(keelson, gates);
+    reference = new Reference(binary, targets, cache);
+    await use({ keelson, reference }, targets);
   } finally {
     await Promise.all([keelson.close(), reference?.close()]);
   }
 }
 
 async function attempt(
-  { keelson, reference }: { readonly keelson: ObservedServer; readonly reference: Reference },
+  { keelson, reference }: Servers,
   sequence: Sequence,
   number: number,
 ): Promise<SequenceResult> {
