@@ -64,9 +64,9 @@ t.test('it fails while the deletion goes on', async (t) => {
 
 t.test('a namespace returns whole from within its termination, also twice', async (t) => {
   const s = await open(t);
-  const [a, b, ca] = ['secrets/shop/a', 'secrets/shop/b', 'configmaps/shop/kube-root-ca.crt'].map(
-    (path) => `/registry/${path}`,
-  ) as [string, string, string];
+  const a = '/registry/secrets/shop/a';
+  const b = '/registry/secrets/shop/b';
+  const ca = '/registry/configmaps/shop/kube-root-ca.crt';
   for (const key of [NAMESPACE, a, b, ca]) await s.put(key, object(key));
   const deleteNamespace = async () => {
     const marked = await s.put(NAMESPACE, terminating(NAMESPACE));

@@ -112,10 +112,8 @@ for (const hasTls of [false, true]) {
       }
       t.notMatch(lines.join('\n'), /differs|bootstrap|rejected/);
 
-      const [ca, cert, key] = ['ca', 'cert', 'key'].map((name) => join(root, name));
-      const security = hasTls
-        ? { ca: ca!, cert: cert!, key: key!, peerName: 'store' }
-        : { insecurePlaintext: true };
+      const files = { ca: join(root, 'ca'), cert: join(root, 'cert'), key: join(root, 'key') };
+      const security = hasTls ? { ...files, peerName: 'store' } : { insecurePlaintext: true };
       const target = { ...security, endpoints: Object.values(members) };
       await using guest = connectStore(target);
       if (hasUsers) {
