@@ -392,3 +392,22 @@ verdicts(
     return (await api.apply(path, 'a', lease())).status;
   },
 );
+
+verdicts(
+  "an update fails on a Service's addresses and node ports before its other fields",
+  {
+    kubernetes: [['spec.ipFamilyPolicy'], 'duplicate nodePort: {TCP 30001}'],
+    durable: [
+      ['metadata.uid', 'spec.ipFamilyPolicy'],
+      'Service "a" is invalid: spec.ports[1].nodePort: Duplicate value: 30001',
+    ],
+  },
+  async (api) => {
+    const port = (port: number) => ({ name: `p${port}`, port, nodePort: 30_001 });
+    await api.post(SERVICES, named({}, { spec: { type: 'NodePort', ports: [port(80)] } }));
+    const patch = async (body: object) => (await api.patch(`${SERVICES}/a`, 'merge', body)).json;
+    const stale = await patch({ metadata: { uid: 'old' }, spec: { ipFamilyPolicy: 'Other' } });
+    const repeated = await patch({ spec: { ports: [port(80), port(81)] } });
+    return [stale.details.causes.map(({ field }) => field), repeated.message];
+  },
+);

@@ -126,6 +126,8 @@ export interface Strategy {
   validateDocument(document: JsonObject, old: KubernetesObject): readonly FieldError[];
   /** What is wrong with a new object that gets no addresses, since /status creates it. */
   unallocatedErrors(object: KubernetesObject): readonly FieldError[];
+  /** Throws what Kubernetes finds before it validates an update, while it allocates addresses. */
+  checkAllocatable(object: KubernetesObject, old: KubernetesObject): void;
   /** Warnings for the client about an object that is accepted. */
   warnings(object: KubernetesObject, old?: KubernetesObject): readonly string[];
   /** Warnings about a write through /status. */
@@ -176,6 +178,7 @@ const commonStrategy: Strategy = {
   validateUpdate: () => [],
   validateDocument: () => [],
   unallocatedErrors: () => [],
+  checkAllocatable: () => undefined,
   validateStatusUpdate: () => [],
   warnings: () => [],
   statusWarnings: () => [],

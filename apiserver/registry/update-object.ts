@@ -220,6 +220,9 @@ async function changed(
   const hidden = spelled ? hiddenChange(definition, change, spelled, prepared) : 'none';
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
+  if (failAsKubernetes && change.target === 'object') {
+    definition.strategy.checkAllocatable(valid, old);
+  }
   rejectInvalid(parts, valid.metadata.name ?? '', [
     ...updateErrors(parts, { object: valid, old, target: change.target }),
     ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),

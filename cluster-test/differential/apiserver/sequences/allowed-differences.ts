@@ -128,9 +128,9 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     at: /managedFields\.(\(\w+ Apply .*\)\.time|order)$/,
   },
   {
-    reason: 'an idle write is stored once there, after an apply that stored empty metadata',
+    reason: 'an idle write is stored once there, after an apply that stored an empty field',
     caseName: /^(widget|gadget|crate|barrel)/,
-    history: lastStored(`${EMPTY_METADATA}.*`),
+    history: lastStored(`(${EMPTY_METADATA}|apply /status.* status null).*`),
     ...ONLY_THE_REVISION,
   },
   {
@@ -152,7 +152,7 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason: 'a second apply of a list item without its key removes it there',
     caseName: /: apply .*\.\d+( empty|\.type (dropped|null))/,
-    aspects: ['body', 'events'],
+    aspects: ['body', 'events', 'audit'],
     history: /^apply .*\.\d+( empty|\.type (dropped|null)).* stored\n/m,
     at: /conditions$|resourceVersion$|\.time$|^\[0\]$/,
   },

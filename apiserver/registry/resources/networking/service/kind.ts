@@ -19,6 +19,7 @@ import {
   when,
 } from '../../validation/check';
 import { ingressPoint, ingressPoints, loadBalancerWarnings } from '../load-balancer';
+import { checkAllocatable } from './allocatable';
 import { serviceDefaults } from './defaults';
 import { servicePrinter } from './printer';
 import { updatedService } from './update';
@@ -85,6 +86,7 @@ export const serviceKind: GatedKind = (gates) => ({
   warnings: (service) => serviceWarnings(service, gates),
   validate: serviceValidation(gates),
   unallocatedErrors,
+  checkAllocatable: (service, old) => checkAllocatable(gates, service, old),
   statusWarnings: (service) => loadBalancerWarnings(service, gates),
   selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
   printer: servicePrinter,
