@@ -411,3 +411,20 @@ verdicts(
     return [stale.details.causes.map(({ field }) => field), repeated.message];
   },
 );
+
+for (const [kubernetesVersion, kubernetes] of [
+  ['1.34', 422],
+  ['1.36', 200],
+] as const) {
+  verdicts(
+    `a second apply of a StorageClass with empty parameters in ${kubernetesVersion}`,
+    { kubernetes, durable: 200, options: { kubernetesVersion } },
+    async (api) => {
+      const path = '/apis/storage.k8s.io/v1/storageclasses/a';
+      const kind = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' };
+      const storageClass = named({}, { ...kind, provisioner: 'p', parameters: {} });
+      await api.apply(path, 'm', storageClass);
+      return (await api.apply(path, 'm', storageClass)).status;
+    },
+  );
+}

@@ -1,9 +1,15 @@
 /** StorageClasses and VolumeAttributesClasses (k8s: storage/validation). */
-import { duplicateField, invalidField, tooLongField } from '../../../machinery/field-error';
+import {
+  duplicateField,
+  forbiddenField,
+  invalidField,
+  tooLongField,
+} from '../../../machinery/field-error';
 import type { FieldName } from '../../../machinery/field-names';
 import { isTrueAt, listAt, textAt, textsAt } from '../../../machinery/fields';
-import { canonicalJson } from '../../../machinery/json';
+import { canonicalJson, sameJson } from '../../../machinery/json';
 import type { TablePrinter } from '../../../machinery/table';
+import type { Strategy } from '../../strategy';
 import type { BuiltinKind, GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { ageColumn, ageOf, column, nameColumn, printer } from '../printers/columns';
@@ -108,6 +114,12 @@ function updatesForbidden(...names: readonly FieldName[]): ChangeCheck {
   );
 }
 
+/** Kubernetes' handwritten check counts an empty map in place of an absent one as a change. */
+const spelledParameters: Strategy['validateDocument'] = (document, old) =>
+  old['parameters'] === undefined && sameJson(document['parameters'], {})
+    ? [forbiddenField('parameters', 'updates to parameters are forbidden.')]
+    : [];
+
 /** Describes StorageClasses. */
 export const storageClassKind: GatedKind = (gates) => ({
   group: 'storage.k8s.io',
@@ -124,6 +136,7 @@ export const storageClassKind: GatedKind = (gates) => ({
       allowedTopologies: all(each(topologyTerm), distinctTerms),
     }),
   ),
+  validateDocument: gates.isEnabled('DeclarativeClassValidation') ? () => [] : spelledParameters,
   validateUpdate: allChanges(
     (gates.isEnabled('DeclarativeClassValidation') ? immutable : updatesForbidden)(
       'parameters',

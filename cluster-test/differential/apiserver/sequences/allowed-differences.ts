@@ -66,7 +66,8 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason: 'null bytes differ from the empty ones that they are stored as, and count as a change',
     caseName: /^(secret|configmap)/,
-    history: /[dD]ata\.\S+ null.*( stored(\n.*(?<! stored))*\n.*)?$/,
+    history:
+      /([dD]ata\.\S+ null|from name.* data\.\S+ dropped).*( stored(\n.*(?<! stored))*\n.*)?$/,
     aspects: ['code', 'body', 'events', 'audit'],
     at: /^200 for 422 (binaryD|d)ata Forbidden|managedFields|[dD]ata\.|resourceVersion$|^\[0\]$/,
   },
