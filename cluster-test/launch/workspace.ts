@@ -74,6 +74,11 @@ export class Program {
     return this.#child.pid;
   }
 
+  /** All that it has written to its standard error. */
+  get log(): string {
+    return readFileSync(this.#spec.logFile, 'utf8');
+  }
+
   /** Starts it again with the same flags. */
   start(): void {
     this.#child = this.#spawn();
@@ -109,7 +114,7 @@ export class Program {
   }
 
   #logTail(): string {
-    return readFileSync(this.#spec.logFile, 'utf8').slice(-LOG_TAIL_LENGTH);
+    return this.log.slice(-LOG_TAIL_LENGTH);
   }
 
   #spawn(): ChildProcess {

@@ -3,6 +3,9 @@
  * Method: after each replacement the new member leads, and in a long run every member in turn.
  * Current clients record a history, and the release's API server stays up as an old client.
  * With `--hold-format`, the upgrade of all members is then undone.
+ *
+ * `KEELSON_UPGRADE_MIB=420` adds a cluster with TLS and that much data, which goes from the last
+ * release up, back and up again. `--grep TLS` runs only that.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -13,7 +16,14 @@ import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../launch/process-cluster';
 import { outputOf, startUpgraded } from './command';
-import { ALL_RELEASES, releasedCommand, whyUnavailable, type Release } from './release';
+import { upAndBack } from './large-store/up-and-back';
+import {
+  ALL_RELEASES,
+  LAST_RELEASE,
+  releasedCommand,
+  whyUnavailable,
+  type Release,
+} from './release';
 
 /** The format that a cluster of each release reaches. */
 const FORMATS: Readonly<Record<Release, number>> = {
@@ -37,6 +47,14 @@ for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-2)) {
     undoUpgrade(t, release),
   );
 }
+
+const largeMib = process.env['KEELSON_UPGRADE_MIB'];
+
+t.test(
+  `a large store with TLS goes up from ${LAST_RELEASE}, back and up again`,
+  { skip: largeMib === undefined ? 'set KEELSON_UPGRADE_MIB' : whyUnavailable(LAST_RELEASE) },
+  (t) => upAndBack(t, LAST_RELEASE, Number(largeMib)),
+);
 
 async function upgradeUnderWrites(t: Test, release: Release): Promise<void> {
   const old = releasedCommand(release);

@@ -8,6 +8,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { RealClock, systemRandom } from '../../../base/node';
 import type { Random } from '../../../base/ports/random';
 import { openStoreAccess } from '../../../runtime/client/store-access';
+import type { StoreOptions } from '../../../runtime/options';
 import { isStoreError, type KeyRange, type KeyValue, type Revision } from '../../../store';
 import { createKvClient, type KvClient } from '../../../store/wire';
 import type {
@@ -23,14 +24,15 @@ const PREFIX = '/load/';
 const EVERYTHING: KeyRange = { start: new Uint8Array([0]), end: undefined };
 
 /** The cluster to load, and the numbers of clients. */
-export interface KvLoadOptions {
-  readonly dataDir: string;
+export interface KvLoadOptions extends StoreOptions {
   readonly writers: number;
   readonly readers: number;
   /** Chooses keys and operations. */
   readonly random: Random;
   /** Appended to every value to make it larger. */
   readonly padding?: string;
+  /** How the history records a value, by default as text. It must not change the load's own. */
+  readonly describe?: (value: Uint8Array) => string;
 }
 
 /** Load on a store, from construction until {@link KvLoad.stop}. */
@@ -54,12 +56,14 @@ export class KvLoad {
     this.#watching = this.#watch(this.client());
   }
 
-  /** Creates another store client, which is closed with the load. */
-  client(): KvClient {
-    const { network, endpoints } = openStoreAccess({ dataDir: this.#options.dataDir });
+  /** Creates another store client, which is closed with the load. It may be tied to one member. */
+  client(only?: string): KvClient {
+    const { network, endpoints: all } = openStoreAccess(this.#options);
+    const endpoints = only === undefined ? all : [only];
+    const followsMembers = only === undefined;
     const { random } = systemRandom();
     const clock = new RealClock();
-    const client = createKvClient({ network, endpoints, random, clock, followsMembers: true });
+    const client = createKvClient({ network, endpoints, random, clock, followsMembers });
     this.#clients.push(client);
     return client;
   }
@@ -73,23 +77,42 @@ export class KvLoad {
   async stop(): Promise<History> {
     this.#isRunning = false;
     await Promise.all(this.#lanes);
-    const last = await this.client().currentRevision();
-    const deadline = Date.now() + 30_000;
-    while ((this.events.at(-1)?.revision ?? 1) < last && Date.now() < deadline) {
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+    const last = await this.#awaitWatch();
     this.#watchEnd.abort();
     await this.#watching;
     // API servers keep writing (their leases, for example), so cut the history at one revision.
     const events = this.events.filter(({ revision }) => revision <= last);
     const { writes, reads } = this;
-    return { writes, reads, events, finalStates: [await this.#everything(last)] };
+    return { writes, reads, events, finalStates: [await this.#everything(this.client(), last)] };
+  }
+
+  /** The history until now, with the state that each of these members has. The load goes on. */
+  async historySoFar(endpoints: readonly string[]): Promise<History> {
+    const writes = [...this.writes];
+    const reads = [...this.reads];
+    const last = await this.#awaitWatch();
+    const events = this.events.filter(({ revision }) => revision <= last);
+    const finalStates: Map<string, KeyState>[] = [];
+    for (const endpoint of endpoints) {
+      finalStates.push(await this.#everything(this.client(endpoint), last));
+    }
+    return { writes, reads, events, finalStates };
   }
 
   close(): void {
     this.#isRunning = false;
     this.#watchEnd.abort();
     for (const client of this.#clients) client.close();
+  }
+
+  /** Resolves with the current revision once the watch has reached it, or has had its time. */
+  async #awaitWatch(): Promise<Revision> {
+    const last = await this.client().currentRevision();
+    const deadline = Date.now() + 30_000;
+    while ((this.events.at(-1)?.revision ?? 1) < last && Date.now() < deadline) {
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+    return last;
   }
 
   async #write(name: string, client: KvClient): Promise<void> {
@@ -154,7 +177,7 @@ export class KvLoad {
       const startMs = performance.now();
       try {
         const { revision, keyValue } = await client.get(utf8(key));
-        const found = keyValue === undefined ? undefined : stateOf(keyValue);
+        const found = keyValue === undefined ? undefined : this.#stateOf(keyValue);
         this.reads.push({ key, startMs, endMs: performance.now(), revision, found });
       } catch (error) {
         this.#outcomeOf(error);
@@ -173,8 +196,8 @@ export class KvLoad {
             kind,
             key: fromUtf8(keyValue.key),
             revision: keyValue.modRevision,
-            state: kind === 'put' ? stateOf(keyValue) : undefined,
-            previous: previous === undefined ? undefined : stateOf(previous),
+            state: kind === 'put' ? this.#stateOf(keyValue) : undefined,
+            previous: previous === undefined ? undefined : this.#stateOf(previous),
           });
         }
       }
@@ -183,13 +206,13 @@ export class KvLoad {
     }
   }
 
-  async #everything(revision: Revision): Promise<Map<string, KeyState>> {
-    const client = this.client();
+  async #everything(client: KvClient, revision: Revision): Promise<Map<string, KeyState>> {
     const all = new Map<string, KeyState>();
     let { start } = EVERYTHING;
     for (;;) {
       const page = await client.list({ start, end: undefined }, { revision });
-      for (const keyValue of page.keyValues) all.set(fromUtf8(keyValue.key), stateOf(keyValue));
+      for (const keyValue of page.keyValues)
+        all.set(fromUtf8(keyValue.key), this.#stateOf(keyValue));
       const last = page.keyValues.at(-1);
       if (!page.more || last === undefined) return all;
       start = keyAfter(last.key);
@@ -201,9 +224,10 @@ export class KvLoad {
     else if (!error.retriable) this.problems.push(`a client was told: ${error.message}`);
     return isStoreError(error) && error.outcome === 'none' ? 'refused' : 'unknown';
   }
-}
 
-function stateOf(keyValue: KeyValue): KeyState {
-  const { createRevision, modRevision, version } = keyValue;
-  return { value: fromUtf8(keyValue.value), createRevision, modRevision, version };
+  #stateOf(keyValue: KeyValue): KeyState {
+    const { describe = fromUtf8 } = this.#options;
+    const { value, createRevision, modRevision, version } = keyValue;
+    return { value: describe(value), createRevision, modRevision, version };
+  }
 }

@@ -46,6 +46,11 @@ export class RollingMember {
     };
   }
 
+  /** What it has logged since its last start. */
+  get log(): string {
+    return this.#program?.log ?? '';
+  }
+
   /** Stops it with SIGTERM if it runs, and resolves once it is healthy with the changed flags. */
   async restart(changes: Flags = {}, command = KEELSON): Promise<void> {
     await this.stop();

@@ -59,6 +59,11 @@ export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
     why: 'Reaching the limit of 500 clock steps takes longer than the rest of the file.',
   },
   {
+    path: 'cluster-test/upgrade/rolling.long.test.ts',
+    says: 'set KEELSON_UPGRADE_MIB',
+    why: 'The large store takes minutes and gigabytes of disk, so it runs before a release.',
+  },
+  {
     path: 'apiserver/schema/protobuf/protobuf.test.ts',
     says: 'set KEELSON_API_FIXTURES',
     why: "The fixtures are in Kubernetes' source, which CI does not have.",

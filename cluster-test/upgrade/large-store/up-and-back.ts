@@ -1,0 +1,230 @@
+/**
+ * Goal: a large store with TLS loses nothing in a held upgrade, the way back, and a final upgrade.
+ * Method: the steps of docs/upgrading.md, under writes, reads and a watch. Each member leads after
+ * its replacement. On the way up and on the way back, the first member is away for so long that it
+ * needs a snapshot from the other release. After each direction, every member's keys are compared
+ * with the clients' history.
+ */
+import type { Test } from 'tap';
+import { SeededRandom } from '../../../base/ports/random';
+import type { StoreClient } from '../../../runtime/store-entry';
+import { KvLoad } from '../../end-to-end/commands/kv-load';
+import { KEELSON, type RollingMember } from '../../end-to-end/etcd-users/rolling-members';
+import { judgeRevisionOrder } from '../../fault-injection/check';
+import { eventually } from '../../launch/process-cluster';
+import { Workspace } from '../../launch/workspace';
+import { outputOf } from '../command';
+import { releasedCommand, type Release } from '../release';
+import { Bulk, describeValue } from './bulk';
+import {
+  DELETED,
+  expectKept,
+  expectRestored,
+  leaveKeepsake,
+  planOf,
+  planUndelete,
+  undelete,
+  type Keepsake,
+  type Undeleter,
+} from './keepsakes';
+import { SecureCluster, type Identity } from './secure-cluster';
+
+const MIB = 2 ** 20;
+const FLAGS = {
+  // A quarter of the quota must hold all overwritten bulk, or the retained deletions give way.
+  'quota-backend-bytes': String(8_192 * MIB),
+  'retained-log-bytes': String(16 * MIB),
+} as const;
+/** Exceeds the retained log together with the WAL that a member keeps anyway. */
+const MISSED_MIB = 160;
+const RENEWED_TTL_SECONDS = 60;
+const SNAPSHOT_MS_MAX = 300_000;
+
+/** The replacement of all members. */
+interface Direction {
+  readonly name: string;
+  readonly command: string;
+  readonly holdsFormat: boolean;
+  readonly needsSnapshot: boolean;
+}
+
+/** The cluster, and all that its clients expect of it. */
+interface Scene {
+  readonly cluster: SecureCluster;
+  readonly store: StoreClient;
+  readonly load: KvLoad;
+  readonly bulk: Bulk;
+  readonly mib: number;
+  readonly keepsakes: Keepsake[];
+}
+
+/** Runs the test with `mib` MiB of values. */
+export async function upAndBack(t: Test, release: Release, mib: number): Promise<void> {
+  const old = releasedCommand(release);
+  const scene = await startScene(t, old, mib);
+  const { cluster, store, load, keepsakes } = scene;
+  const lease = await store.lease(RENEWED_TTL_SECONDS);
+  const early = await cluster.addUser('early', DELETED);
+  const beforeDeletions = new Date().toISOString();
+  await addKeepsake(scene, 'founded');
+
+  await go(t, scene, { name: 'up', command: KEELSON, holdsFormat: true, needsSnapshot: true });
+  const upgraded = await addKeepsake(scene, 'upgraded');
+  await expectPlan(t, undeleter(cluster, KEELSON, early), upgraded, 'an earlier user');
+
+  await go(t, scene, { name: 'back', command: old, holdsFormat: false, needsSnapshot: true });
+  const returned = await addKeepsake(scene, 'returned');
+  // The old release may grant this without updating the record `grants`.
+  const late = await cluster.addUser('late', DELETED);
+
+  await go(t, scene, {
+    name: 'up-again',
+    command: KEELSON,
+    holdsFormat: false,
+    needsSnapshot: false,
+  });
+  // The checker would take a restored value for a write that took effect twice.
+  t.strictSame(
+    judgeRevisionOrder(await load.stop()).slice(0, 20),
+    [],
+    'the history is linearizable',
+  );
+  t.strictSame(load.problems, [], 'clients saw only retriable errors');
+
+  for (const keepsake of [upgraded, returned]) {
+    const { exitCode, stdout, stderr } = await planUndelete(
+      undeleter(cluster, KEELSON, late),
+      keepsake,
+    );
+    t.equal(exitCode, 1, `${keepsake.name}: a later user gets no plan`);
+    t.match(stdout + stderr, /compacted/, `${keepsake.name}: that user's history is compacted`);
+  }
+  const since = [`--prefix=${DELETED}`, `--since=${beforeDeletions}`, '--yes'];
+  const restore = await undelete(undeleter(cluster, KEELSON), ...since);
+  t.equal(restore.exitCode, 0, 'undelete reaches back to a time before the first upgrade', restore);
+  for (const keepsake of keepsakes) await expectRestored(t, store, keepsake);
+  t.notOk(lease.signal.aborted, 'a lease was renewed throughout');
+  await lease.revoke();
+
+  for (const member of cluster.members) await member.stop();
+  for (const { name, dataDir } of cluster.members) {
+    await t.resolves(outputOf(KEELSON, 'verify', dataDir), `the files of ${name} are sound`);
+  }
+}
+
+/** Founds a cluster of the old release, and fills it under the load. */
+async function startScene(t: Test, command: string, mib: number): Promise<Scene> {
+  const workspace = new Workspace('large-upgrade');
+  t.teardown(() => workspace.close());
+  const cluster = await SecureCluster.start(workspace, command, FLAGS);
+  const store = cluster.connect();
+  t.teardown(() => store.close());
+  const load = new KvLoad({
+    dataDir: workspace.directory,
+    endpoints: cluster.endpoints,
+    ...cluster.root,
+    writers: 2,
+    readers: 1,
+    random: new SeededRandom('large'),
+    describe: describeValue,
+  });
+  t.teardown(() => load.close());
+  const bulk = new Bulk(store, mib);
+  await bulk.write(mib);
+  return { cluster, store, load, bulk, mib, keepsakes: [] };
+}
+
+/** Leaves a keepsake, and compacts its history. */
+async function addKeepsake({ store, load, keepsakes }: Scene, name: string): Promise<Keepsake> {
+  const keepsake = await leaveKeepsake(store, name);
+  keepsakes.push(keepsake);
+  // A compaction keeps the changes of its own revision, and ends a watch that is behind it.
+  const revision = keepsake.deletedRevision + 1;
+  await eventually('the watch passes the deletion', () => {
+    return (load.events.at(-1)?.revision ?? 0) > revision;
+  });
+  await store.compact(revision);
+  return keepsake;
+}
+
+/** Replaces one member after the other, and then checks everything. */
+async function go(t: Test, scene: Scene, direction: Direction): Promise<void> {
+  const { cluster, load, bulk } = scene;
+  const { name, command, holdsFormat, needsSnapshot } = direction;
+  for (const [index, member] of cluster.members.entries()) {
+    const isLeftBehind = needsSnapshot && index === 0;
+    await member.stop();
+    if (isLeftBehind) await bulk.write(MISSED_MIB);
+    await moreWrites(load);
+    await member.restart({ 'hold-format': holdsFormat ? 'true' : '' }, command);
+    if (isLeftBehind) {
+      await awaitSnapshot(member);
+      t.pass(`${name}: ${member.name} has verified a snapshot from the other release`);
+    }
+    // The other release still leads, so it grants a lease that this one must end.
+    if (index === 0) await addKeepsake(scene, `mixed-${name}`);
+    await cluster.makeLeader(member);
+    await moreWrites(load);
+  }
+  await expectData(t, scene, direction);
+  for (const keepsake of scene.keepsakes) {
+    await expectKept(t, scene.store, keepsake);
+    await expectPlan(t, undeleter(cluster, command), keepsake, 'root');
+  }
+}
+
+async function moreWrites(load: KvLoad): Promise<void> {
+  const before = load.acknowledged;
+  await eventually('writes are acknowledged', () => load.acknowledged > before + 200);
+}
+
+async function awaitSnapshot(member: RollingMember): Promise<void> {
+  await eventually(
+    () => `${member.name} verifies a snapshot. Its log:\n${member.log}`,
+    () => member.log.includes('verified the received snapshot'),
+    SNAPSHOT_MS_MAX,
+  );
+}
+
+/** Every member is healthy, and has each acknowledged write. */
+async function expectData(t: Test, scene: Scene, direction: Direction): Promise<void> {
+  const { cluster, store, load, bulk, mib } = scene;
+  const { name, holdsFormat } = direction;
+  const history = await load.historySoFar(cluster.endpoints);
+  const { writes, reads, events, finalStates } = history;
+  t.comment(`${name}: ${writes.length} writes, ${reads.length} reads, ${events.length} events`);
+  t.strictSame(load.problems, [], `${name}: clients saw only retriable errors`);
+  t.strictSame(
+    judgeRevisionOrder(history).slice(0, 20),
+    [],
+    `${name}: the history is linearizable, and every member has its state`,
+  );
+  t.strictSame(
+    finalStates.map((state) => bulk.wrongKeysIn(state)),
+    [[], [], []],
+    `${name}: every member has all ${mib} MiB`,
+  );
+  for (const endpoint of await store.endpointStatus()) {
+    if (!endpoint.reachable) throw new Error(`${endpoint.address}: ${endpoint.reason}`);
+    const { name: member, databaseBytes, rebuiltMs, format, alarms } = endpoint.status;
+    t.comment(`${name}: ${member} reports ${Math.round(databaseBytes / MIB)} MiB`);
+    t.strictSame(
+      { rebuiltMs, isHeld: format?.isHeld, alarms },
+      { rebuiltMs: 0, isHeld: holdsFormat, alarms: [] },
+      `${name}: ${member} was not rebuilt, has no alarm, and holds the format only if told to`,
+    );
+  }
+}
+
+async function expectPlan(t: Test, by: Undeleter, keepsake: Keepsake, user: string): Promise<void> {
+  const { stdout, stderr } = await planUndelete(by, keepsake);
+  t.match(stdout + stderr, planOf(keepsake), `${keepsake.name}: ${user} can undelete the keys`);
+}
+
+function undeleter(
+  cluster: SecureCluster,
+  command: string,
+  identity: Identity = cluster.root,
+): Undeleter {
+  return { command, identity, endpoints: cluster.endpoints };
+}
