@@ -78,6 +78,7 @@ const NUMBERS = [
   'interval',
   'events',
   'faults',
+  'share',
   'leases',
   'settle',
 ] as const;
@@ -119,6 +120,7 @@ const FLAGS = {
   events: { type: 'string' },
   failover: { type: 'boolean', default: false },
   faults: { type: 'string', default: '4' },
+  share: { type: 'string' },
   leases: { type: 'string', default: '80' },
   settle: { type: 'string', default: '60' },
   beside: { type: 'string', multiple: true },
@@ -190,16 +192,7 @@ async function run(name: string, values: Values): Promise<number> {
     const options = { beside, rounds: number('rounds') };
     return parts === undefined ? 2 : benchBuilds(parts, options, runtimes);
   } else if (name === 'nodes') {
-    const parts = partsOf(NODES_PARTS, only);
-    const options = {
-      nodes: Math.ceil(number('nodes')),
-      pods: Math.ceil(number('pods')),
-      renewSeconds: number('interval'),
-      seconds,
-      events: Math.ceil(Number(values.events ?? 0)),
-    };
-    if (values.failover) return benchNodesFailover(options, number('faults'), runtimes, beside);
-    return parts === undefined ? 2 : benchNodes(parts, options, runtimes, beside);
+    return runNodes(values, beside, runtimes);
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);
     return parts === undefined ? 2 : benchFailover(parts, number('tries'));
@@ -246,6 +239,30 @@ async function runChores(
     leases: Number(leases),
   };
   return benchChores({ ...options, parts, directory, beside }, runtimes);
+}
+
+async function runNodes(
+  { only, nodes, pods, interval, seconds, events, failover, faults, share }: Values,
+  beside: ClusterRun['beside'],
+  runtimes: readonly Runtime[],
+): Promise<number> {
+  const options = {
+    nodes: Math.ceil(Number(nodes)),
+    pods: Math.ceil(Number(pods)),
+    renewSeconds: Number(interval),
+    seconds: Number(seconds),
+    events: Math.ceil(Number(events ?? 0)),
+  };
+  if (failover) {
+    const own = { faults: Number(faults), share: share === undefined ? undefined : Number(share) };
+    return benchNodesFailover({ ...options, ...own }, runtimes, beside);
+  }
+  if (share !== undefined) {
+    console.error('--share needs --failover');
+    return 2;
+  }
+  const parts = partsOf(NODES_PARTS, only);
+  return parts === undefined ? 2 : benchNodes(parts, options, runtimes, beside);
 }
 
 async function runBesideEtcd(

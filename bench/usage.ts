@@ -44,7 +44,7 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
-                              [--interval N] [--events N] [--failover] [--faults N]
+                              [--interval N] [--events N] [--failover] [--faults N] [--share N]
                               [--beside BUILD]... [--node PATH]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
@@ -129,6 +129,9 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   --failover    kill and pause keelson's processes under that load, while a real
                 kube-controller-manager (from PATH) judges the Nodes
   --faults N    with --failover: only the first N of its four faults
+  --share N     with --failover, in place of --nodes and --pods: first measure the most renewals
+                a second that this machine sustains, and then run as many Nodes as send that
+                share of them, such as 0.2, with three Pods each
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for updates, mixed, maintenance and expiry;

@@ -8,11 +8,13 @@ import { missingPrograms } from '../../cluster-test/launch/programs';
 import { startApiCluster } from '../harness/api-cluster';
 import { sidesOf, THIS_BUILD, type Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { measureCapacity } from './capacity';
 import { startEventFlood, type FloodResult } from './event-flood';
-import { KubeletLoad, KUBELETS, LOAD_USERS, type PhaseResult } from './kubelet-load';
+import { KubeletLoad, KUBELETS, LOAD_USERS, RENEW_SECONDS, type PhaseResult } from './kubelet-load';
 import type { NodesOptions } from './measure';
 import { CONTROLLER_MANAGER, NodeJudge } from './node-judge';
 import type { WatchCounts } from './pod-watch';
+import { describeSize, sizeFor, type Budget } from './sizing';
 
 /** A fault, and the time until the next one. */
 export interface Stage {
@@ -31,6 +33,13 @@ export interface FailoverPlan extends Omit<NodesOptions, 'seconds'> {
   readonly stages: readonly Stage[];
   /** Called as each step begins. */
   readonly onStep?: (name: string) => void;
+}
+
+/** The flags of the benchmark. */
+export interface FailoverOptions extends NodesOptions {
+  readonly faults: number;
+  /** Replaces `nodes` and `pods` by a size that takes this share of the machine's capacity. */
+  readonly share: number | undefined;
 }
 
 /** What the kubelets saw from one fault to the next. */
@@ -53,6 +62,7 @@ export interface FailoverResult {
   readonly flood: FloodResult | undefined;
 }
 
+const CLUSTER_FLAGS = ['--apiservers=2'];
 const WAIT_STEP_SECONDS = 2;
 /** Well beyond the controller manager's grace period of 50 s. */
 const WAIT_SECONDS_MAX = 120;
@@ -78,11 +88,10 @@ export function signalApiServer(
 
 /** Runs the plan on a new cluster. */
 export async function measureFailover(plan: FailoverPlan): Promise<FailoverResult> {
-  const flags = ['--apiservers=2'];
   const api = await startApiCluster(
     [...LOAD_USERS, CONTROLLER_MANAGER],
     { node: [plan.execPath], command: plan.command ?? THIS_BUILD.command },
-    flags,
+    CLUSTER_FLAGS,
   );
   const load = new KubeletLoad(api.target, plan);
   const judge = new NodeJudge(api);
@@ -181,8 +190,7 @@ export function problemsOf(result: FailoverResult, nodes: number): readonly stri
 
 /** Prints a table for each build and Node.js. Returns the exit code, which is 1 after a problem. */
 export async function benchNodesFailover(
-  options: NodesOptions,
-  faults: number,
+  { faults, share, ...given }: FailoverOptions,
   runtimes: readonly Runtime[],
   beside: readonly Build[],
 ): Promise<number> {
@@ -191,6 +199,9 @@ export async function benchNodesFailover(
     return 2;
   }
   printMachine(runtimes);
+  const budget = share === undefined ? undefined : await measureBudget(share, runtimes);
+  const size = budget && sizeFor(budget, given.renewSeconds ?? RENEW_SECONDS);
+  const options = { ...given, ...size };
   const { seconds } = options;
   const stages = [
     // By default the first API server dies shortly before its watches get their second bookmark.
@@ -213,16 +224,20 @@ export async function benchNodesFailover(
       console.error(`${Math.round((performance.now() - startMs) / 1000)} s: ${name}`);
     const plan = { ...options, execPath, command, controllerManagerFlags, stages, onStep };
     const result = await measureFailover(plan);
-    print(
-      `${side}, ${formatValue(options.nodes)} Nodes, ${formatValue(options.pods)} Pods`,
-      result,
-    );
+    print(`${side}, ${describeSize(options, budget)}`, result);
     for (const problem of problemsOf(result, options.nodes)) {
       console.error(`Failed: ${problem}`);
       exitCode = 1;
     }
   }
   return exitCode;
+}
+
+/** Measures this build on the first Node.js only, so that all sides get the same load. */
+async function measureBudget(share: number, runtimes: readonly Runtime[]): Promise<Budget> {
+  const capacity = await measureCapacity(runtimes[0]?.execPath ?? process.execPath, CLUSTER_FLAGS);
+  console.error(`The capacity is ${formatValue(capacity)} renewals/s.`);
+  return { capacity, share };
 }
 
 function print(title: string, result: FailoverResult): void {

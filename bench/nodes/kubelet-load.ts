@@ -41,7 +41,8 @@ interface Lease {
 /** The Nodes share these connections, each with a user of its own. */
 const CONNECTIONS = 100;
 const CONTROLLER = 'controller';
-const RENEW_SECONDS = 10;
+/** A kubelet's default. */
+export const RENEW_SECONDS = 10;
 const RENEW_ATTEMPTS = 5;
 const RENEWALS_PER_STATUS = 10;
 const SETUP_IN_FLIGHT = 50;
@@ -151,6 +152,19 @@ export class KubeletLoad {
       failedOthers,
       sendDelayMs: percentile(delaysMs, 0.99),
     };
+  }
+
+  /** Sends the same mix as fast as it is served. Resolves with the renewals per second. */
+  async saturate(seconds: number, inFlight: number): Promise<number> {
+    let renewed = 0;
+    const renewNext = async (): Promise<void> => {
+      const turn = this.#renewals++;
+      if (await this.#renewUnlessBusy(turn % this.#size.nodes)) renewed++;
+      if (turn % RENEWALS_PER_STATUS === 0) await this.#change(turn / RENEWALS_PER_STATUS);
+    };
+    const startMs = performance.now();
+    await runLoad(renewNext, { seconds, inFlight });
+    return (1000 * renewed) / (performance.now() - startMs);
   }
 
   /** Counts the Pods whose last status change has not reached their Node within `withinMs`. */
