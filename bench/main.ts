@@ -121,6 +121,7 @@ const FLAGS = {
   failover: { type: 'boolean', default: false },
   faults: { type: 'string', default: '4' },
   share: { type: 'string' },
+  fs: { type: 'string', default: 'ext4' },
   leases: { type: 'string', default: '80' },
   settle: { type: 'string', default: '60' },
   beside: { type: 'string', multiple: true },
@@ -160,7 +161,7 @@ async function run(name: string, values: Values): Promise<number> {
   const seconds = number('seconds');
   const clusterRun = { seconds, members: number('members'), beside };
   if (name === 'backup') return benchBackup(Number(values.gib), runtimes, beside);
-  if (name === 'quiet') return benchQuiet(seconds, beside);
+  if (name === 'quiet') return benchQuiet(seconds, values.fs, beside);
   if (name === 'library') return benchLibrary(number('rounds'), beside);
   if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);
   if (name === 'catch-up') {

@@ -40,7 +40,7 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
        npm run bench -- chores [--only PART,...] [--gib N] [--members N] [--sides PATTERN]
                                [--seconds N] [--settle N] [--leases N] [--dir DIR]
                                [--beside BUILD]... [--node PATH]...
-       npm run bench -- quiet [--seconds N] [--beside BUILD]...
+       npm run bench -- quiet [--seconds N] [--fs NAME] [--beside BUILD]...
        npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
        npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N] [--node PATH]...
        npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
@@ -132,6 +132,7 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   --share N     with --failover, in place of --nodes and --pods: first measure the most renewals
                 a second that this machine sustains, and then run as many Nodes as send that
                 share of them, such as 0.2, with three Pods each
+  --fs NAME     the file system of quiet, ext4 (default) or btrfs; its mkfs must be on PATH
   --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
   --members N   on each side (default 3, and 1 for updates, mixed, maintenance and expiry;

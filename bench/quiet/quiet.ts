@@ -8,6 +8,7 @@ import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { THIS_BUILD, type Build } from '../harness/builds';
 import { formatRatio, formatValue, printMachine, runtimeOf } from '../harness/comparison';
 import { startLibrary, startServers, type Subject } from './subjects';
+import { FILE_SYSTEMS, type FileSystem } from './volume';
 
 const FILL = { keys: 800, valueBytes: 3_000 } as const;
 const UPDATES = { keys: 10, valueBytes: 500, perSecond: 5 } as const;
@@ -23,7 +24,16 @@ interface Row {
 }
 
 /** Prints a table, and returns the exit code. */
-export async function benchQuiet(seconds: number, beside: readonly Build[]): Promise<number> {
+export async function benchQuiet(
+  seconds: number,
+  fs: string,
+  beside: readonly Build[],
+): Promise<number> {
+  const fileSystem = FILE_SYSTEMS.find((each) => each === fs);
+  if (fileSystem === undefined) {
+    console.error(`Invalid --fs ${fs}: the file systems are ${FILE_SYSTEMS.join(', ')}`);
+    return 2;
+  }
   const version = etcdVersion('etcd');
   if (version === undefined || process.platform !== 'linux' || process.geteuid?.() !== 0) {
     console.error('This benchmark needs etcd on PATH, and root on Linux to mount loop devices');
@@ -33,7 +43,7 @@ export async function benchQuiet(seconds: number, beside: readonly Build[]): Pro
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
   process.setMaxListeners(0);
   const builds = [...beside, THIS_BUILD];
-  const rows = await startRows(builds);
+  const rows = await startRows(builds, fileSystem);
   const subjects = [...new Set(rows.flatMap(({ peer, ours }) => [peer, ...ours]))];
   for (const subject of subjects) await fill(subject);
   await sleep(SETTLE_MS);
@@ -42,7 +52,7 @@ export async function benchQuiet(seconds: number, beside: readonly Build[]): Pro
 
   printMachine([runtimeOf(process.execPath)]);
   const names = builds.flatMap(({ name }) => [name, "share of etcd's"]);
-  const head = ['GB a day, for each member', `etcd ${version}`, ...names];
+  const head = [`GB a day on ${fileSystem}, for each member`, `etcd ${version}`, ...names];
   console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
   const gb = (subject: Subject): number => (daily.get(subject) ?? NaN) / 1e9;
   for (const { title, peer, ours } of rows) {
@@ -52,7 +62,10 @@ export async function benchQuiet(seconds: number, beside: readonly Build[]): Pro
   return 0;
 }
 
-async function startRows(builds: readonly Build[]): Promise<readonly Row[]> {
+async function startRows(
+  builds: readonly Build[],
+  fileSystem: FileSystem,
+): Promise<readonly Row[]> {
   const startEach = async (start: (build: Build) => Promise<Subject>): Promise<Subject[]> => {
     const subjects: Subject[] = [];
     for (const build of builds) subjects.push(await start(build));
@@ -60,14 +73,19 @@ async function startRows(builds: readonly Build[]): Promise<readonly Row[]> {
   };
   const servers = async (title: string, count: number): Promise<Row> => ({
     title,
-    peer: await startServers({ command: 'etcd' }, count),
+    peer: await startServers({ command: 'etcd' }, count, fileSystem),
     ours: await startEach(({ command }) =>
-      startServers({ command: process.execPath, leadingArgs: [command, 'etcd'] }, count),
+      startServers(
+        { command: process.execPath, leadingArgs: [command, 'etcd'] },
+        count,
+        fileSystem,
+      ),
     ),
   });
   const one = await servers('one member', 1);
   const three = await servers('three members', 3);
-  return [one, three, { ...one, title: '`openStore`', ours: await startEach(startLibrary) }];
+  const libraries = await startEach((build) => startLibrary(build, fileSystem));
+  return [one, three, { ...one, title: '`openStore`', ours: libraries }];
 }
 
 async function fill(subject: Subject): Promise<void> {
