@@ -1,4 +1,6 @@
 /** Verdicts on built-in kinds that depend on earlier writes. Each is kube-apiserver's. */
+import { objectsAt } from './machinery/fields';
+import { validObjects } from './registry/resources/validation/test-support/valid-objects';
 import { allPlugins } from './test-support/guarded-api';
 import { verdicts } from './test-support/verdict-pairs';
 
@@ -408,7 +410,7 @@ verdicts(
     const patch = async (body: object) => (await api.patch(`${SERVICES}/a`, 'merge', body)).json;
     const stale = await patch({ metadata: { uid: 'old' }, spec: { ipFamilyPolicy: 'Other' } });
     const repeated = await patch({ spec: { ports: [port(80), port(81)] } });
-    return [stale.details.causes.map(({ field }) => field), repeated.message];
+    return [objectsAt(stale, 'details', 'causes').map(({ field }) => field), repeated.message];
   },
 );
 
@@ -428,3 +430,19 @@ for (const [kubernetesVersion, kubernetes] of [
     },
   );
 }
+
+verdicts(
+  "a status that only gains or loses conditions leaves a certificate request's managers",
+  { kubernetes: [['a'], ['a']] },
+  async (api) => {
+    const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
+    const [request] = validObjects['certificatesigningrequests']!;
+    await api.post(`${requests}?fieldManager=a`, named({ labels: { a: 'b' } }, request));
+    const managersAfter = async (conditions: object[] | null) => {
+      const path = `${requests}/a/status?fieldManager=b`;
+      const { json } = await api.patch(path, 'merge', { status: { conditions } });
+      return objectsAt(json, 'metadata', 'managedFields').map(({ manager }) => manager);
+    };
+    return [await managersAfter([{ type: 'Custom', status: 'True' }]), await managersAfter(null)];
+  },
+);

@@ -1,6 +1,6 @@
 /** What ownership tracking needs from a resource: its versions, and what a request may write. */
 import { withoutFields } from '../machinery/fields';
-import { isJsonObject } from '../machinery/json';
+import { isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import type { Pruning } from './merge';
 import type { MergeType } from './merge-type';
@@ -51,13 +51,20 @@ export function ownedPart(object: JsonObject, kind: OwnedKind): JsonObject {
     const value = part[name];
     if (inner === undefined) part[name] = undefined;
     if (inner === undefined || !isJsonObject(value) || value[inner] === undefined) continue;
-    const rest = withoutFields(value, inner);
-    // An object that only held the ignored field is not owned in its place.
-    part[name] = Object.keys(rest).length === 0 ? undefined : rest;
+    part[name] = withoutFields(value, inner);
   }
   const all = (part['metadata'] ?? {}) as JsonObject;
   // No manager owns the `metadata` field itself.
   let metadata: Record<string, Json | undefined> | undefined;
   for (const name in all) if (!unownedMetadata.has(name)) (metadata ??= {})[name] = all[name];
   return { ...part, metadata };
+}
+
+/** The {@link ownedPart} of a configuration. A map that held only ignored fields is not owned. */
+export function appliedPart(configuration: JsonObject, kind: OwnedKind): JsonObject {
+  const part = ownedPart(configuration, kind);
+  const emptied = Object.keys(part).filter(
+    (name) => sameJson(part[name], {}) && !sameJson(configuration[name], {}),
+  );
+  return withoutFields(part, ...emptied);
 }

@@ -16,7 +16,7 @@ import { difference, intersection, isNothing, union, type FieldSet } from './fie
 import { hasUnnamedItem } from './list-items';
 import { capUpdates, ownerId, type ManagedEntry, type Owner } from './managed-fields';
 import { mergeConfiguration } from './merge';
-import { ownedPart, type OwnedKind, type VersionForm } from './owned-kind';
+import { appliedPart, ownedPart, type OwnedKind, type VersionForm } from './owned-kind';
 import { withSpelledEmpties } from './spelled-empties';
 
 /** A write's manager and time, and the entries before it. */
@@ -154,7 +154,7 @@ export async function applyConfiguration(
   const { kind, owner, entries } = write;
   const previous = entries.find((entry) => ownerId(entry) === ownerId(owner));
   const others = entries.filter((entry) => entry !== previous);
-  const fields = fieldsOf(form.type, ownedPart(configuration, kind));
+  const fields = fieldsOf(form.type, appliedPart(configuration, kind));
   const own: ManagedEntry = { ...owner, time: write.now, fields };
   const served = await servedAs(form, live);
   const unconverted = mergeConfiguration(form.type, served, configuration);

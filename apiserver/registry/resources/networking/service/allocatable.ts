@@ -5,8 +5,8 @@
 import type { FeatureGates } from '../../../../features';
 import { numberAt, objectsAt, textAt } from '../../../../machinery/fields';
 import type { KubernetesObject } from '../../../../machinery/object';
-import { ApiError, invalid } from '../../../../machinery/status';
-import { ipFieldValidation } from './validation';
+import { ApiError } from '../../../../machinery/status';
+import { invalidService, ipFieldValidation } from './validation';
 
 /** Throws if the IP fields are invalid, or if two ports have one node port. */
 export function checkAllocatable(
@@ -15,9 +15,7 @@ export function checkAllocatable(
   old: KubernetesObject,
 ): void {
   const errors = ipFieldValidation(gates)(service, old);
-  if (errors.length > 0) {
-    throw invalid({ group: '', kind: 'Service' }, service.metadata.name ?? '', errors);
-  }
+  if (errors.length > 0) throw invalidService(service, errors);
   const repeated = repeatedNodePort(service);
   if (repeated === undefined) return;
   throw new ApiError({ code: 500, reason: '', message: `duplicate nodePort: {${repeated}}` });

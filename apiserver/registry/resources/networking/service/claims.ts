@@ -7,7 +7,7 @@ import type { Random } from '../../../../../base/ports/random';
 import type { FeatureGates } from '../../../../features';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
-import { internalError, invalid, isApiError } from '../../../../machinery/status';
+import { internalError, isApiError } from '../../../../machinery/status';
 import type { Storage, StoredObject } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt } from '../../fields';
@@ -15,7 +15,7 @@ import type { ClaimRepair } from './claim-repair';
 import { claimName, heldBy, isClaimOf, isServiceClaim, type ClaimStore } from './claim-store';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
-import { ipFieldValidation } from './validation';
+import { invalidService, ipFieldValidation } from './validation';
 
 /** Where claims and their owners are stored. */
 export interface ServiceClaimsParts {
@@ -53,7 +53,7 @@ export class ServiceClaims implements Claims {
       return service;
     const configured = this.#parts.clusterIpRanges.map(({ family }) => family);
     const { families, errors } = resolveFamilies(spec, objectAt(old, 'spec'), configured);
-    if (errors.length > 0) throw refused(service, errors);
+    if (errors.length > 0) throw invalidService(service, errors);
     const kept = new Set(heldBy(old));
     const clusterIPs = await this.#addresses(service, families, kept);
     const completed: JsonObject = {
@@ -102,7 +102,7 @@ export class ServiceClaims implements Claims {
       if (isInRange && (await this.#claim(address, service))) continue;
       const problem = isInRange ? 'provided IP is already allocated' : this.#outOfRange(address);
       const detail = `failed to allocate IP ${address}: ${problem}`;
-      throw refused(service, [invalidField('spec.clusterIPs', given, detail)]);
+      throw invalidService(service, [invalidField('spec.clusterIPs', given, detail)]);
     }
     const addresses = [...given];
     for (const family of ipFamilies.slice(given.length)) {
@@ -138,7 +138,7 @@ export class ServiceClaims implements Claims {
       if (asked === 0 || known.get(port['port']) === asked) continue;
       const problem = await this.#port(asked, service, kept);
       const at = `spec.ports[${String(i)}].nodePort`;
-      if (problem !== undefined) throw refused(service, [invalidField(at, asked, problem)]);
+      if (problem !== undefined) throw invalidService(service, [invalidField(at, asked, problem)]);
       known.set(port['port'], asked);
     }
     const ports: JsonObject[] = [];
@@ -253,12 +253,4 @@ export class ServiceClaims implements Claims {
       if (error !== taken && !isApiError(error)) throw error;
     }
   }
-}
-
-function refused(
-  { metadata }: KubernetesObject,
-  errors: readonly ReturnType<typeof invalidField>[],
-): Error {
-  const causes = errors.map((error) => ({ ...error }));
-  return invalid({ group: '', kind: 'Service' }, metadata.name ?? '', causes);
 }

@@ -9,7 +9,8 @@ import {
 } from '../../../../machinery/field-error';
 import { listAt, numberAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { labelErrors } from '../../../../machinery/label-validation';
-import type { Json, JsonObject } from '../../../../machinery/object';
+import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { invalid } from '../../../../machinery/status';
 import {
   familyOf,
   ipAddress,
@@ -315,4 +316,10 @@ export function serviceValidation(gates: FeatureGates): Validation {
       ...otherErrors(service, old),
     ];
   };
+}
+
+/** The 422 for errors that are found during allocation, apart from the Service's validation. */
+export function invalidService({ metadata }: KubernetesObject, errors: FieldErrors): Error {
+  const causes = errors.map((error) => ({ ...error }));
+  return invalid({ group: '', kind: 'Service' }, metadata.name ?? '', causes);
 }
