@@ -1,5 +1,6 @@
 /** Verdicts on built-in kinds that depend on earlier writes. Each is kube-apiserver's. */
 import { objectsAt } from './machinery/fields';
+import type { JsonObject } from './machinery/object';
 import { validObjects } from './registry/resources/validation/test-support/valid-objects';
 import { allPlugins } from './test-support/guarded-api';
 import { verdicts } from './test-support/verdict-pairs';
@@ -407,10 +408,11 @@ verdicts(
   async (api) => {
     const port = (port: number) => ({ name: `p${port}`, port, nodePort: 30_001 });
     await api.post(SERVICES, named({}, { spec: { type: 'NodePort', ports: [port(80)] } }));
-    const patch = async (body: object) => (await api.patch(`${SERVICES}/a`, 'merge', body)).json;
+    const patch = async (body: object) =>
+      JSON.parse((await api.patch(`${SERVICES}/a`, 'merge', body)).text) as JsonObject;
     const stale = await patch({ metadata: { uid: 'old' }, spec: { ipFamilyPolicy: 'Other' } });
     const repeated = await patch({ spec: { ports: [port(80), port(81)] } });
-    return [objectsAt(stale, 'details', 'causes').map(({ field }) => field), repeated.message];
+    return [objectsAt(stale, 'details', 'causes').map(({ field }) => field), repeated['message']];
   },
 );
 
@@ -441,7 +443,7 @@ verdicts(
     const managersAfter = async (conditions: object[] | null) => {
       const path = `${requests}/a/status?fieldManager=b`;
       const { json } = await api.patch(path, 'merge', { status: { conditions } });
-      return objectsAt(json, 'metadata', 'managedFields').map(({ manager }) => manager);
+      return json.metadata.managedFields?.map(({ manager }) => manager);
     };
     return [await managersAfter([{ type: 'Custom', status: 'True' }]), await managersAfter(null)];
   },
