@@ -23,6 +23,7 @@ export const STORAGE_MARK_NAMES = [
   'scan fell back from text keys',
   'batch copied in turns',
   'writes slowed for merges',
+  'buffer full during a merge',
   'free space low',
   'flush waits for space',
   'state reopened after a failed write',

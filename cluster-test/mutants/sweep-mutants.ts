@@ -161,7 +161,15 @@ function mutantOf([name, file, old, changed]: Row, killer: Mutant['killers'][num
   return { name: `sweep: ${name}`, rule: 'S9', patches, killers: [killer] };
 }
 
-/** Each breaks one clause of S9, S27 or S64. */
+const COMPACTIONS = 'store/engine/level/read-write/compactions.ts';
+
+const BESIDE_MERGES = [
+  ['a flush begins', `start !== EMPTY_RANGE_KEY`, `start === undefined`],
+  ['a write overflows the buffer', `this.#roomBytes -= bytes;`, ``],
+  ['LevelDB syncs its log', `return this.#roomBytes !== undefined;`, `return false;`],
+] as const;
+
+/** Each breaks one clause of S9, S27, S64 or S79. */
 export const SWEEP_MUTANTS: readonly Mutant[] = [
   ...OF_STATE.map((row) => mutantOf(row, SWEEP)),
   ...OF_BATCHES.map((row) => mutantOf(row, test('store/state/apply/engine-lag'))),
@@ -181,4 +189,10 @@ export const SWEEP_MUTANTS: readonly Mutant[] = [
     ],
     killers: [test('store/engine/level/read-write/snapshots')],
   },
+  ...BESIDE_MERGES.map(([name, old, next]) => ({
+    name: `beside a manual merge, ${name}`,
+    rule: 'S79',
+    patches: [{ file: COMPACTIONS, old, new: next }],
+    killers: [test('store/engine/level/space/reclaim')],
+  })),
 ];

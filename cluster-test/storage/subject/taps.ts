@@ -2,8 +2,8 @@
  * Wraps the calls with which the engine enters LevelDB or verifies a table, in this process. They
  * have no injected port, and a run must be able to delay them, fail them and see their order.
  */
-import { Level } from 'level';
 import { UnverifiedLinks } from '../../../store/engine/level/verification/unverified-links';
+import { Compactions } from '../../../store/engine/level/read-write/compactions';
 import { LevelReads } from '../../../store/engine/level/read-write/reads';
 import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level/read-write/snapshots';
 
@@ -26,11 +26,6 @@ type Method = (...given: never[]) => unknown;
 type Call<Original extends Method> = (
   changed?: Readonly<Parameters<Original>>,
 ) => ReturnType<Original>;
-
-/** What `level` has on Node.js, beyond its declared type. */
-interface Compacting {
-  compactRange: (start: Uint8Array, end: Uint8Array) => Promise<void>;
-}
 
 const ALL_KEYS = [Uint8Array.of(0), Uint8Array.of(0xff, 0xff)] as const;
 
@@ -56,9 +51,8 @@ export function installTaps(taps: Taps): () => void {
       taps.beforeWrite();
       await call();
     }),
-    wrap(Level.prototype as unknown as Compacting, 'compactRange', (call) =>
-      call(taps.mergesAll() ? ALL_KEYS : undefined),
-    ),
+    // Unlike LevelDB's own merges, this one is manual, so the engine must know of it (S79).
+    wrap(Compactions.prototype, 'start', (call) => call(taps.mergesAll() ? ALL_KEYS : undefined)),
     wrap(LevelSnapshot.prototype, 'getMany', async (call, keys) => {
       const values = await call();
       await taps.afterLookup(keys);

@@ -26,6 +26,7 @@ import type {
 } from '../engine';
 import { spanAt } from './verification/admitted-reads';
 import { shareChecksumAddon } from './formats/checksum';
+import { Compactions, type Compacting } from './read-write/compactions';
 import { CacheCoverage, cacheTables } from './read-write/table-cache';
 import type { LevelEngineOptions, OpenedLevel } from './contract';
 import { LevelCursor } from './read-write/cursor';
@@ -52,11 +53,11 @@ import { NativeGarbage } from './read-write/native-garbage';
 import { tableBytesFor } from './table-size';
 
 /** `level` also runs in browsers and so does not declare what only LevelDB has. */
-type Database = Level<Uint8Array, Uint8Array> & {
-  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
-  approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
-  getProperty(name: string): string;
-};
+type Database = Level<Uint8Array, Uint8Array> &
+  Compacting & {
+    approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
+    getProperty(name: string): string;
+  };
 
 type Flushed = { readonly compacted: Promise<void> };
 
@@ -105,7 +106,6 @@ class LevelEngine implements OpenedLevel {
   /** The sequence number of the last change that was written. */
   sequence = 0;
   loggedSequence = 0;
-  flushBlocker: Promise<void> | undefined;
   readonly #database: Database;
   readonly #options: TunedOptions;
   readonly #usedTables: UsedTables | undefined;
@@ -115,7 +115,7 @@ class LevelEngine implements OpenedLevel {
   readonly #reads: LevelReads;
   readonly #pace: WritePace | undefined;
   readonly #reclaimed: ReclaimedLevel;
-  readonly #compactions = new Set<Promise<void>>();
+  readonly #compactions: Compactions;
   readonly #garbage = new NativeGarbage();
   #unflushedBytes = 0;
   /** Written before the running flush began, and perhaps not in a table yet. */
@@ -131,6 +131,7 @@ class LevelEngine implements OpenedLevel {
     this.#unverified = unverified;
     this.#database = database;
     this.#options = options;
+    this.#compactions = new Compactions(database, options);
     this.#coverage = new CacheCoverage(
       (name) => database.getProperty(name),
       options.openFilesLimit,
@@ -171,6 +172,10 @@ class LevelEngine implements OpenedLevel {
 
   get unflushedBytes(): number {
     return this.#unflushedBytes;
+  }
+
+  get flushBlocker(): Promise<void> | undefined {
+    return this.#compactions.blocker;
   }
 
   get loggedBytes(): number {
@@ -240,19 +245,25 @@ class LevelEngine implements OpenedLevel {
     { sync = false, isBulk = false }: EngineWriteOptions,
   ): Promise<void> {
     const { changes, bytes } = batch;
-    const { level, write: limits } = this.#options.tuning;
+    const { files, tuning } = this.#options;
+    const { level, write: limits } = tuning;
     this.#unflushedBytes += bytes;
     this.#unsyncedBytes += bytes;
     const isSynced = sync || (!isBulk && this.#unsyncedBytes >= level.unsyncedBytesMax);
     if (isSynced) this.#unsyncedBytes = 0;
     this.#writesInFlight += 1;
+    const admitted = this.#compactions.admit(bytes);
+    if (admitted !== undefined) await admitted;
+    // A sync that fails inside LevelDB would crash the merge (S79).
+    const isSyncedHere = isSynced && this.#compactions.isMerging && files !== undefined;
+    const options = { sync: isSynced && !isSyncedHere, garbage: this.#garbage, limits };
     const done = this.#options.onWrite?.();
     try {
-      const write = (): Promise<void> =>
-        writeChanges(this.#database, batch, { sync: isSynced, garbage: this.#garbage, limits });
+      const write = (): Promise<void> => writeChanges(this.#database, batch, options);
       await this.#snapshots.write(write, this.#maySwitchLogs);
       if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
-      if (sync) await this.#syncSwitchedLogs();
+      if (isSyncedHere || (sync && (this.#hasNewLog || this.#maySwitchLogs)))
+        await this.#syncLogs();
     } catch (error) {
       throw writeError(this.location, this.#explain(error));
     } finally {
@@ -268,8 +279,7 @@ class LevelEngine implements OpenedLevel {
     return this.#unflushedBytes > this.#options.writeBufferBytes / 2;
   }
 
-  async #syncSwitchedLogs(): Promise<void> {
-    if (!this.#hasNewLog && !this.#maySwitchLogs) return;
+  async #syncLogs(): Promise<void> {
     await this.#options.files?.syncLogs();
     this.#hasNewLog = false;
   }
@@ -327,18 +337,12 @@ class LevelEngine implements OpenedLevel {
     { start, end = END_KEY }: EngineRange,
     onRoom?: () => void,
   ): Promise<Flushed> {
-    const { files, directory, tuning } = this.#options;
-    const compacted = this.#database
-      .compactRange(start, end)
-      .finally(() => void this.#compactions.delete(compacted));
-    if (this.#compactions.add(compacted).size >= tuning.level.compactionsMax) {
-      const unblock = (): void => (this.flushBlocker = undefined);
-      this.flushBlocker = Promise.race(this.#compactions).then(unblock, unblock);
-    }
+    const { files, directory } = this.#options;
+    const compacted = this.#compactions.start(start, end);
     const isOld = (name: string): boolean => before.includes(name);
     await pollLogs(this.#options, compacted, (logs) => !logs.every(isOld), QUICK_POLLS);
     // `compactRange` hides errors. The next write reports a failed table, but not a failed log.
-    const hasEnded = !this.#compactions.has(compacted);
+    const hasEnded = !this.#compactions.isRunning(compacted);
     if (hasEnded && (await files?.logs())?.every(isOld) === true) throw noNewLog(directory);
     this.#isFlushing = true;
     this.#flushingBytes = this.#unflushedBytes;

@@ -90,6 +90,15 @@ export class LevelFiles {
     }
   }
 
+  /** Whether so many more files can be open at once. */
+  async canOpen(count: number): Promise<boolean> {
+    const open = (): Promise<DiskFile> =>
+      this.#options.disk.open(this.pathOf('CURRENT'), { create: false, neverWaits: true });
+    const opened = await Promise.allSettled(Array.from({ length: count }, open));
+    for (const each of opened) if (each.status === 'fulfilled') await each.value.close();
+    return opened.every(({ status }) => status === 'fulfilled');
+  }
+
   /** Checks one table. Resolves with the checksum of its file, or undefined if that is gone. */
   async checkTable(
     table: Pick<LevelTable, 'number' | 'size'>,

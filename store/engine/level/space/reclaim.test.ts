@@ -1,11 +1,24 @@
-/** Goal: reclaiming gives way to LevelDB's own merges, but neither forever nor at a stop. */
+/**
+ * Goal: reclaiming gives way to LevelDB's own merges, but neither forever nor at a stop. A shortage
+ * beside one of its merges does not crash the process (S79).
+ */
+import { mkdirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { Level } from 'level';
 import t, { type Test } from 'tap';
 import { deferred } from '../../../../base/async/deferred';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
+import { RealClock } from '../../../../base/node';
+import type { Cancel } from '../../../../base/ports/clock';
+import type { Disk } from '../../../../base/ports/disk';
 import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { DEFAULT_TUNING } from '../../../tuning';
+import type { EngineWriteOptions, Flush, KvEngine } from '../../engine';
 import { FreeSpace } from '../../free-space';
+import { openLevelEngine } from '../level-engine';
+import { fileName } from '../level-files';
+import { levelDirectories } from '../test-support';
 import { checkRoomToRewrite, pieceBytesOf, reclaimInPieces, type ReclaimedLevel } from './reclaim';
 
 const MIB = 1024 * 1024;
@@ -192,4 +205,158 @@ t.test('pieces are larger while level 1 is behind, and in a large store', async 
   t.equal(await pieceBytesOf(levelWith(inTime)), 0);
   t.equal(await pieceBytesOf(levelWith(['  0        1       64   90 90 90'])), 0);
   t.equal(await pieceBytesOf(levelWith(inTime, 4_096 * MIB)), 64 * MIB);
+});
+
+const BUFFER_BYTES = 64 * 1024;
+/** Enough for a merge that outlasts the beginning of a flush. */
+const MERGED_KEYS = 150_000;
+
+/** A flush polls for its end, and the merge after it must not be over by then. */
+class HastyClock extends RealClock {
+  override after(_ms: number, callback: () => void): Cancel {
+    return super.after(0, callback);
+  }
+}
+
+async function openEngine(t: Test) {
+  const { root, disk, filesIn } = levelDirectories(t);
+  const directory = join(root, 'state');
+  const files = filesIn('state');
+  const clock = new HastyClock();
+  const engine = await openLevelEngine({ directory, files, clock, writeBufferBytes: BUFFER_BYTES });
+  t.teardown(() => engine.close());
+  return { directory, disk, files, engine };
+}
+
+function put(engine: KvEngine, bytes: number, options?: EngineWriteOptions): Promise<void> {
+  const batch = engine.batch();
+  batch.put(utf8('a'), new Uint8Array(bytes));
+  return batch.write(options);
+}
+
+/** Resolves when the flush of a reclaim has ended, and its merges begin. */
+async function startReclaim(engine: KvEngine): Promise<{ readonly reclaimed: Promise<void> }> {
+  const flushed = deferred();
+  const runFlush = (flush: Flush) => flush(() => undefined).then(() => flushed.resolve());
+  const reclaimed = engine.reclaim({ start: utf8('k') }, { runFlush });
+  await Promise.race([flushed.promise, reclaimed]);
+  return { reclaimed };
+}
+
+/** Keeps each `compactRange` running until the returned function is called. */
+function prolongMerges(t: Test): () => void {
+  const level = Level.prototype as unknown as { compactRange: (...keys: unknown[]) => unknown };
+  const { compactRange } = level;
+  const end = deferred();
+  t.teardown(() => (level.compactRange = compactRange));
+  level.compactRange = function (...keys) {
+    return Promise.all([compactRange.apply(this, keys), end.promise]);
+  };
+  return () => end.resolve();
+}
+
+/** Each shows to the engine only, and not to LevelDB. */
+const SHORTAGES = {
+  space: (disk: Disk): void => {
+    disk.freeBytes = () => Promise.resolve(BUFFER_BYTES);
+  },
+  descriptors: (disk: Disk): void => {
+    const open = disk.open.bind(disk);
+    let spare = 3;
+    disk.open = (...given) => (spare-- > 0 ? open(...given) : Promise.reject(new Error('EMFILE')));
+  },
+};
+
+const SWITCHES: Record<string, (engine: KvEngine) => Promise<void>> = {
+  'a flush': (engine) => put(engine, 1).then(() => engine.flush()),
+  'a full buffer': (engine) => put(engine, 2 * BUFFER_BYTES).then(() => put(engine, 1)),
+};
+
+for (const [cause, switchLog] of Object.entries(SWITCHES)) {
+  t.test(`the table of ${cause} cannot be created during a reclaim (S79)`, async (t) => {
+    const { directory, disk, files, engine } = await openEngine(t);
+    const keys = Array.from({ length: MERGED_KEYS }, (_, i) => utf8(`k${i}`));
+    const puts = engine.batch();
+    for (const key of keys) puts.put(key, utf8('old'));
+    await puts.write();
+    await engine.flush();
+    // The merge opens its only table for the first key, and so does not fail itself.
+    const deletes = engine.batch();
+    for (const key of keys.slice(1)) deletes.delete(key);
+    await deletes.write();
+    await engine.flush();
+
+    const { reclaimed } = await startReclaim(engine);
+    const merge = { hasEnded: false };
+    void reclaimed.then(() => (merge.hasEnded = true));
+    // Nothing but its file tells that the merge is in progress.
+    while (!merge.hasEnded && (await files.deadTables()).length === 0);
+    const last = Math.max(...readdirSync(directory).map((name) => parseInt(name) || 0));
+    const obstacles = [1, 2, 3, 4].map((n) => join(directory, fileName(last + n, 'ldb')));
+    for (const path of obstacles) mkdirSync(path);
+    SHORTAGES.space(disk);
+
+    // What these report depends on the timing. After a flush, LevelDB has met the failure.
+    await Promise.allSettled([switchLog(engine)]);
+    await reclaimed;
+    await Promise.allSettled([engine.flush()]);
+    await t.rejects(put(engine, 1), /\.ldb: Is a directory/);
+    t.same(engine.getSync(utf8('k0')), Buffer.from('old'), 'reads go on');
+  });
+}
+
+for (const [lacking, valueBytes] of [
+  ['space', 1],
+  ['space', 1_000],
+  ['descriptors', 5_000],
+] as const) {
+  t.test(`without ${lacking}, writes of ${valueBytes} bytes fill only the buffer`, async (t) => {
+    const { disk, files, engine } = await openEngine(t);
+    const endMerges = prolongMerges(t);
+    const { reclaimed } = await startReclaim(engine);
+    const logs = await files.logs();
+    t.ok(engine.flushBlocker, 'no flush falls due');
+    SHORTAGES[lacking](disk);
+    while (engine.unflushedBytes <= 0.7 * BUFFER_BYTES) await put(engine, valueBytes);
+    const waiting = put(engine, 2);
+    // A write that is not held back ends long before these.
+    for (let trips = 0; trips < 100; trips++) await files.logs();
+    t.same(await files.logs(), logs, 'LevelDB has kept its log');
+    t.equal(engine.getSync(utf8('a'))?.length, valueBytes, 'the next write waits');
+    endMerges();
+    await Promise.all([waiting, reclaimed]);
+    t.equal(engine.getSync(utf8('a'))?.length, 2);
+    t.equal(engine.flushBlocker, undefined);
+  });
+}
+
+t.test('without a shortage, no write waits for a merge (S65)', async (t) => {
+  const { files, engine } = await openEngine(t);
+  const endMerges = prolongMerges(t);
+  const { reclaimed } = await startReclaim(engine);
+  const logs = await files.logs();
+  for (let i = 0; i < 4; i++) await put(engine, BUFFER_BYTES);
+  t.notSame(await files.logs(), logs, 'LevelDB has switched logs by itself');
+  endMerges();
+  await reclaimed;
+});
+
+t.test('during a merge, the log is synced, but not by LevelDB (S79)', async (t) => {
+  const { files, engine } = await openEngine(t);
+  const endMerges = prolongMerges(t);
+  const { reclaimed } = await startReclaim(engine);
+  const level = Level.prototype as unknown as { _batch: (...given: unknown[]) => unknown };
+  const batches = t.capture(level, '_batch', level._batch);
+  const syncs = t.capture(files, 'syncLogs', files.syncLogs.bind(files));
+  await put(engine, 5_000, { sync: true });
+  await put(engine, 5_000, { sync: true });
+  t.match(batches.args(), [
+    [Array, { sync: false }],
+    [Array, { sync: false }],
+  ]);
+  t.equal(syncs().length, 2);
+  endMerges();
+  await reclaimed;
+  await put(engine, 5_000, { sync: true });
+  t.match(batches.args(), [[Array, { sync: true }]]);
 });
