@@ -1,5 +1,5 @@
 /** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
-import { objectsAt, textsAt } from './machinery/fields';
+import { objectAt, objectsAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
 import type { TestApi } from './test-support/test-api';
 import { verdicts } from './test-support/verdict-pairs';
@@ -208,5 +208,22 @@ verdicts(
     const metadata = { name: 'a', managedFields: [] };
     const scale = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata };
     return (await api.apply(`${WIDGET}/scale`, 'm', scale)).status;
+  },
+);
+
+verdicts(
+  'a CRD that a grace period keeps reports the end of the deletion of its objects',
+  { kubernetes: 200, durable: 404, options },
+  async (api) => {
+    const definition = widgets();
+    const metadata = { ...objectAt(definition, 'metadata'), deletionGracePeriodSeconds: 5 };
+    await api.apply(DEFINITION, 'm', { ...definition, metadata });
+    await api.until(async () => (await api.get(WIDGETS)).status === 200);
+    await api.delete(DEFINITION);
+    await api.until(async () => {
+      const { status, text } = await api.get(DEFINITION);
+      return status === 404 || text.includes('InstanceDeletionCompleted');
+    });
+    return (await api.get(DEFINITION)).status;
   },
 );

@@ -351,23 +351,17 @@ verdicts(
 );
 
 verdicts(
-  'an update of an object whose /status has stored invalid annotations',
-  { kubernetes: [422, 200], durable: [200, 200] },
+  'a write of invalid annotations to /status, and the next update',
+  { kubernetes: [200, 422], durable: [200, 200] },
   async (api) => {
-    const label = async (path: string, annotations: Record<string, string>) => {
-      await api.patch(`${path}/status`, 'merge', { metadata: { annotations } });
-      return (await api.patch(path, 'merge', { metadata: { labels: { a: 'b' } } })).status;
-    };
     await api.post(SERVICES, service());
-    await api.post(PODS, named({}, { spec: podSpec }));
-    const contradiction = {
+    const annotations = {
       'service.kubernetes.io/topology-mode': 'Disabled',
       'service.kubernetes.io/topology-aware-hints': 'Auto',
     };
-    return [
-      await label(`${SERVICES}/a`, contradiction),
-      await label(`${PODS}/a`, { 'controller.kubernetes.io/pod-deletion-cost': 'high' }),
-    ];
+    const stored = await api.patch(`${SERVICES}/a/status`, 'merge', { metadata: { annotations } });
+    const next = await api.patch(`${SERVICES}/a`, 'merge', { metadata: { labels: { a: 'b' } } });
+    return [stored.status, next.status];
   },
 );
 
@@ -446,5 +440,37 @@ verdicts(
       return json.metadata.managedFields?.map(({ manager }) => manager);
     };
     return [await managersAfter([{ type: 'Custom', status: 'True' }]), await managersAfter(null)];
+  },
+);
+
+verdicts('a repeated node port that is out of range', { kubernetes: 422 }, async (api) => {
+  await api.post(SERVICES, named({}, { spec: { type: 'NodePort', ports: [{ port: 80 }] } }));
+  const ports = [80, 81].map((port) => ({ name: `p${port}`, port, nodePort: 80 }));
+  return (await api.patch(`${SERVICES}/a`, 'merge', { spec: { ports } })).status;
+});
+
+verdicts(
+  'an apply that empties a map with a required field, in 1.36',
+  { kubernetes: 422, durable: 200, options: { kubernetesVersion: '1.36' } },
+  async (api) => {
+    const apply = (seccompProfile: object) => {
+      const spec = { ...podSpec, securityContext: { seccompProfile } };
+      const template = named({}, { apiVersion: 'v1', kind: 'PodTemplate', template: { spec } });
+      return api.apply(`${NS}/podtemplates/a`, 'm', template);
+    };
+    await apply({ type: 'RuntimeDefault' });
+    return (await apply({})).status;
+  },
+);
+
+verdicts(
+  'a resize with other containers prints the class that it was sent with',
+  { kubernetes: true },
+  async (api) => {
+    const initContainers = [{ name: 'init', image: 'i' }];
+    await api.post(PODS, named({}, { spec: { ...podSpec, initContainers } }));
+    const containers = [{ name: 'c', image: 'i', resources: { requests: { cpu: '1' } } }];
+    const { json } = await api.put(`${PODS}/a/resize`, named({}, { spec: { containers } }));
+    return json.message.includes('spec: Invalid value: "": Pod QOS Class may not change');
   },
 );

@@ -92,8 +92,8 @@ export function definitionRemoval(context: ControllerContext): Controller {
       const finalizers = all.filter((each) => each !== DEFINITION_FINALIZER);
       const body = { metadata: { resourceVersion, finalizers } };
       const rest = await client.patch(DEFINITIONS, definition, body);
-      if (finalizers.length > 0)
-        await report(context, rest, resource ? COMPLETED : NEVER_ESTABLISHED);
+      const isKept = finalizers.length > 0 || (rest.metadata.deletionGracePeriodSeconds ?? 0) > 0;
+      if (isKept) await report(context, rest, resource ? COMPLETED : NEVER_ESTABLISHED);
     },
   };
 }

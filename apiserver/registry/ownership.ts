@@ -77,7 +77,10 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
     },
     convertsAsKubernetes: versions.removed === 'fail',
     readsIgnoredFields: parts.failAsKubernetes && hasStatus && definition.conversion === undefined,
-    keepsEmptied: parts.types.gates.isEnabled('ApplyKeepsEmptiedMaps'),
+    // A durable server still drops an emptied map of a built-in kind, which could be invalid.
+    keepsEmptied:
+      parts.types.gates.isEnabled('ApplyKeepsEmptiedMaps') &&
+      (parts.failAsKubernetes || definition.custom !== undefined),
     unowned: unownedFields[subresource],
     writes: (field) => field === 'metadata' || writesAll || (field === 'status') === isStatus,
   };

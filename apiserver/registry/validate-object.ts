@@ -54,7 +54,7 @@ export function isExcusable({ field }: FieldError): boolean {
 
 /** A write to /status can store invalid metadata. Kubernetes then rejects every other update. */
 function mayKubernetesExcuse({ field }: FieldError): boolean {
-  return !field.startsWith('metadata.') || field.endsWith('/pod-deletion-cost]');
+  return !field.startsWith('metadata.');
 }
 
 /** The object after a client has read it and sent it back, which conversion may not preserve. */

@@ -60,6 +60,7 @@ interface Scene {
 
 /** Runs the test with `mib` MiB of values. */
 export async function upAndBack(t: Test, release: Release, mib: number): Promise<void> {
+  if (!(mib > 0)) throw new Error('KEELSON_UPGRADE_MIB must be a number above 0');
   const old = releasedCommand(release);
   const scene = await startScene(t, old, mib);
   const { cluster, store, load, keepsakes } = scene;
@@ -207,7 +208,8 @@ async function expectData(t: Test, scene: Scene, direction: Direction): Promise<
   for (const endpoint of await store.endpointStatus()) {
     if (!endpoint.reachable) throw new Error(`${endpoint.address}: ${endpoint.reason}`);
     const { name: member, databaseBytes, rebuiltMs, format, alarms } = endpoint.status;
-    t.comment(`${name}: ${member} reports ${Math.round(databaseBytes / MIB)} MiB`);
+    const reportedMib = Math.round(databaseBytes / MIB);
+    t.ok(reportedMib >= mib, `${name}: ${member} reports ${reportedMib} MiB`);
     t.strictSame(
       { rebuiltMs, isHeld: format?.isHeld, alarms },
       { rebuiltMs: 0, isHeld: holdsFormat, alarms: [] },

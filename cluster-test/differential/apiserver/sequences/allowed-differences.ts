@@ -45,12 +45,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reference: /^unable to find api field in struct RawExtension|^\(absent\)$/,
   },
   {
-    reason: 'both reject an invalid Service, kube-apiserver first for its addresses',
-    caseName: /^service(?!account|cidr)/,
-    aspects: ['causes'],
-    history: /(spec\.(ipFamilies|clusterIP)[^\n]*|\/status[^\n]* 201 stored\n.*) 422$/s,
-  },
-  {
     reason: 'both reject an apply of malformed embedded metadata, keelson before other checks',
     caseName: /^crate: apply.* template\.metadata\.creationTimestamp empty/,
     aspects: ['code'],
@@ -66,10 +60,11 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason: 'null bytes differ from the empty ones that they are stored as, and count as a change',
     caseName: /^(secret|configmap)/,
+    // An apply from the name alone sends a dropped key as null.
     history:
-      /([dD]ata\.\S+ null|from name.* data\.\S+ dropped).*( stored(\n.*(?<! stored))*\n.*)?$/,
+      /( (binaryData|stringData|data)\.\S+ null|apply from name.* (binaryData|data)\.\S+ dropped).*( stored(\n.*(?<! stored))*\n.*)?$/,
     aspects: ['code', 'body', 'events', 'audit'],
-    at: /^200 for 422 (binaryD|d)ata Forbidden|managedFields|[dD]ata\.|resourceVersion$|^\[0\]$/,
+    at: /^200 for 422 (binaryD|d)ata Forbidden|managedFields|\b(binaryData|data)\.|resourceVersion$|^\[0\]$/,
   },
   {
     reason:
@@ -146,7 +141,7 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
       'an object that an update removes is shown there with its empty fields as they were sent',
     caseName: /./,
     aspects: ['body', 'audit'],
-    keelson: /^(null|\(absent\))$/,
+    keelson: /^(null|\(absent\)|"")$/,
     reference: /^(null|\[\]|\{\}|"")$/,
     isOnRemoval: true,
   },

@@ -6,6 +6,7 @@ import type { FeatureGates } from '../../../../features';
 import { numberAt, objectsAt, textAt } from '../../../../machinery/fields';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { ApiError } from '../../../../machinery/status';
+import { nodePorts } from './ranges';
 import { invalidService, ipFieldValidation } from './validation';
 
 /** Throws if the IP fields are invalid, or if two ports have one node port. */
@@ -26,6 +27,8 @@ function repeatedNodePort(service: KubernetesObject): string | undefined {
   const seen = new Set<string>();
   for (const port of objectsAt(service, 'spec', 'ports')) {
     const number = numberAt(port, 'nodePort') ?? 0;
+    // The allocation of that port fails first.
+    if (number !== 0 && (number < nodePorts.lowest || number > nodePorts.last)) return undefined;
     const pair = `${textAt(port, 'protocol')} ${number}`;
     if (number !== 0 && seen.has(pair)) return pair;
     seen.add(pair);

@@ -91,8 +91,9 @@ function resizeErrors(gates: FeatureGates, pod: KubernetesObject, old: Kubernete
   }
   const qosClass = textAt(old, 'status', 'qosClass') || qualityOfService(old, gates);
   const detail = 'Pod QOS Class may not change as a result of resizing';
+  const shown = textAt(pod, 'status', 'qosClass');
   const errors = [
-    ...(qualityOfService(pod, gates) === qosClass ? [] : [invalidField('spec', qosClass, detail)]),
+    ...(qualityOfService(pod, gates) === qosClass ? [] : [invalidField('spec', shown, detail)]),
     ...(canNodeResize(old)
       ? []
       : [forbiddenField('spec', 'Pod running on node without support for resize')]),
