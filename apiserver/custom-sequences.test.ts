@@ -1,5 +1,5 @@
 /** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
-import { objectAt, objectsAt, textsAt } from './machinery/fields';
+import { objectsAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
 import type { TestApi } from './test-support/test-api';
 import { verdicts } from './test-support/verdict-pairs';
@@ -215,9 +215,8 @@ verdicts(
   'a CRD that a grace period keeps reports the end of the deletion of its objects',
   { kubernetes: 200, durable: 404, options },
   async (api) => {
-    const definition = widgets();
-    const metadata = { ...objectAt(definition, 'metadata'), deletionGracePeriodSeconds: 5 };
-    await api.apply(DEFINITION, 'm', { ...definition, metadata });
+    const metadata = { name: 'widgets.example.com', deletionGracePeriodSeconds: 5 };
+    await api.apply(DEFINITION, 'm', { ...widgets(), metadata });
     await api.until(async () => (await api.get(WIDGETS)).status === 200);
     await api.delete(DEFINITION);
     await api.until(async () => {

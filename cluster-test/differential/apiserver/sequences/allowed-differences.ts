@@ -45,6 +45,13 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reference: /^unable to find api field in struct RawExtension|^\(absent\)$/,
   },
   {
+    reason: 'both reject a Service that /status would create; keelson names only the missing lists',
+    caseName: /^service(?!account|cidr).*: (update|apply) \/status/,
+    aspects: ['causes'],
+    at: /^missing /,
+    history: /^(?!.* stored\n).* 422$/s,
+  },
+  {
     reason: 'both reject an apply of malformed embedded metadata, keelson before other checks',
     caseName: /^crate: apply.* template\.metadata\.creationTimestamp empty/,
     aspects: ['code'],
