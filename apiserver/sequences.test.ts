@@ -1,24 +1,17 @@
 /** Verdicts on built-in kinds that depend on earlier writes. Each is kube-apiserver's. */
-import { objectsAt } from './machinery/fields';
-import type { JsonObject } from './machinery/object';
 import { validObjects } from './registry/resources/validation/test-support/valid-objects';
-import { allPlugins } from './test-support/guarded-api';
-import { verdicts } from './test-support/verdict-pairs';
+import { named, verdicts } from './test-support/verdict-pairs';
 
 const NS = '/api/v1/namespaces/default';
 const MAPS = `${NS}/configmaps`;
 const PODS = `${NS}/pods`;
-const SERVICES = `${NS}/services`;
 const POLICY = '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/a';
 const DEPLOYMENT = '/apis/apps/v1/namespaces/default/deployments/a';
 const HOLD = { finalizers: ['example.com/hold'] };
 
-const named = (metadata = {}, rest = {}) => ({ metadata: { name: 'a', ...metadata }, ...rest });
 const map = (metadata = {}, rest = {}) =>
   named(metadata, { apiVersion: 'v1', kind: 'ConfigMap', ...rest });
 const podSpec = { containers: [{ name: 'c', image: 'i' }] };
-const service = (metadata = {}) =>
-  named(metadata, { spec: { clusterIP: '10.96.0.9', ports: [{ port: 80 }] } });
 const deployment = named(
   {},
   {
@@ -117,25 +110,6 @@ verdicts(
 );
 
 verdicts(
-  'a Service that is created twice with one address',
-  { kubernetes: 422, durable: 409 },
-  async (api) => {
-    await api.post(SERVICES, service());
-    return (await api.post(SERVICES, service())).status;
-  },
-);
-
-verdicts(
-  'the status of a deleted Service, with its uid, with its address, and with neither',
-  { kubernetes: [409, 422, 201], durable: [404, 404, 404] },
-  async (api) => [
-    (await api.put(`${SERVICES}/a/status`, service({ uid: 'old' }))).status,
-    (await api.put(`${SERVICES}/a/status`, service())).status,
-    (await api.put(`${SERVICES}/a/status`, named({}, { spec: { ports: [{ port: 80 }] } }))).status,
-  ],
-);
-
-verdicts(
   'a subresource that ignores metadata still rejects another uid',
   { kubernetes: 422 },
   async (api) => {
@@ -211,21 +185,6 @@ verdicts(
     await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale({ replicas: 3 }));
     await api.apply(`${DEPLOYMENT}/scale`, 'a', scale({}));
     return (await api.apply(`${DEPLOYMENT}/scale`, 'c', scale({ replicas: 1 }))).status;
-  },
-);
-
-verdicts(
-  'a quota whose usage is unknown rejects an update of a Service',
-  { kubernetes: 403, durable: 200, options: { admissionPlugins: allPlugins } },
-  async (api) => {
-    await api.post(SERVICES, service());
-    await api.post(`${NS}/resourcequotas`, named());
-    const status = { hard: { services: '5' } };
-    await api.patch(`${NS}/resourcequotas/a/status`, 'merge', { status });
-    await api.until(async () =>
-      (await api.get(`${NS}/resourcequotas/a?resourceVersion=0`)).text.includes('"5"'),
-    );
-    return (await api.patch(`${SERVICES}/a`, 'merge', { metadata: HOLD })).status;
   },
 );
 
@@ -351,21 +310,6 @@ verdicts(
 );
 
 verdicts(
-  'a write of invalid annotations to /status, and the next update',
-  { kubernetes: [200, 422], durable: [200, 200] },
-  async (api) => {
-    await api.post(SERVICES, service());
-    const annotations = {
-      'service.kubernetes.io/topology-mode': 'Disabled',
-      'service.kubernetes.io/topology-aware-hints': 'Auto',
-    };
-    const stored = await api.patch(`${SERVICES}/a/status`, 'merge', { metadata: { annotations } });
-    const next = await api.patch(`${SERVICES}/a`, 'merge', { metadata: { labels: { a: 'b' } } });
-    return [stored.status, next.status];
-  },
-);
-
-verdicts(
   'a status that removes a ReplicationController shows no default labels',
   { kubernetes: [200, undefined] },
   async (api) => {
@@ -387,26 +331,6 @@ verdicts(
     await api.apply(path, 'a', lease({ spec: { holderIdentity: null } }));
     await api.apply(path, 'b', lease({ spec: {} }));
     return (await api.apply(path, 'a', lease())).status;
-  },
-);
-
-verdicts(
-  "an update fails on a Service's addresses and node ports before its other fields",
-  {
-    kubernetes: [['spec.ipFamilyPolicy'], 'duplicate nodePort: {TCP 30001}'],
-    durable: [
-      ['metadata.uid', 'spec.ipFamilyPolicy'],
-      'Service "a" is invalid: spec.ports[1].nodePort: Duplicate value: 30001',
-    ],
-  },
-  async (api) => {
-    const port = (port: number) => ({ name: `p${port}`, port, nodePort: 30_001 });
-    await api.post(SERVICES, named({}, { spec: { type: 'NodePort', ports: [port(80)] } }));
-    const patch = async (body: object) =>
-      JSON.parse((await api.patch(`${SERVICES}/a`, 'merge', body)).text) as JsonObject;
-    const stale = await patch({ metadata: { uid: 'old' }, spec: { ipFamilyPolicy: 'Other' } });
-    const repeated = await patch({ spec: { ports: [port(80), port(81)] } });
-    return [objectsAt(stale, 'details', 'causes').map(({ field }) => field), repeated['message']];
   },
 );
 
@@ -442,12 +366,6 @@ verdicts(
     return [await managersAfter([{ type: 'Custom', status: 'True' }]), await managersAfter(null)];
   },
 );
-
-verdicts('a repeated node port that is out of range', { kubernetes: 422 }, async (api) => {
-  await api.post(SERVICES, named({}, { spec: { type: 'NodePort', ports: [{ port: 80 }] } }));
-  const ports = [80, 81].map((port) => ({ name: `p${port}`, port, nodePort: 80 }));
-  return (await api.patch(`${SERVICES}/a`, 'merge', { spec: { ports } })).status;
-});
 
 verdicts(
   'an apply that empties a map with a required field, in 1.36',

@@ -1,7 +1,7 @@
 /** Runs one story on a test server and on a durable one, and compares what each ends with. */
 import t from 'tap';
 import type { ApiServerOptions } from '../api-server';
-import { startTestApi, type TestApi } from './test-api';
+import { startTestApi, type TestApi, type TestBody } from './test-api';
 
 /** What kube-apiserver, by default 1.34, ends with, and a durable server if that is kinder. */
 interface Verdicts {
@@ -22,4 +22,9 @@ export function verdicts(
     t.strictSame(await story(await start(true)), kubernetes, 'a test server');
     t.strictSame(await story(await start(false)), durable, 'a durable server');
   });
+}
+
+/** An object with the name `a`, which the stories use for every kind. */
+export function named(metadata: TestBody = {}, rest: TestBody = {}): TestBody {
+  return { metadata: { name: 'a', ...metadata }, ...rest };
 }

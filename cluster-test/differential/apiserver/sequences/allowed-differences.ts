@@ -48,7 +48,7 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reason: 'both reject a Service that /status would create; keelson names only the missing lists',
     caseName: /^service(?!account|cidr).*: (update|apply) \/status/,
     aspects: ['causes'],
-    at: /^missing /,
+    keelson: /^\(absent\)$/,
     history: /^(?!.* stored\n).* 422$/s,
   },
   {
