@@ -200,6 +200,21 @@ for (const [kubernetesVersion, kubernetes] of [
 }
 
 verdicts(
+  'an apply that leaves a map nothing but an emptied list removes the map, in 1.36',
+  { kubernetes: [200, undefined], options: { ...options, kubernetesVersion: '1.36' } },
+  async (api) => {
+    const tags = { type: 'array', items: { type: 'string' }, 'x-kubernetes-list-type': 'set' };
+    const spec = { type: 'object', properties: { tags } };
+    const openAPIV3Schema = { type: 'object', properties: { spec } };
+    await api.post(DEFINITIONS, widgets([{ ...V1, schema: { openAPIV3Schema } }]));
+    await api.until(async () => (await api.get(WIDGETS)).status === 200);
+    await api.apply(WIDGET, 'm', widget('a', { tags: ['a'] }));
+    const { status, json } = await api.apply(WIDGET, 'm', widget('a', { tags: null }));
+    return [status, json.spec];
+  },
+);
+
+verdicts(
   'a Scale without managers fails an apply before the configuration is checked',
   { kubernetes: 500, durable: 400, options },
   async (api) => {

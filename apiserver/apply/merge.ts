@@ -6,7 +6,7 @@ import { isEmptyJson } from '../machinery/dropped-values';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { setField } from '../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../machinery/object';
-import { childOf, isMember, isNothing, type FieldSet } from './field-set';
+import { childOf, isMember, isNothing, MEMBER, type FieldSet } from './field-set';
 import { itemsByName, namedItems, onlyItem, type NamedItem } from './list-items';
 import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
 
@@ -81,7 +81,10 @@ function mergeItems(
 
 /** What becomes of a map or list that is emptied but still owned. */
 export interface Pruning {
-  /** A map stays empty, and a list goes. By default both become null, which a schema may reject. */
+  /**
+   * A map stays empty. A list goes, and with it a map that has nothing else. By default both
+   * become null, which a schema may reject.
+   */
   readonly keepsEmptied?: boolean | undefined;
 }
 
@@ -117,7 +120,11 @@ function remaining(
   const { keepsEmptied = false } = pruning;
   if (isJsonObject(value)) {
     const kept = removeFields(type, value, node, pruning);
-    return Object.keys(kept).length === 0 && !keepsEmptied ? null : kept;
+    if (Object.keys(kept).length > 0) return kept;
+    if (!keepsEmptied) return null;
+    // A field that is gone without being removed itself was an emptied list, or held only such.
+    const isRemoved = (name: string): boolean => isMember(childOf(node, `f:${name}`) ?? MEMBER);
+    return Object.keys(value).every(isRemoved) ? kept : undefined;
   }
   if (!isJsonArray(value) || type.list?.isAtomic !== false) return value;
   const { list } = type;

@@ -63,7 +63,7 @@ const EXACT_CAUSES = /immutable|may not (change|be changed)|can ?not (be )?chang
 
 /** Kubernetes prints a Go value, with its own names and zero values, and some changes as a diff. */
 const PRINTED_STRUCTURE =
-  /(?<=Invalid value: )(null|\\?"(null|20[\d:T-]+Z)?\\?"|[\d :-]+\+0000 UTC|[[{].*?[\]}]|v?\w*\.?\w+[({].*?[)}])(?=: [a-z`])/gs;
+  /(?<=Invalid value: )(null|\\?"(null|20[\d:T-]+Z)?\\?"|[\d :-]+\+0000 UTC|[[{].*?[\]}]|(\[\])?v?\w*\.?\w+[({].*?[)}])(?=: [a-z`])/gs;
 const PRINTED_DIFF = /\n(@@|\s*core\.).*?(?= \| |$)|\n(?= \| |$)/gs;
 
 function withoutStructures(message: string): string {
