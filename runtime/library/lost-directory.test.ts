@@ -15,8 +15,8 @@ const NO_BOOTSTRAP = unusable(/"bootstrap" is false/);
 const JOINER = { join: true, bootstrap: false, profile: 'up' };
 
 /**
- * Repeats `attempt` until it fails as expected: on a loaded machine, a peer can miss the time for
- * which a member listens. `peer-verdict.test.ts` tests that time.
+ * Repeats `attempt` until it fails: on a loaded machine, a peer can miss the time for which a
+ * member listens. `peer-verdict.test.ts` tests that time.
  */
 async function failsOnceHeard(
   t: Test,
@@ -24,7 +24,7 @@ async function failsOnceHeard(
   attempt: () => Promise<unknown>,
 ) {
   let outcome: unknown;
-  for (let i = 0; i < 20 && !expected.message.test(String(outcome)); i++) {
+  for (let i = 0; i < 20 && !(outcome instanceof Error); i++) {
     outcome = await attempt().catch((error: unknown) => error);
   }
   t.match(outcome, expected);

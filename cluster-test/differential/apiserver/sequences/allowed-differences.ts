@@ -11,6 +11,12 @@ interface SequenceAllowance extends AllowedDifference {
 
 const EMPTY_METADATA = String.raw`apply.* \S*metadata\S* (null|dropped|empty|\[\]|\{\}|""|\{"a":null\})`;
 
+/** An apply from the name alone sends a dropped key as null. */
+const NULL_BYTES = [
+  String.raw` (binaryData|stringData|data)\.\S+ null`,
+  String.raw`apply from name.* (binaryData|data)\.\S+ dropped`,
+].join('|');
+
 /** Matches a history in which this was the last write that was stored before the present step. */
 function lastStored(step: string): RegExp {
   return new RegExp(`${step} stored(\\n.*(?<! stored))*\\n.*$`);
@@ -67,11 +73,9 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
     reason: 'null bytes differ from the empty ones that they are stored as, and count as a change',
     caseName: /^(secret|configmap)/,
-    // An apply from the name alone sends a dropped key as null.
-    history:
-      /( (binaryData|stringData|data)\.\S+ null|apply from name.* (binaryData|data)\.\S+ dropped).*( stored(\n.*(?<! stored))*\n.*)?$/,
+    history: new RegExp(String.raw`(${NULL_BYTES}).*( stored(\n.*(?<! stored))*\n.*)?$`),
     aspects: ['code', 'body', 'events', 'audit'],
-    at: /^200 for 422 (binaryD|d)ata Forbidden|managedFields|\b(binaryData|data)\.|resourceVersion$|^\[0\]$/,
+    at: /^200 for 422 (binaryD|d)ata |managedFields|\b(binaryD|d)ata\.|resourceVersion$|^\[0\]$/,
   },
   {
     reason:

@@ -248,6 +248,7 @@ export class MemberHost {
     }
     const { directory, config } = plan;
     const hasData = (): boolean => replica.kv.localRevision() > 1;
+    const wasEmpty = replica.term === 0;
     const { checked, refused } = checkWithPeers({
       directory: held,
       network: peers,
@@ -262,7 +263,8 @@ export class MemberHost {
           .some((peer) => peer.address === address && replica.voters.includes(peer.id)),
       hasData,
       get rejectedText() {
-        return rejectedText(plan, replica);
+        // An empty member soon looks like a founding of its own, but has no data to keep.
+        return rejectedText(plan, wasEmpty ? [] : replica.foundingConflicts);
       },
     });
     // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
@@ -307,8 +309,8 @@ function logCluster(replica: Replica, clock: RealClock, log: ClusterLog): () => 
   });
 }
 
-function rejectedText({ directory, config }: MemberPlan, replica: Replica): string {
-  const [conflict] = replica.foundingConflicts;
+function rejectedText({ directory, config }: MemberPlan, conflicts: readonly string[]): string {
+  const [conflict] = conflicts;
   if (conflict !== undefined) {
     return `Cannot use ${directory}, because ${conflict}. ${TWO_FOUNDINGS_REMEDY}.`;
   }
