@@ -2,6 +2,7 @@
 import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { hasCode } from '../../base/error';
 import { nullLogger } from '../../base/ports/logger';
 import { startRaftNode } from '../raft-entry';
 import { openStore } from '../store-entry';
@@ -15,8 +16,9 @@ const NO_BOOTSTRAP = unusable(/"bootstrap" is false/);
 const JOINER = { join: true, bootstrap: false, profile: 'up' };
 
 /**
- * Repeats `attempt` until it fails: on a loaded machine, a peer can miss the time for which a
- * member listens. `peer-verdict.test.ts` tests that time.
+ * Repeats `attempt` until it fails as expected: on a loaded machine, a peer can miss the time for
+ * which a member listens. `peer-verdict.test.ts` tests that time. A rejection of the directory is
+ * final, so that a wrong reason fails the test.
  */
 async function failsOnceHeard(
   t: Test,
@@ -24,7 +26,9 @@ async function failsOnceHeard(
   attempt: () => Promise<unknown>,
 ) {
   let outcome: unknown;
-  for (let i = 0; i < 20 && !(outcome instanceof Error); i++) {
+  const isFinal = () =>
+    hasCode(outcome, 'RAFT_DIRECTORY_UNUSABLE') || expected.message.test(String(outcome));
+  for (let i = 0; i < 20 && !isFinal(); i++) {
     outcome = await attempt().catch((error: unknown) => error);
   }
   t.match(outcome, expected);

@@ -23,7 +23,7 @@ export const PROMISES: Readonly<Record<string, readonly string[]>> = {
   'An acknowledged write is on the disks of a majority': ['raft/node/raft-node', 'raft/wal/wal'],
   'Reads are linearizable': ['store/replica/cluster', 'store/replica/lease-read'],
   'Watches deliver every change once and in order': ['store/replica/watch-guarantees'],
-  'A failed leader fails no request': ['store/replica/failover'],
+  'If the leader fails and a majority remains': ['store/replica/failover'],
   'the store applies it exactly once': ['store/state/sessions'],
   'Every record has a checksum': ['raft/wal/damage', 'store/state/integrity/bit-flips'],
   'replicas compare their states': ['store/replica/maintenance/state-comparison'],
@@ -33,7 +33,7 @@ export const PROMISES: Readonly<Record<string, readonly string[]>> = {
   'a deterministic simulator': ['raft/test-support/random-schedule'],
   'a history checker': ['cluster-test/fault-injection/check/revision-order'],
   'bugs that the tests must find': ['cluster-test/mutants/mutants'],
-  'randomly generated bugs': ['tools/mutate/mutate'],
+  'generated at random': ['tools/mutate/mutate'],
 
   'The API is that of Kubernetes': ['apiserver/kubernetes-versions'],
   validation: ['apiserver/registry/resources/validation/validation'],
