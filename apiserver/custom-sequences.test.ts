@@ -241,3 +241,15 @@ verdicts(
     return (await api.get(DEFINITION)).status;
   },
 );
+
+verdicts(
+  'whether an apply with empty labels is stored twice in a second, outside the storage version',
+  { kubernetes: false, options },
+  async (api) => {
+    await define(api, [version, { ...version, name: 'v2', storage: false }]);
+    const object = { ...withMetadata({ labels: {} }), apiVersion: 'example.com/v2' };
+    const apply = async () =>
+      (await api.apply(WIDGET.replace('/v1/', '/v2/'), 'm', object)).json.metadata.resourceVersion;
+    return (await apply()) !== (await apply());
+  },
+);

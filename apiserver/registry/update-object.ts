@@ -239,7 +239,9 @@ async function changed(
   const metadata = { ...result.metadata, resourceVersion: current.resourceVersion };
   await admitValidating(parts, context, { name, object: { ...result, metadata }, old });
   if (mayBeRemoved(definition, result)) throw new FinalizersEmptied(current, result);
-  return { object: result, isForced: hidden !== 'none' };
+  // A conversion to the storage version drops the empty fields before Kubernetes compares bytes.
+  const isStoredAsSent = definition.version === definition.storageVersion;
+  return { object: result, isForced: hidden !== 'none' && isStoredAsSent };
 }
 
 /** Removes the object. Returns undefined if it changed meanwhile and the update must be retried. */
