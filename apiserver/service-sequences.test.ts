@@ -85,3 +85,14 @@ verdicts('a repeated node port that is out of range', { kubernetes: 422 }, async
   const ports = [80, 81].map((port) => ({ name: `p${port}`, port, nodePort: 80 }));
   return (await api.patch(`${SERVICES}/a`, 'merge', { spec: { ports } })).status;
 });
+
+verdicts(
+  'a load balancer that /status would create gets no port for its health check',
+  { kubernetes: [422, 201], durable: [404, 404] },
+  async (api) => {
+    const spec = { type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port: 80 }] };
+    const create = async (more: object) =>
+      (await api.put(`${SERVICES}/a/status`, named({}, { spec: { ...spec, ...more } }))).status;
+    return [await create({}), await create({ healthCheckNodePort: 30_001 })];
+  },
+);

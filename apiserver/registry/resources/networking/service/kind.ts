@@ -23,7 +23,7 @@ import { checkAllocatable } from './allocatable';
 import { serviceDefaults } from './defaults';
 import { servicePrinter } from './printer';
 import { updatedService } from './update';
-import { serviceValidation } from './validation';
+import { hasHealthCheck, serviceValidation } from './validation';
 import { serviceWarnings } from './warnings';
 
 const hasIp = ({ ip }: JsonObject): boolean => !isUnset(ip);
@@ -52,12 +52,18 @@ const listClusterIp: Fill = (spec) =>
     ? spec
     : fill.absent({ clusterIPs: [textAt(spec, 'clusterIP')] })(spec);
 
-/** Without that list, a Service has no addresses, and does not count as headless either. */
+/** The fields that only an allocation would have filled in. */
 function unallocatedErrors(service: KubernetesObject): readonly FieldError[] {
-  const { clusterIP, clusterIPs, ports } = objectAt(service, 'spec');
-  if (isUnset(clusterIP) || !isUnset(clusterIPs)) return [];
-  const missing = isUnset(ports) ? ['spec.ports', 'spec.clusterIPs'] : ['spec.clusterIPs'];
+  const spec = objectAt(service, 'spec');
+  const lacksPort = hasHealthCheck(spec) && (spec['healthCheckNodePort'] ?? 0) === 0;
+  const missing = [...missingLists(spec), ...(lacksPort ? ['spec.healthCheckNodePort'] : [])];
   return missing.map((field) => requiredField(field, ''));
+}
+
+/** Without `clusterIPs`, a Service has no addresses, and does not count as headless either. */
+function missingLists({ clusterIP, clusterIPs, ports }: JsonObject): readonly string[] {
+  if (isUnset(clusterIP) || !isUnset(clusterIPs)) return [];
+  return isUnset(ports) ? ['spec.ports', 'spec.clusterIPs'] : ['spec.clusterIPs'];
 }
 
 const completeSpec = fill.ofObject(

@@ -222,7 +222,8 @@ const sourceRangesAnnotation = object(({ metadata, spec }) => {
 
 const isLoadBalancer = (spec: JsonObject): boolean => spec['type'] === 'LoadBalancer';
 const hasClusterIp = (spec: JsonObject): boolean => spec['type'] !== 'ExternalName';
-const hasHealthCheck = (spec: JsonObject): boolean =>
+/** Whether a Service needs a `healthCheckNodePort`. */
+export const hasHealthCheck = (spec: JsonObject): boolean =>
   isLoadBalancer(spec) && spec['externalTrafficPolicy'] === 'Local';
 
 const withClusterIp = (...checks: readonly Check[]): Validation =>
