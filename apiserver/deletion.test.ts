@@ -3,6 +3,7 @@ import t from 'tap';
 import { storeError } from '../store/errors';
 import { CONTROLLER_NAMES } from './controllers';
 import { startTestApi, type TestBody } from './test-support/test-api';
+import { named, verdicts } from './test-support/verdict-pairs';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const PODS = '/api/v1/namespaces/default/pods';
@@ -328,3 +329,28 @@ t.test('in a full store a deletion succeeds, or its error gives the remedy (S27)
   const { message } = (await api.delete('/api/v1/namespaces/junk')).json;
   t.match(message, /NOSPACE.*kubectl delete configmaps,\S+ --all --force --namespace junk/);
 });
+
+const MARKED = { deletionTimestamp: '2015-01-01T00:00:00Z' };
+
+verdicts(
+  'the status of a namespace that was created with a deletionTimestamp',
+  { kubernetes: [422, 200], durable: [200, 422] },
+  async (api) => {
+    const path = '/api/v1/namespaces/a';
+    await api.apply(path, 'm', named(MARKED, { apiVersion: 'v1', kind: 'Namespace' }));
+    const write = async (phase: string) =>
+      (await api.patch(`${path}/status`, 'merge', { status: { phase } })).status;
+    return [await write(''), await write('Terminating')];
+  },
+);
+
+verdicts(
+  "a deletionTimestamp in a write to an APIService's status",
+  { kubernetes: 422, durable: 200 },
+  async (api) => {
+    const path = '/apis/apiregistration.k8s.io/v1/apiservices';
+    const spec = { group: 'a.io', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1 };
+    await api.post(path, named({ name: 'v1.a.io' }, { spec }));
+    return (await api.patch(`${path}/v1.a.io/status`, 'merge', { metadata: MARKED })).status;
+  },
+);

@@ -22,6 +22,7 @@ import {
   ClaimRepair,
   ClaimStore,
   olderVersionConversion,
+  PendingRewrites,
   RegistryStore,
   ServiceClaims,
   type BeginClaims,
@@ -206,6 +207,7 @@ export interface StoreOptions {
   readonly types: BuiltinTypes;
   readonly failAsKubernetes: boolean;
   readonly conversionCache: ConversionCache;
+  readonly pendingRewrites: PendingRewrites;
   /** The type by which a resource's fields are merged and owned (K54). */
   readonly typeOf: (definition: ResourceDefinition) => MergeType;
 }
@@ -285,9 +287,14 @@ export function servedResource(
 
 /** Completes what the stores of one API server share. */
 export function storeOptions(
-  given: Omit<StoreOptions, 'typeOf' | 'conversionCache'>,
+  given: Omit<StoreOptions, 'typeOf' | 'conversionCache' | 'pendingRewrites'>,
 ): StoreOptions {
-  return { ...given, typeOf: mergeTypesOf(given.types), conversionCache: conversionCache() };
+  return {
+    ...given,
+    typeOf: mergeTypesOf(given.types),
+    conversionCache: conversionCache(),
+    pendingRewrites: new PendingRewrites(),
+  };
 }
 
 /** Finds the type that a resource's objects have in a merge. */

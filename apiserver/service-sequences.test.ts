@@ -1,5 +1,5 @@
 /** Verdicts on Services that depend on earlier writes. Each is kube-apiserver's. */
-import { objectsAt } from './machinery/fields';
+import { objectAt, objectsAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import { allPlugins } from './test-support/guarded-api';
 import { named, verdicts } from './test-support/verdict-pairs';
@@ -7,6 +7,10 @@ import { named, verdicts } from './test-support/verdict-pairs';
 const NS = '/api/v1/namespaces/default';
 const SERVICES = `${NS}/services`;
 const HOLD = { finalizers: ['example.com/hold'] };
+
+const bodyOf = ({ text }: { text: string }) => JSON.parse(text) as JsonObject;
+const causesOf = (response: { text: string }) =>
+  objectsAt(bodyOf(response), 'details', 'causes').map(({ field }) => field);
 
 const service = (metadata = {}) =>
   named(metadata, { spec: { clusterIP: '10.96.0.9', ports: [{ port: 80 }] } });
@@ -94,5 +98,86 @@ verdicts(
     const create = async (more: object) =>
       (await api.put(`${SERVICES}/a/status`, named({}, { spec: { ...spec, ...more } }))).status;
     return [await create({}), await create({ healthCheckNodePort: 30_001 })];
+  },
+);
+
+verdicts(
+  'a Service that /status would create is rejected with all its errors',
+  {
+    kubernetes: ['metadata.labels', 'spec.ports', 'spec.sessionAffinity', 'spec.clusterIPs'],
+    durable: [],
+  },
+  async (api) => {
+    const spec = { clusterIP: 'None', sessionAffinity: 'Other' };
+    return causesOf(await api.put(`${SERVICES}/a/status`, named({ labels: { a: '-' } }, { spec })));
+  },
+);
+
+verdicts(
+  'an update gives no address to a Service that /status has created',
+  { kubernetes: [undefined, ['IPv4']], durable: [undefined, undefined] },
+  async (api) => {
+    await api.put(`${SERVICES}/a/status`, named({}, { spec: { ports: [{ port: 80 }] } }));
+    const updated = await api.patch(`${SERVICES}/a`, 'merge', { metadata: HOLD });
+    const { clusterIP, ipFamilies } = objectAt(bodyOf(updated), 'spec');
+    return [clusterIP, ipFamilies];
+  },
+);
+
+verdicts(
+  'a node port that is taken or out of range hides the other errors of a Service',
+  {
+    kubernetes: [['spec.ports[0].nodePort'], ['spec.ports[0].nodePort']],
+    durable: [['spec.ports[1].nodePort'], ['spec.sessionAffinity']],
+  },
+  async (api) => {
+    const port = (port: number, nodePort?: number) => ({ name: `p${port}`, port, nodePort });
+    const create = (name: string, spec: object) =>
+      api.post(SERVICES, named({ name }, { spec: { type: 'NodePort', ...spec } }));
+    await create('a', { ports: [port(80, 30_002)] });
+    await create('b', { ports: [port(80, 30_001)] });
+    const ports = [port(80, 30_001), port(81, 30_001)];
+    return [
+      causesOf(await api.patch(`${SERVICES}/a`, 'merge', { spec: { ports } })),
+      causesOf(await create('c', { ports: [port(80, 80)], sessionAffinity: 'Other' })),
+    ];
+  },
+);
+
+verdicts(
+  'a change of the address or of the port for health checks is not allocated first',
+  { kubernetes: [['spec.clusterIPs[0]'], ['spec.healthCheckNodePort']] },
+  async (api) => {
+    const spec = { type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port: 80 }] };
+    await api.post(SERVICES, named({}, { spec }));
+    const change = async (spec: object) =>
+      causesOf(await api.patch(`${SERVICES}/a`, 'merge', { spec }));
+    return [await change({ clusterIP: '192.0.2.1' }), await change({ healthCheckNodePort: 80 })];
+  },
+);
+
+verdicts(
+  'a create that fails with 500 releases its address and its node port',
+  { kubernetes: [500, 201] },
+  async (api) => {
+    const ports = [{ port: 80, nodePort: 30_001 }];
+    const spec = { type: 'LoadBalancer', clusterIP: '10.96.0.9', ports };
+    const checked = { ...spec, externalTrafficPolicy: 'Local', healthCheckNodePort: 80 };
+    return [
+      (await api.post(SERVICES, named({}, { spec: checked }))).status,
+      (await api.post(SERVICES, named({ name: 'b' }, { spec }))).status,
+    ];
+  },
+);
+
+verdicts(
+  'a Service that /status has created holds its address',
+  { kubernetes: 422, durable: 201 },
+  async (api) => {
+    const spec = { clusterIP: '10.96.0.9', clusterIPs: ['10.96.0.9'], ports: [{ port: 80 }] };
+    // The first allocation claims what the existing Services hold.
+    await api.post(SERVICES, named({ name: 'first' }, { spec: { ports: [{ port: 80 }] } }));
+    await api.put(`${SERVICES}/a/status`, named({}, { spec }));
+    return (await api.post(SERVICES, service({ name: 'b' }))).status;
   },
 );

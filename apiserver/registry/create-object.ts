@@ -24,6 +24,7 @@ import {
   type StoreParts,
   type WriteContext,
 } from './store-parts';
+import { validateMetadata } from './validate-metadata';
 import { createErrors, invalidObject, rejectInvalid } from './validate-object';
 
 /** Creates an object. If a generated name is taken, it retries a few times with another. */
@@ -64,11 +65,11 @@ async function createNamed(
     if (!context.isDryRun) checkNoResourceVersion(admitted);
     try {
       const options = { ...writeOptions(context), ...ttlOf(parts) };
-      return await storage.create(
-        objectPath(definition, context.namespace, name),
-        prepared,
-        options,
-      );
+      const path = objectPath(definition, context.namespace, name);
+      const stored = await storage.create(path, prepared, options);
+      if (definition.strategy.isStoredWithoutDefault(admitted))
+        rewriteLater(parts, stored, context);
+      return stored;
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
       if (!isGenerated) break;
@@ -142,10 +143,19 @@ export function prepareNew(
     gates: parts.types.gates,
     warn: context.warn,
   });
+  const { validateUnallocated } = definition.strategy;
+  if (validateUnallocated !== undefined && context.subresource !== '') {
+    const metadataErrors = validateMetadata(definition, valid);
+    rejectInvalid(parts, name, [...metadataErrors, ...validateUnallocated(object)]);
+    definition.strategy.warnings(valid).forEach(context.warn);
+    return valid;
+  }
   const errors = createErrors(definition, valid);
   if (errors.length > 0) {
-    // k8s allocates before it validates, which decides the causes. A dry run finds the same ones.
-    const trial = context.claims && parts.beginClaims?.({ isDryRun: true, signal: context.signal });
+    // k8s allocates before it validates, which decides the causes. A dry run finds nearly the same.
+    const trial = parts.failAsKubernetes
+      ? context.claims
+      : context.claims && parts.beginClaims?.({ isDryRun: true, signal: context.signal });
     return andThen(trial?.complete(valid, undefined), (allocated) => {
       if (allocated) rejectInvalid(parts, name, createErrors(definition, allocated));
       throw invalidObject(parts, name, errors);
@@ -155,6 +165,11 @@ export function prepareNew(
     definition.strategy.warnings(valid).forEach(context.warn);
     return completed;
   });
+}
+
+/** Has a test server store the object's next update, even an idle one. */
+export function rewriteLater(parts: StoreParts, stored: StoredObject, context: WriteContext): void {
+  if (parts.failAsKubernetes && !context.isDryRun) parts.pendingRewrites.add(stored);
 }
 
 /** The time to live of new objects of this resource, if they have one (K80). */

@@ -63,3 +63,4 @@ export { scalePrinter } from './resources/printers/scale';
 export { isExcusable } from './validate-object';
 export { conversionCaErrors } from './resources';
 export { isQuotaAlarm } from './full-store';
+export { PendingRewrites } from './pending-rewrites';

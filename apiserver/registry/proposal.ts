@@ -58,6 +58,17 @@ export function hiddenChange(
   return changesMetadata(objectAt(document, 'metadata'), prepared.metadata) ? 'object' : 'none';
 }
 
+/**
+ * Whether Kubernetes stores the empty fields of a hidden change. Protobuf cannot hold them, and a
+ * conversion to the storage version drops them.
+ */
+export function storesEmptyFields(
+  { custom, version, storageVersion }: ResourceDefinition,
+  hidden: HiddenChange,
+): boolean {
+  return hidden !== 'none' && custom !== undefined && version === storageVersion;
+}
+
 /** The fields that the server does not fill in. */
 const OPTIONAL_METADATA = [
   'generateName',

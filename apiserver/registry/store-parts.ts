@@ -8,6 +8,7 @@ import type { JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from '../schema';
 import type { Storage, WriteGate, WriteObserver, WriteOptions } from '../storage';
 import type { BeginClaims } from './claims';
+import type { PendingRewrites } from './pending-rewrites';
 import type { ResourceDefinition } from './resource';
 import type { StrategyContext } from './strategy';
 import type { ResourceVersions } from './versions';
@@ -29,6 +30,7 @@ export interface StoreParts {
   readonly random: Random;
   /** Whether writes follow Kubernetes even where earlier releases were kinder. */
   readonly failAsKubernetes: boolean;
+  readonly pendingRewrites: PendingRewrites;
   /** Set for resources that allocate exclusive values, such as Service IPs. */
   readonly beginClaims?: BeginClaims;
   readonly limits: {

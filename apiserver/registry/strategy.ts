@@ -124,10 +124,10 @@ export interface Strategy {
   validateUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
   /** Validates the JSON that was sent, where Kubernetes tells an empty field from an absent one. */
   validateDocument(document: JsonObject, old: KubernetesObject): readonly FieldError[];
-  /** What is wrong with a new object that gets no addresses, since /status creates it. */
-  unallocatedErrors(object: KubernetesObject): readonly FieldError[];
-  /** Throws what Kubernetes finds before it validates an update, while it allocates addresses. */
-  checkAllocatable(object: KubernetesObject, old: KubernetesObject): void;
+  /** Replaces `validate` where /status creates an object, and so nothing is allocated for it. */
+  readonly validateUnallocated: ((sent: KubernetesObject) => readonly FieldError[]) | undefined;
+  /** Whether Kubernetes stores this new object without a default that it gets when it is read. */
+  isStoredWithoutDefault(sent: KubernetesObject): boolean;
   /** Warnings for the client about an object that is accepted. */
   warnings(object: KubernetesObject, old?: KubernetesObject): readonly string[];
   /** Warnings about a write through /status. */
@@ -177,8 +177,8 @@ const commonStrategy: Strategy = {
   validate: () => [],
   validateUpdate: () => [],
   validateDocument: () => [],
-  unallocatedErrors: () => [],
-  checkAllocatable: () => undefined,
+  validateUnallocated: undefined,
+  isStoredWithoutDefault: () => false,
   validateStatusUpdate: () => [],
   warnings: () => [],
   statusWarnings: () => [],

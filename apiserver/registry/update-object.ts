@@ -11,12 +11,12 @@ import type { StoredObject, UpdatedObject, WriteOptions } from '../storage';
 import { admitMutating, admitValidating, requestView } from './admit';
 import { beforeUpdate } from './before-update';
 import { claiming } from './claims';
-import { admitNew, prepareNew, ttlOf, type ClaimingContext } from './create-object';
+import { admitNew, prepareNew, rewriteLater, ttlOf, type ClaimingContext } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners, trackUpdateOwners } from './ownership';
 import { checkUid, checkVersion } from './preconditions';
-import { hiddenChange, type ObjectChange, type Proposal } from './proposal';
+import { hiddenChange, storesEmptyFields, type ObjectChange, type Proposal } from './proposal';
 import { normalized } from './resource';
 import { scaledObject } from './scale-update';
 import {
@@ -68,6 +68,11 @@ interface UpdateAttempt extends UpdateResult {
   readonly isRemoved: boolean;
 }
 
+/** The object to store, and whether reading would change the form in which Kubernetes stores it. */
+interface Written extends UpdatedObject {
+  readonly isChangedByReading: boolean;
+}
+
 async function update(
   parts: StoreParts,
   name: string,
@@ -77,6 +82,7 @@ async function update(
   const path = objectPath(parts.definition, context.namespace, name);
   const options = writeOptions(context);
   let old: KubernetesObject | undefined;
+  let written: Written | undefined;
   for (;;) {
     try {
       const stored = await parts.storage.guaranteedUpdate(
@@ -84,16 +90,15 @@ async function update(
         { uid: undefined, resourceVersion: undefined },
         async (current) => {
           old = current?.object;
-          return current === undefined
+          written = await (current === undefined
             ? createInstead(parts, name, change, context)
-            : {
-                ...(await changed(parts, { name, change, current }, context)),
-                // k8s: rewriting an Event restarts its TTL.
-                ...ttlOf(parts),
-              };
+            : changed(parts, { name, change, current }, context));
+          // k8s: rewriting an Event restarts its TTL.
+          return { ...written, ...ttlOf(parts) };
         },
         options,
       );
+      if (written?.isChangedByReading === true) rewriteLater(parts, stored, context);
       return { stored, old, isCreated: old === undefined, isRemoved: false };
     } catch (error) {
       if (!(error instanceof FinalizersEmptied)) throw error;
@@ -119,7 +124,7 @@ async function createInstead(
   name: string,
   change: ObjectChange,
   context: ClaimingContext,
-): Promise<UpdatedObject> {
+): Promise<Written> {
   if (!change.mayCreate) {
     const checksUid =
       parts.failAsKubernetes && !parts.types.gates.isEnabled('MissingObjectBeforeUid');
@@ -129,7 +134,7 @@ async function createInstead(
     throw notFound(parts.definition, name);
   }
   await context.authorizeCreate();
-  const { object: sent } = await proposal(parts, change, undefined, context);
+  const { object: sent, document } = await proposal(parts, change, undefined, context);
   // A uid refers to an object that no longer exists. A resourceVersion alone is ignored.
   checkUid(parts, context, name, sent, undefined);
   const tracked =
@@ -137,18 +142,20 @@ async function createInstead(
   const admitted = await admitNew(parts, tracked, context);
   // Kubernetes would store an object that admission renamed under the key of its former name.
   checkName(admitted, name);
-  // Kubernetes allocates nothing for a Service that is created through /status.
-  if (context.subresource !== '')
-    rejectInvalid(parts, name, parts.definition.strategy.unallocatedErrors(admitted));
-  const allocating = context.subresource === '' ? context : { ...context, claims: undefined };
-  const prepared = await prepareNew(parts, { object: admitted, name }, allocating);
+  const prepared = await prepareNew(parts, { object: admitted, name }, context);
   // Only a POST clears these in Kubernetes.
   const { deletionTimestamp, deletionGracePeriodSeconds } = admitted.metadata;
   const object = parts.failAsKubernetes
     ? withMetadata(prepared, { deletionTimestamp, deletionGracePeriodSeconds })
     : prepared;
   await admitValidating(parts, context, { name, object });
-  return { object, ...ttlOf(parts) };
+  const { definition, failAsKubernetes } = parts;
+  const isChangedByReading =
+    failAsKubernetes &&
+    (definition.strategy.isStoredWithoutDefault(admitted) ||
+      (document !== undefined &&
+        storesEmptyFields(definition, hiddenChange(definition, change, document, object))));
+  return { object, isChangedByReading };
 }
 
 /** The requested object in the hub version. */
@@ -199,7 +206,7 @@ async function changed(
   parts: StoreParts,
   { name, change, current }: { name: string; change: ObjectChange; current: StoredObject },
   context: ClaimingContext,
-): Promise<UpdatedObject> {
+): Promise<Written> {
   const { definition, failAsKubernetes } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
@@ -220,17 +227,16 @@ async function changed(
   const hidden = spelled ? hiddenChange(definition, change, spelled, prepared) : 'none';
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
-  if (failAsKubernetes && change.target === 'object') {
-    definition.strategy.checkAllocatable(valid, old);
-  }
+  const claims = change.target === 'object' ? context.claims : undefined;
+  // Kubernetes allocates before it validates, so the errors of the allocation hide all others.
+  const allocated = failAsKubernetes ? await claims?.complete(valid, old) : undefined;
   rejectInvalid(parts, valid.metadata.name ?? '', [
-    ...updateErrors(parts, { object: valid, old, target: change.target }),
+    ...updateErrors(parts, { object: allocated ?? valid, old, target: change.target }),
     ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),
   ]);
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
   if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
-  const claimed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
-  const completed = claimed ?? valid;
+  const completed = allocated ?? (await claims?.complete(valid, old)) ?? valid;
   const idle = hidden === 'none' ? withoutIdleTimes(completed, stored) : completed;
   // Kubernetes keeps the new times if they reorder the managers.
   const keepsTimes =
@@ -239,9 +245,9 @@ async function changed(
   const metadata = { ...result.metadata, resourceVersion: current.resourceVersion };
   await admitValidating(parts, context, { name, object: { ...result, metadata }, old });
   if (mayBeRemoved(definition, result)) throw new FinalizersEmptied(current, result);
-  // A conversion to the storage version drops the empty fields before Kubernetes compares bytes.
-  const isStoredAsSent = definition.version === definition.storageVersion;
-  return { object: result, isForced: hidden !== 'none' && isStoredAsSent };
+  const isChangedByReading = storesEmptyFields(definition, hidden);
+  const isForced = isChangedByReading || parts.pendingRewrites.has(current);
+  return { object: result, isForced, isChangedByReading };
 }
 
 /** Removes the object. Returns undefined if it changed meanwhile and the update must be retried. */

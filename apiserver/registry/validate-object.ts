@@ -52,9 +52,12 @@ export function isExcusable({ field }: FieldError): boolean {
   return !field.endsWith('metadata.labels');
 }
 
-/** A write to /status can store invalid metadata. Kubernetes then rejects every other update. */
+/**
+ * A write to /status can store invalid metadata, and a namespace that is created with a
+ * `deletionTimestamp` has the wrong phase. Kubernetes then rejects the updates that keep the error.
+ */
 function mayKubernetesExcuse({ field }: FieldError): boolean {
-  return !field.startsWith('metadata.');
+  return !field.startsWith('metadata.') && field !== 'status.Phase';
 }
 
 /** The object after a client has read it and sent it back, which conversion may not preserve. */

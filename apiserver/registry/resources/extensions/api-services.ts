@@ -2,6 +2,7 @@
 import { invalidField } from '../../../machinery/field-error';
 import { conditionOf, objectAt, textAt } from '../../../machinery/fields';
 import type { JsonObject } from '../../../machinery/object';
+import { withIdentityOf, withMetadata } from '../../object-meta';
 import type { BuiltinKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer } from '../printers/columns';
@@ -110,6 +111,12 @@ export const apiServiceKind: BuiltinKind = {
     }),
   ),
   statusKeepsMetadata: true,
+  prepareForStatusUpdate(service, old, context) {
+    // k8s does not reset this field, so validation rejects a new one.
+    const { deletionTimestamp } = (context.failAsKubernetes === true ? service : old).metadata;
+    const kept = withMetadata(withIdentityOf(old, service, context), { deletionTimestamp });
+    return { ...kept, status: service['status'] };
+  },
   otherVersions: [{ apiVersion: 'apiregistration.k8s.io/v1beta1', toStored: (same) => same }],
   printer: apiServicePrinter,
 };

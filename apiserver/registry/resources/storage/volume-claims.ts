@@ -227,6 +227,8 @@ export const persistentVolumeClaimKind: GatedKind = (gates) => ({
     };
   },
   initialStatus: () => ({ phase: 'Pending' }),
+  // k8s clears the status after it has set the defaults.
+  isStoredWithoutDefault: () => true,
   validateUpdate: allChanges(
     annotationChange,
     specChange,

@@ -9,25 +9,11 @@ interface SequenceAllowance extends AllowedDifference {
   readonly history?: RegExp;
 }
 
-const EMPTY_METADATA = String.raw`apply.* \S*metadata\S* (null|dropped|empty|\[\]|\{\}|""|\{"a":null\})`;
-
 /** An apply from the name alone sends a dropped key as null. */
 const NULL_BYTES = [
   String.raw` (binaryData|stringData|data)\.\S+ null`,
   String.raw`apply from name.* (binaryData|data)\.\S+ dropped`,
 ].join('|');
-
-/** Matches a history in which this was the last write that was stored before the present step. */
-function lastStored(step: string): RegExp {
-  return new RegExp(`${step} stored(\\n.*(?<! stored))*\\n.*$`);
-}
-
-/** kube-apiserver has a new revision and its event, and keelson has not. */
-const ONLY_THE_REVISION = {
-  aspects: ['body', 'events', 'audit'],
-  at: /\.metadata\.resourceVersion$|^\[0\]$/,
-  keelson: /^("<revision|\(absent\))/,
-} as const;
 
 export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   {
@@ -49,13 +35,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     caseName: /^controllerrevision: strategic.* data\./,
     aspects: ['code', 'events'],
     reference: /^unable to find api field in struct RawExtension|^\(absent\)$/,
-  },
-  {
-    reason: 'both reject a Service that /status would create; keelson names only the missing lists',
-    caseName: /^service(?!account|cidr).*: (update|apply) \/status/,
-    aspects: ['causes'],
-    keelson: /^\(absent\)$/,
-    history: /^(?!.* stored\n).* 422$/s,
   },
   {
     reason: 'both reject an apply of malformed embedded metadata, keelson before other checks',
@@ -86,10 +65,12 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     at: /\.metadata\.(generation|resourceVersion)$|^\[0\]$/,
   },
   {
-    reason: "keelson ignores a deletionTimestamp in a write to an APIService's status",
-    caseName: /^apiservice: \w+ \/status.* metadata\.deletionTimestamp "/,
-    aspects: ['code', 'events'],
-    at: /^200 for 422 metadata\.deletionTimestamp|^\[0\]$/,
+    reason:
+      'kube-apiserver takes minutes to claim the node ports of a Service that /status created',
+    caseName: /^service(?!account|cidr).*: create/,
+    history: /^(update|apply) \/status.* 201 stored\n(.*\n)*create.*\n/m,
+    aspects: ['code', 'causes'],
+    keelson: /provided port is already allocated/,
   },
   {
     reason: "kube-apiserver puts a namespace's finalizers in any order when it adds one",
@@ -107,20 +88,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
   },
   {
     reason:
-      'an idle write is stored once there, if the stored bytes lack a default or a conversion',
-    caseName: /^pvc/,
-    history: lastStored(' 201'),
-    ...ONLY_THE_REVISION,
-  },
-  {
-    reason:
-      'an idle write is stored once there, if the stored bytes lack a default or a conversion',
-    caseName: /^job/,
-    history: lastStored(String.raw`template\.metadata\S* (dropped|null|empty).* 201`),
-    ...ONLY_THE_REVISION,
-  },
-  {
-    reason:
       "an autoscaler's status does not survive v1 unchanged, so either may store an idle write",
     caseName: /^horizontalpodautoscaler-v1/,
     history: /\/status.* 200 stored\n/,
@@ -133,19 +100,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     history: /^apply.* stored\n(.*\n)*apply.* stored$/m,
     aspects: ['body', 'events', 'audit'],
     at: /managedFields\.(\(\w+ Apply .*\)\.time|order)$/,
-  },
-  {
-    reason: 'an idle write is stored once there, after an apply that stored an empty field',
-    caseName: /^(widget|gadget|crate|barrel)/,
-    history: lastStored(`(${EMPTY_METADATA}|apply /status.* status null).*`),
-    ...ONLY_THE_REVISION,
-  },
-  {
-    reason: 'a Service that /status has created has no addresses, which later requests allocate',
-    caseName: /^service(?!account|cidr)/,
-    history: /^(update|apply) \/status.* 201 stored$/m,
-    aspects: ['code', 'body', 'events', 'audit'],
-    at: /clusterIP|ipFamil|nodePort|NodePort|resourceVersion$|^\[0\]$/,
   },
   {
     reason:

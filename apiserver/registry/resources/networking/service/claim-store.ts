@@ -94,7 +94,7 @@ export function claimName(address: string): string {
   return canonicalIp(address) ?? address;
 }
 
-function isAddressClaim(name: string): boolean {
+export function isAddressClaim(name: string): boolean {
   return /[.:]/.test(name);
 }
 

@@ -7,15 +7,22 @@ import type { Random } from '../../../../../base/ports/random';
 import type { FeatureGates } from '../../../../features';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
-import { internalError, isApiError } from '../../../../machinery/status';
+import { ApiError, internalError, isApiError } from '../../../../machinery/status';
 import type { Storage, StoredObject } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
-import { listAt, numberAt, objectAt } from '../../fields';
+import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import type { ClaimRepair } from './claim-repair';
-import { claimName, heldBy, isClaimOf, isServiceClaim, type ClaimStore } from './claim-store';
+import {
+  claimName,
+  heldBy,
+  isAddressClaim,
+  isClaimOf,
+  isServiceClaim,
+  type ClaimStore,
+} from './claim-store';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
-import { invalidService, ipFieldValidation } from './validation';
+import { hasHealthCheck, invalidService, ipFieldValidation } from './validation';
 
 /** Where claims and their owners are stored. */
 export interface ServiceClaimsParts {
@@ -49,19 +56,21 @@ export class ServiceClaims implements Claims {
   ): Promise<KubernetesObject> {
     const spec = objectAt(service, 'spec');
     if (spec['type'] === 'ExternalName') return service;
-    if (old === undefined && ipFieldValidation(this.#parts.gates)(service).length > 0)
-      return service;
+    // A durable server has validated an update, and has excused what the stored Service got wrong.
+    if (old === undefined || this.#parts.failAsKubernetes) {
+      const invalid = ipFieldValidation(this.#parts.gates)(service, old);
+      if (invalid.length > 0) throw invalidService(service, invalid);
+    }
     const configured = this.#parts.clusterIpRanges.map(({ family }) => family);
     const { families, errors } = resolveFamilies(spec, objectAt(old, 'spec'), configured);
     if (errors.length > 0) throw invalidService(service, errors);
-    const kept = new Set(heldBy(old));
-    const clusterIPs = await this.#addresses(service, families, kept);
+    const clusterIPs = await this.#addresses(service, families, old);
     const completed: JsonObject = {
       ...spec,
       ...families,
-      clusterIP: clusterIPs[0] ?? '',
-      clusterIPs,
-      ...(await this.#ports(service, kept)),
+      clusterIP: clusterIPs[0],
+      clusterIPs: clusterIPs.length > 0 ? clusterIPs : undefined,
+      ...(await this.#ports(service, old)),
     };
     return { ...service, spec: completed };
   }
@@ -71,8 +80,22 @@ export class ServiceClaims implements Claims {
     if (stored === undefined && old !== undefined) await this.#deleteEndpoints(old);
     const kept = new Set(heldBy(stored));
     const owner = stored ?? old;
+    if (stored !== undefined && this.#parts.failAsKubernetes) await this.#adopt(stored, old);
     for (const name of new Set([...this.#claimed, ...heldBy(old)])) {
       if (!kept.has(name)) await this.#free(name, owner);
+    }
+  }
+
+  /** Claims the addresses that a Service got without an allocation, as k8s' repair does at once. */
+  async #adopt(stored: KubernetesObject, old: KubernetesObject | undefined): Promise<void> {
+    const claimed = new Set([...this.#claimed, ...heldBy(old)]);
+    for (const name of new Set(heldBy(stored))) {
+      if (claimed.has(name) || !isAddressClaim(name)) continue;
+      if (!this.#parts.clusterIpRanges.some((range) => range.contains(name))) continue;
+      await this.#create(name, stored).catch((error: unknown) => {
+        // The write itself is finished, and the periodic repair makes up for a missing claim.
+        if (!isApiError(error)) throw error;
+      });
     }
   }
 
@@ -92,11 +115,15 @@ export class ServiceClaims implements Claims {
   async #addresses(
     service: KubernetesObject,
     { clusterIPs: given, ipFamilies }: Families,
-    kept: ReadonlySet<string>,
+    old: KubernetesObject | undefined,
   ): Promise<readonly string[]> {
-    if (given[0] === 'None') return given;
-    const ranges = this.#parts.clusterIpRanges;
-    for (const address of given.map(claimName)) {
+    const { clusterIpRanges: ranges, failAsKubernetes } = this.#parts;
+    // k8s allocates a primary address only once, even if /status created the Service without one.
+    const isPrimaryFixed =
+      failAsKubernetes && old !== undefined && textAt(old, 'spec', 'type') !== 'ExternalName';
+    if (given[0] === 'None' || (isPrimaryFixed && given.length === 0)) return given;
+    const kept = new Set(heldBy(old));
+    for (const address of given.slice(isPrimaryFixed ? 1 : 0).map(claimName)) {
       if (kept.has(address)) continue;
       const isInRange = ranges.some((range) => range.contains(address));
       if (isInRange && (await this.#claim(address, service))) continue;
@@ -124,7 +151,7 @@ export class ServiceClaims implements Claims {
   }
 
   /** The fields that hold node ports, where the service has any. */
-  async #ports(service: KubernetesObject, kept: ReadonlySet<string>): Promise<JsonObject> {
+  async #ports(service: KubernetesObject, old: KubernetesObject | undefined): Promise<JsonObject> {
     const spec = objectAt(service, 'spec');
     const isBalanced = spec['type'] === 'LoadBalancer';
     if (!isBalanced && spec['type'] !== 'NodePort') return {};
@@ -133,9 +160,18 @@ export class ServiceClaims implements Claims {
     // TCP and UDP entries of one port share a node port. Requested node ports are claimed first, so
     // that they are not allocated to another port of the same Service.
     const known = new Map<Json | undefined, number>();
+    const kept = new Set(heldBy(old));
+    const pairs = new Set<string>();
     for (const [i, port] of list.entries()) {
       const asked = numberAt(port, 'nodePort') ?? 0;
-      if (asked === 0 || known.get(port['port']) === asked) continue;
+      if (asked === 0) continue;
+      const pair = `${textAt(port, 'protocol')} ${asked}`;
+      if (pairs.has(pair) && old !== undefined && this.#parts.failAsKubernetes) {
+        const message = `duplicate nodePort: {${pair}}`;
+        await this.#abandon(new ApiError({ code: 500, reason: '', message }));
+      }
+      pairs.add(pair);
+      if (known.get(port['port']) === asked) continue;
       const problem = await this.#port(asked, service, kept);
       const at = `spec.ports[${String(i)}].nodePort`;
       if (problem !== undefined) throw invalidService(service, [invalidField(at, asked, problem)]);
@@ -152,7 +188,9 @@ export class ServiceClaims implements Claims {
       known.set(port['port'], nodePort);
       ports.push({ ...port, nodePort });
     }
-    if (!isBalanced || spec['externalTrafficPolicy'] !== 'Local') return { ports };
+    // Validation rejects a change of the health check's port.
+    const isFixed = hasHealthCheck(objectAt(old, 'spec')) && 'healthCheckNodePort' in spec;
+    if (!hasHealthCheck(spec) || isFixed) return { ports };
     return { ports, healthCheckNodePort: await this.#healthPort(service, kept) };
   }
 
@@ -162,7 +200,13 @@ export class ServiceClaims implements Claims {
     const problem = await this.#port(given, service, kept);
     if (problem === undefined) return given;
     const what = `requested HealthCheck NodePort ${String(given)}`;
-    throw internalError(`failed to allocate ${what}: ${problem}`);
+    return this.#abandon(internalError(`failed to allocate ${what}: ${problem}`));
+  }
+
+  /** Releases the claims, which `claiming` keeps after a 500 since the write may have happened. */
+  async #abandon(error: Error): Promise<never> {
+    await this.settle(undefined);
+    throw error;
   }
 
   /** Claims a requested port. Returns an error message if it cannot. */
@@ -186,7 +230,7 @@ export class ServiceClaims implements Claims {
     for (const name of inDrawnOrder(range, this.#parts.random)) {
       if (await this.#create(name, service)) return name;
     }
-    throw internalError(`failed to allocate a ${what}: range is full`);
+    return this.#abandon(internalError(`failed to allocate a ${what}: range is full`));
   }
 
   async #claim(name: string, service: KubernetesObject): Promise<boolean> {

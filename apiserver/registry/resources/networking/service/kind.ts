@@ -1,8 +1,7 @@
 /** Services: their defaults, preparation, validation and warnings put together. */
-import { requiredField, type FieldError } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
-import { objectAt, textAt } from '../../../../machinery/fields';
-import type { JsonObject, KubernetesObject } from '../../../../machinery/object';
+import { textAt } from '../../../../machinery/fields';
+import type { JsonObject } from '../../../../machinery/object';
 import type { GatedKind } from '../../builtin-kind';
 import type { Fill } from '../../defaults/fill';
 import * as fill from '../../defaults/fill';
@@ -19,11 +18,10 @@ import {
   when,
 } from '../../validation/check';
 import { ingressPoint, ingressPoints, loadBalancerWarnings } from '../load-balancer';
-import { checkAllocatable } from './allocatable';
 import { serviceDefaults } from './defaults';
 import { servicePrinter } from './printer';
 import { updatedService } from './update';
-import { hasHealthCheck, serviceValidation } from './validation';
+import { serviceValidation, unallocatedValidation } from './validation';
 import { serviceWarnings } from './warnings';
 
 const hasIp = ({ ip }: JsonObject): boolean => !isUnset(ip);
@@ -52,20 +50,6 @@ const listClusterIp: Fill = (spec) =>
     ? spec
     : fill.absent({ clusterIPs: [textAt(spec, 'clusterIP')] })(spec);
 
-/** The fields that only an allocation would have filled in. */
-function unallocatedErrors(service: KubernetesObject): readonly FieldError[] {
-  const spec = objectAt(service, 'spec');
-  const lacksPort = hasHealthCheck(spec) && (spec['healthCheckNodePort'] ?? 0) === 0;
-  const missing = [...missingLists(spec), ...(lacksPort ? ['spec.healthCheckNodePort'] : [])];
-  return missing.map((field) => requiredField(field, ''));
-}
-
-/** Without `clusterIPs`, a Service has no addresses, and does not count as headless either. */
-function missingLists({ clusterIP, clusterIPs, ports }: JsonObject): readonly string[] {
-  if (isUnset(clusterIP) || !isUnset(clusterIPs)) return [];
-  return isUnset(ports) ? ['spec.ports', 'spec.clusterIPs'] : ['spec.clusterIPs'];
-}
-
 const completeSpec = fill.ofObject(
   fill.inside(
     'spec',
@@ -91,8 +75,7 @@ export const serviceKind: GatedKind = (gates) => ({
   validateStatusUpdate: withLegacyAddresses(gates, statusErrors),
   warnings: (service) => serviceWarnings(service, gates),
   validate: serviceValidation(gates),
-  unallocatedErrors,
-  checkAllocatable: (service, old) => checkAllocatable(gates, service, old),
+  validateUnallocated: unallocatedValidation(gates),
   statusWarnings: (service) => loadBalancerWarnings(service, gates),
   selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
   printer: servicePrinter,

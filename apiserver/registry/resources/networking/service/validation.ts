@@ -96,6 +96,7 @@ const affinity = all(
 function primaryAddressErrors(spec: JsonObject, at: string): FieldErrors {
   const list = listAt(spec, 'clusterIPs');
   if (list[0] === spec['clusterIP']) return [];
+  if (list.length === 0) return [requiredField(`${at}.clusterIPs`, '')];
   const detail = isUnset(spec['clusterIP'])
     ? 'must be empty when `clusterIP` is not specified'
     : 'first value must match `clusterIP`';
@@ -302,19 +303,38 @@ function changeErrors(spec: JsonObject, before: JsonObject): FieldErrors {
   return errors;
 }
 
-/** k8s checks the IP fields before it allocates, and reports their errors alone. */
-export function serviceValidation(gates: FeatureGates): Validation {
+function otherValidation(gates: FeatureGates): Validation {
   const newer = gates.isEnabled('PreferSameTrafficDistribution')
     ? ['PreferSameZone', 'PreferSameNode']
     : [];
+  return withLegacyAddresses(gates, otherFields(oneOf('PreferClose', ...newer)));
+}
+
+/** k8s checks the IP fields before it allocates, and reports their errors alone. */
+export function serviceValidation(gates: FeatureGates): Validation {
   const ipErrors = ipFieldValidation(gates);
-  const otherErrors = withLegacyAddresses(gates, otherFields(oneOf('PreferClose', ...newer)));
+  const otherErrors = otherValidation(gates);
   return (service, old) => {
     const errors = ipErrors(service, old);
     if (errors.length > 0) return errors;
     return [
       ...changeErrors(objectAt(service, 'spec'), objectAt(old, 'spec')),
       ...otherErrors(service, old),
+    ];
+  };
+}
+
+/** All errors of a Service that gets nothing allocated, so that it must bring what it needs. */
+export function unallocatedValidation(gates: FeatureGates): Validation {
+  const ipErrors = ipFieldValidation(gates);
+  const otherErrors = otherValidation(gates);
+  return (service) => {
+    const spec = objectAt(service, 'spec');
+    const lacksPort = hasHealthCheck(spec) && (spec['healthCheckNodePort'] ?? 0) === 0;
+    return [
+      ...otherErrors(service),
+      ...ipErrors(service),
+      ...(lacksPort ? [requiredField('spec.healthCheckNodePort', '')] : []),
     ];
   };
 }

@@ -175,6 +175,8 @@ export const jobKind: GatedKind = (gates) => ({
       old,
       context,
     ),
+  // The template gets its generated labels after the job's labels have defaulted to it.
+  isStoredWithoutDefault: ({ metadata }) => metadata.labels === undefined,
   validate: (job, old) => [
     ...generatedSelectorErrors(job, old),
     ...specWithSelector(templateOptions(gates, old))(job['spec'], 'spec'),

@@ -1,0 +1,90 @@
+/** Which updates are stored although they change nothing. Each verdict is kube-apiserver's. */
+import type { TestApi } from './test-support/test-api';
+import { named, verdicts } from './test-support/verdict-pairs';
+import { V1, widget, widgets } from './test-support/widgets';
+
+const CLAIMS = '/api/v1/namespaces/default/persistentvolumeclaims';
+const JOBS = '/apis/batch/v1/namespaces/default/jobs';
+const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
+const ONCE = { kubernetes: [true, false], durable: [false, false] };
+const NEVER = { kubernetes: [false, false] };
+
+/** Whether each of two empty patches is stored. */
+async function idleWrites(api: TestApi, collection: string) {
+  const path = `${collection}/a`;
+  const [before, first, second] = [
+    await api.get(path),
+    await api.patch(path, 'merge', {}),
+    await api.patch(path, 'merge', {}),
+  ].map(({ json }) => json.metadata.resourceVersion);
+  return [first !== before, second !== first];
+}
+
+const claim = named(
+  {},
+  {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  },
+);
+
+verdicts('a PersistentVolumeClaim that was created', ONCE, async (api) => {
+  await api.post(CLAIMS, claim);
+  return idleWrites(api, CLAIMS);
+});
+
+verdicts('a PersistentVolumeClaim that was applied', ONCE, async (api) => {
+  await api.apply(`${CLAIMS}/a`, 'm', claim);
+  return idleWrites(api, CLAIMS);
+});
+
+verdicts('a PersistentVolumeClaim that has been written since', NEVER, async (api) => {
+  await api.post(CLAIMS, claim);
+  await api.patch(`${CLAIMS}/a`, 'merge', { metadata: { labels: { a: 'b' } } });
+  return idleWrites(api, CLAIMS);
+});
+
+for (const [what, labels, expected] of [
+  ['no labels', undefined, ONCE],
+  ['labels', { a: 'b' }, NEVER],
+] as const) {
+  verdicts(`a Job whose template has ${what}`, expected, async (api) => {
+    const spec = { containers: [{ name: 'c', image: 'i' }], restartPolicy: 'Never' };
+    await api.post(JOBS, named({}, { spec: { template: { metadata: { labels }, spec } } }));
+    return idleWrites(api, JOBS);
+  });
+}
+
+const options = { controllers: ['definition-names'] } as const;
+const EMPTY = widget('a', {}, { metadata: { name: 'a', labels: {} } });
+
+for (const [what, applies, expected] of [
+  ['that created it with empty labels', [['', EMPTY]], ONCE],
+  [
+    'that added empty labels',
+    [
+      ['', widget('a')],
+      ['', EMPTY],
+    ],
+    ONCE,
+  ],
+  ['without an empty field', [['', widget('a')]], NEVER],
+  [
+    'with empty labels in a dry run',
+    [
+      ['', widget('a')],
+      ['&dryRun=All', EMPTY],
+    ],
+    NEVER,
+  ],
+] as const) {
+  verdicts(`a custom resource after an apply ${what}`, { ...expected, options }, async (api) => {
+    await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', widgets([V1]));
+    await api.until(async () => (await api.get(WIDGETS)).status === 200);
+    for (const [query, object] of applies) {
+      await api.apply(`${WIDGETS}/a`, `m${query}`, object);
+    }
+    return idleWrites(api, WIDGETS);
+  });
+}
