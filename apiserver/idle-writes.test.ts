@@ -59,6 +59,11 @@ for (const [what, labels, expected] of [
 const options = { controllers: ['definition-names'] } as const;
 const EMPTY = widget('a', {}, { metadata: { name: 'a', labels: {} } });
 
+async function define(api: TestApi) {
+  await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', widgets([V1]));
+  await api.until(async () => (await api.get(WIDGETS)).status === 200);
+}
+
 for (const [what, applies, expected] of [
   ['that created it with empty labels', [['', EMPTY]], ONCE],
   [
@@ -80,11 +85,23 @@ for (const [what, applies, expected] of [
   ],
 ] as const) {
   verdicts(`a custom resource after an apply ${what}`, { ...expected, options }, async (api) => {
-    await api.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', widgets([V1]));
-    await api.until(async () => (await api.get(WIDGETS)).status === 200);
+    await define(api);
     for (const [query, object] of applies) {
       await api.apply(`${WIDGETS}/a`, `m${query}`, object);
     }
     return idleWrites(api, WIDGETS);
   });
 }
+
+verdicts('repeated deletes after an apply with empty labels', { ...ONCE, options }, async (api) => {
+  await define(api);
+  const path = `${WIDGETS}/a`;
+  await api.post(WIDGETS, widget('a', {}, { metadata: { name: 'a', finalizers: ['a.io/hold'] } }));
+  await api.delete(path);
+  const [before, first, second] = [
+    await api.apply(path, 'm', EMPTY),
+    await api.delete(path),
+    await api.delete(path),
+  ].map(({ json }) => json.metadata.resourceVersion);
+  return [first !== before, second !== first];
+});

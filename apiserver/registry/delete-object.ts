@@ -9,7 +9,7 @@ import { admitDeletion } from './admit';
 import { mayBeRemoved, specFinalizers, type PropagationPolicy } from './finalizers';
 import { cannotMark, isStoreFull } from './full-store';
 import { decideDeletion, type DeletionDecision } from './graceful-delete';
-import { isMarkedDeleted } from './object-meta';
+import { isMarkedDeleted, withMetadata } from './object-meta';
 import { checkDeletion, failedPrecondition, storageConflict } from './preconditions';
 import { objectPath, writeOptions, type StoreParts, type WriteContext } from './store-parts';
 
@@ -93,7 +93,7 @@ async function removeOrMark(
           if (current === undefined) throw new OtherDecision({ kind: 'remove' }, NOTHING);
           const decision = await decide(current);
           if (decision.kind !== 'mark') throw new OtherDecision(decision, current);
-          return { object: decision.object };
+          return { object: decision.object, isForced: parts.pendingRewrites.has(current) };
         },
         options,
       );
@@ -154,13 +154,18 @@ function decider(
   return async (current) => {
     const { object, resourceVersion } = current;
     checkDeletion(parts, name, request.preconditions, current);
-    const decision = decideDeletion(parts.definition, object, {
+    const decided = decideDeletion(parts.definition, object, {
       requestedSeconds: request.gracePeriodSeconds,
       propagationPolicy: ignoresPolicy(parts, object) ? undefined : request.propagationPolicy,
       nowMs: parts.clock.wallMs(),
       failAsKubernetes: parts.failAsKubernetes,
     });
-    if (decision.kind === 'keep' && isWindingDown(parts, object)) return decision;
+    if (decided.kind === 'keep' && isWindingDown(parts, object)) return decided;
+    // Kubernetes writes the unchanged object back, as an idle update does.
+    const decision: DeletionDecision =
+      decided.kind === 'keep' && parts.pendingRewrites.has(current)
+        ? { kind: 'mark', object: withMetadata(object, { resourceVersion: undefined }) }
+        : decided;
     if (resourceVersion === admittedVersion) return decision;
     const isFirstMark = decision.kind === 'mark' && !isMarkedDeleted(object);
     const admitting = isFirstMark ? withGracePeriod(parts, context, decision.object) : context;
