@@ -128,7 +128,7 @@ verdicts(
   'a node port that is taken or out of range hides the other errors of a Service',
   {
     kubernetes: [['spec.ports[0].nodePort'], ['spec.ports[0].nodePort']],
-    durable: [['spec.ports[1].nodePort'], ['spec.sessionAffinity']],
+    durable: [['spec.ports[1].nodePort'], ['spec.ports[0].nodePort']],
   },
   async (api) => {
     const port = (port: number, nodePort?: number) => ({ name: `p${port}`, port, nodePort });
@@ -179,5 +179,37 @@ verdicts(
     await api.post(SERVICES, named({ name: 'first' }, { spec: { ports: [{ port: 80 }] } }));
     await api.put(`${SERVICES}/a/status`, named({}, { spec }));
     return (await api.post(SERVICES, service({ name: 'b' }))).status;
+  },
+);
+
+verdicts(
+  'a create with a resourceVersion releases its address',
+  { kubernetes: [500, 201] },
+  async (api) => [
+    (await api.post(SERVICES, service({ resourceVersion: '5' }))).status,
+    (await api.post(SERVICES, service({ name: 'b' }))).status,
+  ],
+);
+
+verdicts(
+  'an update that fails with 500 releases its new node port',
+  { kubernetes: [500, 201] },
+  async (api) => {
+    const spec = { type: 'LoadBalancer', ports: [{ port: 80, nodePort: 30_001 }] };
+    const checked = { ...spec, externalTrafficPolicy: 'Local', healthCheckNodePort: 80 };
+    await api.post(SERVICES, service());
+    return [
+      (await api.patch(`${SERVICES}/a`, 'merge', { spec: checked })).status,
+      (await api.post(SERVICES, named({ name: 'b' }, { spec }))).status,
+    ];
+  },
+);
+
+verdicts(
+  'an external name that /status creates with a malformed address',
+  { kubernetes: 201, durable: 404 },
+  async (api) => {
+    const spec = { type: 'ExternalName', externalName: 'a.example.com', clusterIP: 'a.b' };
+    return (await api.put(`${SERVICES}/a/status`, named({}, { spec }))).status;
   },
 );

@@ -8,6 +8,8 @@ import { isApiError } from '../machinery/status';
 /** The write on whose behalf values are claimed. */
 export interface ClaimingWrite {
   readonly isDryRun: boolean;
+  /** Only finds the errors that the allocation would have, and claims nothing. */
+  readonly isTrial?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -16,6 +18,8 @@ export type BeginClaims = (write: ClaimingWrite) => Claims;
 
 /** The values that one write claims. */
 export interface Claims {
+  /** Set by the writer while the object is with the store, so that a failure may have stored it. */
+  isObjectSent: boolean;
   /** Returns the object with its values allocated. Fails as Invalid if a requested one is taken. */
   complete(object: KubernetesObject, old: KubernetesObject | undefined): Promise<KubernetesObject>;
   /** After the write, releases the values, newly claimed or of `old`, that `stored` lacks. */
@@ -30,7 +34,10 @@ export async function claiming<T>(claims: Claims | undefined, write: () => Promi
   try {
     return await write();
   } catch (error) {
-    if (isApiError(error) && error.code < 500) await claims?.settle(undefined);
+    if (claims === undefined || !isApiError(error)) throw error;
+    // A higher code means that the store is unavailable, so a release would only delay the response.
+    const isRejected = error.code < 500 || (error.code === 500 && !claims.isObjectSent);
+    if (isRejected) await claims.settle(undefined);
     throw error;
   }
 }

@@ -66,12 +66,14 @@ async function createNamed(
     try {
       const options = { ...writeOptions(context), ...ttlOf(parts) };
       const path = objectPath(definition, context.namespace, name);
+      if (context.claims) context.claims.isObjectSent = true;
       const stored = await storage.create(path, prepared, options);
       if (definition.strategy.isStoredWithoutDefault(admitted))
         rewriteLater(parts, stored, context);
       return stored;
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
+      if (context.claims) context.claims.isObjectSent = false;
       if (!isGenerated) break;
     }
   }
@@ -152,11 +154,8 @@ export function prepareNew(
   }
   const errors = createErrors(definition, valid);
   if (errors.length > 0) {
-    // k8s allocates before it validates, which decides the causes. A dry run finds nearly the same.
-    const trial = parts.failAsKubernetes
-      ? context.claims
-      : context.claims && parts.beginClaims?.({ isDryRun: true, signal: context.signal });
-    return andThen(trial?.complete(valid, undefined), (allocated) => {
+    // k8s allocates before it validates, which decides the causes.
+    return andThen(beginTrial(parts, context)?.complete(valid, undefined), (allocated) => {
       if (allocated) rejectInvalid(parts, name, createErrors(definition, allocated));
       throw invalidObject(parts, name, errors);
     });
@@ -165,6 +164,14 @@ export function prepareNew(
     definition.strategy.warnings(valid).forEach(context.warn);
     return completed;
   });
+}
+
+/** An allocation that claims nothing, for a write that is going to be rejected. */
+export function beginTrial(
+  parts: StoreParts,
+  { isDryRun, signal }: WriteContext,
+): Claims | undefined {
+  return parts.beginClaims?.({ isDryRun, isTrial: true, signal });
 }
 
 /** Has a test server store the object's next update, even an idle one. */

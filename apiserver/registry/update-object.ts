@@ -11,7 +11,14 @@ import type { StoredObject, UpdatedObject, WriteOptions } from '../storage';
 import { admitMutating, admitValidating, requestView } from './admit';
 import { beforeUpdate } from './before-update';
 import { claiming } from './claims';
-import { admitNew, prepareNew, rewriteLater, ttlOf, type ClaimingContext } from './create-object';
+import {
+  admitNew,
+  beginTrial,
+  prepareNew,
+  rewriteLater,
+  ttlOf,
+  type ClaimingContext,
+} from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners, trackUpdateOwners } from './ownership';
@@ -90,9 +97,11 @@ async function update(
         { uid: undefined, resourceVersion: undefined },
         async (current) => {
           old = current?.object;
+          if (context.claims) context.claims.isObjectSent = false;
           written = await (current === undefined
             ? createInstead(parts, name, change, context)
             : changed(parts, { name, change, current }, context));
+          if (context.claims) context.claims.isObjectSent = true;
           // k8s: rewriting an Event restarts its TTL.
           return { ...written, ...ttlOf(parts) };
         },
@@ -227,16 +236,19 @@ async function changed(
   const hidden = spelled ? hiddenChange(definition, change, spelled, prepared) : 'none';
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
-  const claims = change.target === 'object' ? context.claims : undefined;
-  // Kubernetes allocates before it validates, so the errors of the allocation hide all others.
-  const allocated = failAsKubernetes ? await claims?.complete(valid, old) : undefined;
-  rejectInvalid(parts, valid.metadata.name ?? '', [
-    ...updateErrors(parts, { object: allocated ?? valid, old, target: change.target }),
+  const errors = [
+    ...updateErrors(parts, { object: valid, old, target: change.target }),
     ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),
-  ]);
+  ];
+  // Kubernetes allocates before it validates, so the errors of the allocation hide all others.
+  if (errors.length > 0 && failAsKubernetes && change.target === 'object') {
+    await beginTrial(parts, context)?.complete(valid, old);
+  }
+  rejectInvalid(parts, valid.metadata.name ?? '', errors);
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
   if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
-  const completed = allocated ?? (await claims?.complete(valid, old)) ?? valid;
+  const claimed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
+  const completed = claimed ?? valid;
   const idle = hidden === 'none' ? withoutIdleTimes(completed, stored) : completed;
   // Kubernetes keeps the new times if they reorder the managers.
   const keepsTimes =

@@ -8,7 +8,7 @@ import type { FeatureGates } from '../../../../features';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { ApiError, internalError, isApiError } from '../../../../machinery/status';
-import type { Storage, StoredObject } from '../../../../storage';
+import type { Storage, StoredObject, WriteOptions } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import type { ClaimRepair } from './claim-repair';
@@ -41,13 +41,16 @@ const held = new Error('a finalizer holds the Endpoints');
 
 /** The claims of one write of a service. */
 export class ServiceClaims implements Claims {
+  isObjectSent = false;
   readonly #parts: ServiceClaimsParts;
   readonly #write: ClaimingWrite;
+  readonly #options: WriteOptions;
   readonly #claimed = new Set<string>();
 
   constructor(parts: ServiceClaimsParts, write: ClaimingWrite) {
     this.#parts = parts;
     this.#write = write;
+    this.#options = { dryRun: write.isDryRun || write.isTrial === true, signal: write.signal };
   }
 
   async complete(
@@ -88,12 +91,13 @@ export class ServiceClaims implements Claims {
 
   /** Claims the addresses that a Service got without an allocation, as k8s' repair does at once. */
   async #adopt(stored: KubernetesObject, old: KubernetesObject | undefined): Promise<void> {
+    if (textAt(stored, 'spec', 'type') === 'ExternalName') return;
     const claimed = new Set([...this.#claimed, ...heldBy(old)]);
     for (const name of new Set(heldBy(stored))) {
       if (claimed.has(name) || !isAddressClaim(name)) continue;
       if (!this.#parts.clusterIpRanges.some((range) => range.contains(name))) continue;
       await this.#create(name, stored).catch((error: unknown) => {
-        // The write itself is finished, and the periodic repair makes up for a missing claim.
+        // The write itself is finished, so it must not fail.
         if (!isApiError(error)) throw error;
       });
     }
@@ -168,7 +172,7 @@ export class ServiceClaims implements Claims {
       const pair = `${textAt(port, 'protocol')} ${asked}`;
       if (pairs.has(pair) && old !== undefined && this.#parts.failAsKubernetes) {
         const message = `duplicate nodePort: {${pair}}`;
-        await this.#abandon(new ApiError({ code: 500, reason: '', message }));
+        throw new ApiError({ code: 500, reason: '', message });
       }
       pairs.add(pair);
       if (known.get(port['port']) === asked) continue;
@@ -189,7 +193,10 @@ export class ServiceClaims implements Claims {
       ports.push({ ...port, nodePort });
     }
     // Validation rejects a change of the health check's port.
-    const isFixed = hasHealthCheck(objectAt(old, 'spec')) && 'healthCheckNodePort' in spec;
+    const isFixed =
+      this.#parts.failAsKubernetes &&
+      hasHealthCheck(objectAt(old, 'spec')) &&
+      'healthCheckNodePort' in spec;
     if (!hasHealthCheck(spec) || isFixed) return { ports };
     return { ports, healthCheckNodePort: await this.#healthPort(service, kept) };
   }
@@ -200,13 +207,7 @@ export class ServiceClaims implements Claims {
     const problem = await this.#port(given, service, kept);
     if (problem === undefined) return given;
     const what = `requested HealthCheck NodePort ${String(given)}`;
-    return this.#abandon(internalError(`failed to allocate ${what}: ${problem}`));
-  }
-
-  /** Releases the claims, which `claiming` keeps after a 500 since the write may have happened. */
-  async #abandon(error: Error): Promise<never> {
-    await this.settle(undefined);
-    throw error;
+    throw internalError(`failed to allocate ${what}: ${problem}`);
   }
 
   /** Claims a requested port. Returns an error message if it cannot. */
@@ -230,7 +231,7 @@ export class ServiceClaims implements Claims {
     for (const name of inDrawnOrder(range, this.#parts.random)) {
       if (await this.#create(name, service)) return name;
     }
-    return this.#abandon(internalError(`failed to allocate a ${what}: range is full`));
+    throw internalError(`failed to allocate a ${what}: range is full`);
   }
 
   async #claim(name: string, service: KubernetesObject): Promise<boolean> {
@@ -238,12 +239,10 @@ export class ServiceClaims implements Claims {
   }
 
   async #create(name: string, service: KubernetesObject): Promise<boolean> {
-    const { isDryRun, signal } = this.#write;
-    const options = { dryRun: isDryRun, signal };
     const { store, repair } = this.#parts;
     await repair.ensure();
     try {
-      await store.storageOf(name).create(name, store.newClaim(name, service), options);
+      await store.storageOf(name).create(name, store.newClaim(name, service), this.#options);
     } catch (error) {
       if (isApiError(error, 'AlreadyExists')) return false;
       throw error;
@@ -253,7 +252,6 @@ export class ServiceClaims implements Claims {
   }
 
   async #takeOver(name: string, service: KubernetesObject): Promise<boolean> {
-    const { isDryRun, signal } = this.#write;
     const replace = async (current: StoredObject | undefined) => {
       // This write may have claimed it already, under a generated name that proved to be taken.
       const isFree = current === undefined || this.#claimed.has(name);
@@ -261,8 +259,7 @@ export class ServiceClaims implements Claims {
       return { object: this.#parts.store.newClaim(name, service) };
     };
     try {
-      const options = { dryRun: isDryRun, signal };
-      await this.#parts.store.storageOf(name).guaranteedUpdate(name, none, replace, options);
+      await this.#parts.store.storageOf(name).guaranteedUpdate(name, none, replace, this.#options);
     } catch (error) {
       if (error === taken) return false;
       throw error;
