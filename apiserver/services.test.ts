@@ -1,6 +1,7 @@
 /** Allocation and release of the cluster IPs and node ports of Services. */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
+import { storeError } from '../store/errors';
 import { startTestApi, TestApi, type TestAnswer } from './test-support/test-api';
 
 const path = '/api/v1/namespaces/default/services';
@@ -225,4 +226,17 @@ t.test('a Service that is deleted while its claims are rebuilt leaves none', asy
   };
   const next = await startTestApi(t, { kv: api.kv });
   t.equal((await next.post(path, service('b', numbered(11)))).status, 201);
+});
+
+t.test("the claims stay if the store fails on the Service's own write", async (t) => {
+  const api = await startTestApi(t);
+  await api.post(path, service('a', { type: 'ExternalName', externalName: 'a.example.com' }));
+  const put = api.kv.optimisticPut.bind(api.kv);
+  api.kv.optimisticPut = (key, ...rest) =>
+    Buffer.from(key).includes('/services/specs/')
+      ? Promise.reject(storeError('STORE_CORRUPT', 'damaged'))
+      : put(key, ...rest);
+  t.equal((await api.patch(`${path}/a`, 'merge', { spec: { type: 'ClusterIP' } })).status, 500);
+  t.equal((await api.post(path, service('b'))).status, 500);
+  t.strictSame((await claimed(api)).toSorted(), ['a', 'b']);
 });
