@@ -1,4 +1,5 @@
 /** Which updates are stored although they change nothing. Each verdict is kube-apiserver's. */
+import { listAt } from './machinery/fields';
 import type { TestApi } from './test-support/test-api';
 import { named, verdicts } from './test-support/verdict-pairs';
 import { V1, widget, widgets } from './test-support/widgets';
@@ -104,4 +105,28 @@ verdicts('repeated deletes after an apply with empty labels', { ...ONCE, options
     await api.delete(path),
   ].map(({ json }) => json.metadata.resourceVersion);
   return [first !== before, second !== first];
+});
+
+for (const [kubernetesVersion, kubernetes] of [
+  ['1.34', [1, 0, 1]],
+  ['1.35', [1, 1, 1]],
+] as const) {
+  verdicts(
+    `the conditions after repeated applies of an empty one, on ${kubernetesVersion}`,
+    { kubernetes, durable: [1, 1, 1], options: { kubernetesVersion } },
+    async (api) => {
+      await api.post(CLAIMS, claim);
+      const sent = { ...claim, spec: undefined, status: { conditions: [{}] } };
+      const apply = async () =>
+        listAt((await api.apply(`${CLAIMS}/a/status`, 'm', sent)).json, 'status', 'conditions');
+      return [await apply(), await apply(), await apply()].map(({ length }) => length);
+    },
+  );
+}
+
+verdicts('a repeated apply keeps an owner, which is atomic', { kubernetes: 1 }, async (api) => {
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' }];
+  const sent = { ...claim, metadata: { name: 'a', ownerReferences } };
+  await api.apply(`${CLAIMS}/a`, 'm', sent);
+  return (await api.apply(`${CLAIMS}/a`, 'm', sent)).json.metadata.ownerReferences?.length;
 });

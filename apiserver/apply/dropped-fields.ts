@@ -4,6 +4,7 @@
  */
 import type { Json, JsonObject } from '../machinery/object';
 import { compareObjects } from './compare';
+import { fieldsOf } from './configuration';
 import {
   childOf,
   difference,
@@ -35,12 +36,18 @@ export async function withoutDropped(
   const form = kind.version(previous.apiVersion);
   if (form === undefined) return merged;
   const owned = fieldsByVersion(owners);
-  const dropped = difference(
+  const kept = owned.get(previous.apiVersion) ?? {};
+  const released = difference(
     difference(withNamedFields(form.type, previous.fields), neverDropped),
-    withNamedFields(form.type, owned.get(previous.apiVersion) ?? {}),
+    withNamedFields(form.type, kept),
   );
-  if (isNothing(dropped)) return merged;
+  const bare = kind.dropsHollowItems === true ? intersection(bareItems(kept), previous.fields) : {};
+  if (isNothing(released) && isNothing(bare)) return merged;
   const own = await form.fromHub(merged);
+  // k8s empties an item whose fields have no manager, and an emptied item counts as released.
+  const hollow = isNothing(bare) ? {} : difference(bare, bareItems(fieldsOf(form.type, own)));
+  const dropped = union(released, hollow);
+  if (isNothing(dropped)) return merged;
   const pruned = await form.toHub(removeFields(form.type, own, dropped, kind));
   let left = pruned;
   for (const [apiVersion, fields] of owned) {
@@ -51,6 +58,18 @@ export async function withoutDropped(
   // A restored list or map gets back its items without a manager, such as the finalizer `orphan`.
   const { removed } = compareObjects(form.type, own, await form.fromHub(left));
   return form.toHub(removeFields(form.type, own, intersection(removed, dropped), kind));
+}
+
+/** The keyed list items that a set has without any of their fields. */
+function bareItems(set: FieldSet): FieldSet {
+  const bare: Record<string, Json> = {};
+  for (const name in set) {
+    const node = childOf(set, name);
+    if (name === '.' || node === undefined) continue;
+    const inner = nodeOf(bareItems(node), name.startsWith('k:') && isNothing(node));
+    if (inner !== undefined) bare[name] = inner;
+  }
+  return bare;
 }
 
 /** The pruned object, with the fields that are owned in another version restored. */

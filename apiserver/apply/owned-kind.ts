@@ -20,6 +20,8 @@ export interface OwnedKind extends Pruning {
   version(apiVersion: string): VersionForm | undefined;
   /** Whether an apply makes all of Kubernetes' conversions, and so fails if one of them does. */
   readonly convertsAsKubernetes?: boolean | undefined;
+  /** Whether a repeated apply removes a list item of which no manager owns any field. */
+  readonly dropsHollowItems?: boolean | undefined;
   /** Whether the request can write a field of the object at all (K46): `status`, for instance. */
   writes(field: string): boolean;
   /** Further fields that the request never owns, one or two levels deep: `metadata.labels`. */

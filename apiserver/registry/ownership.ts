@@ -69,6 +69,7 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   const isStatus = subresource === 'status' || objectParts[subresource]?.isOfStatus === true;
   const writesAll =
     !hasStatus || (parts.failAsKubernetes && subresource in objectParts && !isStatus);
+  const keepsEmptied = parts.types.gates.isEnabled('ApplyKeepsEmptiedMaps');
   return {
     version: (apiVersion) => {
       const version = findVersion(versions, apiVersion);
@@ -78,9 +79,8 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
     convertsAsKubernetes: versions.removed === 'fail',
     readsIgnoredFields: parts.failAsKubernetes && hasStatus && definition.conversion === undefined,
     // A durable server still drops an emptied map of a built-in kind, which could be invalid.
-    keepsEmptied:
-      parts.types.gates.isEnabled('ApplyKeepsEmptiedMaps') &&
-      (parts.failAsKubernetes || definition.custom !== undefined),
+    keepsEmptied: keepsEmptied && (parts.failAsKubernetes || definition.custom !== undefined),
+    dropsHollowItems: parts.failAsKubernetes && !keepsEmptied,
     unowned: unownedFields[subresource],
     writes: (field) => field === 'metadata' || writesAll || (field === 'status') === isStatus,
   };

@@ -111,13 +111,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     isOnRemoval: true,
   },
   {
-    reason: 'a second apply of a list item without its key removes it there',
-    caseName: /: apply .*\.\d+( empty|\.type (dropped|null))/,
-    aspects: ['body', 'events', 'audit'],
-    history: /^apply .*\.\d+( empty|\.type (dropped|null)).* stored\n/m,
-    at: /conditions$|resourceVersion$|\.time$|^\[0\]$/,
-  },
-  {
     reason: 'of several bindings that allow a request, kube-apiserver names any',
     caseName: /accessreview/,
     aspects: ['body'],
