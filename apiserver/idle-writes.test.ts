@@ -1,5 +1,6 @@
 /** Which updates are stored although they change nothing. Each verdict is kube-apiserver's. */
 import { listAt } from './machinery/fields';
+import type { JsonObject } from './machinery/object';
 import type { TestApi } from './test-support/test-api';
 import { named, verdicts } from './test-support/verdict-pairs';
 import { V1, widget, widgets } from './test-support/widgets';
@@ -9,6 +10,8 @@ const JOBS = '/apis/batch/v1/namespaces/default/jobs';
 const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
 const ONCE = { kubernetes: [true, false], durable: [false, false] };
 const NEVER = { kubernetes: [false, false] };
+
+const bodyOf = ({ text }: { text: string }) => JSON.parse(text) as JsonObject;
 
 /** Whether each of two empty patches is stored. */
 async function idleWrites(api: TestApi, collection: string) {
@@ -118,7 +121,7 @@ for (const [kubernetesVersion, kubernetes] of [
       await api.post(CLAIMS, claim);
       const sent = { ...claim, spec: undefined, status: { conditions: [{}] } };
       const apply = async () =>
-        listAt((await api.apply(`${CLAIMS}/a/status`, 'm', sent)).json, 'status', 'conditions');
+        listAt(bodyOf(await api.apply(`${CLAIMS}/a/status`, 'm', sent)), 'status', 'conditions');
       return [await apply(), await apply(), await apply()].map(({ length }) => length);
     },
   );
@@ -128,5 +131,6 @@ verdicts('a repeated apply keeps an owner, which is atomic', { kubernetes: 1 }, 
   const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' }];
   const sent = { ...claim, metadata: { name: 'a', ownerReferences } };
   await api.apply(`${CLAIMS}/a`, 'm', sent);
-  return (await api.apply(`${CLAIMS}/a`, 'm', sent)).json.metadata.ownerReferences?.length;
+  const again = await api.apply(`${CLAIMS}/a`, 'm', sent);
+  return listAt(bodyOf(again), 'metadata', 'ownerReferences').length;
 });

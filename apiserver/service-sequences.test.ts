@@ -213,3 +213,51 @@ verdicts(
     return (await api.put(`${SERVICES}/a/status`, named({}, { spec }))).status;
   },
 );
+
+verdicts(
+  'one node port for two port numbers, and for a port and the health check',
+  { kubernetes: [422, 500], durable: [201, 201] },
+  async (api) => {
+    const create = async (name: string, spec: object) =>
+      (await api.post(SERVICES, named({ name }, { spec }))).status;
+    const ports = [
+      { name: 'p', port: 80, nodePort: 30_001 },
+      { name: 'q', port: 81, protocol: 'UDP', nodePort: 30_001 },
+    ];
+    return [
+      await create('a', { type: 'NodePort', ports }),
+      await create('b', {
+        type: 'LoadBalancer',
+        externalTrafficPolicy: 'Local',
+        healthCheckNodePort: 30_002,
+        ports: [{ port: 80, nodePort: 30_002 }],
+      }),
+    ];
+  },
+);
+
+verdicts(
+  'a dry run with an address that is taken',
+  { kubernetes: 201, durable: 422 },
+  async (api) => {
+    await api.post(SERVICES, service());
+    return (await api.post(`${SERVICES}?dryRun=All`, service({ name: 'b' }))).status;
+  },
+);
+
+verdicts(
+  'a quota does not count an access review',
+  { kubernetes: 201, options: { admissionPlugins: allPlugins } },
+  async (api) => {
+    const reviews = 'localsubjectaccessreviews';
+    const hard = { [`count/${reviews}.authorization.k8s.io`]: '0' };
+    await api.post(`${NS}/resourcequotas`, named({}, { spec: { hard } }));
+    await api.patch(`${NS}/resourcequotas/a/status`, 'merge', { status: { hard, used: hard } });
+    await api.until(async () =>
+      (await api.get(`${NS}/resourcequotas/a?resourceVersion=0`)).text.includes('"used"'),
+    );
+    const spec = { user: 'u', resourceAttributes: { namespace: 'default' } };
+    const path = `/apis/authorization.k8s.io/v1/namespaces/default/${reviews}`;
+    return (await api.post(path, { metadata: { namespace: 'default' }, spec })).status;
+  },
+);

@@ -29,6 +29,12 @@ type Write = AdmissionAttributes & { readonly object: KubernetesObject };
 /** The subresources whose writes can raise an object's usage or change its scope. */
 const CHARGED: ReadonlySet<string> = new Set(['pods/resize', 'persistentvolumeclaims/status']);
 
+/** The resources of a namespace whose objects are never stored, and so are never counted. */
+const NOT_STORED: ReadonlySet<string> = new Set([
+  'bindings',
+  'localsubjectaccessreviews.authorization.k8s.io',
+]);
+
 const EVALUATED_ON_UPDATE: ReadonlySet<string> = new Set([
   'services',
   'persistentvolumeclaims',
@@ -49,6 +55,7 @@ export class ResourceQuota implements AdmissionPlugin {
   async validate(attributes: AdmissionAttributes): Promise<void> {
     const { object, namespace, resource, subresource } = attributes;
     if (object === undefined || namespace === '' || isEventResource(resource)) return;
+    if (NOT_STORED.has(groupResourceName(resource))) return;
     if (subresource !== '' && !CHARGED.has(`${groupResourceName(resource)}/${subresource}`)) return;
     const all = await findAll(this.#parts.quotas, namespace);
     const quotas = all.filter((quota) => isInScope(quota, resource, object));

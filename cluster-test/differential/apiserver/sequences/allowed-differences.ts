@@ -106,7 +106,7 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
       'an object that an update removes is shown there with its empty fields as they were sent',
     caseName: /./,
     aspects: ['body', 'audit'],
-    keelson: /^(null|\(absent\)|"")$/,
+    keelson: /^(null|\(absent\)|""|\{\})$/,
     reference: /^(null|\[\]|\{\}|"")$/,
     isOnRemoval: true,
   },

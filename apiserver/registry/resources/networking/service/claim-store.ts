@@ -5,6 +5,7 @@ import type { KubernetesObject } from '../../../../machinery/object';
 import { formatTime, parseTime } from '../../../../machinery/time';
 import type { Storage } from '../../../../storage';
 import { newUid } from '../../../../machinery/uid';
+import { withMetadata } from '../../../object-meta';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { canonicalIp, familyOf } from '../../validation/addresses';
 
@@ -19,6 +20,7 @@ export interface ClaimStoreOptions {
 const RECENT_MS = 60_000;
 const MANAGED_BY = 'ipaddress.kubernetes.io/managed-by';
 const FAMILY = 'ipaddress.kubernetes.io/ip-family';
+const WRITES = 'keelson.dev/writes-in-flight';
 const ALLOCATOR = 'ipallocator.k8s.io';
 
 /** The managedFields entry of a claim. Claims bypass the registry, which would otherwise add it. */
@@ -59,6 +61,11 @@ export class ClaimStore {
     return this.#clock.wallMs() - created < RECENT_MS;
   }
 
+  /** How many writes of the claim's Service have requested the value, and may be in flight. */
+  writesOf(claim: KubernetesObject): number {
+    return this.isRecent(claim) ? Number(claim.metadata.annotations?.[WRITES]) || 0 : 0;
+  }
+
   /** Whether the claim's parent Service holds the claimed address or port. */
   async isUsed(name: string, claim: KubernetesObject): Promise<boolean> {
     const parent = objectAt(claim, 'spec', 'parentRef');
@@ -87,6 +94,12 @@ export class ClaimStore {
       spec: { parentRef: { group: '', name: service, namespace, resource: 'services' } },
     };
   }
+}
+
+/** The claim with this number of writes in flight. */
+export function withWrites(claim: KubernetesObject, writes: number): KubernetesObject {
+  const annotations = writes > 0 ? { [WRITES]: String(writes) } : undefined;
+  return withMetadata(claim, { annotations });
 }
 
 /** An IPv6 address has many spellings, which must all claim the same IPAddress. */

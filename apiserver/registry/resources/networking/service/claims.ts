@@ -8,35 +8,25 @@ import type { FeatureGates } from '../../../../features';
 import { invalidField } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { ApiError, internalError, isApiError } from '../../../../machinery/status';
-import type { Storage, StoredObject, WriteOptions } from '../../../../storage';
+import type { Storage } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
-import type { ClaimRepair } from './claim-repair';
-import {
-  claimName,
-  heldBy,
-  isAddressClaim,
-  isClaimOf,
-  isServiceClaim,
-  type ClaimStore,
-} from './claim-store';
+import { claimName, heldBy, isAddressClaim } from './claim-store';
+import { Claimant, type ClaimantParts } from './claimant';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
 import { hasHealthCheck, invalidService, ipFieldValidation } from './validation';
 
-/** Where claims and their owners are stored. */
-export interface ServiceClaimsParts {
-  readonly store: ClaimStore;
-  readonly repair: ClaimRepair;
+/** What the allocation needs. */
+export interface ServiceClaimsParts extends ClaimantParts {
   readonly endpoints: Storage;
   readonly clusterIpRanges: ClusterIpRanges;
   readonly random: Random;
   readonly gates: FeatureGates;
-  readonly failAsKubernetes: boolean;
 }
 
 const none = { uid: undefined, resourceVersion: undefined };
-const taken = new Error('the claim is that of another service');
+const ALLOCATED = 'provided port is already allocated';
 const held = new Error('a finalizer holds the Endpoints');
 
 /** The claims of one write of a service. */
@@ -44,13 +34,12 @@ export class ServiceClaims implements Claims {
   isObjectSent = false;
   readonly #parts: ServiceClaimsParts;
   readonly #write: ClaimingWrite;
-  readonly #options: WriteOptions;
-  readonly #claimed = new Set<string>();
+  readonly #claimant: Claimant;
 
   constructor(parts: ServiceClaimsParts, write: ClaimingWrite) {
     this.#parts = parts;
     this.#write = write;
-    this.#options = { dryRun: write.isDryRun || write.isTrial === true, signal: write.signal };
+    this.#claimant = new Claimant(parts, write);
   }
 
   async complete(
@@ -84,19 +73,19 @@ export class ServiceClaims implements Claims {
     const kept = new Set(heldBy(stored));
     const owner = stored ?? old;
     if (stored !== undefined && this.#parts.failAsKubernetes) await this.#adopt(stored, old);
-    for (const name of new Set([...this.#claimed, ...heldBy(old)])) {
-      if (!kept.has(name)) await this.#free(name, owner);
+    for (const name of new Set([...this.#claimant.names(), ...heldBy(old)])) {
+      await this.#claimant.settle(name, owner, kept.has(name));
     }
   }
 
   /** Claims the addresses that a Service got without an allocation, as k8s' repair does at once. */
   async #adopt(stored: KubernetesObject, old: KubernetesObject | undefined): Promise<void> {
     if (textAt(stored, 'spec', 'type') === 'ExternalName') return;
-    const claimed = new Set([...this.#claimed, ...heldBy(old)]);
+    const claimed = new Set([...this.#claimant.names(), ...heldBy(old)]);
     for (const name of new Set(heldBy(stored))) {
       if (claimed.has(name) || !isAddressClaim(name)) continue;
       if (!this.#parts.clusterIpRanges.some((range) => range.contains(name))) continue;
-      await this.#create(name, stored).catch((error: unknown) => {
+      await this.#claimant.draw(name, stored).catch((error: unknown) => {
         // The write itself is finished, so it must not fail.
         if (!isApiError(error)) throw error;
       });
@@ -121,16 +110,19 @@ export class ServiceClaims implements Claims {
     { clusterIPs: given, ipFamilies }: Families,
     old: KubernetesObject | undefined,
   ): Promise<readonly string[]> {
-    const { clusterIpRanges: ranges, failAsKubernetes } = this.#parts;
+    const { clusterIpRanges: ranges, failAsKubernetes, gates } = this.#parts;
     // k8s allocates a primary address only once, even if /status created the Service without one.
     const isPrimaryFixed =
       failAsKubernetes && old !== undefined && textAt(old, 'spec', 'type') !== 'ExternalName';
     if (given[0] === 'None' || (isPrimaryFixed && given.length === 0)) return given;
     const kept = new Set(heldBy(old));
+    // k8s does not look for the IPAddress in a dry run.
+    const isUnchecked =
+      failAsKubernetes && this.#write.isDryRun && gates.isEnabled('MultiCIDRServiceAllocator');
     for (const address of given.slice(isPrimaryFixed ? 1 : 0).map(claimName)) {
       if (kept.has(address)) continue;
       const isInRange = ranges.some((range) => range.contains(address));
-      if (isInRange && (await this.#claim(address, service))) continue;
+      if (isInRange && (isUnchecked || (await this.#claimant.request(address, service)))) continue;
       const problem = isInRange ? 'provided IP is already allocated' : this.#outOfRange(address);
       const detail = `failed to allocate IP ${address}: ${problem}`;
       throw invalidService(service, [invalidField('spec.clusterIPs', given, detail)]);
@@ -166,17 +158,22 @@ export class ServiceClaims implements Claims {
     const known = new Map<Json | undefined, number>();
     const kept = new Set(heldBy(old));
     const pairs = new Set<string>();
+    const numbers = new Set<number>();
+    const { failAsKubernetes } = this.#parts;
     for (const [i, port] of list.entries()) {
       const asked = numberAt(port, 'nodePort') ?? 0;
       if (asked === 0) continue;
       const pair = `${textAt(port, 'protocol')} ${asked}`;
-      if (pairs.has(pair) && old !== undefined && this.#parts.failAsKubernetes) {
+      if (pairs.has(pair) && old !== undefined && failAsKubernetes) {
         const message = `duplicate nodePort: {${pair}}`;
         throw new ApiError({ code: 500, reason: '', message });
       }
       pairs.add(pair);
       if (known.get(port['port']) === asked) continue;
-      const problem = await this.#port(asked, service, kept);
+      // On a create, k8s allocates the node port of each port number anew.
+      const isRepeated = failAsKubernetes && old === undefined && numbers.has(asked);
+      numbers.add(asked);
+      const problem = isRepeated ? ALLOCATED : await this.#port(asked, service, kept);
       const at = `spec.ports[${String(i)}].nodePort`;
       if (problem !== undefined) throw invalidService(service, [invalidField(at, asked, problem)]);
       known.set(port['port'], asked);
@@ -194,17 +191,22 @@ export class ServiceClaims implements Claims {
     }
     // Validation rejects a change of the health check's port.
     const isFixed =
-      this.#parts.failAsKubernetes &&
-      hasHealthCheck(objectAt(old, 'spec')) &&
-      'healthCheckNodePort' in spec;
+      failAsKubernetes && hasHealthCheck(objectAt(old, 'spec')) && 'healthCheckNodePort' in spec;
     if (!hasHealthCheck(spec) || isFixed) return { ports };
-    return { ports, healthCheckNodePort: await this.#healthPort(service, kept) };
+    return { ports, healthCheckNodePort: await this.#healthPort(service, kept, numbers) };
   }
 
-  async #healthPort(service: KubernetesObject, kept: ReadonlySet<string>): Promise<number> {
+  /** `requested` has the node ports of the Service's ports. */
+  async #healthPort(
+    service: KubernetesObject,
+    kept: ReadonlySet<string>,
+    requested: ReadonlySet<number>,
+  ): Promise<number> {
     const given = numberAt(service, 'spec', 'healthCheckNodePort') ?? 0;
     if (given === 0) return Number(await this.#any(nodePorts, service, 'HealthCheck NodePort'));
-    const problem = await this.#port(given, service, kept);
+    const isRepeated =
+      this.#parts.failAsKubernetes && (requested.has(given) || kept.has(String(given)));
+    const problem = isRepeated ? ALLOCATED : await this.#port(given, service, kept);
     if (problem === undefined) return given;
     const what = `requested HealthCheck NodePort ${String(given)}`;
     throw internalError(`failed to allocate ${what}: ${problem}`);
@@ -224,74 +226,13 @@ export class ServiceClaims implements Claims {
       const range = `${String(lowest)}-${String(last)}`;
       return `provided port is not in the valid range. The range of valid ports is ${range}`;
     }
-    return (await this.#claim(name, service)) ? undefined : 'provided port is already allocated';
+    return (await this.#claimant.request(name, service)) ? undefined : ALLOCATED;
   }
 
   async #any(range: ServiceRange, service: KubernetesObject, what: string): Promise<string> {
     for (const name of inDrawnOrder(range, this.#parts.random)) {
-      if (await this.#create(name, service)) return name;
+      if (await this.#claimant.draw(name, service)) return name;
     }
     throw internalError(`failed to allocate a ${what}: range is full`);
-  }
-
-  async #claim(name: string, service: KubernetesObject): Promise<boolean> {
-    return (await this.#create(name, service)) || (await this.#takeOver(name, service));
-  }
-
-  async #create(name: string, service: KubernetesObject): Promise<boolean> {
-    const { store, repair } = this.#parts;
-    await repair.ensure();
-    try {
-      await store.storageOf(name).create(name, store.newClaim(name, service), this.#options);
-    } catch (error) {
-      if (isApiError(error, 'AlreadyExists')) return false;
-      throw error;
-    }
-    this.#claimed.add(name);
-    return true;
-  }
-
-  async #takeOver(name: string, service: KubernetesObject): Promise<boolean> {
-    const replace = async (current: StoredObject | undefined) => {
-      // This write may have claimed it already, under a generated name that proved to be taken.
-      const isFree = current === undefined || this.#claimed.has(name);
-      if (!isFree && (await this.#isTaken(name, current.object, service))) throw taken;
-      return { object: this.#parts.store.newClaim(name, service) };
-    };
-    try {
-      await this.#parts.store.storageOf(name).guaranteedUpdate(name, none, replace, this.#options);
-    } catch (error) {
-      if (error === taken) return false;
-      throw error;
-    }
-    this.#claimed.add(name);
-    return true;
-  }
-
-  /** Whether the claim belongs to another object that holds the value or may be about to. */
-  async #isTaken(
-    name: string,
-    claim: KubernetesObject,
-    service: KubernetesObject,
-  ): Promise<boolean> {
-    const { store, failAsKubernetes } = this.#parts;
-    // Two servers may create the same Service at once; the Service's own write picks the winner.
-    // Kubernetes rejects the address of a Service that exists, before it notices the name.
-    if (isClaimOf(claim, service)) return failAsKubernetes && store.isUsed(name, claim);
-    return store.isRecent(claim) || !isServiceClaim(claim) || store.isUsed(name, claim);
-  }
-
-  async #free(name: string, owner: KubernetesObject | undefined): Promise<void> {
-    const check = async ({ object: claim }: StoredObject): Promise<void> => {
-      const isOwn = this.#claimed.has(name) || isClaimOf(claim, owner);
-      // A concurrent write of the same Service may have won and be using the claim.
-      if (!isOwn || (await this.#parts.store.isUsed(name, claim))) throw taken;
-    };
-    try {
-      await this.#parts.store.storageOf(name).delete(name, none, check);
-    } catch (error) {
-      // The write itself is finished, and a later allocation takes over a leaked claim.
-      if (error !== taken && !isApiError(error)) throw error;
-    }
   }
 }
