@@ -21,7 +21,8 @@ function delayWrites({ kv }: TestApi, random: SeededRandom) {
       await new Promise(setImmediate);
     }
   };
-  const [put, remove] = [kv.optimisticPut.bind(kv), kv.optimisticDelete.bind(kv)];
+  const put = kv.optimisticPut.bind(kv);
+  const remove = kv.optimisticDelete.bind(kv);
   kv.optimisticPut = (...args) => delay().then(() => put(...args));
   kv.optimisticDelete = (...args) => delay().then(() => remove(...args));
 }
