@@ -240,3 +240,30 @@ t.test("the claims stay if the store fails on the Service's own write", async (t
   t.equal((await api.post(path, service('b'))).status, 500);
   t.strictSame((await claimed(api)).toSorted(), ['a', 'b']);
 });
+
+t.test('a create that times out before its own write releases its claims', async (t) => {
+  const api = await startTestApi(t);
+  const put = api.kv.optimisticPut.bind(api.kv);
+  api.kv.optimisticPut = (key, ...rest) =>
+    Buffer.from(key).includes('30011')
+      ? Promise.reject(storeError('STORE_TIMEOUT', 'late'))
+      : put(key, ...rest);
+  t.equal((await api.post(path, service('a', numbered(11)))).status, 504);
+  await api.until(async () => (await claimed(api)).length === 0);
+});
+
+t.test('a stored Service waits for a lost quorum once, not for each of its values', async (t) => {
+  const api = await startTestApi(t);
+  const put = api.kv.optimisticPut.bind(api.kv);
+  let failures = 0;
+  const fail = () => {
+    failures += 1;
+    return Promise.reject(storeError('STORE_TIMEOUT', 'late'));
+  };
+  api.kv.optimisticPut = (key, ...rest) => {
+    if (Buffer.from(key).includes('/services/specs/')) api.kv.optimisticPut = fail;
+    return put(key, ...rest);
+  };
+  t.equal((await api.post(path, service('a', numbered(11)))).status, 201);
+  t.equal(failures, 1);
+});

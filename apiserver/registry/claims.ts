@@ -35,9 +35,11 @@ export async function claiming<T>(claims: Claims | undefined, write: () => Promi
     return await write();
   } catch (error) {
     if (claims === undefined || !isApiError(error)) throw error;
-    // A higher code means that the store is unavailable, so a release would only delay the response.
-    const isRejected = error.code < 500 || (error.code === 500 && !claims.isObjectSent);
-    if (isRejected) await claims.settle(undefined);
+    if (error.code >= 500 && claims.isObjectSent) throw error;
+    const settled = claims.settle(undefined);
+    // After a timeout the store may be unavailable, so the response does not wait for the release.
+    if (error.code > 500) settled.catch(() => undefined);
+    else await settled;
     throw error;
   }
 }

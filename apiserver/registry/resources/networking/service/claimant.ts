@@ -32,6 +32,8 @@ export class Claimant {
   readonly #claimed = new Map<string, KubernetesObject>();
   /** The claims that count this write. */
   readonly #counted = new Set<string>();
+  /** Once set, no further value waits for the store's timeout. */
+  #isStoreUnavailable = false;
 
   constructor(parts: ClaimantParts, { isDryRun, isTrial = false, signal }: ClaimingWrite) {
     this.#parts = parts;
@@ -60,6 +62,7 @@ export class Claimant {
    * is the Service that held the value, if this write did not claim it.
    */
   async settle(name: string, owner: KubernetesObject | undefined, isKept: boolean): Promise<void> {
+    if (this.#isStoreUnavailable) return;
     const service = this.#claimed.get(name) ?? owner;
     const isCounted = this.#counted.delete(name);
     try {
@@ -67,8 +70,10 @@ export class Claimant {
       // A deletion may have passed over the claim while it counted this write.
       if (isCounted || !isKept) await this.#release(name, service);
     } catch (error) {
-      // The write itself is finished, and a later allocation takes over a leaked claim.
-      if (error !== taken && !isApiError(error)) throw error;
+      if (error === taken) return;
+      // The write itself is finished, and a later request for the value takes over a leaked claim.
+      if (!isApiError(error)) throw error;
+      this.#isStoreUnavailable = error.code > 500;
     }
   }
 
@@ -91,7 +96,7 @@ export class Claimant {
     const { store } = this.#parts;
     const replace = async (current: StoredObject | undefined) => {
       const claim = current?.object;
-      const isOwn = claim !== undefined && isClaimOf(claim, this.#claimed.get(name));
+      const isOwn = claim !== undefined && (await this.#isOwn(name, claim, service));
       if (claim !== undefined && !isOwn && (await this.#isTaken(name, claim, service))) throw taken;
       const counted = claim !== undefined && isClaimOf(claim, service) ? store.writesOf(claim) : 0;
       const others = isOwn && this.#counted.has(name) ? Math.max(counted - 1, 0) : counted;
@@ -105,6 +110,12 @@ export class Claimant {
     }
     this.#claimed.set(name, service);
     return true;
+  }
+
+  /** Whether this write made the claim, perhaps under a generated name that it has given up. */
+  async #isOwn(name: string, claim: KubernetesObject, service: KubernetesObject): Promise<boolean> {
+    if (!isClaimOf(claim, this.#claimed.get(name))) return false;
+    return isClaimOf(claim, service) || !(await this.#parts.store.isUsed(name, claim));
   }
 
   /** Whether the claim belongs to another object that holds the value or may be about to. */
