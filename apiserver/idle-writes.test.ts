@@ -1,5 +1,5 @@
 /** Which updates are stored although they change nothing. Each verdict is kube-apiserver's. */
-import { listAt } from './machinery/fields';
+import { listAt, textAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import type { TestApi } from './test-support/test-api';
 import { named, verdicts } from './test-support/verdict-pairs';
@@ -134,3 +134,21 @@ verdicts('a repeated apply keeps an owner, which is atomic', { kubernetes: 1 }, 
   const again = await api.apply(`${CLAIMS}/a`, 'm', sent);
   return listAt(bodyOf(again), 'metadata', 'ownerReferences').length;
 });
+
+verdicts(
+  "an empty list in place of null renews the manager's time",
+  { kubernetes: true },
+  async (api) => {
+    const apply = async (finalizers: [] | null) => {
+      const sent = { ...claim, metadata: { name: 'a', finalizers } };
+      const applied = await api.apply(`${CLAIMS}/a`, 'm', sent);
+      return listAt(bodyOf(applied), 'metadata', 'managedFields').map((each) =>
+        textAt(each, 'time'),
+      );
+    };
+    const [before] = await apply(null);
+    api.clock.advance(2000);
+    const [after] = await apply([]);
+    return after !== before;
+  },
+);

@@ -114,7 +114,9 @@ function remaining(
   pruning: Pruning,
 ): Json | undefined {
   if (node === undefined) return value;
-  if (isMember(node)) return undefined;
+  // k8s removes only what a manager could own, which an empty list that is merged is not.
+  const isOwnable = !isJsonArray(value) || value.length > 0 || type.list?.isAtomic !== false;
+  if (isMember(node) && isOwnable) return undefined;
   // Only a removal empties a map or list. One that was empty before stays as it is.
   if (isEmptyJson(value)) return value;
   const { keepsEmptied = false } = pruning;
