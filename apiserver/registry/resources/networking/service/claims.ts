@@ -170,7 +170,7 @@ export class ServiceClaims implements Claims {
       }
       pairs.add(pair);
       if (known.get(port['port']) === asked) continue;
-      // On a create, k8s allocates the node port of each port number anew.
+      // On a create, k8s allocates a node port again for each port number.
       const isRepeated = failAsKubernetes && old === undefined && numbers.has(asked);
       numbers.add(asked);
       const problem = isRepeated ? ALLOCATED : await this.#port(asked, service, kept);
