@@ -253,3 +253,22 @@ verdicts(
     return (await apply()) !== (await apply());
   },
 );
+
+verdicts(
+  'malformed embedded metadata in an apply is reported after a conflict, and with other errors',
+  { kubernetes: [409, ['metadata.labels', 'template.metadata']], options },
+  async (api) => {
+    await define(api);
+    await api.apply(WIDGET, 'first', withMetadata({ labels: { a: 'b' } }));
+    const sent = (labels: object) => ({
+      ...embedding({ creationTimestamp: '' }),
+      metadata: { name: 'a', labels },
+    });
+    const { text } = await api.apply(WIDGET, 'm', sent({ c: '-' }));
+    const causes = objectsAt(JSON.parse(text) as Json, 'details', 'causes');
+    return [
+      (await api.apply(WIDGET, 'm', sent({ a: 'other' }))).status,
+      causes.map(({ field }) => field),
+    ];
+  },
+);

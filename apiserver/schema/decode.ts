@@ -4,7 +4,6 @@
  * in the normal form that `normal-form.ts` describes. Every body and every patched object passes
  * through here, whatever its encoding.
  */
-import type { FieldError } from '../machinery/field-error';
 import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { fieldPath, setField } from '../../base/encoding/json-parser';
@@ -27,8 +26,6 @@ export type DecodeResult =
   | {
       readonly kind: 'invalid';
       readonly message: string;
-      /** Set if the metadata of an embedded resource is malformed. */
-      readonly fieldError?: FieldError | undefined;
     };
 
 /** k8s: strict errors beyond the hundredth are not listed. */

@@ -1,6 +1,6 @@
 /** Decodes the bodies of custom resources (K30, K50): metadata by type, the rest by the schema. */
-import { conform, type DecodeResourceField } from '../schema';
-import { fieldErrorsText, invalidField, type FieldError } from '../../machinery/field-error';
+import { conform, metadataTypeErrors, type DecodeResourceField } from '../schema';
+import { fieldErrorsText, invalidField } from '../../machinery/field-error';
 import { fieldPath } from '../../../base/encoding/json-parser';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import {
@@ -16,8 +16,6 @@ export const OBJECT_META = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 class BadMetadata extends Error {
   override readonly name = 'BadMetadata';
-  /** Set for the metadata of an embedded resource. */
-  fieldError: FieldError | undefined;
 }
 
 /** Decodes a body. The result has the version's kind and apiVersion; the caller compared them. */
@@ -28,8 +26,8 @@ export function decodeCustom(
   options?: { readonly keepsNulls: boolean },
 ): DecodeResult {
   const decodeResourceField: DecodeResourceField = (field, at) => {
+    // An apply leaves the checks of an embedded resource to validation.
     if (at.at(-1) !== 'metadata') {
-      // An apply leaves the check to validation.
       if (typeof field === 'string' || options?.keepsNulls === true)
         return { value: field, unknownFields: [] };
       throw new BadMetadata(
@@ -41,8 +39,10 @@ export function decodeCustom(
       return { value: decoded.object, unknownFields: decoded.unknownFields };
     }
     if (at.length === 1) throw new BadMetadata(decoded.message);
-    const fieldError = invalidField(fieldPath(at), field, decoded.message);
-    throw Object.assign(new BadMetadata(fieldErrorsText([fieldError])), { fieldError });
+    const isLeft =
+      options?.keepsNulls === true && metadataTypeErrors({ metadata: field }, '').length > 0;
+    if (isLeft) return { value: field, unknownFields: [] };
+    throw new BadMetadata(fieldErrorsText([invalidField(fieldPath(at), field, decoded.message)]));
   };
   try {
     const metadata = decodeResourceField(value['metadata'] ?? {}, ['metadata']);
@@ -59,7 +59,6 @@ export function decodeCustom(
     };
   } catch (error) {
     if (!(error instanceof BadMetadata)) throw error;
-    const { message, fieldError } = error;
-    return { kind: 'invalid', message: decodeErrorPrefix(kind) + message, fieldError };
+    return { kind: 'invalid', message: decodeErrorPrefix(kind) + error.message };
   }
 }

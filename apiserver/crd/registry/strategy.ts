@@ -7,6 +7,8 @@ import {
   embeddedResourceErrors,
   hasRules,
   laterFormats,
+  metadataTypeErrors,
+  resourceErrors,
   RuleCompiler,
   validateRules,
   validateValue,
@@ -17,7 +19,7 @@ import type { FeatureGates } from '../../features';
 import { invalidField, type FieldError } from '../../machinery/field-error';
 import { withoutFields } from '../../machinery/fields';
 import { sameJson } from '../../machinery/json';
-import type { Json, KubernetesObject } from '../../machinery/object';
+import type { Json, JsonObject, KubernetesObject } from '../../machinery/object';
 import type { StructuralSchema } from '../../schema';
 import { isExcusable, strategyOf, withOwnersOf, type Strategy } from '../../registry';
 import { replicasErrors, statusScaleErrors } from './scale-errors';
@@ -64,6 +66,7 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
           ignoredFormats,
         }),
         ...statusScaleErrors(object, scale),
+        ...embeddedResourceErrors(schema, { status: object['status'] }, '', metadataTypeErrors),
         ...newDuplicates(version, object, old),
       ]),
   });
@@ -128,13 +131,20 @@ function statusErrors(
   return validateValue(own, status, { ...options, prefix: 'status' });
 }
 
+/** Only an apply leaves malformed metadata undecoded, for validation to reject. */
+function errorsOfEmbedded(resource: JsonObject, at: string): Errors {
+  const mistyped = metadataTypeErrors(resource, at);
+  if (mistyped.length === 0) return resourceErrors(resource, at);
+  return [...resourceErrors(withoutFields(resource, 'metadata'), at), ...mistyped];
+}
+
 /** An error that the stored object already has must not block its updates. */
 function newEmbeddedErrors(
   schema: StructuralSchema,
   object: KubernetesObject,
   old: KubernetesObject | undefined,
 ): Errors {
-  const errors = embeddedResourceErrors(schema, object);
+  const errors = embeddedResourceErrors(schema, object, '', errorsOfEmbedded);
   if (errors.length === 0 || old === undefined) return errors;
   const identity = ({ field, message }: FieldError): string => `${field}: ${message}`;
   const existing = new Set(embeddedResourceErrors(schema, old).filter(isExcusable).map(identity));

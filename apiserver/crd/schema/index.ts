@@ -14,7 +14,12 @@ export { withCondition, withNamesJudged, type DefinitionCondition } from './name
 export { customOpenapiDocument, openapiPathOf, type DocumentedCustomResource } from './openapi';
 export { customPrinter } from './printer';
 export { hasRules, RuleCompiler, typeOfSchema, validateRules, valueForRules } from './rules';
-export { definitionErrors, nameErrors, selectableLayoutErrors } from './validation';
+export {
+  definitionErrors,
+  metadataTypeErrors,
+  nameErrors,
+  selectableLayoutErrors,
+} from './validation';
 export {
   conform,
   defaultsOnTheWay,
@@ -22,6 +27,7 @@ export {
   embeddedResourceErrors,
   laterFormats,
   pruned,
+  resourceErrors,
   validateValue,
   type DecodeResourceField,
   type ValidationOptions,

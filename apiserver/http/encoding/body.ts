@@ -148,9 +148,6 @@ export function decodeObject(
   const { value } = parsed;
   const decoded =
     custom?.decode(value, { keepsNulls: source === 'apply' }) ?? decodeTyped(types, kind, value);
-  if (decoded.kind === 'invalid' && source === 'apply' && decoded.fieldError !== undefined) {
-    throw invalid(kind, textAt(value, 'metadata', 'name'), [{ ...decoded.fieldError }]);
-  }
   if (decoded.kind === 'invalid')
     throw decodeError({ source, kind, value, strategicPatch }, decoded.message);
   const errors = [...duplicateErrorsOf(parsed), ...decoded.unknownFields];

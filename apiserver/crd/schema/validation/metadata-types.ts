@@ -1,4 +1,4 @@
-/** The types of ObjectMeta's fields, for the defaults of a schema, which are never decoded. */
+/** The types of ObjectMeta's fields, for embedded resources that have not been decoded. */
 import { fieldErrorsText, invalidField, type FieldError } from '../../../machinery/field-error';
 import type { JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';

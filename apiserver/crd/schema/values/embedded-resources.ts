@@ -53,7 +53,8 @@ export function embeddedResourceErrors(
   return [...(isResource ? errorsOf(value, at) : []), ...below];
 }
 
-function resourceErrors(resource: JsonObject, at: string): readonly FieldError[] {
+/** The errors of one resource, whose metadata must have the right types. */
+export function resourceErrors(resource: JsonObject, at: string): readonly FieldError[] {
   const kind = kindErrors(resource, child(at, 'kind'));
   const apiVersion = apiVersionErrors(resource, child(at, 'apiVersion'));
   return [...apiVersion, ...kind, ...metadataErrors(resource['metadata'], child(at, 'metadata'))];

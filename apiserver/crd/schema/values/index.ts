@@ -1,7 +1,7 @@
 /** Pruning, defaulting and validation of custom resources by their schema. */
 export { conform, pruned, unknownFieldsOf, type DecodeResourceField } from './conform';
 export { defaultsOnTheWay } from './defaults-on-the-way';
-export { embeddedResourceErrors, isResourceField } from './embedded-resources';
+export { embeddedResourceErrors, isResourceField, resourceErrors } from './embedded-resources';
 export { laterFormats, laterFormatsOfDefaults, usedFormat } from './formats';
 export { duplicateItems, oldItemsOf } from './list-types';
 export { isUnchanged } from './unchanged';

@@ -37,12 +37,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     reference: /^unable to find api field in struct RawExtension|^\(absent\)$/,
   },
   {
-    reason: 'both reject an apply of malformed embedded metadata, keelson before other checks',
-    caseName: /^crate: apply.* template\.metadata\.creationTimestamp empty/,
-    aspects: ['code'],
-    at: /^422 for 40[39]/,
-  },
-  {
     reason: 'kube-apiserver loses track of a ServiceAccount that lists a Secret without a name',
     caseName: /^serviceaccount/,
     history: /secrets\.0(\.name (null|empty|dropped)| null| empty).* stored\n/,
