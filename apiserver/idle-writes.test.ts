@@ -1,7 +1,7 @@
 /** Which updates are stored although they change nothing. Each verdict is kube-apiserver's. */
 import { listAt, textAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
-import type { TestApi } from './test-support/test-api';
+import type { TestAnswer, TestApi } from './test-support/test-api';
 import { named, verdicts } from './test-support/verdict-pairs';
 import { V1, widget, widgets } from './test-support/widgets';
 
@@ -13,15 +13,25 @@ const NEVER = { kubernetes: [false, false] };
 
 const bodyOf = ({ text }: { text: string }) => JSON.parse(text) as JsonObject;
 
-/** Whether each of two empty patches is stored. */
-async function idleWrites(api: TestApi, collection: string) {
-  const path = `${collection}/a`;
-  const [before, first, second] = [
-    await api.get(path),
-    await api.patch(path, 'merge', {}),
-    await api.patch(path, 'merge', {}),
-  ].map(({ json }) => json.metadata.resourceVersion);
+type Request = () => Promise<TestAnswer>;
+
+const versionAfter = async (request: Request) => (await request()).json.metadata.resourceVersion;
+
+/** Whether each of two equal requests is stored, after the one that prepares them. */
+async function storedTwice(prepare: Request, request: Request) {
+  const before = await versionAfter(prepare);
+  const first = await versionAfter(request);
+  const second = await versionAfter(request);
   return [first !== before, second !== first];
+}
+
+/** Whether each of two empty patches is stored. */
+function idleWrites(api: TestApi, collection: string) {
+  const path = `${collection}/a`;
+  return storedTwice(
+    () => api.get(path),
+    () => api.patch(path, 'merge', {}),
+  );
 }
 
 const claim = named(
@@ -102,12 +112,10 @@ verdicts('repeated deletes after an apply with empty labels', { ...ONCE, options
   const path = `${WIDGETS}/a`;
   await api.post(WIDGETS, widget('a', {}, { metadata: { name: 'a', finalizers: ['a.io/hold'] } }));
   await api.delete(path);
-  const [before, first, second] = [
-    await api.apply(path, 'm', EMPTY),
-    await api.delete(path),
-    await api.delete(path),
-  ].map(({ json }) => json.metadata.resourceVersion);
-  return [first !== before, second !== first];
+  return storedTwice(
+    () => api.apply(path, 'm', EMPTY),
+    () => api.delete(path),
+  );
 });
 
 for (const [kubernetesVersion, kubernetes] of [
