@@ -1,7 +1,8 @@
 /** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
+import t from 'tap';
 import { objectsAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
-import type { TestApi } from './test-support/test-api';
+import { startTestApi, type TestApi } from './test-support/test-api';
 import { verdicts } from './test-support/verdict-pairs';
 import { SCHEMA, V1, widget, widgets } from './test-support/widgets';
 
@@ -272,3 +273,16 @@ verdicts(
     ];
   },
 );
+
+// A listed difference: Kubernetes does not validate the resources that a status embeds.
+t.test('an apply of malformed metadata that the status embeds is rejected', async (t) => {
+  const api = await startTestApi(t, options);
+  const { status: plain } = SCHEMA.properties;
+  const status = { ...plain, properties: { ...plain.properties, template } };
+  const openAPIV3Schema = { ...SCHEMA, properties: { ...SCHEMA.properties, template, status } };
+  await define(api, [{ ...version, schema: { openAPIV3Schema } }]);
+  await api.post(WIDGETS, widget('a'));
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { creationTimestamp: '' } };
+  const sent = widget('a', {}, { status: { template: pod } });
+  t.equal((await api.apply(`${WIDGET}/status`, 'm', sent)).status, 422);
+});

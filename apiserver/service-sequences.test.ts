@@ -261,3 +261,18 @@ verdicts(
     return (await api.post(path, { metadata: { namespace: 'default' }, spec })).status;
   },
 );
+
+verdicts(
+  'an update that moves a node port to the health check',
+  { kubernetes: 500, durable: 200 },
+  async (api) => {
+    const ports = (nodePort: number) => [{ port: 80, nodePort }];
+    await api.post(SERVICES, named({}, { spec: { type: 'LoadBalancer', ports: ports(30_001) } }));
+    const spec = {
+      externalTrafficPolicy: 'Local',
+      healthCheckNodePort: 30_001,
+      ports: ports(30_002),
+    };
+    return (await api.patch(`${SERVICES}/a`, 'merge', { spec })).status;
+  },
+);

@@ -1,6 +1,7 @@
 /** Allocation and release of the cluster IPs and node ports of Services. */
 import t from 'tap';
 import { utf8 } from '../base/encoding/bytes';
+import { SeededRandom } from '../base/ports/random';
 import { storeError } from '../store/errors';
 import { startTestApi, TestApi, type TestAnswer } from './test-support/test-api';
 
@@ -266,4 +267,29 @@ t.test('a stored Service waits for a lost quorum once, not for each of its value
   };
   t.equal((await api.post(path, service('a', numbered(11)))).status, 201);
   t.equal(failures, 1);
+});
+
+t.test('a generated name that is taken does not take the values of its Service', async (t) => {
+  const random = new SeededRandom('names');
+  const below = random.below.bind(random);
+  const api = await startTestApi(t, { random });
+  const spec = { clusterIP: '10.96.0.9', ports: [port] };
+  await api.post(path, service('a-bbbbb', spec));
+  // A suffix has five draws from 27 characters, of which `b` is the first.
+  let fixed = 5;
+  random.below = (limit) => (limit === 27 && fixed-- > 0 ? 0 : below(limit));
+  t.equal((await api.post(path, { metadata: { generateName: 'a-' }, spec })).status, 422);
+  t.ok(fixed < 0, 'a second name was tried');
+  t.strictSame(await claimed(api), ['a-bbbbb']);
+});
+
+t.test('the count of a write that crashed expires after a minute', async (t) => {
+  const api = await startTestApi(t);
+  await api.post(path, service('a', { clusterIP: '10.96.0.9' }));
+  const annotations = { 'keelson.dev/writes-in-flight': '1' };
+  const counted = await api.patch(`${addresses}/10.96.0.9`, 'merge', { metadata: { annotations } });
+  t.equal(counted.status, 200);
+  api.clock.advance(61_000);
+  await api.delete(`${path}/a`);
+  t.strictSame(await claimed(api), []);
 });
