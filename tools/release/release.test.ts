@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import t from 'tap';
 import { packageVersion } from '../../base/node/package-info';
+import { ALL_RELEASES } from '../../cluster-test/upgrade/release';
 import { isDue, runStep } from './checklist';
 import { releaseSteps, type Step } from './steps';
 
@@ -51,5 +52,12 @@ t.test('a late fix repeats the steps of its areas, and the full run', (t) => {
     due('store/watch/hub.ts'),
     'mutants simulator faults upgrades bench-work bench-builds full',
   );
+  t.end();
+});
+
+t.test('the changelog has a dated section for each release, newest first', (t) => {
+  const sections = readFileSync('CHANGELOG.md', 'utf8').matchAll(/^## (.+)\n\nReleased on /gm);
+  const versions = [...sections].map(([, version]) => version).reverse();
+  t.strictSame(versions.slice(0, ALL_RELEASES.length), ALL_RELEASES);
   t.end();
 });
