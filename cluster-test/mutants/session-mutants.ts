@@ -126,6 +126,16 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     killers: [test('store/wire/client/failover-rule')],
   },
   {
+    name: 'failover: the client dials only the peers that a removed member lists',
+    rule: 'S53',
+    patches: patch(
+      'store/wire/client/failover-search.ts',
+      `if (!current.hasLeader && isRoundOver)`,
+      `if (current.hasLeader && isRoundOver)`,
+    ),
+    killers: [test('store/wire/client/stale-members')],
+  },
+  {
     name: 'failover: the client never tolerates a longer silence',
     rule: 'S58',
     patches: patch(

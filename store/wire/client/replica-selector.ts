@@ -72,6 +72,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
   readonly #draining = new Set<ClientConnection>();
   readonly #search: FailoverSearch;
   #endpoints: readonly string[];
+  /** The members as the current replica last listed them. */
+  #listed: readonly string[] | undefined;
   #current: ClientConnection | undefined;
   #dialling: ClientConnection | undefined;
   #isDiallingStandby = false;
@@ -97,6 +99,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
       random: options.random,
       current: () => this.#current,
       endpointCount: () => this.#endpoints.length,
+      addConfiguredEndpoints: () => this.#addEndpoints(options.endpoints),
       dialOther: () => this.#dialStandby(),
       failOver: (standby) => this.#failOver(standby),
     });
@@ -117,9 +120,15 @@ export class ReplicaSelector implements ClientConnectionOwner {
     return reasons.length === 0 ? 'no connection attempted yet' : reasons.join('; ');
   }
 
-  /** Replaces the endpoints to dial. An empty list is ignored. */
+  /**
+   * Adds the members to the endpoints to dial. They replace the other endpoints at a liveness
+   * check at which the current replica knows a leader. A replica without one may be a removed
+   * member that lists its former peers. An empty list is ignored.
+   */
   setMembers(addresses: readonly string[]): void {
-    if (addresses.length > 0) this.#endpoints = addresses;
+    if (addresses.length === 0) return;
+    this.#listed = addresses;
+    this.#addEndpoints(addresses);
   }
 
   /** Starts dialling, unless a connection exists or is being established. */
@@ -234,6 +243,10 @@ export class ReplicaSelector implements ClientConnectionOwner {
     }
   }
 
+  #addEndpoints(addresses: readonly string[]): void {
+    this.#endpoints = [...new Set([...this.#endpoints, ...addresses])];
+  }
+
   /** Sends new requests elsewhere. Those in flight can still complete. */
   #drain(connection: ClientConnection): void {
     this.#current = undefined;
@@ -272,7 +285,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
       return;
     }
     // No discovered member is reachable, so fall back on the configured endpoints too.
-    this.#endpoints = [...new Set([...endpoints, ...this.#options.endpoints])];
+    this.#addEndpoints(this.#options.endpoints);
     const limit = backoff(SELECTOR_TIMES.backoffMs, rounds);
     this.#cancelDial = clock.after(random.unit() * limit, () => {
       this.#cancelDial = undefined;
@@ -292,6 +305,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     this.#reasons.clear();
     const before = this.#current;
     this.#current = connection;
+    this.#listed = undefined;
     if (before !== undefined) this.#draining.add(before);
     this.#search.reset();
     this.#watchOver(connection);
@@ -316,6 +330,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     const look = (): void => {
       if (connection !== this.#current) return;
       this.#failures = 0;
+      if (this.#listed !== undefined && knowsLeader(connection)) this.#endpoints = this.#listed;
       silentLooks = connection.frames === frames ? silentLooks + 1 : 0;
       frames = connection.frames;
       if (silentLooks > SELECTOR_TIMES.silentLooksMax) {

@@ -1,0 +1,208 @@
+/** A member list that is out of date does not keep a client from the members that serve (S53). */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import { nullLogger } from '../../../base/ports/logger';
+import type { Revision } from '../../kv';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
+import { World } from '../../test-support/wire-world';
+import { createKvClient, type KvClient } from './kv-client';
+import { ReplicaSelector } from './replica-selector';
+
+const ALL = { start: new Uint8Array(0), end: undefined };
+const SEEDS = ['a', 'b', 'c', 'd', 'e', 'f'];
+
+const put = (kv: KvClient, key: string) => kv.optimisticPut(utf8(key), utf8('v'), 0 as Revision);
+
+/** A client that follows the members, with the addresses that it has dialled. */
+function follower(sim: SimReplicas, name: string, endpoints: readonly SimMember[]) {
+  const process = sim.simulator.process(name);
+  const network = sim.network.of(process);
+  const dialled: string[] = [];
+  const kv = createKvClient({
+    network: {
+      ...network,
+      dial: (address, ...rest) => {
+        dialled.push(address);
+        return network.dial(address, ...rest);
+      },
+    },
+    clock: process.clock,
+    random: sim.simulator.random.fork(name),
+    endpoints: endpoints.map(({ address }) => address),
+    followsMembers: true,
+  });
+  return { kv, dialled };
+}
+
+/** Collects the revisions that a watch of all keys delivers. */
+function watched(kv: KvClient): number[] {
+  const revisions: number[] = [];
+  void (async () => {
+    for await (const batch of kv.watch(ALL, { startRevision: 2 as Revision })) {
+      if (batch.kind === 'events') revisions.push(batch.revision);
+    }
+  })();
+  return revisions;
+}
+
+/** r1 to r3 found a cluster, and r4 and r5 can join it. */
+async function founded(seed: string) {
+  const sim = new SimReplicas(seed, 5, {}, { initial: 3 });
+  const [r1, r2, r3, r4, r5] = sim.members as [SimMember, ...SimMember[]];
+  for (const member of [r1, r2!, r3!]) await sim.start(member);
+  const { kv: admin } = sim.client();
+  const run = <T>(promise: Promise<T>) => sim.simulator.runUntilSettled(promise);
+  await run(put(admin, 'first'));
+
+  const add = async (member: SimMember) => {
+    const { memberId, name, address } = member;
+    await run(admin.memberAdd({ memberId, name, address }));
+    await sim.start(member);
+    await sim.simulator.runFor(2_000);
+    await run(admin.memberPromote(memberId));
+  };
+  const remove = async (member: SimMember) => {
+    await run(admin.memberRemove(member.memberId));
+    sim.kill(member);
+    await sim.simulator.runFor(3_000);
+  };
+  /** Afterwards r1 runs, but no peer that it knows is left to tell it of its removal. */
+  const replaceFounders = async () => {
+    sim.kill(r1);
+    await sim.simulator.runFor(5_000);
+    await remove(r1);
+    for (const member of [r4!, r5!]) await add(member);
+    for (const member of [r2!, r3!]) await remove(member);
+    await sim.start(r1);
+  };
+  return { sim, run, admin, replaceFounders, r1, r2: r2!, r3: r3!, r4: r4!, r5: r5! };
+}
+
+t.test('a client leaves a removed member for another configured endpoint', async (t) => {
+  const { sim, run, replaceFounders, r1, r2, r3, r4 } = await founded('configured');
+  await replaceFounders();
+  for (const endpoints of [
+    [r1, r4],
+    [r1, r2, r3, r4],
+  ]) {
+    for (const seed of SEEDS) {
+      const name = `${seed} of ${endpoints.length}`;
+      const revisions = watched(follower(sim, `watcher ${name}`, endpoints).kv);
+      const { revision } = await run(put(follower(sim, `writer ${name}`, endpoints).kv, name));
+      await sim.simulator.runFor(15_000);
+      t.equal(revisions.at(-1), revision, name);
+    }
+  }
+});
+
+t.test('a client keeps the members that it knew when a removed member lists others', async (t) => {
+  const { sim, run, admin, replaceFounders, r1, r4, r5 } = await founded('known');
+  const { kv, dialled } = follower(sim, 'watcher', [r1]);
+  const revisions = watched(kv);
+  await sim.simulator.runFor(1_000);
+  await replaceFounders();
+  dialled.length = 0;
+  for (const member of [r4, r5]) sim.kill(member);
+  await sim.simulator.runFor(5_000);
+  t.ok(dialled.includes(r1.address), 'it has fallen back on r1');
+  for (const member of [r4, r5]) await sim.start(member);
+  const { revision } = await run(put(admin, 'second'));
+  await sim.simulator.runFor(30_000);
+  t.equal(revisions.at(-1), revision);
+});
+
+t.test('a client leaves a learner that has lost the only voter', async (t) => {
+  const sim = new SimReplicas('learner', 2, {}, { initial: 1 });
+  const [voter, learner] = sim.members as [SimMember, SimMember];
+  const run = <T>(promise: Promise<T>) => sim.simulator.runUntilSettled(promise);
+  await sim.start(voter);
+  const { kv: admin } = sim.client([voter.address]);
+  const { memberId, name, address } = learner;
+  await run(admin.memberAdd({ memberId, name, address }));
+  await sim.start(learner);
+  await sim.simulator.runFor(2_000);
+  const revisions = watched(follower(sim, 'watcher', [learner]).kv);
+  await sim.simulator.runFor(1_000);
+  sim.network.partition([voter.name], [learner.name]);
+  const { revision } = await run(put(admin, 'a'));
+  await sim.simulator.runFor(15_000);
+  t.same(revisions, [revision]);
+});
+
+for (const seed of SEEDS) {
+  t.test(`a client drops its fallback once its member has a leader again (${seed})`, async (t) => {
+    const { sim, r1, r2, r3, r4, r5 } = await founded(seed);
+    const { kv, dialled } = follower(sim, 'watcher', [r1, r4, r5]);
+    watched(kv);
+    await sim.simulator.runFor(6_000);
+    dialled.length = 0;
+    for (const member of [r2, r3]) sim.kill(member);
+    await sim.simulator.runFor(20_000);
+    t.same(dialled.slice(0, 2).sort(), [r2.address, r3.address], 'the members come first');
+    t.ok(dialled.includes(r4.address), 'then the configured endpoints');
+    await sim.start(r2);
+    await sim.simulator.runFor(8_000);
+    dialled.length = 0;
+    for (const member of [r1, r2]) sim.kill(member);
+    await sim.simulator.runUntil('two dials', () => dialled.length >= 2);
+    t.notMatch(dialled.slice(0, 2).join(), /r4|r5/);
+  });
+}
+
+t.test('a member that is only slow makes a client dial no fallback', async (t) => {
+  const sim = new SimReplicas('slow', 2, {}, { initial: 1 });
+  const [member, absent] = sim.members as [SimMember, SimMember];
+  await sim.start(member);
+  const { kv, dialled } = follower(sim, 'writer', [member, absent]);
+  await sim.simulator.runUntilSettled(put(kv, 'a'));
+  await sim.simulator.runFor(2_000);
+  dialled.length = 0;
+  member.process!.pause();
+  const write = put(kv, 'b');
+  await sim.simulator.runFor(3_500);
+  member.process!.resume();
+  t.ok((await sim.simulator.runUntilSettled(write)).succeeded);
+  t.same(dialled, []);
+});
+
+t.test('the list of a replica that a client has left replaces no endpoint', async (t) => {
+  const world = new World('left');
+  const { simulator } = world;
+  const { kv } = await world.store();
+  const stale = await world.serve('a', kv, { hasLeader: () => false });
+  const serving = await world.serve('b', kv);
+  const client = simulator.process('client');
+  const nothing = () => undefined;
+  const selector = new ReplicaSelector(
+    {
+      network: world.network.of(client),
+      clock: client.clock,
+      logger: nullLogger,
+      random: simulator.random,
+      endpoints: ['a:1'],
+    },
+    {
+      onCurrent: nothing,
+      onMessage: nothing,
+      beforeFlush: nothing,
+      onLost: nothing,
+      onAbandoned: nothing,
+      onPing: nothing,
+      isWaiting: () => true,
+      isUsing: () => false,
+    },
+  );
+  const isOn = (address: string) => () => selector.current?.address === address;
+  selector.want();
+  await simulator.runUntil('it is on a', isOn('a:1'));
+  selector.setMembers(['b:1']);
+  selector.setMembers(['a:1']);
+  await simulator.runUntil('it is on b', isOn('b:1'));
+  await simulator.runFor(2_000);
+  for (const { process } of [stale, serving]) process.kill();
+  await simulator.runFor(2_000);
+  await world.serve('b', kv);
+  await simulator.runFor(2_000);
+  t.equal(selector.current?.address, 'b:1');
+  selector.close();
+});
