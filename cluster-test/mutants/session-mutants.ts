@@ -126,12 +126,12 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     killers: [test('store/wire/client/failover-rule')],
   },
   {
-    name: 'failover: the client dials only the peers that a removed member lists',
+    name: 'failover: the list of a removed member replaces the addresses that the client knew',
     rule: 'S53',
     patches: patch(
-      'store/wire/client/failover-search.ts',
-      `if (!current.hasLeader && isRoundOver)`,
-      `if (current.hasLeader && isRoundOver)`,
+      'store/wire/client/replica-selector.ts',
+      `this.#addEndpoints(addresses);`,
+      `this.#endpoints = addresses;`,
     ),
     killers: [test('store/wire/client/stale-members')],
   },

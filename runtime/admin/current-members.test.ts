@@ -52,6 +52,48 @@ t.test('an API server keeps its endpoints if only a new learner responds', async
   );
 });
 
+t.test('an API server looks beyond the list of a member without a leader', async (t) => {
+  const { sim, leader, followers, joiner } = await cluster();
+  const { simulator, network } = sim;
+  const [stale, other] = followers as [SimMember, SimMember];
+  const process = simulator.process('apiserver');
+  const own = network.of(process);
+  const dials = t.captureFn(own.dial.bind(own));
+  const edges = { network: { ...own, dial: dials }, clock: process.clock };
+  const source = replicaMembers(edges, [stale.address, leader.address, 'gone:1']);
+  const count = async () => {
+    await simulator.runFor(6_000);
+    return (await simulator.runUntilSettled(source.poll(500))).length;
+  };
+  const cutOffStale = () => network.partition([stale.name], [leader.name, other.name, joiner.name]);
+  cutOffStale();
+  const { memberId, name, address } = joiner;
+  const { kv } = sim.client([leader.address]);
+  await simulator.runUntilSettled(kv.memberAdd({ memberId, name, address }));
+  t.equal(await count(), 4);
+  dials.calls.length = 0;
+  await count();
+  t.notOk(
+    dials.calls.some(({ args }) => args[0] === 'gone:1'),
+    'with a leader, only members are asked',
+  );
+  network.partition(['apiserver'], [leader.name, other.name, joiner.name]);
+  t.equal(await count(), 3, 'only the stale member responds');
+  network.heal();
+  cutOffStale();
+  network.partition(['apiserver'], [leader.name, other.name]);
+  t.equal(await count(), 4, 'the new member is asked again');
+
+  network.partition(['apiserver'], [joiner.name]);
+  t.equal(await count(), 3);
+  for (const member of [leader, other, joiner]) sim.kill(member);
+  network.heal();
+  sim.wipe(joiner);
+  const peers = [{ memberId, name, address }];
+  await sim.start(joiner, { clusterId: '00000000000000c2', peers, isJoining: false });
+  t.equal(await count(), 3, 'another cluster at its address is ignored');
+});
+
 t.test('a leader behind a tunnel is found among the endpoints', async (t) => {
   const { leader, followers } = await cluster();
   const own = await leader.replica!.kv.membership.memberList();

@@ -16,6 +16,9 @@ export function replicaMembers(
   endpoints: readonly string[],
 ): MemberSource {
   let known: readonly Named[] = endpoints.map((address) => ({ name: address, address }));
+  const everKnown = new Set(endpoints);
+  const unlisted = (): readonly string[] =>
+    [...everKnown].filter((each) => !known.some(({ address }) => address === each));
   let listedMs = -Infinity;
   const poll = async (timeoutMs: number): Promise<readonly Member[]> => {
     const ask = (address: string): Promise<EndpointStatus> =>
@@ -24,8 +27,14 @@ export function replicaMembers(
     const reachable = responses.filter((each) => each.reachable);
     if (reachable.length > 0 && edges.clock.monotonicMs() - listedMs > MEMBERSHIP_KEPT_MS) {
       const lists = reachable.map(({ address }) => askMembers(edges, address, timeoutMs));
+      // Without a leader, these may be removed members that list only their former peers.
+      if (reachable.every(({ status }) => status.leaderId === undefined)) {
+        const ofCluster = { ...edges, expectedClusterId: reachable[0]?.status.clusterId };
+        lists.push(...unlisted().map((address) => askMembers(ofCluster, address, timeoutMs)));
+      }
       const list = mostRecent(await Promise.all(lists));
       known = list?.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) ?? known;
+      for (const { address } of known) everKnown.add(address);
       listedMs = edges.clock.monotonicMs();
     }
     return Promise.all(

@@ -49,7 +49,7 @@ export interface ChannelOwner {
   /** Requests go to another replica from now on. */
   onCurrent(): void;
   /** A replica has sent the member list, on request or unprompted. */
-  onMembers(list: MemberList): void;
+  onMembers(list: MemberList, connection: ClientConnection): void;
 }
 
 /** Carries requests and watches to whichever replica is current. */
@@ -188,7 +188,7 @@ export class ClientChannel {
       case 'pong':
         return;
       case 'members':
-        this.#owner.onMembers(body.list);
+        this.#owner.onMembers(body.list, connection);
         this.requests.answer(connection, id, body);
         return;
       default: {

@@ -26,8 +26,6 @@ export interface FailoverHost {
   readonly random: Random;
   current(): ClientConnection | undefined;
   endpointCount(): number;
-  /** Dials the configured endpoints too from now on, even those that are no members. */
-  addConfiguredEndpoints(): void;
   /** Dials another endpoint than the current one, unless a dial is in progress. */
   dialOther(): void;
   /** Makes `standby` current, and repeats there what waits on the old connection. */
@@ -93,9 +91,6 @@ export class FailoverSearch {
     const nowMs = this.#host.clock.monotonicMs();
     if (this.#isSuspect(current)) {
       this.#suspectedAtMs = nowMs;
-      // Once every other member was tried in vain, the list of members may be out of date.
-      const isRoundOver = this.#seeks >= this.#host.endpointCount() - 1;
-      if (!current.hasLeader && isRoundOver) this.#host.addConfiguredEndpoints();
       this.#seekLater();
       return;
     }

@@ -37,6 +37,7 @@ import {
 } from '../../membership';
 import { isReadOnly } from '../../mvcc';
 import { ClientChannel, type ChannelOptions } from './client-channel';
+import type { ClientConnection } from './client-connection';
 import type { MemberTurn } from './client-connection';
 import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status';
 import { LeaderAffinity } from './leader-affinity';
@@ -122,7 +123,7 @@ class WireClient implements AbortableKvClient {
     }
     this.#channel = new ClientChannel(options, {
       onCurrent: () => this.#learnMembers(),
-      onMembers: (list) => this.#follow(list),
+      onMembers: (list, connection) => this.#follow(list, connection),
     });
     this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
     const { clock, groupsWrites, isBusy = () => false } = options;
@@ -309,10 +310,11 @@ class WireClient implements AbortableKvClient {
     void asked.finally(() => (this.#isLearning = false));
   }
 
-  #follow({ members }: MemberList): void {
+  #follow({ members }: MemberList, connection: ClientConnection): void {
     if (this.#options.followsMembers !== true) return;
     const voters = members.filter(({ role }) => role === 'voter').map(clientAddressOf);
-    this.#channel.selector.setMembers(voters.filter((address) => address !== ''));
+    const addresses = voters.filter((address) => address !== '');
+    this.#channel.selector.setMembers(addresses, connection);
   }
 
   #read({ revision = 0 as Revision, serializable = false }: ReadOptions): WireRead {

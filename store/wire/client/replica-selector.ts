@@ -72,8 +72,10 @@ export class ReplicaSelector implements ClientConnectionOwner {
   readonly #draining = new Set<ClientConnection>();
   readonly #search: FailoverSearch;
   #endpoints: readonly string[];
-  /** The members as the current replica last listed them. */
-  #listed: readonly string[] | undefined;
+  /** The latest list of members, and the connection that it came from. */
+  #listed: { readonly addresses: readonly string[]; readonly by: ClientConnection } | undefined;
+  /** The endpoints that the search has dialled since a replica last knew a leader. */
+  readonly #searched = new Set<string>();
   #current: ClientConnection | undefined;
   #dialling: ClientConnection | undefined;
   #isDiallingStandby = false;
@@ -98,8 +100,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
       clock: options.clock,
       random: options.random,
       current: () => this.#current,
-      endpointCount: () => this.#endpoints.length,
-      addConfiguredEndpoints: () => this.#addEndpoints(options.endpoints),
+      endpointCount: () => this.#searchableCount(),
       dialOther: () => this.#dialStandby(),
       failOver: (standby) => this.#failOver(standby),
     });
@@ -125,9 +126,9 @@ export class ReplicaSelector implements ClientConnectionOwner {
    * check at which the current replica knows a leader. A replica without one may be a removed
    * member that lists its former peers. An empty list is ignored.
    */
-  setMembers(addresses: readonly string[]): void {
+  setMembers(addresses: readonly string[], by: ClientConnection): void {
     if (addresses.length === 0) return;
-    this.#listed = addresses;
+    this.#listed = { addresses, by };
     this.#addEndpoints(addresses);
   }
 
@@ -247,6 +248,18 @@ export class ReplicaSelector implements ClientConnectionOwner {
     this.#endpoints = [...new Set([...this.#endpoints, ...addresses])];
   }
 
+  #trustMembersOf(connection: ClientConnection): void {
+    this.#searched.clear();
+    if (this.#listed?.by === connection) this.#endpoints = this.#listed.addresses;
+  }
+
+  /** Counts a current replica without a leader too, which as a learner is no endpoint. */
+  #searchableCount(): number {
+    const current = this.#current;
+    if (current === undefined || current.hasLeader) return this.#endpoints.length;
+    return new Set([current.address, ...this.#endpoints]).size;
+  }
+
   /** Sends new requests elsewhere. Those in flight can still complete. */
   #drain(connection: ClientConnection): void {
     this.#current = undefined;
@@ -295,8 +308,14 @@ export class ReplicaSelector implements ClientConnectionOwner {
 
   #dialStandby(): void {
     if (this.#dialling !== undefined || this.#cancelDial !== undefined) return;
+    const current = this.#current;
+    const isSearched = (address: string): boolean =>
+      address === current?.address || this.#searched.has(address);
+    // No member has helped, so the list of members may be out of date.
+    if (this.#endpoints.every(isSearched)) this.#addEndpoints(this.#options.endpoints);
     const endpoints = this.#endpoints;
-    if (endpoints[this.#next % endpoints.length] === this.#current?.address) this.#next += 1;
+    if (endpoints[this.#next % endpoints.length] === current?.address) this.#next += 1;
+    this.#searched.add(endpoints[this.#next % endpoints.length] as string);
     this.#dial();
     this.#isDiallingStandby = true;
   }
@@ -305,7 +324,6 @@ export class ReplicaSelector implements ClientConnectionOwner {
     this.#reasons.clear();
     const before = this.#current;
     this.#current = connection;
-    this.#listed = undefined;
     if (before !== undefined) this.#draining.add(before);
     this.#search.reset();
     this.#watchOver(connection);
@@ -330,7 +348,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     const look = (): void => {
       if (connection !== this.#current) return;
       this.#failures = 0;
-      if (this.#listed !== undefined && knowsLeader(connection)) this.#endpoints = this.#listed;
+      if (knowsLeader(connection)) this.#trustMembersOf(connection);
       silentLooks = connection.frames === frames ? silentLooks + 1 : 0;
       frames = connection.frames;
       if (silentLooks > SELECTOR_TIMES.silentLooksMax) {

@@ -34,6 +34,26 @@ function follower(sim: SimReplicas, name: string, endpoints: readonly SimMember[
   return { kv, dialled };
 }
 
+/** A selector without a client, which always wants a connection. */
+function selectorOf({ simulator, network }: World | SimReplicas, endpoints: string[]) {
+  const process = simulator.process('selector');
+  const { random } = simulator;
+  const nothing = () => undefined;
+  return new ReplicaSelector(
+    { network: network.of(process), clock: process.clock, logger: nullLogger, random, endpoints },
+    {
+      onCurrent: nothing,
+      onMessage: nothing,
+      beforeFlush: nothing,
+      onLost: nothing,
+      onAbandoned: nothing,
+      onPing: nothing,
+      isWaiting: () => true,
+      isUsing: () => false,
+    },
+  );
+}
+
 /** Collects the revisions that a watch of all keys delivers. */
 function watched(kv: KvClient): number[] {
   const revisions: number[] = [];
@@ -50,7 +70,7 @@ async function founded(seed: string) {
   const sim = new SimReplicas(seed, 5, {}, { initial: 3 });
   const [r1, r2, r3, r4, r5] = sim.members as [SimMember, ...SimMember[]];
   for (const member of [r1, r2!, r3!]) await sim.start(member);
-  const { kv: admin } = sim.client();
+  const { kv: admin } = sim.client(sim.endpoints.slice(1));
   const run = <T>(promise: Promise<T>) => sim.simulator.runUntilSettled(promise);
   await run(put(admin, 'first'));
 
@@ -67,13 +87,13 @@ async function founded(seed: string) {
     await sim.simulator.runFor(3_000);
   };
   /** Afterwards r1 runs, but no peer that it knows is left to tell it of its removal. */
-  const replaceFounders = async () => {
-    sim.kill(r1);
+  const replaceFounders = async (loseR1 = () => sim.kill(r1)) => {
+    loseR1();
     await sim.simulator.runFor(5_000);
-    await remove(r1);
+    await run(admin.memberRemove(r1.memberId));
     for (const member of [r4!, r5!]) await add(member);
     for (const member of [r2!, r3!]) await remove(member);
-    await sim.start(r1);
+    if (r1.replica === undefined) await sim.start(r1);
   };
   return { sim, run, admin, replaceFounders, r1, r2: r2!, r3: r3!, r4: r4!, r5: r5! };
 }
@@ -111,7 +131,20 @@ t.test('a client keeps the members that it knew when a removed member lists othe
   t.equal(revisions.at(-1), revision);
 });
 
-t.test('a client leaves a learner that has lost the only voter', async (t) => {
+t.test('a client returns to a configured endpoint that was no member at first', async (t) => {
+  const { sim, run, admin, replaceFounders, r1, r2, r3, r4, r5 } = await founded('dropped');
+  // It can reach only r1, which never hears of the new members.
+  sim.network.partition(['watcher'], [r2.name, r3.name]);
+  const revisions = watched(follower(sim, 'watcher', [r1, r4]).kv);
+  await sim.simulator.runFor(5_000);
+  const others = [r2, r3, r4, r5].map(({ name }) => name);
+  await replaceFounders(() => sim.network.partition([r1.name], others));
+  const { revision } = await run(put(admin, 'second'));
+  await sim.simulator.runFor(30_000);
+  t.equal(revisions.at(-1), revision);
+});
+
+t.test('a client leaves a learner that is cut off from the only voter', async (t) => {
   const sim = new SimReplicas('learner', 2, {}, { initial: 1 });
   const [voter, learner] = sim.members as [SimMember, SimMember];
   const run = <T>(promise: Promise<T>) => sim.simulator.runUntilSettled(promise);
@@ -122,11 +155,17 @@ t.test('a client leaves a learner that has lost the only voter', async (t) => {
   await sim.start(learner);
   await sim.simulator.runFor(2_000);
   const revisions = watched(follower(sim, 'watcher', [learner]).kv);
-  await sim.simulator.runFor(1_000);
+  const selector = selectorOf(sim, [voter.address]);
+  selector.want();
+  await sim.simulator.runFor(500);
+  selector.moveTo(learner.address);
+  await sim.simulator.runFor(1_500);
+  t.equal(selector.current?.address, learner.address);
   sim.network.partition([voter.name], [learner.name]);
   const { revision } = await run(put(admin, 'a'));
   await sim.simulator.runFor(15_000);
   t.same(revisions, [revision]);
+  t.equal(selector.current?.address, voter.address, 'also if the learner is no endpoint');
 });
 
 for (const seed of SEEDS) {
@@ -135,17 +174,16 @@ for (const seed of SEEDS) {
     const { kv, dialled } = follower(sim, 'watcher', [r1, r4, r5]);
     watched(kv);
     await sim.simulator.runFor(6_000);
-    dialled.length = 0;
-    for (const member of [r2, r3]) sim.kill(member);
-    await sim.simulator.runFor(20_000);
-    t.same(dialled.slice(0, 2).sort(), [r2.address, r3.address], 'the members come first');
-    t.ok(dialled.includes(r4.address), 'then the configured endpoints');
-    await sim.start(r2);
-    await sim.simulator.runFor(8_000);
-    dialled.length = 0;
-    for (const member of [r1, r2]) sim.kill(member);
-    await sim.simulator.runUntil('two dials', () => dialled.length >= 2);
-    t.notMatch(dialled.slice(0, 2).join(), /r4|r5/);
+    for (let outage = 1; outage <= 2; outage++) {
+      dialled.length = 0;
+      // A dial of a paused member lasts until its timeout.
+      for (const { process } of [r2, r3]) process!.pause();
+      await sim.simulator.runFor(40_000);
+      t.same(dialled.slice(0, 2).sort(), [r2.address, r3.address], 'the members come first');
+      t.ok(dialled.includes(r4.address), 'then the configured endpoints');
+      for (const { process } of [r2, r3]) process!.resume();
+      await sim.simulator.runFor(20_000);
+    }
   });
 }
 
@@ -171,33 +209,14 @@ t.test('the list of a replica that a client has left replaces no endpoint', asyn
   const { kv } = await world.store();
   const stale = await world.serve('a', kv, { hasLeader: () => false });
   const serving = await world.serve('b', kv);
-  const client = simulator.process('client');
-  const nothing = () => undefined;
-  const selector = new ReplicaSelector(
-    {
-      network: world.network.of(client),
-      clock: client.clock,
-      logger: nullLogger,
-      random: simulator.random,
-      endpoints: ['a:1'],
-    },
-    {
-      onCurrent: nothing,
-      onMessage: nothing,
-      beforeFlush: nothing,
-      onLost: nothing,
-      onAbandoned: nothing,
-      onPing: nothing,
-      isWaiting: () => true,
-      isUsing: () => false,
-    },
-  );
+  const selector = selectorOf(world, ['a:1']);
   const isOn = (address: string) => () => selector.current?.address === address;
   selector.want();
   await simulator.runUntil('it is on a', isOn('a:1'));
-  selector.setMembers(['b:1']);
-  selector.setMembers(['a:1']);
+  const left = selector.current!;
+  selector.setMembers(['b:1'], left);
   await simulator.runUntil('it is on b', isOn('b:1'));
+  selector.setMembers(['a:1'], left);
   await simulator.runFor(2_000);
   for (const { process } of [stale, serving]) process.kill();
   await simulator.runFor(2_000);
