@@ -1,11 +1,14 @@
 /** Transfers, backups and restores. Writes go on between the pieces of each. */
+import { existsSync } from 'node:fs';
+import { assert } from '../../../base/assert';
 import { RealDisk } from '../../../base/node';
 import { hasCode } from '../../../base/error';
 import type { SnapshotMeta } from '../../../raft';
 import { planRestore, restoreState, type RestorePlan } from '../../../store/backup/restore';
-import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
+import { saveReading } from '../../../store/backup/save';
 import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
-import { expectSame } from '../check/violation';
+import type { SnapshotReading } from '../../../store/wire';
+import { expectSame, WrongResult } from '../check/violation';
 import { Log } from '../model/log';
 import { ALL } from '../model/plain';
 import type { Copy, Step } from '../plan/plan';
@@ -132,10 +135,37 @@ async function save(
   const path = world.newPath();
   try {
     const { header, applied } = await source.meta();
-    await writeSnapshotFile(path, { madeMs: 0, header }, piecesOf(world, source, step));
+    const head = { header, revision: applied.revision };
+    await saveChecked(world, path, head, piecesOf(world, source, step));
     return { index: applied.index, plan: await planRestore(path, step.bump ?? 0) };
   } finally {
     source.close();
+  }
+}
+
+/** Saves an export as a client does. Pieces that fail the client's check are a wrong result. */
+async function saveChecked(
+  { clock }: World,
+  path: string,
+  head: Pick<SnapshotReading, 'header' | 'revision'>,
+  pieces: AsyncIterator<Uint8Array>,
+): Promise<void> {
+  let exportError: unknown;
+  const next = async (): Promise<Uint8Array | undefined> => {
+    try {
+      const piece = await pieces.next();
+      return piece.done === true ? undefined : piece.value;
+    } catch (error) {
+      exportError = error;
+      throw error;
+    }
+  };
+  try {
+    await saveReading({ ...head, next, close: () => undefined }, path, { clock });
+  } catch (error) {
+    assert(!existsSync(path), 'a failed backup leaves no file');
+    if (error === exportError || !hasCode(error, 'STORE_CORRUPT')) throw error;
+    throw new WrongResult('The records of a backup do not match each other', { cause: error });
   }
 }
 
