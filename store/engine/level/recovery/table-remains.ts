@@ -9,7 +9,8 @@ import { concatBytes, copyBytes, keyAfter, viewOf } from '../../../../base/encod
 import { VarintReader } from '../../../../base/encoding/varint';
 import type { EngineEntry, EngineRange } from '../../engine';
 import { crc32c, masked, unmasked } from '../formats/checksum';
-import { indexOfTable, readHandle, TRAILER_BYTES, unpackBlock, type Block } from '../formats/table';
+import { FOOTER_BYTES, indexOfTable, readHandle, TRAILER_BYTES } from '../formats/table';
+import { unpackBlock, type Block } from '../formats/table';
 
 /** A put, or without `value` a deletion. Of two changes to a key, the higher `sequence` counts. */
 export interface LevelChange {
@@ -63,6 +64,11 @@ export function* readTable(bytes: Uint8Array, bounds: EngineRange): Generator<Ta
 /** Whether a table's footer and index are intact. */
 export function hasIndex(bytes: Uint8Array): boolean {
   return attempt(() => indexOfTable(bytes)) !== undefined;
+}
+
+/** Whether all blocks of a table are intact, whatever its footer says. */
+export function hasAllBlocks(bytes: Uint8Array): boolean {
+  return [...findBlocks(bytes)].at(-1)?.end === bytes.length - FOOTER_BYTES;
 }
 
 /** The leading blocks of a file. Each ends where the checksum of the bytes so far follows them. */

@@ -5,13 +5,15 @@
 import { bytesId, keyAfter } from '../../../../base/encoding/bytes';
 import type { EngineRange } from '../../engine';
 import type { LevelTable } from '../formats/manifest';
-import { hasIndex, readTable } from '../recovery/table-remains';
+import { hasAllBlocks, hasIndex, readTable } from '../recovery/table-remains';
 
 /** As `bytesId` strings, with an exclusive end. */
 interface DamagedRange {
   readonly start: string;
   readonly end: string;
   readonly error: Error;
+  /** The only keys in the range that are affected, in order. Undefined if any key may be. */
+  readonly keys: readonly string[] | undefined;
 }
 
 /** Rejects the reads that may use a damaged block. */
@@ -23,21 +25,30 @@ export class DamagedKeys {
     return this.#tables.has(number);
   }
 
-  /** Adds the bad blocks of a table. Without its `bytes`, or if they show none, adds all of it. */
+  /**
+   * Adds the bad blocks of a table, or its keys if its data and its index are intact. Without its
+   * `bytes`, or if they do not locate the damage, adds its whole range.
+   */
   add(table: LevelTable, error: Error, bytes: Uint8Array | undefined): void {
     const start = Buffer.from(table.smallest, 'latin1');
     const end = keyAfter(Buffer.from(table.largest, 'latin1'));
     const blocks = bytes && hasIndex(bytes) ? badBlocks(bytes, { start, end }) : [];
+    const isLocatable = blocks.length === 0 && bytes?.length === table.size;
+    const keys = isLocatable && isOuterDamage(bytes) ? keysOf(bytes, { start, end }) : undefined;
     this.#tables.add(table.number);
     for (const range of blocks.length > 0 ? blocks : [{ start, end }]) {
-      this.#ranges.push({ start: bytesId(range.start), end: bytesId(range.end ?? end), error });
+      const bounds = { start: bytesId(range.start), end: bytesId(range.end ?? end) };
+      this.#ranges.push({ ...bounds, error, keys });
     }
   }
 
   /** Throws `STORE_CORRUPT` for a read of the keys from `first` to `last` that meets damage. */
   reject(first: Uint8Array, last: Uint8Array | undefined): void {
-    for (const { start, end, error } of this.#ranges) {
-      if (bytesId(first) < end && (last === undefined || bytesId(last) >= start)) throw error;
+    for (const { start, end, error, keys } of this.#ranges) {
+      const from = bytesId(first);
+      if (from >= end) continue;
+      const next = keys === undefined ? start : firstFrom(keys, from);
+      if (next !== undefined && (last === undefined || bytesId(last) >= next)) throw error;
     }
   }
 }
@@ -48,4 +59,34 @@ function badBlocks(bytes: Uint8Array, bounds: EngineRange): readonly EngineRange
     if (changes === undefined || misread !== undefined) ranges.push(range);
   }
   return ranges;
+}
+
+/**
+ * Whether a table without a bad data block is damaged only in its footer, or only in its filter and
+ * metaindex. Those can hide the table's own keys, but no others. A bad index does not count: reads
+ * make LevelDB merge the table, and a merge by that index would spread the damage.
+ */
+function isOuterDamage(bytes: Uint8Array): boolean {
+  return hasIndex(bytes) !== hasAllBlocks(bytes);
+}
+
+function keysOf(bytes: Uint8Array, bounds: EngineRange): readonly string[] | undefined {
+  const keys: string[] = [];
+  for (const { changes } of readTable(bytes, bounds)) {
+    if (changes === undefined) return undefined;
+    for (const { key } of changes) keys.push(bytesId(key));
+  }
+  return keys;
+}
+
+/** The lowest of the sorted `keys` that is not below `from`. */
+function firstFrom(keys: readonly string[], from: string): string | undefined {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] as string) < from) low = middle + 1;
+    else high = middle;
+  }
+  return keys[low];
 }
