@@ -140,7 +140,7 @@ class LevelEngine implements OpenedLevel {
       maySkipTables: () => this.#coverage.update(),
       iteratorBytes: tuning.level.iteratorBytes,
     });
-    this.#usedTables = files && new UsedTables(files, tuning.usedTables, options.openFilesLimit);
+    this.#usedTables = files && new UsedTables(files, this.#coverage, options);
     this.#reads = new LevelReads({
       database,
       snapshots: this.#snapshots,

@@ -6,17 +6,19 @@ import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { readAll } from '../../engine';
 import { FOOTER_BYTES, readFooter } from '../formats/table';
 import type { LevelTable } from '../formats/manifest';
+import { openLevelEngine } from '../level-engine';
 import { levelDirectories, noPause, write } from '../test-support';
 import { DamagedKeys } from './damaged-keys';
 
-const { root, filesIn, open, namesIn } = levelDirectories(t);
+const { root, filesIn, namesIn } = levelDirectories(t);
 const CORRUPT = { code: 'STORE_CORRUPT' };
 const OLDER = ['b', 'l', 'm', 'n', 'y'];
 const NEWER = ['a', 'm', 'z'];
 
 /** A running engine with two tables, and where the parts of the newer one lie. */
-async function withWideTable(directory: string) {
-  const engine = await open(directory);
+async function withWideTable(directory: string, cache: object = { openFilesLimit: 1024 }) {
+  const files = filesIn(directory);
+  const engine = await openLevelEngine({ directory: join(root, directory), files, ...cache });
   for (const keys of [OLDER, NEWER]) {
     await write(
       engine,
@@ -51,6 +53,15 @@ for (const part of ['filter', 'metaindex', 'footer'] as const) {
   });
 }
 
+t.test('a table that LevelDB may have to open again fails every read in its range', async (t) => {
+  // Without a limit on open files, the engine does not fill the table cache.
+  const { engine, path, bytes, at } = await withWideTable('uncached', {});
+  await writeFile(path, flipped(bytes, at.footer), { flag: 'r+' });
+  await t.rejects(engine.checkFiles(noPause, 'all'), CORRUPT);
+  t.throws(() => engine.getSync(utf8('n')), CORRUPT);
+  await engine.close();
+});
+
 t.test("other damage fails every read in the table's range", async (t) => {
   const { engine, bytes, at } = await withWideTable('other');
   const table = [...(await filesIn('other').tables()).values()].find(
@@ -68,10 +79,15 @@ t.test("other damage fails every read in the table's range", async (t) => {
   };
   for (const [name, found] of Object.entries(cases)) {
     const damaged = new DamagedKeys();
-    damaged.add(table, error, found);
+    damaged.add(table, error, found, true);
     t.throws(() => damaged.reject(utf8('n'), utf8('n')), error, name);
   }
   const lacksLastKey = new DamagedKeys();
-  lacksLastKey.add({ ...table, largest: `${table.largest}z` }, error, flipped(bytes, at.footer));
+  lacksLastKey.add(
+    { ...table, largest: `${table.largest}z` },
+    error,
+    flipped(bytes, at.footer),
+    true,
+  );
   t.throws(() => lacksLastKey.reject(utf8('n'), utf8('n')), error, 'a file that lacks keys');
 });

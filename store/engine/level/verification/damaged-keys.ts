@@ -26,14 +26,15 @@ export class DamagedKeys {
   }
 
   /**
-   * Adds the bad blocks of a table, or its keys if its data and its index are intact. Without its
-   * `bytes`, or if they do not locate the damage, adds its whole range.
+   * Adds the bad blocks of a table. If its data and its index are intact, and LevelDB surely has it
+   * open, adds only its keys. Otherwise, and without its `bytes`, adds its whole range.
    */
-  add(table: LevelTable, error: Error, bytes: Uint8Array | undefined): void {
+  add(table: LevelTable, error: Error, bytes: Uint8Array | undefined, isOpen: boolean): void {
     const start = Buffer.from(table.smallest, 'latin1');
     const end = keyAfter(Buffer.from(table.largest, 'latin1'));
     const blocks = bytes && hasIndex(bytes) ? badBlocks(bytes, { start, end }) : [];
-    const isLocatable = blocks.length === 0 && bytes?.length === table.size;
+    // Opened again with a bad footer, a table can look empty, and a merge would then drop it.
+    const isLocatable = isOpen && blocks.length === 0 && bytes?.length === table.size;
     const keys = isLocatable && isOuterDamage(bytes) ? keysOf(bytes, { start, end }) : undefined;
     this.#tables.add(table.number);
     for (const range of blocks.length > 0 ? blocks : [{ start, end }]) {

@@ -15,6 +15,8 @@ import type { EngineRange } from '../../engine';
 import { isCorruption } from '../../../errors';
 import { codeOf, fileName, type LevelFiles } from '../level-files';
 import { LevelManifest, type LevelTable } from '../formats/manifest';
+import type { CacheCoverage } from '../read-write/table-cache';
+import type { TunedOptions } from '../settings';
 import { ReplacedTables } from '../space/replaced-tables';
 import { DamagedKeys } from './damaged-keys';
 import { mergeInputs } from './merge-inputs';
@@ -26,6 +28,7 @@ type OpenTables = Map<number, { readonly table: LevelTable; readonly file: DiskF
 export class UsedTables {
   readonly #files: LevelFiles;
   readonly #limits: StoreTuning['usedTables'];
+  readonly #coverage: CacheCoverage;
   readonly #manifest = new LevelManifest();
   readonly #open: OpenTables = new Map();
   readonly #replaced: ReplacedTables;
@@ -37,12 +40,14 @@ export class UsedTables {
   #isClosed = false;
   #checkingMerged: Promise<number> | undefined;
 
-  constructor(files: LevelFiles, limits: StoreTuning['usedTables'], openFilesLimit = Infinity) {
+  constructor(files: LevelFiles, coverage: CacheCoverage, options: TunedOptions) {
+    const { tuning, openFilesLimit = Infinity } = options;
     this.#openMax = descriptorShares(openFilesLimit).working;
     this.#files = files;
+    this.#coverage = coverage;
     this.#replaced = new ReplacedTables(files);
-    this.#limits = limits;
-    this.#reads = new ReadKeys(limits.spansMax);
+    this.#limits = tuning.usedTables;
+    this.#reads = new ReadKeys(this.#limits.spansMax);
   }
 
   /**
@@ -169,7 +174,8 @@ export class UsedTables {
   async #noteDamage(table: LevelTable, error: unknown): Promise<void> {
     if (!isCorruption(error) || this.#damaged.has(table)) return;
     const bytes = await this.#files.readFile(fileName(table.number, 'ldb')).catch(() => undefined);
-    this.#damaged.add(table, error, bytes);
+    const mayBeUncached = this.#isClosed || this.#coverage.update();
+    this.#damaged.add(table, error, bytes, !mayBeUncached);
   }
 
   /** Links that remain are removed at the next start. */
