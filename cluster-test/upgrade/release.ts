@@ -17,6 +17,7 @@ export const RELEASES = {
   '0.6.0': '42e6d45e',
   '0.7.0': '9e375243',
   '0.8.0': 'a6beb489',
+  '0.9.0': 'abb2442e',
 } as const;
 
 /** A released version. */

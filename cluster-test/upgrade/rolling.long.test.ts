@@ -35,6 +35,7 @@ const FORMATS: Readonly<Record<Release, number>> = {
   '0.6.0': 2,
   '0.7.0': 2,
   '0.8.0': 2,
+  '0.9.0': 2,
 };
 
 // CI upgrades the last two releases, since the last alone may have the current code and formats.
