@@ -66,10 +66,10 @@ t.test('a quiet client is served next while another floods the server (K71)', as
     headers: { 'retry-after': '1' },
   });
   const { text } = await api.get('/metrics');
-  for (const name of ['global-default', 'readOnly']) {
-    const labels = `priority_level="${name}",flow_schema="${name}",reason="queue-full"`;
-    t.match(text, `apiserver_flowcontrol_rejected_requests_total{${labels}} 46\n`);
-  }
+  t.same(text.match(/^apiserver_flowcontrol_rejected_requests_total.*/gm), [
+    'apiserver_flowcontrol_rejected_requests_total' +
+      '{priority_level="global-default",flow_schema="global-default",reason="queue-full"} 46',
+  ]);
   t.match(text, 'apiserver_current_inqueue_requests{request_kind="readOnly"} 0\n');
 });
 

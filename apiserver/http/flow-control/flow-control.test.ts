@@ -128,27 +128,30 @@ t.test('a burst of cached reads is served, unless the length of the queue was se
   }
 });
 
-t.test('reads and writes are counted under their released labels too', async (t) => {
-  const api = await startTestApi(t);
-  await Promise.all([api.get(CACHED), api.get(CACHED), api.post(CM, { metadata: { name: 'a' } })]);
-  await api.call('DELETE', `${LEVELS}/system`, { headers: as(MASTER) });
-  await api.until(async () => !(await api.get('/metrics', as(MASTER))).text.includes('"system"'));
+t.test('each request is counted once, under its level and schema', async (t) => {
+  const api = await startTestApi(t, { limits: { readRequestsInFlightMax: 400 } });
+  const headers = as('person');
+  const body = { metadata: { name: 'a' } };
+  await Promise.all([api.get(CACHED, headers), api.call('POST', CM, { body, headers })]);
   const { text } = await api.get('/metrics', as(MASTER));
-  for (const [kind, count, seats] of [
-    ['readOnly', 2, 400],
-    ['mutating', 1, 200],
-  ]) {
-    const labels = `priority_level="${kind}",flow_schema="${kind}"`;
-    for (const line of [
-      `dispatched_requests_total{${labels}} ${count}`,
-      `request_wait_duration_seconds_count{${labels},execute="true"} ${count}`,
-      `request_execution_seconds_count{${labels},type=""} ${count}`,
-      `current_executing_requests{${labels}} 0`,
-      `current_inqueue_requests{${labels}} 0`,
-      `nominal_limit_seats{priority_level="${kind}"} ${seats}`,
-    ])
-      t.match(text, `apiserver_flowcontrol_${line}\n`);
-  }
+  const labels = 'priority_level="global-default",flow_schema="global-default"';
+  for (const line of [
+    `dispatched_requests_total{${labels}} 2`,
+    `request_wait_duration_seconds_count{${labels},execute="true"} 2`,
+    `request_execution_seconds_count{${labels},type="regular"} 2`,
+    `current_executing_requests{${labels}} 0`,
+    `current_inqueue_requests{${labels}} 0`,
+  ])
+    t.match(text, `apiserver_flowcontrol_${line}\n`);
+  t.notMatch(text, /priority_level="(readOnly|mutating)"/);
+});
+
+t.test('the series of a deleted level are removed', async (t) => {
+  const api = await startTestApi(t);
+  const metrics = async (): Promise<string> => (await api.get('/metrics', as(MASTER))).text;
+  t.match(await metrics(), 'priority_level="system"');
+  await api.call('DELETE', `${LEVELS}/system`, { headers: as(MASTER) });
+  await api.until(async () => !(await metrics()).includes('priority_level="system"'));
 });
 
 t.test('a default level accepts as many as the limits of reads and writes would', async (t) => {

@@ -29,7 +29,7 @@ import { isLongRunning } from '../request-info';
 import { requestedTimeoutMs } from '../requested-timeout';
 import { Classifier, type ClassifierParts } from './classifier';
 import { fixedLevel, type FlowConfiguration, type FlowSchema } from './configuration';
-import { FlowMetrics, type RequestKind, type SchemaMeter } from './flow-metrics';
+import { FlowMetrics, type Counts, type RequestKind, type SchemaMeter } from './flow-metrics';
 import { Seats, type LevelLimits, type Seating } from './seats';
 import { WatchFlow } from './watch-flow';
 
@@ -103,7 +103,7 @@ export class FlowControl {
       this.#configure(configuration),
     );
     if (parts.hasPriorityAndFairness) this.#classifier.follow();
-    this.#metrics = new FlowMetrics(parts.metrics, parts.limits, () =>
+    this.#metrics = new FlowMetrics(parts.metrics, () =>
       this.#classifier.configuration.levels.map(
         (level) => [level, this.#levelSeats.limitOf(level.name)] as const,
       ),
@@ -130,10 +130,11 @@ export class FlowControl {
   async #serve(ticket: Ticket, next: Handler): Promise<ApiResponse> {
     const { clock, slowCalls } = this.#parts;
     const { context, schema, flowName, kind, isLimited } = ticket;
-    const meters = [this.#meterOf(schema)];
-    if (isLimited && kind !== undefined) meters.push(this.#metrics.kinds[kind]);
-    const count = (state: 'waiting' | 'executing', change: number): void => {
-      for (const meter of meters) meter[state] += change;
+    const meter = this.#meterOf(schema);
+    const ofKind = isLimited && kind !== undefined ? this.#metrics.kinds[kind] : undefined;
+    const count = (state: keyof Counts, change: number): void => {
+      meter[state] += change;
+      if (ofKind !== undefined) ofKind[state] += change;
     };
     const arrivedMs = clock.monotonicMs();
     let startedMs: number | undefined;
@@ -142,7 +143,7 @@ export class FlowControl {
     const seating = taken instanceof Promise ? await taken : taken;
     if (seating.kind === 'rejected') {
       count('waiting', -1);
-      for (const meter of meters) meter.rejected(seating.reason, clock.monotonicMs() - arrivedMs);
+      meter.rejected(seating.reason, clock.monotonicMs() - arrivedMs);
       return this.#rejection(context, seating.retryAfterSeconds);
     }
     // The seats of an administrator's level limit its calls of webhooks too.
@@ -157,7 +158,7 @@ export class FlowControl {
       count(startedMs === undefined ? 'waiting' : 'executing', -1);
       if (startedMs !== undefined) {
         const ms = clock.monotonicMs() - startedMs;
-        for (const meter of meters) meter.executed(ms, context.info.verb === 'watch');
+        meter.executed(ms, context.info.verb === 'watch');
       }
       forget?.();
       seating.release();
@@ -172,7 +173,7 @@ export class FlowControl {
       startedMs = turn === undefined && seating === taken ? arrivedMs : clock.monotonicMs();
       count('waiting', -1);
       count('executing', 1);
-      for (const meter of meters) meter.dispatched(startedMs - arrivedMs);
+      meter.dispatched(startedMs - arrivedMs);
       return await next(context);
     } finally {
       if (!seat.isKept) leave();

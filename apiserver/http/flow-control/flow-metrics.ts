@@ -1,9 +1,5 @@
-/**
- * Flow control metrics, under Kubernetes' names (K65, K71). A request that takes a seat is counted
- * twice: by its FlowSchema, and as `readOnly` or `mutating`, the label values of released servers.
- */
+/** Flow control metrics, under Kubernetes' names (K65, K71). */
 import type { Gauge, MetricOptions } from '../../../base/metrics';
-import type { ApiServerLimits } from '../../limits';
 import type { ApiMetrics } from '../filters/metrics';
 import type { LevelLimits } from './seats';
 
@@ -14,7 +10,7 @@ const SECONDS = [0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30];
 export type RequestKind = 'readOnly' | 'mutating';
 
 /** Requests that wait, for a seat or for their turn, and requests that execute. */
-interface Counts {
+export interface Counts {
   waiting: number;
   executing: number;
 }
@@ -30,32 +26,27 @@ export interface SchemaMeter extends Counts {
 
 /** The flow control metrics of one API server. */
 export class FlowMetrics {
-  /** The meters of the requests that count against a limit, by kind. */
-  readonly kinds: Readonly<Record<RequestKind, SchemaMeter>>;
+  /** The requests that count against a limit, by kind. Requests change the counts directly. */
+  readonly kinds: Readonly<Record<RequestKind, Counts>> = {
+    readOnly: { waiting: 0, executing: 0 },
+    mutating: { waiting: 0, executing: 0 },
+  };
   readonly #registry: ApiMetrics['registry'];
   readonly #instruments: ReturnType<typeof instrumentsOf>;
   readonly #meters = new Map<string, SchemaMeter>();
 
   /** `levels` gives each level with its current limit. */
-  constructor(
-    metrics: ApiMetrics,
-    limits: ApiServerLimits,
-    levels: () => readonly (readonly [LevelLimits, number])[],
-  ) {
+  constructor(metrics: ApiMetrics, levels: () => readonly (readonly [LevelLimits, number])[]) {
     const { registry } = metrics;
     this.#registry = registry;
     this.#instruments = instrumentsOf(registry);
-    // Prometheus ignores an empty label, and these series were released without `type`.
-    const ofKind = (kind: RequestKind): SchemaMeter => this.#newMeter([kind, kind], '');
-    this.kinds = { readOnly: ofKind('readOnly'), mutating: ofKind('mutating') };
     const byKind = (gauge: Gauge, count: keyof Counts): void =>
       gauge.onExpose(() => {
         for (const [kind, counts] of Object.entries(this.kinds)) gauge.set([kind], counts[count]);
       });
     const bySchema = (name: string, help: string, count: keyof Counts): void =>
       registry.gauge(described(name, help)).onExpose((gauge) => {
-        for (const meter of [...this.#meters.values(), ...Object.values(this.kinds)])
-          gauge.set(meter.labels, meter[count]);
+        for (const meter of this.#meters.values()) gauge.set(meter.labels, meter[count]);
       });
     const byLevel = (name: string, help: string, field?: keyof LevelLimits): void =>
       registry
@@ -63,9 +54,6 @@ export class FlowMetrics {
         .onExpose((gauge) => {
           for (const [level, current] of levels())
             gauge.set([level.name], field === undefined ? current : Number(level[field]));
-          if (field !== 'nominalSeats') return;
-          gauge.set(['readOnly'], limits.readRequestsInFlightMax);
-          gauge.set(['mutating'], limits.writeRequestsInFlightMax);
         });
     byKind(metrics.inFlight, 'executing');
     byKind(metrics.inQueue, 'waiting');
@@ -81,16 +69,16 @@ export class FlowMetrics {
   /** The meter of a schema, whose series are exposed from now on. */
   meter(level: string, schema: string): SchemaMeter {
     const key = `${level}/${schema}`;
-    const meter = this.#meters.get(key) ?? this.#newMeter([level, schema], 'regular');
+    const meter = this.#meters.get(key) ?? this.#newMeter([level, schema]);
     this.#meters.set(key, meter);
     return meter;
   }
 
-  #newMeter(labels: SchemaMeter['labels'], type: string): SchemaMeter {
+  #newMeter(labels: SchemaMeter['labels']): SchemaMeter {
     const { waits, executions, dispatched, rejected } = this.#instruments;
     const starts = dispatched.series(labels);
     const served = waits.series([...labels, 'true']);
-    const durations = executions.series([...labels, type]);
+    const durations = executions.series([...labels, 'regular']);
     return {
       labels,
       waiting: 0,
@@ -115,7 +103,7 @@ export class FlowMetrics {
     for (const [key, { labels }] of this.#meters) if (!exists(...labels)) this.#meters.delete(key);
     this.#registry.removeSeries(
       (name, { labels: { priority_level: level = '', flow_schema: schema } }) =>
-        name.startsWith(PREFIX) && !Object.hasOwn(this.kinds, level) && !exists(level, schema),
+        name.startsWith(PREFIX) && !exists(level, schema),
     );
   }
 }

@@ -148,8 +148,7 @@ async function limitsOf(server: Server): Promise<readonly string[]> {
   const headers = { accept: '*/*' };
   const { text } = await server.send({ method: 'GET', path: '/metrics', headers, body: '' });
   const lines = text.match(/^apiserver_flowcontrol_(nominal|lower|upper)_limit_seats.*/gm) ?? [];
-  // These two are keelson's own series, and no priority levels.
-  return lines.filter((line) => !/"(readOnly|mutating)"/.test(line)).sort();
+  return lines.toSorted();
 }
 
 /** One line for each request, with the names of the objects that its response's headers give. */
