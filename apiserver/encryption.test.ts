@@ -236,6 +236,19 @@ t.test('an invalid configuration is rejected by field, without revealing its sec
       provider(`{secretbox: {keys: [{name: a, secret: ${KEYS.new.toString('base64')}}]}}`),
       `${at}.secretbox.keys[0].secret: Invalid value: "REDACTED": must be base64 of 32 bytes`,
     ],
+    [
+      provider('{identity: {aesgcm: {keys: []}}}'),
+      `unknown field "${at}.identity.aesgcm": write "identity: {}", and give any other provider`,
+    ],
+    [
+      provider('{identity: dG9v}'),
+      `${at}.identity: Invalid value: "scalar": must be an empty map: write "identity: {}"`,
+    ],
+    [
+      provider('{<<: {identity: {}}, identity: {}}'),
+      'line 3: key "identity" already set in map: Kubernetes allows no key to override one',
+    ],
+    [provider('{identity: {}, identity: {}}'), `duplicate field "${at}.identity": remove one`],
     [provider('{kms: {name: k}}'), `${at}.kms: not supported by keelson`],
     [provider('{aesgmc: {}}'), `unknown field "${at}.aesgmc"`],
     [

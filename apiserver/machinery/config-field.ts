@@ -17,6 +17,10 @@ import { isJsonArray, isJsonObject } from './json';
 import type { Json, JsonObject } from './object';
 import { parseYaml } from './yaml';
 
+const OVERRIDDEN_MERGE =
+  'Kubernetes allows no key to override one from a merge (<<). ' +
+  'Remove the key from the merged map, or write the fields out instead of merging them';
+
 /** An error in a configuration file. The caller adds the file's name. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
@@ -61,6 +65,13 @@ export class ConfigField {
     this.warnOfOthers(...names);
     const entries = names.map((name) => [name, this.field(name)]);
     return Object.fromEntries(entries) as Record<Name, ConfigField>;
+  }
+
+  /** Rejects any value but a map without fields. */
+  checkEmpty(remedy: string): void {
+    if (!isJsonObject(this.value)) this.#refuseKind(`must be an empty map: ${remedy}`);
+    const [path] = this.#otherPaths([]);
+    if (path !== undefined) throw new ConfigError(`${unknownField(path)}: ${remedy}`, path);
   }
 
   /** Warns of each field but these, if the value is a map. */
@@ -165,11 +176,15 @@ export function readConfig(text: string, reading: Reading): ConfigField {
   const parsed = parseYaml(utf8(text), reading.bytesMax);
   if (parsed.kind === 'invalid') throw new ConfigError(parsed.message);
   const repeated = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
-  if (repeated[0] !== undefined && reading.isLenient !== true) throw new ConfigError(repeated[0]);
-  // These include keys that override merged ones, which earlier releases accepted in every file.
+  // Beside the repeated keys, these include those that a merge sets as well.
   const { duplicateErrors = [] } = parsed;
-  for (const problem of duplicateErrors.length > repeated.length ? duplicateErrors : repeated) {
-    reading.warn?.(problem);
+  if (reading.isLenient === true) {
+    const problems = duplicateErrors.length > repeated.length ? duplicateErrors : repeated;
+    for (const problem of problems) reading.warn?.(problem);
+  } else if (repeated[0] !== undefined) {
+    throw new ConfigError(`${repeated[0]}: remove one of the two`);
+  } else if (duplicateErrors[0] !== undefined) {
+    throw new ConfigError(`${duplicateErrors[0]}: ${OVERRIDDEN_MERGE}`);
   }
   return new ConfigField('', parsed.value, reading);
 }

@@ -60,8 +60,7 @@ function asCommandError<T>(check: () => T): T {
 /** Throws a `CommandError` for a file that an API server would reject. */
 export function checkApiFiles(options: ApiFileOptions & Partial<AccessOptions>, warn?: Warn): void {
   const { encryptionProviderConfig: file } = options;
-  if (file !== undefined)
-    loadConfigFile('encryption configuration', file, parseEncryptionConfig, warn);
+  if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionConfig);
   loadAuditPolicy(options, warn);
   loadTokens(options.tokenFile, warn);
   externalAuthModule(options)?.checkExternalAuth(options, warn);

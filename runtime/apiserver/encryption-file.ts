@@ -4,7 +4,6 @@
  * is reported and changes nothing.
  */
 import type { BuiltinResourcesFile } from '../../apiserver/schema';
-import type { Warn } from '../../apiserver/machinery/config-field';
 import { Encryption, isUnknownResource, parseEncryptionConfig } from '../../apiserver/storage';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -21,8 +20,8 @@ export function openEncryption(
   const table = JSON.parse(readApiFile('resources.json')) as BuiltinResourcesFile;
   const builtins = Object.values(table.resources);
   let encryption: Encryption | undefined;
-  const use = (text: string, warn: Warn): void => {
-    const config = parseEncryptionConfig(text, warn);
+  const use = (text: string): void => {
+    const config = parseEncryptionConfig(text);
     const names = new Set(config.flatMap((rule) => rule.resources));
     const resources = [...names].filter((name) => isUnknownResource(name, builtins)).join(',');
     if (resources !== '') {

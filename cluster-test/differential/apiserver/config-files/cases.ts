@@ -20,7 +20,12 @@ const AGAIN = 'AGAIN:';
 
 /** Every case, of every kind of file. */
 export function configCases(): readonly ConfigCase[] {
-  return [...CONFIG_FILES.flatMap(casesOf), ...CONFIG_FILES.map(mergeCaseOf), ...TOKEN_CASES];
+  return [
+    ...CONFIG_FILES.flatMap(casesOf),
+    ...CONFIG_FILES.flatMap(mergeCasesOf),
+    ...CONFIG_FILES.flatMap(identityCasesOf),
+    ...TOKEN_CASES,
+  ];
 }
 
 function* mapsOf(value: Json, path: Path): Generator<readonly [Path, JsonObject]> {
@@ -65,10 +70,35 @@ function casesOf(file: ConfigFile): readonly ConfigCase[] {
   return cases;
 }
 
-/** Kubernetes counts a key that overrides a merged one as repeated. */
-function mergeCaseOf(file: ConfigFile): ConfigCase {
-  const text = textOf(file.content).replace('{', '{ <<: { kind: Other },');
-  return { ...file, title: 'overridden merge', text, named: 'kind' };
+/** Kubernetes counts a key that a merge sets as well as repeated. */
+function mergeCasesOf(file: ConfigFile): readonly ConfigCase[] {
+  const { kind, ...others } = file.content;
+  const own = `kind: ${JSON.stringify(kind)}`;
+  const textWith = (entries: string): string => textOf(others).replace('{', `{ ${entries},`);
+  const mistakes = {
+    'overridden merge': `<<: { kind: Other }, ${own}`,
+    'overriding merge': `kind: Other, <<: { ${own} }`,
+    'overlapping merges': `<<: [{ ${own} }, { kind: Other }]`,
+  };
+  return [
+    { ...file, title: 'plain merge', text: textWith(`<<: { ${own} }`), verdict: 'silent' },
+    ...Object.entries(mistakes).map(([title, entries]) => ({
+      ...file,
+      title,
+      text: textWith(entries),
+      named: 'kind',
+    })),
+  ];
+}
+
+/** The encryption provider `identity` takes only an empty map. */
+function identityCasesOf(file: ConfigFile): readonly ConfigCase[] {
+  if (file.flag !== 'encryption-provider-config') return [];
+  return ['null', 'true', '""', '[]', '{ keys: null }'].map((value) => ({
+    ...file,
+    title: `identity: ${value}`,
+    text: textOf(file.content).replace('"identity": {}', `"identity": ${value}`),
+  }));
 }
 
 const TOKEN_CASES: readonly ConfigCase[] = (

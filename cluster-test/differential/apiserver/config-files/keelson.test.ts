@@ -6,17 +6,9 @@ import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { nullLogger } from '../../../../base/ports/logger';
 import { openAuditLog } from '../../../../runtime/apiserver/audit-log';
 import { checkApiFiles, loadTokens } from '../../../../runtime/apiserver/check-options';
-import { openEncryption } from '../../../../runtime/apiserver/encryption-file';
 import { followWebhookTarget } from '../../../../runtime/apiserver/webhook-kubeconfig';
 import { prepareCluster } from '../../../../runtime/cluster/start-cluster';
 import { configCases } from './cases';
-
-/** kube-apiserver rejects these. Releases of keelson read them rightly, so they stay valid. */
-const ONLY_WARNED_OF = [
-  'authentication-config: overridden merge',
-  'encryption-provider-config: overridden merge',
-  'encryption-provider-config: unknown resources[0].providers[1].identity.owner',
-];
 
 const OPTIONS: Record<string, string> = {
   'audit-policy-file': 'auditPolicyFile',
@@ -49,7 +41,7 @@ t.test('each kind of file is as strict as in kube-apiserver', (t) => {
     const options = { ...DEFAULTS, ...mode, [OPTIONS[flag] ?? '']: fileOf(text) };
     const warnings: string[] = [];
     const check = (): void => checkApiFiles(options, (message) => warnings.push(message));
-    if (verdict === 'fails' && !ONLY_WARNED_OF.includes(name)) {
+    if (verdict === 'fails') {
       t.throws(check, { message: /^Cannot load the / }, name);
       continue;
     }
@@ -86,7 +78,6 @@ t.test('servers log the warnings, and a supervisor shows them', async (t) => {
   const lines: string[] = [];
   const log = (line: string): void => void lines.push(line);
   const context = { clock: new ManualClock(), logger: { ...nullLogger, warn: log } };
-  openEncryption(sample('encryption-provider-config', 'identity.owner'), context);
   const hook = sample('authorization-webhook-config-file', 'unknown owner');
   followWebhookTarget(hook, { ...context, signal: undefined });
   const audit = {
@@ -99,7 +90,6 @@ t.test('servers log the warnings, and a supervisor shows them', async (t) => {
   await t.rejects(prepareCluster({ ...audit, dataDir: audit.auditPolicyFile } as never, { log }));
   const file = join(directory, 'file');
   t.same(lines, [
-    `in the encryption configuration ${file}: unknown field "resources[0].providers[1].identity.owner"`,
     `in the webhook kubeconfig ${file}: unknown field "owner"`,
     `in the audit policy ${file}: unknown field "rules[0].owner"`,
     `warning: in the audit policy ${file}: unknown field "rules[0].owner"`,
