@@ -2,24 +2,17 @@
 import { ControlClient } from '../runtime/client/control/client';
 import {
   checkArgument,
-  isOptions,
   isRecord,
+  rejectExtra,
   required,
   STRING,
 } from '../base/arguments/check-fields';
-import { readFields } from '../base/arguments/read-fields';
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
 import { startWatchdog } from './command/watchdog';
 import { controlApi } from './control/control-api';
 import type { Keelson, WebhookServing } from './keelson';
-import {
-  checkUser,
-  encodeOptions,
-  OPTION_RULES,
-  type KeelsonOptions,
-  type WebhookOptions,
-} from './options';
+import { checkUser, encodeOptions, type KeelsonOptions, type WebhookOptions } from './options';
 import { ServerThread, type Reservation } from './server-thread';
 import type { ServerInfo } from './worker/protocol';
 
@@ -113,10 +106,9 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
       checkRunning('reset');
       await thread.call('reset', id, snapshotId(snapshot));
     },
-    fork: async (given?: unknown) => {
+    fork: async (...extra: unknown[]) => {
       checkRunning('fork');
-      // A fork has the options of its original.
-      if (isOptions(given)) readFields<object>('fork', given, {}, Object.keys(OPTION_RULES));
+      rejectExtra('fork', extra, 'A fork has the options of its original.');
       return launch(thread, { log, isFork: true }, (forkId) => thread.call('fork', forkId, id));
     },
     stop,

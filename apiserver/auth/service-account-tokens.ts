@@ -4,6 +4,14 @@
  * `service-account-authenticator.ts` checks that the account still exists.
  */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import {
+  checkFields,
+  required,
+  STRING,
+  STRINGS,
+  ANY,
+  type Rule,
+} from '../../base/arguments/check-fields';
 import { CompactSign, compactVerify, decodeProtectedHeader } from '../../base/bundled/jose';
 import { encodeJson, parseTrustedJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
@@ -46,6 +54,15 @@ export interface ServiceAccountTokensOptions {
   readonly acceptedKeys: readonly string[];
 }
 
+/** `parseKeys` checks the keys, since the message of a rule would show them. */
+const OPTION_RULES: Record<keyof ServiceAccountTokensOptions, Rule> = {
+  issuer: required(STRING),
+  acceptedIssuers: STRINGS,
+  audiences: STRINGS,
+  signingKey: ANY,
+  acceptedKeys: ANY,
+};
+
 type Algorithm = 'ES256' | 'RS256';
 
 /** A key with its key id. */
@@ -74,6 +91,7 @@ export class ServiceAccountTokens {
 
   /** Throws if a PEM string holds no key, or a key of an unsupported type. */
   constructor(options: ServiceAccountTokensOptions) {
+    checkFields('ServiceAccountTokens', options, OPTION_RULES);
     const { issuer, acceptedIssuers = [], audiences = [] } = options;
     this.issuer = issuer;
     this.#issuers = [issuer, ...acceptedIssuers];

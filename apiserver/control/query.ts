@@ -1,4 +1,5 @@
 /** Typed query parameters of control routes. An invalid value is a 400. */
+import { nearestName } from '../../base/arguments/typos';
 import { badRequest, quoted } from '../machinery/status';
 
 /** A non-negative integer; undefined if the parameter is absent. */
@@ -37,7 +38,7 @@ export function requiredQuery(query: URLSearchParams, name: string): string {
   return text;
 }
 
-/** Returns `value` if it is one of `choices`. The error lists them. */
+/** Returns `value` if it is one of `choices`. The error lists them, and names the nearest. */
 export function oneOf<Choice extends string>(
   what: string,
   value: unknown,
@@ -47,7 +48,9 @@ export function oneOf<Choice extends string>(
   if (choice !== undefined) return choice;
   const problem =
     value === undefined ? `missing ${what}` : `unknown ${what} ${JSON.stringify(value)}`;
-  throw badRequest(`${problem} (supported: ${choices.join(', ') || 'none'})`);
+  const listed = `${problem} (supported: ${choices.join(', ') || 'none'})`;
+  const nearest = typeof value === 'string' ? nearestName(value, choices) : undefined;
+  throw badRequest(nearest === undefined ? listed : `${listed}. Did you mean "${nearest}"?`);
 }
 
 /** `true` or `false`; false if the parameter is absent. */

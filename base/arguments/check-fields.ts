@@ -1,5 +1,6 @@
 /** Validates the arguments of public functions, for callers without a type checker. */
 import { inspect } from 'node:util';
+import { nearestName } from './typos';
 
 /** What one option must be. */
 export interface Rule {
@@ -36,6 +37,9 @@ export const FUNCTION: Rule = {
   expected: 'a function',
   accepts: (value) => typeof value === 'function',
 };
+
+/** An object with named fields. */
+export const OBJECT: Rule = { expected: 'an object', accepts: isOptions };
 
 /** A duration or a size. */
 export const POSITIVE: Rule = {
@@ -85,35 +89,43 @@ export function checkArgument(caller: string, name: string, value: unknown, rule
   throw new TypeError(`${caller}: "${name}" must be ${rule.expected}, but is ${show(value)}`);
 }
 
-/** Throws a `TypeError` that starts with `caller`. An undefined option counts as absent. */
+/**
+ * Returns a copy of the options that are set; an undefined one counts as absent. Throws a
+ * `TypeError` that starts with `caller` for an unknown option, or a value that breaks its rule.
+ */
 export function checkFields<Options>(
   caller: string,
   options: Options,
   rules: Readonly<Record<keyof Options, Rule>>,
-): void {
+): Options {
   if (!isOptions(options)) {
     throw new TypeError(`${caller}: expected an object of options, but got ${show(options)}`);
   }
+  const known = Object.keys(rules);
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(rules, name));
-  checkValues(caller, options, rules, unknown);
+  if (unknown !== undefined) throw new TypeError(`${caller}: ${unknownOption(unknown, known)}`);
+  const checked: Record<string, unknown> = {};
+  for (const name of known) {
+    const rule = rules[name as keyof Options];
+    const value = options[name];
+    if (value === undefined && rule.isRequired !== true) continue;
+    checkArgument(caller, name, value, rule);
+    checked[name] = value;
+  }
+  return checked as Options;
 }
 
-/** Rejects the field `unknown` if there is one, and else the first value that breaks its rule. */
-export function checkValues(
-  caller: string,
-  options: Readonly<Record<string, unknown>>,
-  rules: Readonly<Record<string, Rule>>,
-  unknown: string | undefined,
-): void {
-  if (unknown !== undefined) {
-    const available = Object.keys(rules).join(', ') || 'none';
-    throw new TypeError(`${caller}: unknown option "${unknown}". Available: ${available}.`);
-  }
-  for (const name of Object.keys(rules)) {
-    const rule = rules[name] as Rule;
-    const value = options[name];
-    if (value !== undefined || rule.isRequired === true) checkArgument(caller, name, value, rule);
-  }
+function unknownOption(name: string, known: readonly string[]): string {
+  const nearest = nearestName(name, known);
+  const hint = nearest === undefined ? '' : ` Did you mean "${nearest}"?`;
+  return `unknown option "${name}".${hint} Available: ${known.join(', ') || 'none'}.`;
+}
+
+/** Throws a `TypeError` for `extra` arguments, which the caller may expect to narrow the call. */
+export function rejectExtra(caller: string, extra: readonly unknown[], remedy: string): void {
+  const given = extra.find((each) => each !== undefined);
+  if (given === undefined) return;
+  throw new TypeError(`${caller}: unexpected argument ${show(given)}. ${remedy}`);
 }
 
 /** A value in one short line, for an error message. */

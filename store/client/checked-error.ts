@@ -1,6 +1,5 @@
 /** `storeError` for users, who build failures for their own tests and `Kv` implementations. */
-import { ANY, checkArgument, oneOf } from '../../base/arguments/check-fields';
-import { FLAG, readFields } from '../../base/arguments/read-fields';
+import { ANY, checkArgument, checkFields, OBJECT } from '../../base/arguments/check-fields';
 import type { KeelsonErrorOptions } from '../../base/error';
 import { STORE_ERRORS, storeError, type StoreError, type StoreErrorCode } from '../errors';
 
@@ -14,11 +13,6 @@ export function checkedStoreError(
     expected: 'a key of STORE_ERRORS',
     accepts: (value) => typeof value === 'string' && Object.hasOwn(STORE_ERRORS, value),
   });
-  const fields = readFields<Partial<KeelsonErrorOptions>>('storeError', options, {
-    cause: ANY,
-    details: ANY,
-    retriable: FLAG,
-    outcome: oneOf('none', 'unknown'),
-  });
+  const fields = checkFields('storeError', options, { cause: ANY, details: OBJECT });
   return storeError(code, message, fields);
 }

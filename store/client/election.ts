@@ -1,6 +1,4 @@
 /** A leader election: a lock whose holder publishes a value, which any client can observe. */
-import { SIGNAL } from '../../base/arguments/check-fields';
-import { readExactFields } from '../../base/arguments/read-fields';
 import { onAbort } from '../../base/async/abortable';
 import { prepareRejections } from '../../base/async/rejections';
 import { delay } from '../../base/ports/clock';
@@ -19,7 +17,7 @@ import {
   type LockOptions,
   type Ownership,
 } from './lock';
-import { soleSignalOf, type RequestOptions } from './options';
+import { signalOf, type RequestOptions } from './options';
 import { isTransient, RETRY_DELAY_MS } from './retry';
 
 /** The leadership of a candidate that was elected. */
@@ -53,13 +51,10 @@ export function electionOf(host: LockHost, name: Uint8Array, closed: AbortSignal
     },
     leader: async (options) =>
       maybeKeyValueOf(
-        (await firstEntry(withoutNested(host.kv.withSignal(soleSignalOf('leader', options))), name))
+        (await firstEntry(withoutNested(host.kv.withSignal(signalOf('leader', options))), name))
           .first,
       ),
-    observe: (options = {}) => {
-      const { signal } = readExactFields('observe', options, { signal: SIGNAL });
-      return observe(host, name, closed, signal);
-    },
+    observe: (options) => observe(host, name, closed, signalOf('observe', options)),
   };
   prepareRejections(election, ['campaign', 'leader'], () => host.clock);
   return election;
@@ -73,11 +68,7 @@ function leadershipOf({ kv, clock }: LockHost, claim: Claim): Leadership {
       const bytes = toBytes('proclaim', 'value', value);
       lease.signal.throwIfAborted();
       // Not retried: a late first attempt could overwrite a later value.
-      const written = await setValue(
-        kv.withSignal(soleSignalOf('proclaim', options)),
-        entry,
-        bytes,
-      );
+      const written = await setValue(kv.withSignal(signalOf('proclaim', options)), entry, bytes);
       if (written === undefined) throw deleted(entry);
     },
     resign: () => lease.revoke(),

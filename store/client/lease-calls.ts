@@ -1,9 +1,11 @@
 /** The lease calls that both a client and its `atLeader` have, with their arguments checked. */
-import { checkArgument } from '../../base/arguments/check-fields';
-import { essential, FLAG, readFields } from '../../base/arguments/read-fields';
+import { BOOLEAN, checkArgument, checkFields } from '../../base/arguments/check-fields';
 import type { LeaseClocks, LeaseRenewal, LeaseTimeToLive } from '../kv';
 import { asBuffer } from './buffers';
 import { ID } from './options';
+
+/** The option rules of `leaseTimeToLive`, apart from the signal. */
+export const TIME_TO_LIVE_RULES = { withKeys: BOOLEAN };
 
 /** Renews a lease once. */
 export async function keepAlive(clocks: LeaseClocks, leaseId: string): Promise<LeaseRenewal> {
@@ -18,13 +20,7 @@ export async function timeToLive(
   options: { readonly withKeys?: boolean } = {},
 ): Promise<LeaseTimeToLive<Buffer>> {
   checkArgument('leaseTimeToLive', 'leaseId', leaseId, ID);
-  const wanted = readFields(
-    'leaseTimeToLive',
-    options,
-    { withKeys: essential(FLAG, 'keys') },
-    [],
-    ['signal'],
-  );
+  const wanted = checkFields('leaseTimeToLive', options, TIME_TO_LIVE_RULES);
   const lease = await clocks.leaseTimeToLive(leaseId, wanted);
   return { ...lease, keys: lease.keys.map(asBuffer) };
 }

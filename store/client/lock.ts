@@ -2,8 +2,7 @@
  * A lock: an entry in the queue of `store/lock`, on a lease of its own. Releasing revokes that
  * lease, so a write of the entry that is still in flight cannot take effect afterwards.
  */
-import { SIGNAL } from '../../base/arguments/check-fields';
-import { readExactFields } from '../../base/arguments/read-fields';
+import { checkFields, SIGNAL } from '../../base/arguments/check-fields';
 import { onAbort } from '../../base/async/abortable';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { delay, type Clock } from '../../base/ports/clock';
@@ -94,7 +93,7 @@ export function toName(caller: string, name: unknown): Uint8Array {
 
 /** Checks the arguments of a lock. */
 export function toLockRequest(caller: string, name: unknown, given: LockOptions): LockRequest {
-  const options = readExactFields(caller, given, { ttlSeconds: INTEGER, signal: SIGNAL });
+  const options = checkFields(caller, given, { ttlSeconds: INTEGER, signal: SIGNAL });
   return { ...options, name: toName(caller, name), value: EMPTY_BYTES };
 }
 

@@ -3,23 +3,23 @@
  * a value that is out of range, such as a negative revision, with `STORE_INVALID`.
  */
 import {
+  BOOLEAN,
   checkArgument,
-  isOptions,
-  isRecord,
+  checkFields,
+  OBJECT,
   oneOf,
   SIGNAL,
   type Rule,
 } from '../../base/arguments/check-fields';
-import {
-  essential,
-  FLAG,
-  orFalsy,
-  readFields,
-  TIMEOUT,
-  warnOfUnknown,
-  type LenientRule,
-} from '../../base/arguments/read-fields';
-import type { KeyValue, ListOptions, ReadOptions, Revision, Selection, WatchOptions } from '../kv';
+import type {
+  KeyValue,
+  ListOptions,
+  OptimisticPutOptions,
+  ReadOptions,
+  Revision,
+  Selection,
+  WatchOptions,
+} from '../kv';
 import { BYTES, type BytesInput } from './keys';
 
 /** Options of every request. */
@@ -76,110 +76,81 @@ export const ID: Rule = {
   accepts: (value) => typeof value === 'string',
 };
 
+/** The option rules of a request that has only a signal. */
+export const REQUEST_RULES = { signal: SIGNAL };
+
 /** The option rules of `get` and `count`. */
-export const READ_RULES: Record<keyof ReadOptions, LenientRule> = {
-  revision: essential(INTEGER, 'rev'),
-  serializable: FLAG,
+export const READ_RULES: Record<keyof ReadOptions, Rule> = {
+  revision: INTEGER,
+  serializable: BOOLEAN,
   signal: SIGNAL,
 };
 
-/** The part of a selection that leaves keys out. */
-export const FILTER_RULES = {
-  minModRevision: essential(INTEGER),
-  maxModRevision: essential(INTEGER),
-  minCreateRevision: essential(INTEGER),
-  maxCreateRevision: essential(INTEGER),
+const SELECTION_RULES: Record<keyof Selection, Rule> = {
+  sortBy: oneOf('key', 'version', 'createRevision', 'modRevision', 'value'),
+  order: oneOf('ascending', 'descending'),
+  minModRevision: INTEGER,
+  maxModRevision: INTEGER,
+  minCreateRevision: INTEGER,
+  maxCreateRevision: INTEGER,
 };
 
-/** The options that change which keys a read returns. They have no effect as fields of a range. */
-export const NARROWING = ['limit', 'selection', 'sortBy', ...Object.keys(FILTER_RULES)];
-
-const SELECTION_RULES: Record<keyof Selection, LenientRule> = {
-  sortBy: essential(
-    oneOf('key', 'version', 'createRevision', 'modRevision', 'value'),
-    'sortTarget',
-  ),
-  order: essential(oneOf('ascending', 'descending'), 'sortOrder'),
-  ...FILTER_RULES,
-};
-
-const ORDER_RULES = { reverse: FLAG, after: BYTES };
+const ORDER_RULES = { reverse: BOOLEAN, after: BYTES };
 
 /** The option rules of `list`, and of a read in a transaction. See also {@link withSelection}. */
-export const PAGE_RULES = {
-  ...ORDER_RULES,
-  limit: INTEGER,
-  keysOnly: FLAG,
-  selection: essential(
-    orFalsy({ expected: 'an object', accepts: isOptions }),
-    ...Object.keys(SELECTION_RULES),
-  ),
-} satisfies Record<string, LenientRule>;
+export const PAGE_RULES = { ...ORDER_RULES, limit: INTEGER, keysOnly: BOOLEAN, selection: OBJECT };
 
-export const ITERATE_RULES: Record<keyof IterateOptions, LenientRule> = {
+export const ITERATE_RULES: Record<keyof IterateOptions, Rule> = {
   ...READ_RULES,
   ...ORDER_RULES,
   pageSize: INTEGER,
-  keysOnly: FLAG,
+  keysOnly: BOOLEAN,
 };
 
-/** The rule for a write's lease. If a misnamed lease were ignored, the key would never expire. */
-export const LEASE_RULES = { leaseId: essential(ID, 'lease', 'ttl', 'ttlSeconds') };
-
-/** The option rules of a write that can return what it replaced. */
-export const PREVIOUS_RULES = { withPrevious: essential(FLAG, 'prevKv') };
-
-export const DELETE_RULES = { ...PREVIOUS_RULES, signal: SIGNAL };
-
-export const PUT_RULES: Record<keyof PutOptions, LenientRule> = { ...LEASE_RULES, ...DELETE_RULES };
-
-export const WATCH_RULES: Record<keyof WatchOptions, LenientRule> = {
-  startRevision: essential(INTEGER, 'revision', 'rev', 'fromRevision'),
-  noPuts: essential(FLAG),
-  noDeletes: essential(FLAG),
-  noPrevious: FLAG,
-  fragments: FLAG,
+export const DELETE_RULES: Record<keyof DeleteOptions, Rule> = {
+  withPrevious: BOOLEAN,
   signal: SIGNAL,
 };
 
-export const LIST_RULES: Record<keyof (ListOptions & OrderOptions), LenientRule> = {
-  ...READ_RULES,
-  ...PAGE_RULES,
-  withCount: FLAG,
+export const PUT_RULES: Record<keyof PutOptions, Rule> = { leaseId: ID, ...DELETE_RULES };
+
+/** An API server whose store is this client passes `quotaExemption`. */
+export const OPTIMISTIC_PUT_RULES: Record<keyof (OptimisticPutOptions & RequestOptions), Rule> = {
+  leaseId: ID,
+  quotaExemption: oneOf('deletion', 'upkeep'),
+  signal: SIGNAL,
 };
 
-/** Validates the nested `selection` of options that have been read, if they have one. */
+export const GRANT_RULES = { leaseId: ID, signal: SIGNAL };
+
+export const WATCH_RULES: Record<keyof WatchOptions, Rule> = {
+  startRevision: INTEGER,
+  noPuts: BOOLEAN,
+  noDeletes: BOOLEAN,
+  noPrevious: BOOLEAN,
+  fragments: BOOLEAN,
+  signal: SIGNAL,
+};
+
+export const LIST_RULES: Record<keyof (ListOptions & OrderOptions), Rule> = {
+  ...READ_RULES,
+  ...PAGE_RULES,
+  withCount: BOOLEAN,
+};
+
+/** Validates the nested `selection` of checked options, if they have one. */
 export function withSelection<Options extends { readonly selection?: Selection }>(
   caller: string,
   options: Options,
 ): Options {
   if (options.selection === undefined) return options;
-  const selection = readFields(`${caller} selection`, options.selection, SELECTION_RULES);
+  const selection = checkFields(`${caller} selection`, options.selection, SELECTION_RULES);
   return { ...options, selection };
 }
 
-/** The `names` that are set neither in the options nor in their `selection`. */
-export function unsetOf(options: object, names: readonly string[]): string[] {
-  const selection: unknown = Reflect.get(options, 'selection');
-  const fields: Record<string, unknown> = { ...(isOptions(selection) && selection), ...options };
-  return names.filter((name) => fields[name] === undefined);
-}
-
-/** The signal among options. Anything else is ignored, such as the index that `map` passes. */
-export function signalOf(options: unknown): AbortSignal | undefined {
-  const signal = isRecord(options) ? options['signal'] : undefined;
-  return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;
-}
-
-/** The signal of a request that has no other option. */
-export function soleSignalOf(caller: string, options: unknown): AbortSignal | undefined {
-  warnOfUnknown(caller, options, ['signal']);
-  return signalOf(options);
-}
-
-/** Checks a timeout that is an argument of its own. */
-export function toTimeout(caller: string, timeoutMs: number | undefined): number | undefined {
-  return readFields(caller, { timeoutMs }, { timeoutMs: TIMEOUT }).timeoutMs;
+/** Checks the options of a request that has only a signal, and returns that. */
+export function signalOf(caller: string, options: RequestOptions = {}): AbortSignal | undefined {
+  return checkFields(caller, options, REQUEST_RULES).signal;
 }
 
 /** Checks an expected revision. Undefined, as from `keyValue?.modRevision`, means no key. */

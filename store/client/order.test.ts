@@ -1,4 +1,4 @@
-/** Reads in reverse and after a key, and the warning for an option that has no effect. */
+/** Reads in reverse and after a key. */
 import t, { type Test } from 'tap';
 import { MemoryEngine } from '../engine';
 import type { KeyValue } from '../kv';
@@ -80,52 +80,9 @@ withStore('the order combines with a selection, or is rejected', async (t, store
   const byAge = { selection: { sortBy: 'modRevision' } };
   t.strictSame(await list({ ...byAge, reverse: true, limit: 1 }), ['a']);
   t.strictSame(await list({ selection: { order: 'descending' }, after: 'c' }), ['b', 'a']);
-  t.strictSame(await list({}, { prefix: '', reverse: false }), ['a', 'b', 'c']);
   await t.rejects(list({ ...byAge, after: 'a' }), /"after" needs the order by key/);
   await t.rejects(list({ selection: { order: 'ascending' }, reverse: true }), /contradicts/);
   await t.rejects(list({ after: 1 }), /"after" must be/);
   await t.rejects(list({}, { prefix: '', reverse: true }), /unknown option "reverse"/);
   await t.rejects(list({}, { prefix: '', after: 'a' }), /unknown option "after"/);
-});
-
-withStore('every ignored option gets a warning, and no other', async (t, store) => {
-  const warnings = t.capture(process, 'emitWarning');
-  const warned = () => warnings.args().map(([text]) => /^.*?"\w+"/.exec(String(text))?.[0]);
-  const { signal } = new AbortController();
-  const query = { prefix: 'a', limit: 1, reverse: true, signal };
-  const { leaseId } = await store.grantLease(60, { signal });
-  await store.list(query, query);
-  await store.count(query, query);
-  await store.optimisticPut('a', '', 0, { leaseId, signal });
-  await store.leaseTimeToLive(leaseId, { withKeys: true, signal });
-  await store.delete((await store.get('a')).keyValue!);
-  await using lock = await store.lock('lock', { signal });
-  await store.txn({ compare: [lock.fence] }, { signal });
-  t.strictSame(warned(), []);
-
-  const odd = { odd: 1 } as never;
-  await store.list({ prefix: 'a' }, { offset: 2, descending: true } as never);
-  await store.list({ start: 'a', lt: 'b' } as never);
-  await store.count({ prefix: 'a' }, { after: 'a' } as never);
-  await store.txn({ success: [0, 1].map(() => ({ kind: 'range', key: 'a', odd: 1 })) }, odd);
-  await store.optimisticDelete('a', 0, odd);
-  await store.lease(60, odd);
-  await store.currentRevision(odd);
-  await store.currentRevision(odd);
-  await store.election('e').leader(odd);
-  const voter = { memberId: '0000000000000002', name: 'b', address: 'b:1', isLearner: false };
-  await t.rejects(store.memberAdd(voter));
-  t.strictSame(warned(), [
-    'list: unknown option "offset"',
-    'list: unknown option "descending"',
-    'list: unknown option "lt"',
-    'count: unknown option "after"',
-    'txn: unknown option "odd"',
-    'txn.success[0]: unknown option "odd"',
-    'optimisticDelete: unknown option "odd"',
-    'lease: unknown option "odd"',
-    'currentRevision: unknown option "odd"',
-    'leader: unknown option "odd"',
-    'memberAdd: unknown option "isLearner"',
-  ]);
 });

@@ -1,6 +1,6 @@
 /**
  * Reads a range of any size, page by page, at one revision. `reverse` and `after` become a
- * selection and a narrower range, which members of every release understand.
+ * selection and a narrower range.
  */
 import { keyAfter } from '../../base/encoding/bytes';
 import type { KeyRange, KeyValue, Kv, ListResult } from '../kv';

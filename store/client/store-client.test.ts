@@ -156,195 +156,158 @@ withStore('a transaction needs no filler fields', async (t, store) => {
   }
 });
 
-withStore('results still work as arguments', async (t, store) => {
-  const grant = await store.grantLease(60);
-  const absent = (await store.get('a')).keyValue;
-  t.ok((await store.optimisticPut('a', '1', absent?.modRevision, grant)).succeeded);
-  t.notOk((await store.optimisticPut('a', '2', absent?.modRevision)).succeeded);
-  const keyValue = (await store.get('a')).keyValue!;
-  t.equal(keyValue.leaseId, grant.leaseId);
-  t.equal((await store.count({ start: 'a', end: null as never })).count, 1);
-  t.ok((await store.txn({ compare: [{ range: keyValue, value: '1' }] })).succeeded);
+withStore(
+  'an undefined revision expects no key, and an undefined option is absent',
+  async (t, store) => {
+    const absent = (await store.get('a')).keyValue;
+    t.ok((await store.optimisticPut('a', '1', absent?.modRevision)).succeeded);
+    t.notOk((await store.optimisticPut('a', '2', absent?.modRevision)).succeeded);
+    const page = await store.list({ start: 'a', end: undefined }, { after: undefined });
+    t.same(shown(page.keyValues), ['a=1']);
+  },
+);
+
+withStore('a wrong argument is a TypeError, and writes nothing', async (t, store) => {
+  await fill(store, 'a');
+  const { keyValue } = await store.get('a');
+  const query = { prefix: 'a', limit: 1 };
+  const put = { kind: 'put', key: 'k', value: 'v' };
+  const remove = (fields: object) => ({ success: [{ kind: 'deleteRange', ...fields }] });
+  const cases: [keyof StoreClient, unknown[], RegExp][] = [
+    ['put', ['k', 1], /^put: "value" must be .* but is 1$/],
+    ['put', ['k'], /"value" .* but is undefined/],
+    ['put', ['k', { a: 1 }], /"value"/],
+    ['put', ['k', [1]], /"value"/],
+    ['put', ['k', new Uint16Array(1)], /"value"/],
+    ['put', ['k\ud800', 'v'], /"key" must be a well-formed string/],
+    ['put', ['k', 'v', { ttl: 5 }], /unknown option "ttl". Available: leaseId, withPrevious/],
+    ['put', ['k', 'v', { leaseId: 5 }], /"leaseId"/],
+    ['put', ['k', 'v', Promise.resolve({})], /expected an object of options/],
+    ['get', [null], /^get: "key"/],
+    ['get', [{ prefix: 'a' }], /use list/],
+    ['get', ['a', { revision: '2' }], /"revision" must be an integer/],
+    ['get', ['a', { signal: new AbortController() }], /"signal" must be an AbortSignal/],
+    ['list', ['a'], /the range must be \{ key \}, \{ prefix \}/],
+    ['list', [{ prefx: 'a' }], /unknown option "prefx"/],
+    ['list', [{ prefix: undefined }], /the range must be/],
+    ['list', [{ prefix: 'a', end: 'b' }], /the range must be/],
+    ['list', [{ prefix: 'a', limit: 1 }], /unknown option "limit"/],
+    ['list', [{ prefix: 'a' }, { keysOnly: 'false' }], /"keysOnly" must be true or false/],
+    ['list', [{ prefix: 'a' }, { selection: { sortBy: 'name' } }], /selection: "sortBy"/],
+    ['list', [], /the range must be/],
+    ['list', [{}], /the range must be/],
+    ['list', [{ end: 'b' }], /the range must be/],
+    ['list', [{ start: 'a', end: null }], /"end" must be/],
+    ['list', [{ start: [98] }], /"start" must be/],
+    ['list', [query, query], /unknown option "prefix"/],
+    ['list', [{ prefix: 'a' }, null], /expected an object of options/],
+    ['list', [{ prefix: 'a' }, new AbortController()], /expected an object of options/],
+    ['list', [{ prefix: 'a' }, { keysOnly: 1 }], /"keysOnly" must be true or false/],
+    ['get', ['a', 0, ['a']], /expected an object of options/],
+    ['count', [{ prefix: 'a' }, { limit: 1 }], /unknown option "limit"/],
+    ['delete', [keyValue], /unknown option "value"/],
+    ['delete', [{ prefix: Buffer.alloc(0) }], /"prefix" is empty/],
+    ['txn', [remove({ range: { prefix: '' } })], /"prefix" is empty/],
+    ['txn', [{ compare: [{ key: 'a', target: 'version', modRevision: 1 }] }], /exactly one/],
+    ['count', [{ prefix: 1 }], /"prefix"/],
+    ['list', [{ prefix: null }], /"prefix" must be/],
+    ['list', [{ prefix: 'a', start: 'a1' }], /the range must be/],
+    ['list', [{ start: 'a', edn: 'b' }], /unknown option "edn"/],
+    ['list', [{ start: 'a', last: Buffer.from('b') }], /unknown option "last"/],
+    ['list', [{ strat: 'a', end: 'b' }], /unknown option "strat"/],
+    ['list', [{ prefix: 'a' }, 10], /expected an object of options/],
+    ['list', [{ prefix: 'a' }, { sortBy: 'value' }], /unknown option "sortBy"/],
+    ['get', ['a', { revison: 2 }], /unknown option "revison"/],
+    ['get', ['a', { prefix: true }], /unknown option "prefix"/],
+    [
+      'count',
+      [{ prefix: 'a' }, { selection: { minModRevision: 9 } }],
+      /unknown option "selection"/,
+    ],
+    ['watch', [{ prefix: 'a', startRevision: 1 }], /unknown option "startRevision"/],
+    ['list', [{ prefix: 'a', start: 'a1', end: undefined }], /the range must be/],
+    ['list', [{ start: 'a' }, { end: 'b' }], /unknown option "end"/],
+    ['iterate', [{ prefix: 'a' }, { start: 'a1' }], /unknown option "start"/],
+    ['watch', [{ key: 'a' }, { prefix: 'a' }], /unknown option "prefix"/],
+    ['list', [{ prefix: 'a', minModRevision: 9 }], /unknown option "minModRevision"/],
+    ['iterate', [{ prefix: 'a' }, { minModRevision: 9 }], /unknown option "minModRevision"/],
+    ['count', [{ prefix: 'a', selection: { minModRevision: 9 } }], /unknown option "selection"/],
+    ['watch', [{ prefix: 'a', noPuts: true }], /unknown option "noPuts"/],
+    ['delete', [{ prefix: 'a', except: 'a' }], /unknown option "except"/],
+    ['delete', [{ key: 'a', value: 'B' }], /unknown option "value"/],
+    ['delete', [{ prefix: '0', start: '01', end: undefined }], /the range must be/],
+    ['delete', [{ prefix: '0', start: 'a', end: 'b' }], /the range must be/],
+    ['txn', [remove({ key: 'a', modRevision: 9 })], /unknown option "modRevision"/],
+    ['txn', [remove({ range: { prefix: 'a', except: 'a' } })], /unknown option "except"/],
+    ['txn', [remove({ range: { key: 'a' }, dryRun: true })], /unknown option "dryRun"/],
+    ['txn', [remove({ prefix: '0', range: { start: '01' } })], /exactly one of key, prefix, range/],
+    ['txn', [{ compare: [{ key: 'a', version: 1, modRevison: 9 }] }], /"modRevison"/],
+    ['txn', [{ compare: [{ key: 'a', version: 1, is: 'less' }] }], /unknown option "is"/],
+    ['txn', [{ success: [{ kind: 'range', range: { key: 'a', revision: 1 } }] }], /"revision"/],
+    ['delete', [{ start: 'a', until: 'b' }], /unknown option "until"/],
+    ['delete', [{ start: undefined, end: 'b' }], /the range must be/],
+    ['delete', [{ start: 'a', end: false }], /"end" must be/],
+    ['delete', [{ prefix: 'a', limit: 1 }], /unknown option "limit"/],
+    ['delete', [{ key: 'a', modRevision: 1 }], /unknown option "modRevision"/],
+    ['delete', [{ key: 'b', start: 'a', end: 'b' }], /the range must be/],
+    ['optimisticPut', ['k', 'v', 0, { leaseID: NO_ID }], /unknown option "leaseID"/],
+    ['txn', [{ guards: [], success: [put] }], /unknown option "guards"/],
+    ['txn', [{ success: [{ kind: 'deleteRange', range: {} }] }], /the range must be/],
+    ['txn', [{ success: [{ kind: 'deleteRange', key: 'a', end: 'b' }] }], /unknown option "end"/],
+    ['txn', [{ compare: [{ key: 'a', version: 1, op: 'less' }] }], /unknown option "op"/],
+    ['iterate', [{ prefix: 'a' }, { limit: 1 }], /unknown option "limit"/],
+    ['delete', [], /"key"/],
+    ['delete', [{}], /the range must be/],
+    ['delete', [{ prefix: '' }], /"prefix" is empty/],
+    ['delete', [{ key: 'a', prefix: 'a' }], /the range must be/],
+    ['delete', ['a', { prefix: true }], /unknown option "prefix"/],
+    ['watch', ['a', { revision: 2 }], /unknown option "revision"/],
+    ['watch', ['a', { startRevision: NaN }], /"startRevision"/],
+    ['optimisticPut', ['k', 'v', '0'], /"expectedModRevision"/],
+    ['optimisticPut', ['k', 'v', 0, { ttlSeconds: 5 }], /unknown option "ttlSeconds"/],
+    ['optimisticDelete', ['a', 2n], /"expectedModRevision"/],
+    ['txn', [{ then: [put] }], /^txn: unknown option "then"/],
+    ['txn', [{ success: put }], /"success" must be an array/],
+    ['txn', [{ success: [put, undefined] }], /^txn.success\[1\]: expected an operation/],
+    ['txn', [{ success: [put, { kind: 'delete', key: 'a' }] }], /"kind" .* 'deleteRange'/],
+    ['txn', [{ success: [put], failure: [{ ...put, value: 1 }] }], /^txn.failure\[0\]: "value"/],
+    ['txn', [{ success: [{ kind: 'deleteRange' }] }], /exactly one of key, prefix, range/],
+    ['txn', [{ success: [{ kind: 'deleteRange', prefix: '' }] }], /"prefix" is empty/],
+    ['txn', [{ success: [{ kind: 'txn', txn: { success: [{ ...put, lease: 1 }] } }] }], /"lease"/],
+    ['txn', [{ compare: [{ key: 'a' }], success: [put] }], /compare\[0\]: expected exactly one/],
+    ['txn', [{ compare: [{ key: 'a', version: 1, value: 'A' }] }], /expected exactly one/],
+    ['txn', [{ compare: [{ key: 'a', version: 1, number: 2 }] }], /either "version" or "number"/],
+    ['txn', [{ compare: [{ key: 'a', target: 'version' }] }], /"number" must be an integer/],
+    ['txn', [{ compare: [{ key: 'a', version: 1, operator: '==' }] }], /"operator"/],
+    ['lease', ['10'], /"ttlSeconds"/],
+    ['lock', [''], /"name" must not be empty/],
+    ['lock', ['l', { ttl: 5 }], /unknown option "ttl"/],
+    ['tryLock', [undefined], /"name"/],
+    ['withLock', ['l', {}], /"work" must be a function/],
+    ['election', [1], /"name"/],
+    ['grantLease', [1.5], /"ttlSeconds"/],
+    ['revokeLease', [{}], /"leaseId"/],
+    ['keepAliveLease', [], /"leaseId"/],
+    ['leaseTimeToLive', [NO_ID, { keys: true }], /unknown option "keys"/],
+    ['compact', [], /"revision"/],
+    ['endpointStatus', [{ timeoutMs: 1 }], /"timeoutMs"/],
+    ['memberListAt', [1], /"address"/],
+    ['memberAdd', [{ name: 'b', address: 'b:1' }], /"memberId"/],
+    ['memberPromote', [1], /"memberId"/],
+    ['memberRemove', [], /"memberId"/],
+    ['memberMove', [NO_ID], /"address"/],
+    ['transferLeadership', [{}], /"targetId"/],
+  ];
+  for (const [method, given, message] of cases) {
+    const call = async () => {
+      await (store[method] as (...given: unknown[]) => unknown)(...given);
+    };
+    await t.rejects(call, { name: 'TypeError', message });
+  }
+  await t.rejects(store.election('e').campaign(1 as never), /^campaign: "value"/);
+  t.equal(await store.currentRevision(), 2);
+  t.same((await store.leaseList()).leaseIds, []);
 });
-
-withStore(
-  'extra fields and values with a clear meaning give the right result',
-  async (t, store) => {
-    const grant = await store.grantLease(60);
-    await fill(store, 'a1', 'a2', 'b');
-    const range = { start: 'a', end: 'b' };
-    const page = await store.list(range);
-    await store.put('a3', '', { leaseId: grant.leaseId });
-    const query = { ...range, limit: 1, serializable: true };
-    const reads: [unknown, unknown, number][] = [
-      [{ name: 'users', key: 'users', prefix: 'b', ...range }, undefined, 3],
-      [{ name: 'users', start: 'a2' }, false, 3],
-      [range, page, 2],
-      [range, { signal: null, selection: false, serializable: 1 }, 3],
-      [range, new AbortController(), 3],
-      [{ start: [98] }, undefined, 1],
-      [{ end: 'a2' }, undefined, 1],
-      [{}, undefined, 4],
-      [Object.create({ prefix: 'b' }), undefined, 1],
-      [{ prefix: '', start: 'b', end: undefined }, undefined, 1],
-      [range, { prefix: 'a' }, 3],
-      [undefined, undefined, 4],
-    ];
-    for (const [keys, options, count] of reads) {
-      t.equal((await store.list(keys as never, options as never)).keyValues.length, count);
-      t.equal((await store.count(keys as never, options as never)).count, count);
-    }
-    t.equal((await store.list(query, query)).keyValues.length, 1);
-    t.equal((await store.count(query, query)).count, 3);
-    t.ok((await store.get('b', { prefix: false, to: 'audit' } as never)).keyValue);
-    const values = await Promise.all(['a1', 'b'].map(store.get.bind(store) as never));
-    t.match(values, [{ keyValue: { modRevision: 2 } }, { keyValue: { modRevision: 4 } }]);
-
-    const current = async () => (await store.get('a3')).keyValue!;
-    const leased = await current();
-    await store.optimisticPut('a3', 'new', leased.modRevision, leased);
-    const pair = await current();
-    const txn = {
-      name: 'touch',
-      compare: [{ ...pair, range: { key: 'b' }, target: 'version', number: 1 }],
-      success: [
-        { kind: 'put', ...pair },
-        { kind: 'deleteRange', ...pair, range: { name: 'old', start: 'a1', end: 'a3' } },
-      ],
-      failure: [],
-    } as const;
-    t.match(await store.txn(txn), { succeeded: true, results: [{ kind: 'put' }, { deleted: 2 }] });
-    t.match(await current(), { leaseId: grant.leaseId, version: 3 });
-  },
-);
-
-withStore(
-  'an argument that would be misread is a TypeError, and writes nothing',
-  async (t, store) => {
-    await fill(store, 'a');
-    const put = { kind: 'put', key: 'k', value: 'v' };
-    const remove = (fields: object) => ({ success: [{ kind: 'deleteRange', ...fields }] });
-    const cases: [keyof StoreClient, unknown[], RegExp][] = [
-      ['put', ['k', 1], /^put: "value" must be .* but is 1$/],
-      ['put', ['k'], /"value" .* but is undefined/],
-      ['put', ['k', { a: 1 }], /"value"/],
-      ['put', ['k', [1]], /"value"/],
-      ['put', ['k', new Uint16Array(1)], /"value"/],
-      ['put', ['k\ud800', 'v'], /"key" must be a well-formed string/],
-      ['put', ['k', 'v', { ttl: 5 }], /unknown option "ttl". Available: leaseId, withPrevious/],
-      ['put', ['k', 'v', { leaseId: 5 }], /"leaseId"/],
-      ['put', ['k', 'v', Promise.resolve({})], /expected an object of options/],
-      ['get', [null], /^get: "key"/],
-      ['get', [{ prefix: 'a' }], /use list/],
-      ['get', ['a', { revision: '2' }], /"revision" must be an integer/],
-      ['get', ['a', { signal: new AbortController() }], /"signal" must be an AbortSignal/],
-      ['list', ['a'], /"range" must be \{ key \}, \{ prefix \}/],
-      ['list', [{ prefx: 'a' }], /unknown option "prefx"/],
-      ['list', [{ prefix: undefined }], /the range must be/],
-      ['list', [{ prefix: 'a', end: 'b' }], /the range must be/],
-      ['list', [{ prefix: 'a', limit: 1 }], /unknown option "limit"/],
-      ['list', [{ prefix: 'a' }, { keysOnly: 'false' }], /"keysOnly" must be true or false/],
-      ['list', [{ prefix: 'a' }, { selection: { sortBy: 'name' } }], /selection: "sortBy"/],
-      ['count', [{ prefix: 1 }], /"prefix"/],
-      ['list', [{ prefix: null }], /the range must be/],
-      ['list', [{ prefix: 'a', start: 'a1' }], /the range must be/],
-      ['list', [{ start: 'a', edn: 'b' }], /unknown option "edn"/],
-      ['list', [{ start: 'a', last: Buffer.from('b') }], /unknown option "last"/],
-      ['list', [{ strat: 'a', end: 'b' }], /unknown option "strat"/],
-      ['list', [{ prefix: 'a' }, 10], /expected an object of options/],
-      ['list', [{ prefix: 'a' }, { sortBy: 'value' }], /unknown option "sortBy"/],
-      ['get', ['a', { revison: 2 }], /unknown option "revison"/],
-      ['get', ['a', { prefix: true }], /unknown option "prefix"/],
-      ['count', [{ prefix: 'a' }, { selection: { minModRevision: 9 } }], /"minModRevision"/],
-      ['watch', [{ prefix: 'a', startRevision: 1 }], /unknown option "startRevision"/],
-      ['list', [{ prefix: 'a', start: 'a1', end: undefined }], /keys outside "prefix"/],
-      ['list', [{ start: 'a' }, { end: 'b' }], /"end" belongs in the range/],
-      ['iterate', [{ prefix: 'a' }, { start: 'a1' }], /"start" belongs in the range/],
-      ['watch', [{}, { prefix: 'a' }], /"prefix" belongs in the range/],
-      ['list', [{ prefix: 'a', minModRevision: 9 }], /unknown option "minModRevision"/],
-      ['iterate', [{ prefix: 'a' }, { minModRevision: 9 }], /unknown option "minModRevision"/],
-      ['count', [{ prefix: 'a', selection: { minModRevision: 9 } }], /"minModRevision"/],
-      ['watch', [{ prefix: 'a', noPuts: true }], /unknown option "noPuts"/],
-      ['delete', [{ prefix: 'a', except: 'a' }], /unknown option "except"/],
-      ['delete', [{ key: 'a', value: 'B' }], /unknown option "value"/],
-      ['delete', [{ prefix: '0', start: '01', end: undefined }], /keys outside "prefix"/],
-      ['delete', [{ prefix: '0', start: 'a', end: 'b' }], /keys outside "prefix"/],
-      ['txn', [remove({ key: 'a', modRevision: 9 })], /unknown option "modRevision"/],
-      ['txn', [remove({ range: { prefix: 'a', except: 'a' } })], /unknown option "except"/],
-      ['txn', [remove({ range: { key: 'a' }, dryRun: true })], /unknown option "dryRun"/],
-      ['txn', [remove({ prefix: '0', range: { start: '01' } })], /keys outside "prefix"/],
-      ['txn', [{ compare: [{ key: 'a', version: 1, modRevison: 9 }] }], /"modRevison"/],
-      ['txn', [{ compare: [{ key: 'a', version: 1, is: 'less' }] }], /unknown option "is"/],
-      ['txn', [{ success: [{ kind: 'range', range: { key: 'a', revision: 1 } }] }], /"revision"/],
-      ['delete', [{ start: 'a', until: 'b' }], /unknown option "until"/],
-      ['delete', [{ start: undefined, end: 'b' }], /the range must be/],
-      ['delete', [{ start: 'a', end: false }], /"end" must be/],
-      ['delete', [{ prefix: 'a', limit: 1 }], /unknown option "limit"/],
-      ['delete', [{ key: 'a', modRevision: 1 }], /unknown option "modRevision"/],
-      ['delete', [{ key: 'b', start: 'a', end: 'b' }], /the range must be/],
-      ['optimisticPut', ['k', 'v', 0, { leaseID: NO_ID }], /unknown option "leaseID"/],
-      ['txn', [{ guards: [], success: [put] }], /unknown option "guards"/],
-      ['txn', [{ success: [{ kind: 'deleteRange', range: {} }] }], /the range must be/],
-      ['txn', [{ success: [{ kind: 'deleteRange', key: 'a', end: 'b' }] }], /unknown option "end"/],
-      ['txn', [{ compare: [{ key: 'a', version: 1, op: 'less' }] }], /unknown option "op"/],
-      ['iterate', [{ prefix: 'a' }, { limit: 1 }], /unknown option "limit"/],
-      ['delete', [], /"key"/],
-      ['delete', [{}], /the range must be/],
-      ['delete', [{ prefix: '' }], /"prefix" is empty/],
-      ['delete', [{ key: 'a', prefix: 'a' }], /the range must be/],
-      ['delete', ['a', { prefix: true }], /unknown option "prefix"/],
-      ['watch', ['a', { revision: 2 }], /unknown option "revision"/],
-      ['watch', ['a', { startRevision: NaN }], /"startRevision"/],
-      ['optimisticPut', ['k', 'v', '0'], /"expectedModRevision"/],
-      ['optimisticPut', ['k', 'v', 0, { ttlSeconds: 5 }], /unknown option "ttlSeconds"/],
-      ['optimisticDelete', ['a', 2n], /"expectedModRevision"/],
-      ['txn', [{ then: [put] }], /^txn: unknown option "then"/],
-      ['txn', [{ success: put }], /"success" must be an array/],
-      ['txn', [{ success: [put, undefined] }], /^txn.success\[1\]: expected an operation/],
-      ['txn', [{ success: [put, { kind: 'delete', key: 'a' }] }], /"kind" .* 'deleteRange'/],
-      ['txn', [{ success: [put], failure: [{ ...put, value: 1 }] }], /^txn.failure\[0\]: "value"/],
-      ['txn', [{ success: [{ kind: 'deleteRange' }] }], /exactly one of key, prefix, range/],
-      ['txn', [{ success: [{ kind: 'deleteRange', prefix: '' }] }], /"prefix" is empty/],
-      [
-        'txn',
-        [{ success: [{ kind: 'txn', txn: { success: [{ ...put, lease: 1 }] } }] }],
-        /"lease"/,
-      ],
-      ['txn', [{ compare: [{ key: 'a' }], success: [put] }], /compare\[0\]: expected exactly one/],
-      ['txn', [{ compare: [{ key: 'a', version: 1, value: 'A' }] }], /expected exactly one/],
-      ['txn', [{ compare: [{ key: 'a', version: 1, number: 2 }] }], /either "version" or "number"/],
-      ['txn', [{ compare: [{ key: 'a', target: 'version' }] }], /"number" must be an integer/],
-      ['txn', [{ compare: [{ key: 'a', version: 1, operator: '==' }] }], /"operator"/],
-      ['lease', ['10'], /"ttlSeconds"/],
-      ['lock', [''], /"name" must not be empty/],
-      ['lock', ['l', { ttl: 5 }], /unknown option "ttl"/],
-      ['tryLock', [undefined], /"name"/],
-      ['withLock', ['l', {}], /"work" must be a function/],
-      ['election', [1], /"name"/],
-      ['grantLease', [1.5], /"ttlSeconds"/],
-      ['revokeLease', [{}], /"leaseId"/],
-      ['keepAliveLease', [], /"leaseId"/],
-      ['leaseTimeToLive', [NO_ID, { keys: true }], /unknown option "keys"/],
-      ['compact', [], /"revision"/],
-      ['endpointStatus', [{ timeoutMs: 1 }], /"timeoutMs"/],
-      ['memberListAt', [1], /"address"/],
-      ['memberAdd', [{ name: 'b', address: 'b:1' }], /"memberId"/],
-      ['memberPromote', [1], /"memberId"/],
-      ['memberRemove', [], /"memberId"/],
-      ['memberMove', [NO_ID], /"address"/],
-      ['transferLeadership', [{}], /"targetId"/],
-    ];
-    for (const [method, given, message] of cases) {
-      const call = async () => {
-        await (store[method] as (...given: unknown[]) => unknown)(...given);
-      };
-      await t.rejects(call, { name: 'TypeError', message });
-    }
-    await t.rejects(store.election('e').campaign(1 as never), /^campaign: "value"/);
-    t.equal(await store.currentRevision(), 2);
-    t.same((await store.leaseList()).leaseIds, []);
-  },
-);
 
 withStore('a caller may reuse its buffers as soon as a call has returned', async (t, store) => {
   const key = Buffer.from('a');

@@ -1,10 +1,8 @@
 /**
  * The client of `keelson/store`. It checks and converts arguments, calls `KvClient`, and returns
- * Buffers. An argument that would be misread is a `TypeError`, and nothing is sent.
+ * Buffers. A wrong argument is a `TypeError`, and nothing is sent.
  */
-import { allowAsCallbacks } from '../../base/arguments/callbacks';
-import { checkArgument, FUNCTION, isOptions } from '../../base/arguments/check-fields';
-import { essential, readExactFields, readFields } from '../../base/arguments/read-fields';
+import { checkArgument, checkFields, FUNCTION } from '../../base/arguments/check-fields';
 import { assert } from '../../base/assert';
 import { prepareRejections } from '../../base/async/rejections';
 import { equalBytes } from '../../base/encoding/bytes';
@@ -23,6 +21,7 @@ import type {
   ListResult,
   MemberStatus,
   Operation,
+  OptimisticPutOptions,
   OptimisticResult,
   ReadOptions,
   Revision,
@@ -36,15 +35,8 @@ import { keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './
 import type { ClientParts } from './client-parts';
 import { CLOSE_STEPS, type CloseSteps } from './close-steps';
 import { electionOf, type Election } from './election';
-import {
-  STRICT_BYTES,
-  toBytes,
-  toDeleteTarget,
-  type BytesInput,
-  type RangeInput,
-  type Target,
-} from './keys';
-import { keepAlive, timeToLive } from './lease-calls';
+import { toBytes, toDeleteTarget, type BytesInput, type RangeInput, type Target } from './keys';
+import { keepAlive, TIME_TO_LIVE_RULES, timeToLive } from './lease-calls';
 import { Leases, type Lease } from './lease';
 import {
   acquire,
@@ -62,12 +54,13 @@ import {
 import { MemberCalls } from './member-calls';
 import {
   DELETE_RULES,
+  GRANT_RULES,
   ID,
   INTEGER,
-  LEASE_RULES,
+  OPTIMISTIC_PUT_RULES,
   PUT_RULES,
+  REQUEST_RULES,
   signalOf,
-  soleSignalOf,
   toExpectedRevision,
   type DeleteOptions,
   type DeleteResult,
@@ -105,15 +98,12 @@ export class StoreClient extends MemberCalls implements KvClient {
   #draining: Promise<void> | undefined;
 
   static {
-    allowAsCallbacks(this.prototype, ['get', 'list', 'iterate', 'count', 'delete', 'watch']);
-    allowAsCallbacks(this.prototype, ['grantLease', 'leaseTimeToLive']);
     prepareRejections(this.prototype, REQUESTS, (client) => client.#host.clock);
   }
 
   constructor(kv: AbortableKvClient, clock: Clock, parts: ClientParts = {}) {
     const { cluster = kv, lockTracker, logger } = parts;
     super(kv, cluster);
-    allowAsCallbacks(this.atLeader, ['leaseTimeToLive']);
     this.#kv = kv;
     const waiters = new Waiters(withoutNested(kv), logger);
     this.#host = { kv, clock, leases: new Leases(kv, clock), waiters, lockTracker };
@@ -168,20 +158,18 @@ export class StoreClient extends MemberCalls implements KvClient {
 
   /** Creates or overwrites a key. */
   async put(key: BytesInput, value: BytesInput, options: PutOptions = {}): Promise<PutResult> {
-    // An array could be meant as JSON.
-    checkArgument('put', 'value', value, STRICT_BYTES);
-    const put = toPut('put', key, value, readExactFields('put', options, PUT_RULES));
-    const { revision, results } = await this.#run(put, options);
+    const { signal, ...fields } = checkFields('put', options, PUT_RULES);
+    const { revision, results } = await this.#run(toPut('put', key, value, fields), signal);
     assert(results[0]?.kind === 'put', 'a put has its result');
     return { revision, previous: maybeKeyValueOf(results[0].previous) };
   }
 
   /** Deletes a key, or all keys of a range in one revision. */
   async delete(target: Target, options: DeleteOptions = {}): Promise<DeleteResult> {
-    const { withPrevious = false } = readExactFields('delete', options, DELETE_RULES);
-    const range = toDeleteTarget('delete', target, isOptions(target) ? Object.keys(target) : []);
+    const { withPrevious = false, signal } = checkFields('delete', options, DELETE_RULES);
+    const range = toDeleteTarget('delete', target);
     const operation = { kind: 'deleteRange', range, withPrevious } as const;
-    const { revision, results } = await this.#run(operation, options);
+    const { revision, results } = await this.#run(operation, signal);
     assert(results[0]?.kind === 'deleteRange', 'a delete has its result');
     return { revision, deleted: results[0].deleted, previous: results[0].previous.map(keyValueOf) };
   }
@@ -191,15 +179,18 @@ export class StoreClient extends MemberCalls implements KvClient {
     key: BytesInput,
     value: BytesInput,
     expectedModRevision: number | undefined,
-    options: RequestOptions & { readonly leaseId?: string } = {},
+    options: RequestOptions & OptimisticPutOptions = {},
   ): Promise<OptimisticResult<Buffer>> {
+    const { signal, ...fields } = checkFields('optimisticPut', options, OPTIMISTIC_PUT_RULES);
     const bytes = toBytes('optimisticPut', 'key', key);
-    const write = this.#kvFor(options).optimisticPut(
-      bytes,
-      toBytes('optimisticPut', 'value', value),
-      toExpectedRevision('optimisticPut', expectedModRevision),
-      readFields<{ leaseId?: string }>('optimisticPut', options, LEASE_RULES, [], ['signal']),
-    );
+    const write = this.#kv
+      .withSignal(signal)
+      .optimisticPut(
+        bytes,
+        toBytes('optimisticPut', 'value', value),
+        toExpectedRevision('optimisticPut', expectedModRevision),
+        fields,
+      );
     return optimisticResultOf(
       await this.#values.transactions.recording(write, ({ succeeded }) =>
         succeeded ? [bytes] : [],
@@ -249,7 +240,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   /** Grants a lease, and renews it until it is revoked or lost. */
   async lease(ttlSeconds: number, options?: RequestOptions): Promise<Lease> {
     checkArgument('lease', 'ttlSeconds', ttlSeconds, INTEGER);
-    return this.#host.leases.grant(ttlSeconds, soleSignalOf('lease', options));
+    return this.#host.leases.grant(ttlSeconds, signalOf('lease', options));
   }
 
   /** Waits for a lock. Clients get it in the order of their arrival. It is not reentrant. */
@@ -287,13 +278,12 @@ export class StoreClient extends MemberCalls implements KvClient {
     options: RequestOptions & { readonly leaseId?: string } = {},
   ): Promise<LeaseGrant> {
     checkArgument('grantLease', 'ttlSeconds', ttlSeconds, INTEGER);
-    const rules = { leaseId: essential(ID) };
-    const chosen = readFields<{ leaseId?: string }>('grantLease', options, rules, [], ['signal']);
-    return this.#kvFor(options).grantLease(ttlSeconds, chosen);
+    const { signal, ...chosen } = checkFields('grantLease', options, GRANT_RULES);
+    return this.#kv.withSignal(signal).grantLease(ttlSeconds, chosen);
   }
 
   /** Renews a lease once. `ttlSeconds` is 0 if the lease does not exist. */
-  keepAliveLease(leaseId: string, options?: RequestOptions): Promise<LeaseRenewal> {
+  async keepAliveLease(leaseId: string, options?: RequestOptions): Promise<LeaseRenewal> {
     return keepAlive(this.#only('keepAliveLease', options), leaseId);
   }
 
@@ -308,14 +298,16 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   /** The time that a lease has left, and optionally its keys. */
-  leaseTimeToLive(
+  async leaseTimeToLive(
     leaseId: string,
-    options?: RequestOptions & { readonly withKeys?: boolean },
+    options: RequestOptions & { readonly withKeys?: boolean } = {},
   ): Promise<LeaseTimeToLive<Buffer>> {
-    return timeToLive(this.#kvFor(options), leaseId, options);
+    const rules = { ...TIME_TO_LIVE_RULES, ...REQUEST_RULES };
+    const { signal, ...wanted } = checkFields('leaseTimeToLive', options, rules);
+    return timeToLive(this.#kv.withSignal(signal), leaseId, wanted);
   }
 
-  leaseList(options?: RequestOptions): Promise<LeaseList> {
+  async leaseList(options?: RequestOptions): Promise<LeaseList> {
     return this.#only('leaseList', options).leaseList();
   }
 
@@ -329,12 +321,12 @@ export class StoreClient extends MemberCalls implements KvClient {
   }
 
   /** The revision that a linearizable read would see. */
-  currentRevision(options?: RequestOptions): Promise<Revision> {
+  async currentRevision(options?: RequestOptions): Promise<Revision> {
     return this.#only('currentRevision', options).currentRevision();
   }
 
   /** The status of the connected replica. */
-  status(options?: RequestOptions): Promise<MemberStatus> {
+  async status(options?: RequestOptions): Promise<MemberStatus> {
     return this.#only('status', options).status();
   }
 
@@ -371,17 +363,14 @@ export class StoreClient extends MemberCalls implements KvClient {
     return (this.#draining ??= this.#host.leases.drain(closedError()));
   }
 
-  #kvFor(options: RequestOptions | undefined): KvClient {
-    return this.#kv.withSignal(signalOf(options));
-  }
-
   /** For a request whose only option is the signal. */
   #only(caller: string, options: RequestOptions | undefined): KvClient {
-    return this.#kv.withSignal(soleSignalOf(caller, options));
+    return this.#kv.withSignal(signalOf(caller, options));
   }
 
-  #run(operation: Operation, options: RequestOptions): Promise<TxnResult> {
-    return this.#txn(this.#kvFor(options), { compare: [], success: [operation], failure: [] });
+  #run(operation: Operation, signal: AbortSignal | undefined): Promise<TxnResult> {
+    const txn = { compare: [], success: [operation], failure: [] };
+    return this.#txn(this.#kv.withSignal(signal), txn);
   }
 
   #txn(kv: KvClient, txn: Txn): Promise<TxnResult> {

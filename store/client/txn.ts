@@ -1,45 +1,28 @@
 /** Checks a transaction as users write it, and fills in the defaults. */
 import {
+  BOOLEAN,
   checkArgument,
+  checkFields,
   isOptions,
+  OBJECT,
   oneOf,
   required,
   show,
   type Rule,
 } from '../../base/arguments/check-fields';
-import {
-  essential,
-  FLAG,
-  readExactFields,
-  readFields,
-  type LenientRule,
-} from '../../base/arguments/read-fields';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Compare, Operation, Revision, Selection, Txn, TxnResult } from '../kv';
-import {
-  BYTES,
-  checkWithin,
-  END_ALIASES,
-  toBytes,
-  toDeleteTarget,
-  toTarget,
-  type BytesInput,
-  type Target,
-} from './keys';
+import { BYTES, toBytes, toDeleteTarget, toTarget, type BytesInput, type Target } from './keys';
 import {
   ID,
   INTEGER,
-  LEASE_RULES,
-  NARROWING,
   PAGE_RULES,
-  PREVIOUS_RULES,
-  READ_RULES,
   withSelection,
   type OrderOptions,
   type PutOptions,
 } from './options';
-import { inOrder, misplacedIn } from './reads';
+import { inOrder } from './reads';
 
 /** The keys that a comparison or an operation applies to. */
 type Keys =
@@ -94,24 +77,20 @@ export interface TxnInput {
 type Fields = Readonly<Record<string, unknown>>;
 
 const ARRAY: Rule = { expected: 'an array', accepts: Array.isArray };
-const OBJECT: Rule = { expected: 'an object', accepts: isOptions };
 const KIND = oneOf('put', 'deleteRange', 'range', 'txn');
 const TXN_RULES = { compare: ARRAY, success: ARRAY, failure: ARRAY };
 const KEYS_RULES = {
   key: BYTES,
   prefix: BYTES,
-  range: essential(
-    { expected: 'a key or a range', accepts: (it) => isOptions(it) || BYTES.accepts(it) },
-    'start',
-    'end',
-    ...END_ALIASES,
-  ),
+  range: {
+    expected: 'a key or a range',
+    accepts: (value: unknown) => isOptions(value) || BYTES.accepts(value),
+  },
 };
-const SPARING = [...NARROWING, 'dryRun'];
 const TARGETS = ['value', 'leaseId', 'version', 'createRevision', 'modRevision'] as const;
-const COMPARE_RULES: Record<string, LenientRule> = {
+const COMPARE_RULES: Record<string, Rule> = {
   ...KEYS_RULES,
-  operator: essential(oneOf('equal', 'notEqual', 'greater', 'less'), 'op', 'result'),
+  operator: oneOf('equal', 'notEqual', 'greater', 'less'),
   value: BYTES,
   leaseId: ID,
   version: INTEGER,
@@ -120,29 +99,23 @@ const COMPARE_RULES: Record<string, LenientRule> = {
   target: oneOf(...TARGETS),
   number: INTEGER,
 };
-const OPERATION_RULES: Record<Operation['kind'], Record<string, LenientRule>> = {
+const OPERATION_RULES: Record<Operation['kind'], Record<string, Rule>> = {
   put: {
     key: BYTES,
     value: BYTES,
-    ...LEASE_RULES,
-    ...PREVIOUS_RULES,
-    ignoreValue: essential(FLAG),
-    ignoreLease: essential(FLAG),
+    leaseId: ID,
+    withPrevious: BOOLEAN,
+    ignoreValue: BOOLEAN,
+    ignoreLease: BOOLEAN,
   },
-  deleteRange: { ...KEYS_RULES, ...PREVIOUS_RULES },
-  range: { ...KEYS_RULES, ...PAGE_RULES, revision: READ_RULES.revision, countOnly: FLAG },
+  deleteRange: { ...KEYS_RULES, withPrevious: BOOLEAN },
+  range: { ...KEYS_RULES, ...PAGE_RULES, revision: INTEGER, countOnly: BOOLEAN },
   txn: { txn: required(OBJECT) },
 };
 
 /** Throws a `TypeError` that starts with the path of the mistake, such as `txn.success[1]`. */
 export function toTxn(path: string, txn: TxnInput): Txn {
-  if (!OBJECT.accepts(txn)) {
-    throw new TypeError(`${path}: expected an object of options, but got ${show(txn)}`);
-  }
-  // An unknown field may be the missing part under another name, such as `if` or `then`.
-  const isComplete = Object.keys(TXN_RULES).every((name) => name in txn);
-  const read = isComplete ? readFields : readExactFields;
-  const { compare = [], success = [], failure = [] } = read(path, txn, TXN_RULES);
+  const { compare = [], success = [], failure = [] } = checkFields(path, txn, TXN_RULES);
   // Not `map`, which skips the holes of an array.
   return {
     compare: Array.from(compare, (each, i) => toCompare(`${path}.compare[${i}]`, each)),
@@ -153,10 +126,7 @@ export function toTxn(path: string, txn: TxnInput): Txn {
 
 /** Checks and converts one comparison. */
 export function toCompare(path: string, given: CompareInput): Compare {
-  // In the short form, an unknown field may be the operator or a second condition.
-  const isFull = isOptions(given) && 'target' in given && 'operator' in given;
-  const read = isFull ? readFields : readExactFields;
-  const compare = read<object>(path, given, COMPARE_RULES) as CompareInput;
+  const compare = checkFields<object>(path, given, COMPARE_RULES) as CompareInput;
   const fields: Fields = compare;
   const common = {
     range: toTarget(path, targetOf(path, fields)),
@@ -177,12 +147,12 @@ export function toCompare(path: string, given: CompareInput): Compare {
 
 /** The `target` of a comparison, or else the one field that it has. */
 function comparedField(path: string, fields: Fields): Compare['target'] {
-  if (fields['target'] !== undefined) return fields['target'] as Compare['target'];
-  const [field, ...others] = TARGETS.filter((name) => fields[name] !== undefined);
+  const named = TARGETS.filter((name) => fields[name] !== undefined || fields['target'] === name);
+  const [field, ...others] = named;
   if (field === undefined || others.length > 0) {
     throw new TypeError(`${path}: expected exactly one of ${TARGETS.join(', ')}`);
   }
-  if (fields['number'] !== undefined) {
+  if (fields[field] !== undefined && fields['number'] !== undefined) {
     throw new TypeError(`${path}: expected either "${field}" or "number"`);
   }
   return field;
@@ -194,13 +164,12 @@ function toOperation(path: string, given: OperationInput): Operation {
   }
   checkArgument(path, 'kind', given.kind, KIND);
   const rules = { kind: KIND, ...OPERATION_RULES[given.kind] };
-  const operation = readFields<object>(path, given, rules, conditionsOf(given)) as OperationInput;
+  const operation = checkFields<object>(path, given, rules) as OperationInput;
   switch (operation.kind) {
     case 'put':
       return toPut(path, operation.key, operation.value, operation);
     case 'deleteRange': {
-      const range = toDeleteTarget(path, targetOf(path, operation), SPARING);
-      checkWithin(path, range, (operation as Fields)['prefix']);
+      const range = toDeleteTarget(path, targetOf(path, operation));
       return { kind: 'deleteRange', range, withPrevious: operation.withPrevious ?? false };
     }
     case 'range':
@@ -233,7 +202,7 @@ export function toPut(
 function toRead(path: string, read: ReadInput): Operation {
   const { revision = 0, limit = 0, keysOnly = false, countOnly = false } = read;
   const target = targetOf(path, { ...read });
-  const [range, selection] = inOrder(path, toTarget(path, target, misplacedIn(target, read)), read);
+  const [range, selection] = inOrder(path, toTarget(path, target), read);
   return {
     kind: 'range',
     range,
@@ -245,19 +214,11 @@ function toRead(path: string, read: ReadInput): Operation {
   };
 }
 
-/** The fields that could be meant to limit a delete. In the short form, that is any field. */
-function conditionsOf(operation: OperationInput): readonly string[] {
-  if (operation.kind !== 'deleteRange') return [];
-  const fields: Fields = operation;
-  return (fields['range'] ?? undefined) === undefined ? Object.keys(fields) : SPARING;
-}
-
 function targetOf(path: string, { key, prefix, range }: Fields): unknown {
-  if (range !== undefined) return range;
-  if ((key === undefined) === (prefix === undefined)) {
+  if ([key, prefix, range].filter((each) => each !== undefined).length !== 1) {
     throw new TypeError(`${path}: expected exactly one of key, prefix, range`);
   }
-  return key ?? { prefix };
+  return range ?? key ?? { prefix };
 }
 
 /** The operations of all branches, at any depth. */

@@ -102,9 +102,9 @@ export function webLocksOf(host: LockHost): WebLocks {
   const requests = new WebLockRequests({ ...host, waiters: new Waiters(host.kv) });
   const locks: WebLocks = {
     request: async (name: unknown, ...rest: unknown[]) => {
-      const [options, callback] = rest.length < 2 ? [{}, rest[0]] : rest;
+      const [options = {}, callback] = rest.length < 2 ? [{}, rest[0]] : rest;
       checkArgument(CALLER, 'callback', callback, FUNCTION);
-      return requests.run(toRequest(name, options ?? {}), callback as Callback);
+      return requests.run(toRequest(name, options as WebLockOptions), callback as Callback);
     },
     query: () => requests.query(),
   };

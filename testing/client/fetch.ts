@@ -3,8 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Agent } from 'node:https';
 import { Readable } from 'node:stream';
 import { types } from 'node:util';
-import { isOptions, SIGNAL, STRING } from '../../base/arguments/check-fields';
-import { essential, orFalsy, readFields, type LenientRule } from '../../base/arguments/read-fields';
+import { checkFields, SIGNAL, STRING, type Rule } from '../../base/arguments/check-fields';
 import { sendRequest } from '../../base/node/http-request';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
@@ -14,29 +13,27 @@ export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'sig
 
 const BODILESS_STATUSES = [204, 205, 304];
 
-const BODY: LenientRule = {
+const BODY: Rule = {
   expected: 'a string, bytes, a stream or a JSON value',
   accepts: (value) =>
     typeof value !== 'function' &&
     ![types.isPromise, types.isMap, types.isSet].some((is) => is(value)),
 };
-const INIT_RULES: Record<keyof FetchInit, LenientRule> = {
-  method: essential(orFalsy(STRING)),
+const INIT_RULES: Record<keyof FetchInit, Rule> = {
+  method: STRING,
   // `Headers` checks their content.
-  headers: essential({ expected: 'an object', accepts: (value) => typeof value === 'object' }),
+  headers: {
+    expected: 'an object',
+    accepts: (value) => typeof value === 'object' && value !== null,
+  },
   body: BODY,
-  signal: SIGNAL,
+  // The type of the global `fetch` allows null.
+  signal: { ...SIGNAL, accepts: (value) => value === null || SIGNAL.accepts(value) },
 };
-/** The option rules for POST, PUT and PATCH. Elsewhere `json` could describe the response. */
-const WRITE_RULES = { ...INIT_RULES, body: essential(BODY, 'json', 'data', 'payload') };
-/** Other clients' query options. Ignoring one could silently drop a `dryRun` or a selector. */
-const QUERY_OPTIONS = ['query', 'params', 'searchParams', 'qs'];
-/** Query parameters that would be lost too if they were given as options. */
-const PARAMETERS = ['dryRun', 'labelSelector', 'fieldSelector'];
 
 /** Resolves with any response, and rejects if there is none. It follows no redirect. */
 export async function fetchThrough(agent: Agent, url: URL, given: FetchInit): Promise<Response> {
-  const init = readInit(url, given);
+  const init = checkFields('fetch', given, INIT_RULES);
   const method = (init.method ?? 'GET').toUpperCase();
   const signal = init.signal ?? undefined;
   const body = await encodeBody(init.body ?? undefined);
@@ -56,17 +53,6 @@ export async function fetchThrough(agent: Agent, url: URL, given: FetchInit): Pr
 function patchTypeOf(body: FetchInit['body']): string {
   const isArray = Array.isArray(body) || (typeof body === 'string' && /^\s*\[/.test(body));
   return isArray ? 'application/json-patch+json' : 'application/merge-patch+json';
-}
-
-function readInit(url: URL, given: FetchInit): FetchInit {
-  if (given instanceof Request) return given;
-  // As a callback of `map`, it gets an index.
-  if (typeof given === 'number') return {};
-  const isWrite = isOptions(given) && /^(POST|PUT|PATCH)$/i.test(String(given['method']));
-  const isLost = (name: string): boolean =>
-    isOptions(given) && Boolean(given[name]) && !url.searchParams.has(name);
-  const unsupported = [...(url.search === '' ? QUERY_OPTIONS : []), ...PARAMETERS.filter(isLost)];
-  return readFields('fetch', given, isWrite ? WRITE_RULES : INIT_RULES, unsupported);
 }
 
 async function encodeBody(body: FetchInit['body']): Promise<string | Buffer | undefined> {

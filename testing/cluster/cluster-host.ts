@@ -92,10 +92,6 @@ export class ClusterHost {
     this.#started.cluster.partition(members);
   }
 
-  faulty(): readonly string[] {
-    return this.#started.cluster.faulty;
-  }
-
   async heal(): Promise<void> {
     const { cluster, info } = this.#started;
     await cluster.heal(RECOVERY_TIMEOUT_MS);

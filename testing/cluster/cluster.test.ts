@@ -57,11 +57,9 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
   await t.rejects(cluster.kill('replica-4'), /Unknown member "replica-4". Members: replica-1/);
   await t.rejects(cluster.pause(1 as never), /expected a member's name/);
   const kill = cluster.kill.bind(cluster, 'replica-1') as (name: string) => Promise<void>;
-  await t.rejects(kill('replica-2'), /expected only one argument/);
+  await t.rejects(kill('replica-2'), /unexpected argument 'replica-2'/);
   const heal = cluster.heal.bind(cluster) as (name: string) => Promise<void>;
-  await cluster.pause('replica-1');
-  await t.rejects(heal('replica-2'), /heals all members/);
-  await t.resolves(heal('replica-1'), 'it is the only one to heal');
+  await t.rejects(heal('replica-1'), /heals all members/);
   await t.rejects(cluster.partition([]), /at least one member on each side/);
   await cluster.pause('replica-1');
   await cluster.partition(['replica-2']);

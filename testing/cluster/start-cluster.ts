@@ -1,6 +1,6 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
 import { ControlClient } from '../../runtime/client/control/client';
-import { checkFields, DURATION } from '../../base/arguments/check-fields';
+import { checkFields, DURATION, rejectExtra } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';
@@ -52,12 +52,10 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
       control.close();
     }));
   const action =
-    (name: Parameters<ClusterHost['act']>[0]) => async (member: string, second?: unknown) => {
+    (name: Parameters<ClusterHost['act']>[0]) =>
+    async (member: string, ...extra: unknown[]) => {
       checkRunning(name);
-      // As a callback, it gets an index, or from a Set the same name again.
-      if (typeof second === 'string' && second !== member) {
-        throw new TypeError(`${name}: expected only one argument, a member's name`);
-      }
+      rejectExtra(name, extra, 'Call it once for each member.');
       await thread.call('act', name, memberName(name, member));
     };
   return {
@@ -84,27 +82,20 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     },
     pause: action('pause'),
     resume: action('resume'),
-    partition: async (...given: readonly unknown[]) => {
+    partition: async (given, ...extra: unknown[]) => {
       checkRunning('partition');
-      if (given.length > 1) throw new TypeError('partition: expected one name or one array');
-      const members = given.flat().map((member) => memberName('partition', member));
+      rejectExtra('partition', extra, 'Pass several members as one array.');
+      const members = [given].flat().map((member) => memberName('partition', member));
       await thread.call('partition', members);
     },
-    heal: async (given?: unknown, index?: unknown) => {
+    heal: async (...extra: unknown[]) => {
       checkRunning('heal');
-      await checkHealed(thread, info, typeof index === 'number' ? undefined : given);
+      rejectExtra('heal', extra, 'It heals all members. For one, call restart() or resume().');
       await thread.call('heal');
     },
     stop,
     [Symbol.asyncDispose]: stop,
   };
-}
-
-/** Throws if `heal` got a member's name while others are faulty. Ignores a hook's test context. */
-async function checkHealed(thread: Thread, info: ClusterInfo, given: unknown): Promise<void> {
-  if (![...info.replicas, ...info.apiservers].some((name) => name === given)) return;
-  if ((await thread.call('faulty')).every((name) => name === given)) return;
-  throw new TypeError('heal: it heals all members. For one, call restart() or resume().');
 }
 
 function memberName(method: string, member: unknown): string {

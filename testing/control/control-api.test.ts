@@ -160,41 +160,28 @@ t.test('an argument that would be ignored or misread is a TypeError', async (t) 
     [() => k.fetch(MAPS, { method: 'POST', body: Promise.resolve({}) }), /"body" must be/],
     [() => k.requests(/pods/ as never), /expected an object of fields/],
     [() => k.findings({ acrossReset: true } as never), /unknown option "acrossReset"/],
-    [() => k.minimalRoles('dev', true as never), /expected an object of fields/],
+    [() => k.minimalRoles('dev', true as never), /expected an object of options/],
     [() => k.minimalRoles(['a', 'b'] as never), /"user" must be/],
     [() => k.faults.add({ match: /pods/ as never, action: 'error', code: 503 }), /"match" must/],
     [() => k.faults.clear(...(['another'] as never as [])), /fault\.remove/],
+    [() => k.faults.clear(...([fault] as never as [])), /fault\.remove/],
+    [() => k.faults.add({ match: null as never, action: 'error', code: 503 }), /"match" must/],
+    [() => fault.waitUntilFired('1' as never), /"times" must be/],
     [() => k.fetch(MAPS, { metod: 'DELETE' } as never), /unknown option "metod"/],
     [() => k.fetch(MAPS, { method: 'DELETE', dryRun: 'All' } as never), /option "dryRun"/],
     [() => k.fetch(`${MAPS}?limit=1`, { labelSelector: 'a' } as never), /"labelSelector"/],
     [() => k.fetch(MAPS, { query: { limit: 1 } } as never), /unknown option "query"/],
     [() => fault.waitUntilFired({ timeoutMs: 1 } as never), /"times" must be/],
     [() => fault.held({ timeoutMs: '1s' as never }), /^held: "timeoutMs" must be/],
-    [() => k.fork(...([{ port: 1 }] as never as [])), /unknown option "port"/],
-    [() => k.ui(...([{ port: 1 }] as never as [])), /unknown option "port"/],
+    [() => k.fork(...([{ port: 1 }] as never as [])), /unexpected argument/],
+    [() => k.ui(...([{ port: 1 }] as never as [])), /unexpected argument/],
     [() => startKeelson({ manifests: [Buffer.from('kind: Pod')] }), /"manifests" must be/],
     [() => startKeelson(Promise.resolve({}) as never), /expected an object of options/],
   ] as const;
   for (const [call, message] of cases)
     await t.rejects<unknown>(call, { name: 'TypeError', message });
   t.equal((await k.faults.list()).length, 1);
-  t.equal((await k.fetch(MAPS, { redirect: 'manual', signal: null } as never)).status, 200);
-});
-
-t.test('extra fields, null and the arguments of a callback are ignored', async (t) => {
-  const row = { method: 'GET', json: { kind: 'ConfigMapList' }, expected: 200 };
-  t.equal((await k.fetch(MAPS, row)).status, 200);
-  const each = <T>(method: unknown, ...given: string[]) =>
-    Promise.all(given.map<T>(method as never));
-  t.match(await each(k.fetch.bind(k), MAPS, MAPS), [{ status: 200 }, { status: 200 }]);
-  const user = 'kubernetes-admin';
-  t.strictSame(await each(k.minimalRoles.bind(k), user), [await k.minimalRoles(user)]);
-  for (const fork of await each<typeof k>(k.fork.bind(k), 'worker')) await fork.stop();
-
-  const fault = await k.faults.add({ match: null as never, action: 'error', code: 503, times: 1 });
-  t.equal((await k.fetch(MAPS)).status, 503);
-  await fault.waitUntilFired('1' as never, { timeoutMs: '5000' as never });
-  t.equal((await k.faults.clear(...([fault] as never as []))).length, 1, 'the only fault');
+  t.equal((await k.fetch(MAPS, { body: null, signal: null })).status, 200);
 });
 
 t.test('a streaming route is not buffered for compression', { timeout: 20_000 }, async (t) => {

@@ -16,12 +16,11 @@ import {
   BOOLEAN,
   checkArgument,
   checkFields,
-  isOptions,
   isRecord,
+  rejectExtra,
   STRING,
   type Rule,
 } from '../../base/arguments/check-fields';
-import { readFields } from '../../base/arguments/read-fields';
 import { clockOf, type ClusterTime } from './clock';
 import { faultsOf, type Faults } from './faults';
 import { nodesOf, podsOf, type Nodes, type Pods } from './pod-rules';
@@ -91,6 +90,13 @@ const WHOLE_MS: Rule = {
   accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 };
 
+const MINIMAL_ROLES_RULES = {
+  name: STRING,
+  clusterWide: BOOLEAN,
+  includeDenied: BOOLEAN,
+  acrossResets: BOOLEAN,
+};
+
 /** Implements {@link ControlApi}. `checkRunning` throws if the server was stopped. */
 export function controlApi(
   client: ControlCalls,
@@ -127,19 +133,18 @@ export function controlApi(
         ...(differences ? (page.differences ?? []) : []),
       ];
     },
-    minimalRoles: async (user, given) => {
+    minimalRoles: async (user, given = {}) => {
       checkArgument('minimalRoles', 'user', user, STRING);
-      // As a callback of `map`, it gets an index.
-      const options = !given || typeof given === 'number' ? {} : given;
-      return items('minimalRoles', 'rbac', { ...queryOf('minimalRoles', options), user });
+      const options = checkFields('minimalRoles', given, MINIMAL_ROLES_RULES);
+      return items('minimalRoles', 'rbac', { ...options, user });
     },
     history: async (object) => {
       if (!isRecord(object)) throw new TypeError('history: expected { resource, namespace, name }');
       return fetchHistory(clientFor('history'), { query: queryOf('history', object) });
     },
-    ui: async (given?: unknown) => {
+    ui: async (...extra: unknown[]) => {
       checkRunning('ui');
-      if (isOptions(given)) readFields<object>('ui', given, {}, ['port', 'host', 'listen']);
+      rejectExtra('ui', extra, 'It always serves on a free loopback port.');
       return startUi();
     },
   };

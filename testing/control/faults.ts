@@ -1,7 +1,12 @@
 /** `k.faults`: fault injection through the `/keelson/v1/faults` routes. */
 import type { FaultSpec, FaultStatus, HeldRequest } from '../../apiserver/control';
-import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
-import { orDigits, readFields } from '../../base/arguments/read-fields';
+import {
+  checkArgument,
+  isOptions,
+  OBJECT,
+  rejectExtra,
+  type Rule,
+} from '../../base/arguments/check-fields';
 import { waitQuery, type ClientFor, type WaitOptions } from './wait-for';
 
 /** A request that a `hold` fault is holding. */
@@ -39,11 +44,11 @@ interface FaultList {
   readonly items: FaultStatus[];
 }
 
-const COUNT = orDigits({ expected: 'an integer', accepts: Number.isInteger });
+const COUNT: Rule = { expected: 'an integer', accepts: Number.isInteger };
 /** Checks `match`. A RegExp or Map would be sent as `{}`, which matches every request. */
 const MATCH: Rule = {
   expected: 'an object of fields to match',
-  accepts: (value) => value === undefined || value === null || isOptions(value),
+  accepts: (value) => value === undefined || isOptions(value),
 };
 
 /** Implements {@link Faults}. */
@@ -52,18 +57,14 @@ export function faultsOf(clientFor: ClientFor): Faults {
     (await clientFor(method).call<FaultList>('GET', 'faults')).items;
   return {
     add: async (body) => {
-      checkArgument('faults.add', 'spec', body, { expected: 'an object', accepts: isOptions });
+      checkArgument('faults.add', 'spec', body, OBJECT);
       checkArgument('faults.add', 'match', body.match, MATCH);
       const { id } = await clientFor('faults.add').call<FaultStatus>('POST', 'faults', { body });
       return faultOf(clientFor, id);
     },
     list: () => list('faults.list'),
-    clear: async (given?: unknown) => {
-      const id = isRecord(given) && 'waitUntilFired' in given ? given['id'] : given;
-      // Other arguments are ignored: as a hook, it gets the test runner's context.
-      if (typeof id === 'string' && (await list('faults.clear')).some((each) => each.id !== id)) {
-        throw new TypeError('faults.clear: it removes all faults. For one, call fault.remove().');
-      }
+    clear: async (...extra: unknown[]) => {
+      rejectExtra('faults.clear', extra, 'It removes all faults. For one, call fault.remove().');
       return (await clientFor('faults.clear').call<FaultList>('DELETE', 'faults')).items;
     },
   };
@@ -82,9 +83,9 @@ function faultOf(clientFor: ClientFor, id: string): Fault {
     id,
     status: () => status('status'),
     fired: async () => (await status('fired')).fired,
-    waitUntilFired: async (times, options) => {
-      const { times: fired = 1 } = readFields('waitUntilFired', { times }, { times: COUNT });
-      await wait('waitUntilFired', { ...waitQuery('waitUntilFired', options), fired });
+    waitUntilFired: async (times = 1, options) => {
+      checkArgument('waitUntilFired', 'times', times, COUNT);
+      await wait('waitUntilFired', { ...waitQuery('waitUntilFired', options), fired: times });
     },
     held: async (options) => {
       const { held } = await wait('held', { ...waitQuery('held', options), held: 1 });

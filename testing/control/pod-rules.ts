@@ -1,6 +1,12 @@
 /** `k.pods` and `k.nodes`: failures of simulated Pods and Nodes, through `/keelson/v1/`. */
 import type { AddedPodRule, PodRuleSpec, PodRuleStatus } from '../../workloads';
-import { checkArgument, isOptions, isRecord, type Rule } from '../../base/arguments/check-fields';
+import {
+  checkArgument,
+  isOptions,
+  OBJECT,
+  rejectExtra,
+  type Rule,
+} from '../../base/arguments/check-fields';
 import { ControlError } from '../../runtime/client/control/client';
 import type { ClientFor } from './wait-for';
 
@@ -32,7 +38,6 @@ interface RuleList {
   readonly items: PodRuleStatus[];
 }
 
-const OBJECT: Rule = { expected: 'an object', accepts: isOptions };
 /** Checks `match`. A RegExp or Map would be sent as `{}`, which matches every Pod. */
 const MATCH: Rule = {
   expected: 'an object of fields to match',
@@ -65,11 +70,8 @@ export function podsOf(clientFor: ClientFor): Pods {
       return { ...rule, remove };
     },
     list: async () => (await clientFor('pods.list').call<RuleList>('GET', 'pod-rules')).items,
-    clear: async (given?: unknown) => {
-      // Other arguments are ignored: as a hook, it gets the test runner's context.
-      if (typeof given === 'string' || (isRecord(given) && 'spec' in given && 'id' in given)) {
-        throw new TypeError('pods.clear: it removes all rules. For one, call rule.remove().');
-      }
+    clear: async (...extra: unknown[]) => {
+      rejectExtra('pods.clear', extra, 'It removes all rules. For one, call rule.remove().');
       return (await clientFor('pods.clear').call<RuleList>('DELETE', 'pod-rules')).items;
     },
   };

@@ -3,8 +3,7 @@ import { inspect } from 'node:util';
 import type { Finding, FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../runtime/client/control/client';
 import { formatFindings } from '../../runtime/client/control/format-findings';
-import { isOptions } from '../../base/arguments/check-fields';
-import { readExactFields, TIMEOUT } from '../../base/arguments/read-fields';
+import { checkFields, DURATION, isOptions } from '../../base/arguments/check-fields';
 import {
   isNamedObject,
   targetOf,
@@ -57,7 +56,7 @@ const OBJECTS_SHOWN_MAX = 10;
 
 /** Validates the options, and returns them as query parameters. */
 export function waitQuery(method: string, options: WaitOptions = {}): { timeoutMs?: number } {
-  return readExactFields(method, options, { timeoutMs: TIMEOUT });
+  return checkFields(method, options, { timeoutMs: DURATION });
 }
 
 /** Implements {@link WaitFor}. */

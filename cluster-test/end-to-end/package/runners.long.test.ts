@@ -77,7 +77,7 @@ async function passes(t: Test, files: Record<string, string>, ...args: string[])
   const { exitCode, output } = await node(project(app, files), ...args);
   t.equal(exitCode, 0, output);
   t.match(output, /pass 5|5 passed/);
-  t.notMatch(output, /open handle|not exit|failed to exit|KEELSON_UNKNOWN_OPTION/);
+  t.notMatch(output, /open handle|not exit|failed to exit/);
 }
 
 t.before(async () => {

@@ -12,6 +12,7 @@ import {
   standardPlugins,
 } from '../../api-entry';
 import type { AdmissionPlugin } from '../../api-entry';
+import { openStore } from '../../store-entry';
 
 const CONFIGMAPS = '/api/v1/namespaces/default/configmaps';
 
@@ -47,14 +48,22 @@ t.test('with only a store and a plugin, it serves the API under RBAC', async (t)
   await t.rejects(api.listen({ port: '80' } as never), /"port" must be a port number/);
 });
 
-t.test('parsed flags may come along with what they configure', async (t) => {
-  await using store = await openMemoryStore();
-  const flags = { port: 0, anonymousAuth: false, encryption: null, limits: { retired: 1 } };
-  await using api = createApiServer({ ...flags, kv: store.kv, allowAnonymous: 0 } as never);
+t.test('a store client can be the store, and gets the quota exemption of a deletion', async (t) => {
+  await using store = await openStore();
+  const puts = t.capture(store, 'optimisticPut', store.optimisticPut.bind(store));
+  await using api = createApiServer({
+    kv: store,
+    authorizer: () => allowAllAuthorizer,
+    limits: { shutdownWatchSpreadMs: 0, requestTimeoutMs: undefined } as never,
+  });
   await api.start();
   const { url, ca } = await api.listen();
   const target = { port: Number(new URL(url).port), authority: ca };
-  t.equal((await get1(target, { path: '/api' })).status, 401);
+  const body = JSON.stringify({ metadata: { name: 'a', finalizers: ['example.com/keep'] } });
+  t.equal((await get1(target, { method: 'POST', path: CONFIGMAPS, body })).status, 201);
+  t.equal((await get1(target, { path: `${CONFIGMAPS}?limit=1` })).status, 200);
+  t.equal((await get1(target, { method: 'DELETE', path: `${CONFIGMAPS}/a` })).status, 200);
+  t.ok(puts.args().some(([, , , options]) => options?.quotaExemption === 'deletion'));
 });
 
 t.test('a store remembers its Kubernetes version, which moves only up', async (t) => {

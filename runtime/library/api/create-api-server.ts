@@ -9,8 +9,7 @@ import {
   X509Authenticator,
 } from '../../../apiserver/auth';
 import { featureGatesOf } from '../../../apiserver/features';
-import { STRINGS } from '../../../base/arguments/check-fields';
-import { essential, readFields } from '../../../base/arguments/read-fields';
+import { checkFields, STRINGS } from '../../../base/arguments/check-fields';
 import {
   isCertificate,
   readApiFile,
@@ -40,9 +39,9 @@ export function standardPlugins(
   parts: Omit<AdmissionParts, 'gates'> & Partial<PluginParts>,
   selection: apiserver.PluginSelection = {},
 ): readonly AdmissionPlugin[] {
-  const names = readFields('standardPlugins', selection, {
-    enableAdmissionPlugins: essential(STRINGS),
-    disableAdmissionPlugins: essential(STRINGS),
+  const names = checkFields('standardPlugins', selection, {
+    enableAdmissionPlugins: STRINGS,
+    disableAdmissionPlugins: STRINGS,
   });
   const { certificates = { isCertificate, requestedOrganizations } } = parts;
   const { gates = featureGatesOf() } = parts;

@@ -3,20 +3,16 @@ import { DEFAULT_API_SERVER_LIMITS, type ApiServerOptions as Parts } from '../..
 import { DEFAULT_CACHER_LIMITS } from '../../../apiserver/cacher';
 import { CONTROLLER_NAMES } from '../../../apiserver/controllers';
 import {
+  BOOLEAN,
+  checkFields,
   FUNCTION,
   isRecord,
   oneOf,
   required,
+  STRING,
+  STRINGS,
   type Rule,
 } from '../../../base/arguments/check-fields';
-import {
-  essential,
-  FLAG,
-  orDigits,
-  orFalsy,
-  readFields,
-  type LenientRule,
-} from '../../../base/arguments/read-fields';
 import { offeredBy, rulesOf } from '../../../base/arguments/settings';
 import type { WorkloadOptions } from '../../../workloads';
 import { API_SETTINGS } from '../../settings';
@@ -33,12 +29,12 @@ export interface ApiServerOptions extends Omit<
 export type CreateApiServerOptions = Pick<ApiServerOptions, 'kv'> & Partial<ApiServerOptions>;
 
 const CALLER = 'createApiServer';
-const OBJECT = orFalsy({ expected: 'an object', accepts: isRecord });
+const OBJECT: Rule = { expected: 'an object', accepts: isRecord };
 const TEXT: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' };
-const AMOUNT = orDigits({
+const AMOUNT: Rule = {
   expected: 'a number that is not negative',
   accepts: (value) => typeof value === 'number' && value >= 0,
-});
+};
 
 function withMethods(what: string, ...names: readonly string[]): Rule {
   return {
@@ -57,28 +53,27 @@ function arrayOf(...values: readonly string[]): Rule {
 
 const CLOCK = withMethods('a clock', 'monotonicMs', 'wallMs', 'after');
 
-/** The aliases are flags of `keelson up`. Parsed flags may come along with what they configure. */
-const RULES: Readonly<Record<keyof ApiServerOptions, LenientRule>> = {
+const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   kv: required(withMethods('a store', 'get', 'list', 'optimisticPut', 'watch')),
   clock: CLOCK,
   clusterClock: CLOCK,
   random: withMethods('a random source', 'fork'),
   logger: withMethods('a logger', 'debug', 'info', 'warn', 'error'),
   readApiFile: FUNCTION,
-  authenticators: essential(FUNCTION, 'tokenFile', 'clientCa'),
-  allowAnonymous: essential(FLAG, 'anonymousAuth', 'anonymous'),
-  authorizer: essential(FUNCTION, 'authorizationMode'),
+  authenticators: FUNCTION,
+  allowAnonymous: BOOLEAN,
+  authorizer: FUNCTION,
   serviceAccountTokens: OBJECT,
-  admissionPlugins: essential(FUNCTION, 'enableAdmissionPlugins', 'disableAdmissionPlugins'),
+  admissionPlugins: FUNCTION,
   control: OBJECT,
   limits: OBJECT,
   cacheLimits: OBJECT,
-  keyPrefix: essential(TEXT),
+  keyPrefix: TEXT,
   name: TEXT,
   authorities: OBJECT,
   frontProxy: OBJECT,
-  emptyNamespaces: FLAG,
-  controllers: essential(arrayOf(...CONTROLLER_NAMES)),
+  emptyNamespaces: BOOLEAN,
+  controllers: arrayOf(...CONTROLLER_NAMES),
   workloads: {
     expected: 'a boolean or an object',
     accepts: (value) => typeof value === 'boolean' || isRecord(value),
@@ -88,11 +83,11 @@ const RULES: Readonly<Record<keyof ApiServerOptions, LenientRule>> = {
   bootstrap: arrayOf('defaults', 'keptObjects'),
   https: OBJECT,
   apiserverCount: AMOUNT,
-  withoutCache: FLAG,
-  encryption: essential(OBJECT, 'encryptionProviderConfig'),
+  withoutCache: BOOLEAN,
+  encryption: OBJECT,
   undecodable: oneOf('reject', 'report', 'allow'),
-  failAsKubernetes: FLAG,
-  auditLog: essential(OBJECT, 'auditLogPath'),
+  failAsKubernetes: BOOLEAN,
+  auditLog: OBJECT,
   flags: OBJECT,
   ...rulesOf(offeredBy(API_SETTINGS, 'library')),
 };
@@ -102,21 +97,42 @@ const NESTED_RULES = {
   limits: amounts(DEFAULT_API_SERVER_LIMITS),
   cacheLimits: amounts(DEFAULT_CACHER_LIMITS),
   authorities: { clients: TEXT, serving: TEXT },
-  control: { faults: FLAG, members: OBJECT, routes: FUNCTION, onWrite: FUNCTION },
+  control: { faults: BOOLEAN, members: OBJECT, routes: FUNCTION, onWrite: FUNCTION },
 };
 
-/** Returns the known options. Throws a `TypeError` that names the first wrong one. */
+const WORKLOAD_RULES = {
+  controllers: STRINGS,
+  nodes: OBJECT,
+  certManager: OBJECT,
+  runtime: OBJECT,
+};
+
+const NODE_RULES = {
+  count: AMOUNT,
+  named: { expected: 'an array', accepts: Array.isArray },
+  cpu: STRING,
+  memory: STRING,
+  pods: AMOUNT,
+};
+
+/** Returns the options that are set. Throws a `TypeError` that names the first wrong one. */
 export function readOptions(given: CreateApiServerOptions): CreateApiServerOptions {
-  const options = readFields(CALLER, given, RULES);
+  const options = checkFields(CALLER, given, RULES);
+  if (typeof options.workloads === 'object') checkWorkloads(options.workloads);
   const nested = Object.entries(NESTED_RULES)
     .filter(([name]) => name in options)
     .map(([name, rules]) => {
       const fields = options[name as keyof typeof NESTED_RULES] as object;
-      return [name, readFields(`${CALLER}: ${name}`, fields, rules)] as const;
+      return [name, checkFields(`${CALLER}: ${name}`, fields, rules)] as const;
     });
   return { ...options, ...Object.fromEntries(nested) };
 }
 
-function amounts(defaults: object): Record<string, LenientRule> {
+function checkWorkloads(workloads: WorkloadOptions): void {
+  const { nodes = {} } = checkFields(`${CALLER}: workloads`, workloads, WORKLOAD_RULES);
+  checkFields(`${CALLER}: workloads.nodes`, nodes, NODE_RULES);
+}
+
+function amounts(defaults: object): Record<string, Rule> {
   return Object.fromEntries(Object.keys(defaults).map((name) => [name, AMOUNT]));
 }

@@ -5,7 +5,6 @@ import {
   checkArgument,
   checkFields,
   FUNCTION,
-  isRecord,
   SIGNAL,
 } from '../../../base/arguments/check-fields';
 import { prepareRejections } from '../../../base/async/rejections';
@@ -24,6 +23,7 @@ import {
   EmbeddedMember,
   REMEDY,
   type EmbeddedOptions,
+  type ProposeOptions,
   type RaftMember,
 } from '../../../raft/embedded';
 import { memberIdOf } from '../../data-dir/data-directory';
@@ -162,12 +162,6 @@ function settingsOf(
   };
 }
 
-/** The `signal` option, if any. As in 0.3.0, the index from `map(node.propose)` is ignored. */
-function signalOf(extra: unknown): AbortSignal | undefined {
-  const signal = isRecord(extra) ? extra['signal'] : undefined;
-  return SIGNAL.accepts(signal) ? (signal as AbortSignal) : undefined;
-}
-
 /** Validates arguments, and releases the directory when the member ends. */
 function checkedMember(
   member: EmbeddedMember,
@@ -184,7 +178,11 @@ function checkedMember(
     await Promise.allSettled([member.stop(), released]);
   };
   return {
-    propose: (command, extra?: unknown) => member.propose(command, { signal: signalOf(extra) }),
+    propose: async (command, extra: ProposeOptions | number = {}) => {
+      // `commands.map(node.propose)` passes an index.
+      const given = typeof extra === 'number' ? {} : extra;
+      return member.propose(command, checkFields('propose', given, { signal: SIGNAL }));
+    },
     read: async (query) => {
       checkArgument('read', 'query', query, FUNCTION);
       return member.read(query);

@@ -20,6 +20,7 @@ t.test('bad options are rejected by name', (t) => {
     [{ dataDir: 7 }, /"dataDir" must be a non-empty string/],
     [{ endpoints, insecurePlaintext: 'true' }, /"insecurePlaintext" must be true or false/],
     [{ endpoints, key: '-----BEGIN PRIVATE KEY-----' }, /"key" must be the path .* content$/],
+    [{ endpoints, ca: '' }, /"ca" must be a non-empty string/],
     [{ endpoints, ca: Buffer.from('a') }, /"ca" must be the path/],
   ] as const;
   for (const [options, message] of cases) {
@@ -28,16 +29,8 @@ t.test('bad options are rejected by name', (t) => {
   t.end();
 });
 
-t.test('an empty TLS option counts as absent', (t) => {
-  const options = { endpoints: ['127.0.0.1:1'], insecurePlaintext: true, ca: '', cert: null };
-  t.doesNotThrow(() => connectStore(options as never).close());
-  t.end();
-});
-
-t.test('storeError rejects what is not a code, and ignores extra fields', (t) => {
+t.test('storeError rejects what is not a code', (t) => {
   t.match(storeError('STORE_TIMEOUT', 'late'), { retriable: true, outcome: 'unknown' });
   t.throws(() => storeError('TIMEOUT' as never, 'late'), /"code" must be a key of STORE_ERRORS/);
-  const options = { retriable: false, status: 503 };
-  t.equal(storeError('STORE_TIMEOUT', 'late', options as never).retriable, false);
   t.end();
 });

@@ -1,6 +1,11 @@
 /** A store client for programs: the real network and clock, wired from plain options. */
-import { BOOLEAN, isRecord, STRING } from '../../../base/arguments/check-fields';
-import { orFalsy, readExactFields, type LenientRule } from '../../../base/arguments/read-fields';
+import {
+  BOOLEAN,
+  checkFields,
+  isRecord,
+  STRING,
+  type Rule,
+} from '../../../base/arguments/check-fields';
 import { parseAddress, RealClock, systemRandom } from '../../../base/node';
 import { explainDenial } from '../../../base/node/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
@@ -37,19 +42,19 @@ export interface ConnectStoreOptions {
   readonly requestTimeoutMs?: number;
 }
 
-const OPTION_RULES: Record<keyof ConnectStoreOptions, LenientRule> = {
+const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
   dataDir: STRING,
   endpoints: {
     expected: 'a non-empty array of "host:port"',
     accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
   },
-  ca: orFalsy(STRING),
-  cert: orFalsy(STRING),
-  key: orFalsy(STRING),
-  peerName: orFalsy(STRING),
+  ca: STRING,
+  cert: STRING,
+  key: STRING,
+  peerName: STRING,
   user: STRING,
   password: STRING,
-  insecurePlaintext: orFalsy(BOOLEAN),
+  insecurePlaintext: BOOLEAN,
   requestTimeoutMs: {
     expected: 'a positive number',
     accepts: (value) => Number.isFinite(value) && Number(value) > 0,
@@ -87,7 +92,7 @@ function openAccess(...given: Parameters<typeof openStoreAccess>): StoreAccess {
 function readOptions(given: ConnectStoreOptions): ConnectStoreOptions {
   // First, because the other messages show the value, which may be a private key.
   if (isRecord(given)) rejectSecrets(given);
-  const options = readExactFields('connectStore', given, OPTION_RULES);
+  const options = checkFields('connectStore', given, OPTION_RULES);
   const { dataDir, endpoints, ca, cert, key } = options;
   if ((dataDir === undefined) === (endpoints === undefined)) {
     throw new TypeError('connectStore: pass either dataDir or endpoints');

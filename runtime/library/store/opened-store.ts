@@ -67,7 +67,8 @@ export class OpenedStore extends StoreClient {
   }
 
   /** Waits, without a time limit, until the cluster has a quorum and this member has caught up. */
-  async ready(options?: RequestOptions): Promise<void> {
+  async ready(options: RequestOptions = {}): Promise<void> {
+    checkFields('ready', options, { signal: SIGNAL });
     for (;;) {
       try {
         await this.currentRevision(options);
@@ -75,7 +76,7 @@ export class OpenedStore extends StoreClient {
       } catch (error) {
         if (this.#closing !== undefined || !isStoreError(error) || !error.retriable) throw error;
         // The reason may itself be retriable, as that of a lost lock is.
-        if (error === options?.signal?.reason) throw error;
+        if (error === options.signal?.reason) throw error;
       }
       await delay(this.#running.clock, RETRY_MS);
     }

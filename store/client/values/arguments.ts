@@ -1,17 +1,16 @@
-/** Checks the options of typed values. Every unknown option is a `TypeError`. */
+/** Checks the options of typed values. */
 import {
   BOOLEAN,
   checkFields,
   FUNCTION,
   isOptions,
-  SIGNAL,
   type Rule,
 } from '../../../base/arguments/check-fields';
 import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { overlapping } from '../../key-range';
 import type { KeyRange } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
-import { ID, INTEGER } from '../options';
+import { ID, INTEGER, REQUEST_RULES } from '../options';
 import { TEXT } from './format';
 import type { EntryQuery, ExpiryOptions, FollowOptions } from './contract';
 
@@ -35,8 +34,6 @@ export const VIEW_RULES = {
   },
   onInvalid: FUNCTION,
 } satisfies Record<string, Rule>;
-
-export const REQUEST_RULES = { signal: SIGNAL };
 
 export const TRANSACTION_RULES = {
   ...REQUEST_RULES,

@@ -13,13 +13,13 @@ import { isInRange } from '../../key-range';
 import type { KeyValue } from '../../kv';
 import { leaseIdOf, WEB_LOCKS_RANGE } from '../../lock';
 import { asBuffer } from '../buffers';
-import { STRICT_BYTES, toBytes } from '../keys';
+import { BYTES, toBytes } from '../keys';
 import type { SchemaIssue, ValueCodec, ValueEntry, ValuesOptions } from './contract';
 
 /** A key or a prefix. */
 export const TEXT: Rule = {
   expected: 'a well-formed string',
-  accepts: (value) => typeof value === 'string' && STRICT_BYTES.accepts(value),
+  accepts: (value) => typeof value === 'string' && BYTES.accepts(value),
 };
 
 /** The format of one view. */

@@ -4,7 +4,7 @@ import { prepareRejections } from '../../../base/async/rejections';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
 import type { Kv, Revision } from '../../kv';
-import type { RequestOptions } from '../options';
+import { REQUEST_RULES, type RequestOptions } from '../options';
 import { pagesOf } from '../pages';
 import {
   EXPIRY_RULES,
@@ -12,7 +12,6 @@ import {
   followedRange,
   queriedRange,
   QUERY_RULES,
-  REQUEST_RULES,
   SET_RULES,
   toExpiry,
   TRANSACTION_RULES,

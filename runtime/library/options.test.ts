@@ -1,0 +1,210 @@
+/** Every public function and method rejects an unknown option and a wrong type, without effect. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { reserveAddress } from '../../base/test-support/free-ports';
+import { explore, startCluster, startKeelson } from '../../testing';
+import {
+  createApiServer,
+  openMemoryStore,
+  ServiceAccountTokens,
+  standardPlugins,
+} from '../api-entry';
+import { createNetwork, startRaftNode } from '../raft-entry';
+import { connectStore, NO_ID, openStore, restoreStore, storeError } from '../store-entry';
+
+/** The name of one option, and a call that is valid apart from the options that it is given. */
+type Row = readonly [option: string, call: (options: never) => unknown];
+
+/** No option accepts a bigint. */
+const WRONG = 1n;
+
+async function checkRows(t: Test, rows: readonly Row[]): Promise<void> {
+  for (const [option, call] of rows) {
+    const attempt = async (options: object): Promise<void> => {
+      await call(options as never);
+    };
+    const typo = option + option.slice(-1);
+    const unknown = new RegExp(`unknown .*"${typo}".* Did you mean "${option}"\\?`);
+    await t.rejects(attempt({ [typo]: 1 }), { message: unknown }, `unknown in ${String(call)}`);
+    const wrong = { name: 'TypeError', message: new RegExp(`"${option}" must be`) };
+    await t.rejects(attempt({ [option]: WRONG }), wrong, `wrong in ${String(call)}`);
+  }
+}
+
+/** The options of a row, added to those that a call requires. */
+function beside(required: object, options: object): never {
+  return { ...required, ...options } as never;
+}
+
+t.test('keelson/store', async (t) => {
+  const root = t.testdir();
+  const durable = { directory: join(root, 'data') };
+  await using store = await openStore();
+  const election = store.election('election');
+  const leadership = await election.campaign('value');
+  const { leaseId } = leadership;
+  const view = store.values('/view/');
+  const range = { prefix: 'k' };
+  const put = { kind: 'put', key: 'k', value: 'v' } as const;
+  const member = { memberId: NO_ID, name: 'b', address: 'b:1' };
+  const work = (): number => 1;
+  const revision = await store.currentRevision();
+  await checkRows(t, [
+    ['logger', (o) => openStore(o)],
+    ['shared', (o) => openStore(beside(durable, o))],
+    ['shared', (o) => restoreStore('backup', beside(durable, o))],
+    ['bumpRevision', (o) => restoreStore('backup', durable, o)],
+    ['requestTimeoutMs', (o) => connectStore(beside({ dataDir: root }, o))],
+    ['details', (o) => storeError('STORE_TIMEOUT', 'late', o)],
+    ['signal', (o) => store.ready(o)],
+    ['signal', (o) => store.saveSnapshot(join(root, 'backup'), o)],
+    ['revision', (o) => store.get('k', o)],
+    ['prefix', (o) => store.list(o)],
+    ['limit', (o) => store.list(range, o)],
+    ['sortBy', (o) => store.list(range, { selection: o })],
+    ['pageSize', (o) => store.iterate(range, o)],
+    ['serializable', (o) => store.count(range, o)],
+    ['startRevision', (o) => store.watch(range, o)],
+    ['leaseId', (o) => store.put('k', 'v', o)],
+    ['withPrevious', (o) => store.delete(leadership.key, o)],
+    ['end', (o) => store.delete(beside({ start: '' }, o))],
+    ['leaseId', (o) => store.optimisticPut('k', 'v', 0, o)],
+    ['signal', (o) => store.optimisticDelete(leadership.key, revision, o)],
+    ['signal', (o) => store.txn({ success: [put] }, o)],
+    ['failure', (o) => store.txn(beside({ success: [put] }, o))],
+    ['operator', (o) => store.txn({ compare: [beside(leadership.fence, o)], success: [put] })],
+    ['ignoreLease', (o) => store.txn({ success: [beside(put, o)] })],
+    ['withPrevious', (o) => store.txn({ success: [beside({ kind: 'deleteRange', ...range }, o)] })],
+    ['countOnly', (o) => store.txn({ success: [put, beside({ kind: 'range', ...range }, o)] })],
+    ['signal', (o) => store.lease(60, o)],
+    ['leaseId', (o) => store.grantLease(60, o)],
+    ['signal', (o) => store.keepAliveLease(leaseId, o)],
+    ['signal', (o) => store.revokeLease(leaseId, o)],
+    ['withKeys', (o) => store.leaseTimeToLive(leaseId, o)],
+    ['withKeys', (o) => store.atLeader.leaseTimeToLive(leaseId, o)],
+    ['signal', (o) => store.leaseList(o)],
+    ['ttlSeconds', (o) => store.lock('lock', o)],
+    ['ttlSeconds', (o) => store.tryLock('lock', o)],
+    ['ttlSeconds', (o) => store.withLock('lock', work, o)],
+    ['mode', (o) => store.locks.request('lock', o, work)],
+    ['ttlSeconds', (o) => election.campaign('value', o)],
+    ['signal', (o) => election.leader(o)],
+    ['signal', (o) => election.observe(o)],
+    ['signal', (o) => leadership.proclaim('other', o)],
+    ['signal', (o) => store.compact(revision, o)],
+    ['signal', (o) => store.currentRevision(o)],
+    ['signal', (o) => store.status(o)],
+    ['signal', (o) => store.endpointStatus(undefined, o)],
+    ['signal', (o) => store.memberList(o)],
+    ['signal', (o) => store.memberListAt('b:1', undefined, o)],
+    ['address', (o) => store.memberAdd(beside(member, o))],
+    ['signal', (o) => store.memberAdd(member, o)],
+    ['signal', (o) => store.memberPromote(NO_ID, o)],
+    ['signal', (o) => store.memberMove(NO_ID, 'b:1', o)],
+    ['signal', (o) => store.memberRemove(NO_ID, o)],
+    ['signal', (o) => store.transferLeadership(undefined, o)],
+    ['codec', (o) => store.values('/view/', o)],
+    ['fence', (o) => store.transaction(work, o)],
+    ['keepTtl', (o) => store.transaction((tx) => tx.set(view, 'k', 1, o))],
+    ['signal', (o) => view.get('k', o)],
+    ['signal', (o) => view.getMany(['k'], o)],
+    ['ttlSeconds', (o) => view.set('k', 1, o)],
+    ['ttlSeconds', (o) => view.update('k', work, o)],
+    ['fence', (o) => view.delete('k', o)],
+    ['limit', (o) => view.list(o)],
+    ['reverse', (o) => view.iterate(o)],
+    ['startRevision', (o) => view.watch(o)],
+    ['prefix', (o) => view.live(o)],
+  ]);
+  t.equal(await store.currentRevision(), revision, 'nothing was written');
+  t.strictSame((await store.leaseList()).leaseIds, [leaseId]);
+  t.strictSame(readdirSync(root), []);
+});
+
+t.test('keelson/raft', async (t) => {
+  let applied = 0;
+  const options = {
+    id: 'a',
+    members: { a: await reserveAddress() },
+    directory: t.testdir(),
+    bootstrap: true,
+    apply: () => ++applied,
+    snapshot: () => applied,
+    restore: () => undefined,
+  };
+  await checkRows(t, [
+    ['profile', (o) => startRaftNode(beside(options, o))],
+    ['listen', (o) => createNetwork(o)],
+  ]);
+  t.strictSame(readdirSync(options.directory), []);
+  await using node = await startRaftNode(options);
+  await checkRows(t, [
+    ['signal', (o) => node.propose('command', o)],
+    ['learner', (o) => node.addMember('b', options.members.a, o)],
+  ]);
+  t.equal(await node.propose('command'), 1, 'it is the first command');
+  t.equal(node.status().members.length, 1);
+});
+
+t.test('keelson', async (t) => {
+  await using store = await openMemoryStore();
+  const { kv } = store;
+  await using api = createApiServer({ kv });
+  await checkRows(t, [
+    ['allowAnonymous', (o) => createApiServer(beside({ kv }, o))],
+    ['requestTimeoutMs', (o) => createApiServer({ kv, limits: o })],
+    ['listPageSize', (o) => createApiServer({ kv, cacheLimits: o })],
+    ['serving', (o) => createApiServer({ kv, authorities: o })],
+    ['faults', (o) => createApiServer({ kv, control: o })],
+    ['controllers', (o) => createApiServer({ kv, workloads: o })],
+    ['count', (o) => createApiServer({ kv, workloads: { nodes: o } })],
+    ['enableAdmissionPlugins', (o) => standardPlugins({} as never, o)],
+    ['issuer', (o) => new ServiceAccountTokens(o)],
+    ['port', (o) => api.listen(o)],
+  ]);
+  t.equal(await kv.currentRevision(), 1, 'nothing was written');
+});
+
+t.test('keelson/testing', async (t) => {
+  await using k = await startKeelson();
+  const target = { resource: 'configmaps', namespace: 'default', name: 'a' };
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } };
+  const stored = await k.apply(object);
+  const fault = await k.faults.add({ match: { resource: 'pods' }, action: 'hold' });
+  await checkRows(t, [
+    ['manifests', (o) => startKeelson(o)],
+    ['port', (o) => startKeelson({ webhooks: o })],
+    ['replicas', (o) => startCluster(o)],
+    ['scenario', (o) => explore(o)],
+    ['groups', (o) => k.addUser(beside({ name: 'dev' }, o))],
+    ['method', (o) => k.fetch('/api', o)],
+    ['force', (o) => k.apply({ ...object, data: { changed: 'yes' } }, o)],
+    ['namespace', (o) => k.get(beside(target, o))],
+    ['labelSelector', (o) => k.list(beside({ resource: 'pods' }, o))],
+    ['propagationPolicy', (o) => k.delete(target, o)],
+    ['namespace', (o) => k.waitFor(beside(target, o))],
+    ['timeoutMs', (o) => k.waitFor(target, undefined, o)],
+    ['user', (o) => k.requests(o)],
+    ['user', (o) => k.watches(o)],
+    ['workloads', (o) => k.findings(o)],
+    ['clusterWide', (o) => k.minimalRoles('dev', o)],
+    ['reveal', (o) => k.history(beside(target, o))],
+    ['match', (o) => k.faults.add(beside({ action: 'hold' }, o))],
+    ['timeoutMs', (o) => fault.held(o)],
+    ['timeoutMs', (o) => fault.waitUntilFired(1, o)],
+  ]);
+  t.strictSame(await k.get(target), stored);
+  t.equal((await k.faults.list()).length, 1);
+});
+
+t.test('the handle of a cluster, and Pod rules', async (t) => {
+  await using cluster = await startCluster({ replicas: 1, workloads: true, enableFaults: true });
+  await checkRows(t, [
+    ['timeoutMs', (o) => cluster.leader(o)],
+    ['timeoutMs', (o) => cluster.restart('replica-1', o)],
+    ['groups', (o) => cluster.addUser(beside({ name: 'dev' }, o))],
+    ['match', (o) => cluster.pods.add(beside({ action: 'crash' }, o))],
+  ]);
+  t.strictSame(await cluster.pods.list(), []);
+});
