@@ -31,8 +31,6 @@ export interface ApiServerLimits {
   readonly watchTimeoutMsMin: number;
   /** Operations of one JSON patch (K52). */
   readonly jsonPatchOperationsMax: number;
-  /** @deprecated Has no effect: as in Kubernetes, a patch is retried until it times out. */
-  readonly patchAttemptsMax: number;
   /** How many random suffixes `generateName` tries (K42). */
   readonly generateNameAttemptsMax: number;
   /** Objects read at a time by deletecollection (K49). */
@@ -66,7 +64,6 @@ export const DEFAULT_API_SERVER_LIMITS: ApiServerLimits = {
   watchTimeoutMsMin: 1_800_000,
   jsonPatchOperationsMax: 10_000,
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- part of the released interface
-  patchAttemptsMax: 5,
   generateNameAttemptsMax: 8,
   deleteCollectionPageSize: 10_000,
   warningBytesMax: 4096,

@@ -48,10 +48,6 @@ export const RAFT_ERRORS = {
   RAFT_LOG_VERSION: { retriable: false, outcome: 'none' },
   /** A write or sync of the log failed; the process must end (R61). */
   RAFT_LOG_WRITE_FAILED: { retriable: false, outcome: 'unknown' },
-  /** The first frame of a peer names another cluster, member or log (N2). */
-  RAFT_HELLO_REFUSED: { retriable: false, outcome: 'none' },
-  /** A frame of a peer cannot be decoded or breaks a limit; its link closes (R93). */
-  RAFT_FRAME_INVALID: { retriable: false, outcome: 'none' },
 } as const satisfies Record<string, { readonly retriable: boolean; readonly outcome: Outcome }>;
 
 /** A code of the table. */

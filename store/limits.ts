@@ -26,8 +26,6 @@ export const STORE_LIMITS = {
   watchQueueBatchesMax: 128,
   /** With more than this waiting for admission, busy clients' writes are rejected. */
   queuedWriteBytesMax: 256 * 1024 * 1024,
-  /** @deprecated It has no effect: writes are admitted by their size and the measured delay. */
-  commitApplyGapMax: 5_000,
 } as const;
 
 /** The limits that a member may set: etcd's `--max-request-bytes` and `--max-txn-ops`. */

@@ -41,7 +41,7 @@ interface Row {
   readonly refusal: RegExp;
 }
 
-const ROWS: Readonly<Record<Exclude<keyof typeof STORE_LIMITS, 'commitApplyGapMax'>, Row>> = {
+const ROWS: Readonly<Record<keyof typeof STORE_LIMITS, Row>> = {
   operationsPerTxnMax: {
     use: (kv, count) => said(kv.txn(nested(count))),
     refusal: /more than 128 operations, nested ones included: got 129$/,
