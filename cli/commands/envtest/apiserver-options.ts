@@ -6,7 +6,6 @@ import type { ApiServerLimits } from '../../../apiserver/limits';
 import { flagName } from '../../../base/arguments/settings';
 import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
-import { externalAuthModule } from '../../../runtime/apiserver/check-options';
 import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
 import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
 import { EXTERNAL_AUTH_SETTINGS } from '../../../runtime/external-auth-settings';
@@ -146,37 +145,6 @@ function externalAuthOf(flags: GoFlags): ExternalAuthOptions {
     return [name, Number(parseDuration(text)?.nanos) / 1e6];
   });
   return defined(Object.fromEntries(entries) as ExternalAuthOptions);
-}
-
-/**
- * Drops a way to authenticate whose flags are unusable, with a warning. Releases up to 0.5.0
- * ignored these flags, so a suite that sets them wrongly must still start. Its users get 401.
- */
-export function withUsableLogins<Options extends ApiServerStandInOptions>(
-  options: Options,
-  warn: Warn,
-): Options {
-  const without = (from: Options, names: RegExp): Options =>
-    Object.fromEntries(Object.entries(from).filter(([name]) => !names.test(name))) as Options;
-  const methods = [
-    ['--oidc-*', /^oidc/, /^(authentication|authorization)/],
-    [
-      '--authentication-token-webhook-*',
-      /^authenticationToken/,
-      /^(oidc|authorization|authenticationConfig)/,
-    ],
-  ] as const;
-  return methods.reduce((usable, [flags, own, others]) => {
-    try {
-      const alone = without(usable, others);
-      externalAuthModule(alone)?.checkExternalAuth(alone);
-      return usable;
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      warn(`${flags} without effect: ${error.message}`);
-      return without(usable, own);
-    }
-  }, options);
 }
 
 function auditOf(flags: GoFlags): ApiFileOptions {

@@ -13,7 +13,7 @@ export async function runApiServer(args: readonly string[], own: EnvtestFlags): 
     () => `Kubernetes v${kubernetesVersion}.0+keelson`,
   );
   if (flags === undefined) return;
-  const { honouredGates, logOptionsOf, standInOptionsOf, withUsableLogins } =
+  const { honouredGates, logOptionsOf, standInOptionsOf } =
     require('./apiserver-options') as typeof import('./apiserver-options');
   const { startApiServerStandIn } =
     require('../../../testing/envtest/start-apiserver') as typeof import('../../../testing/envtest/start-apiserver');
@@ -21,8 +21,7 @@ export async function runApiServer(args: readonly string[], own: EnvtestFlags): 
   // Workloads need garbage collection, service accounts and the rest.
   const controllers = own.workloads !== undefined;
   const featureGates = { ...own.featureGates, ...honouredGates(flags, kubernetesVersion, warn) };
-  const given = withUsableLogins(standInOptionsOf(flags, warn), warn);
-  const options = { ...given, controllers, ...own, featureGates };
+  const options = { ...standInOptionsOf(flags, warn), controllers, ...own, featureGates };
   await runService(
     options.name,
     logOptionsOf(flags),

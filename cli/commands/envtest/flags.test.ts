@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { isLongRun } from '../../../base/test-support/run-size';
-import { honouredGates, standInOptionsOf, withUsableLogins } from './apiserver-options';
+import { checkApiFiles } from '../../../runtime/apiserver/check-options';
+import { honouredGates, standInOptionsOf } from './apiserver-options';
 import { APISERVER_FLAGS } from './flags/apiserver-flags';
 import { ETCD_FLAGS } from './flags/etcd-flags';
 import { helpText, typeOfFlag } from '../../flags/go/flag-table';
@@ -99,16 +100,11 @@ t.test('the flags of bootstrap tokens and the Node authorizer say that they are 
   t.end();
 });
 
-t.test('login flags that releases ignored are a warning if they are unusable', (t) => {
-  const warnings: string[] = [];
-  const usable = (line: string) => withUsableLogins(optionsOf(line), (text) => warnings.push(text));
+t.test('an unusable login flag is an error that names it', (t) => {
   const oidc = '--oidc-issuer-url=https://id.test --oidc-client-id=a';
-  t.strictSame(usable(`${oidc} --oidc-ca-file=absent`), optionsOf(''));
-  t.strictSame(
-    usable(`${oidc} --authentication-token-webhook-config-file=absent`),
-    optionsOf(oidc),
-  );
-  t.match(warnings, [/^--oidc-\* without effect: .*ENOENT/, /^--authentication-token-.*ENOENT/]);
+  const check = (line: string) => () => checkApiFiles(optionsOf(line));
+  t.throws(check(`${oidc} --oidc-ca-file=absent`), /absent.*ENOENT/);
+  t.throws(check('--authentication-token-webhook-config-file=absent'), /absent.*ENOENT/);
   t.end();
 });
 
