@@ -37,8 +37,6 @@ const SECTIONS = [CLIENT, PEER, DISCOVERY, 'clienttlsinfo', 'peertlsinfo'];
 const RESTRICTING_GO_FIELD = /tlsinfo\.(allowedcn|allowedhostname|ciphersuites|servername)$/;
 /** The settings that identify a member and its data, and that YAML might read as numbers. */
 const IDENTIFYING = ['name', 'data-dir', 'initial-cluster-token'];
-/** Durations for which any value is accepted, since 0.6.0 ignored them. */
-const THRESHOLD = /^(experimental-)?warning-.*-duration$/;
 
 const FLAG_OF_TLS_KEY: ReadonlyMap<string, string> = new Map<string, string>([
   ...TLS_KEYS.map(([key, client]) => [`${CLIENT}.${key}`, client] as const),
@@ -150,13 +148,13 @@ function itemsOf(name: string, item: string): readonly string[] {
 function textOf(key: string, name: string, value: unknown): string {
   const type = typeOfFlag(MEMBER_FLAGS, name);
   // Go decodes a duration from a number of nanoseconds.
-  const unit = type === 'duration' || THRESHOLD.test(name) ? 'ns' : '';
+  const unit = type === 'duration' ? 'ns' : '';
   if (typeof value === 'number' || typeof value === 'bigint') return `${value}${unit}`;
   if (typeof value === 'string') return value;
   // YAML reads `off` and `n` as false.
   if (typeof value === 'boolean' && type === 'bool') return String(value);
   // Releases of etcd that lack a setting accept any value for it.
-  if (Object.hasOwn(MEMBER_FLAGS.ignored, name) || THRESHOLD.test(name))
-    return JSON.stringify(value);
+  if (Object.hasOwn(MEMBER_FLAGS.ignored, name)) return JSON.stringify(value);
+  if (type === 'duration') throw new Error(`${key} must be a duration, such as 100ms.`);
   throw new Error(`${key} must be a text or a number: put its value in quotes.`);
 }

@@ -15,7 +15,6 @@ import type { GivenSettings } from './sources';
 import { tlsWarnings, unusedTlsFlags } from './tls-options';
 import { choiceOf, positive } from './values';
 
-const THRESHOLDS = ['warning-apply-duration', 'warning-unary-request-duration'];
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
 const REVISIONS_KEPT_MAX = 1e15 - 1;
@@ -48,11 +47,10 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const ports = portsOf(flags);
   const { limits, warnings } = limitsOf(flags);
   const auth = loginOf(flags);
-  const [applyMs, requestMs] = THRESHOLDS.map((name) => thresholdMs(flags, name));
   // As in etcd, zero is a threshold for the first, and selects the default for the second.
   const slowThresholds = {
-    applyMs: Number.isNaN(applyMs) ? undefined : applyMs,
-    requestMs: requestMs || undefined,
+    applyMs: thresholdMs(flags, 'warning-apply-duration'),
+    requestMs: thresholdMs(flags, 'warning-unary-request-duration') || undefined,
   };
   const options: EtcdMemberOptions = {
     bootstrap: {
@@ -83,9 +81,6 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
 function* surprisesOf(flags: GoFlags, isFromFile: boolean): Generator<string> {
   if (flags.bool('enable-v2') === true || flags.text('experimental-enable-v2v3') !== undefined) {
     yield 'keelson has no v2 API: requests to /v2 fail, so clients must use v3';
-  }
-  for (const name of THRESHOLDS.filter((each) => Number.isNaN(thresholdMs(flags, each)))) {
-    yield `--${spellingOf(flags, name)} is not a duration such as 100ms: using the default`;
   }
   const retention = flags.text('auto-compaction-retention');
   if (isFromFile && retention !== '0' && !flags.has('auto-compaction-mode')) {
@@ -192,7 +187,7 @@ function retentionTextOf(flags: GoFlags): string {
   return String(Math.min(Number(nanos), REVISIONS_KEPT_MAX));
 }
 
-/** Undefined if it is not set. NaN for a malformed value, with which 0.6.0 started. */
+/** Undefined if it is not set. */
 function thresholdMs(flags: GoFlags, name: string): number | undefined {
   const text = flags.text(spellingOf(flags, name));
   return text === undefined ? undefined : Math.max(0, Number(parseDurationNanos(text)) / 1e6);

@@ -342,20 +342,20 @@ t.test('the manual names every setting that is honoured or rejected', (t) => {
   t.end();
 });
 
-t.test('a malformed threshold, which 0.6.0 ignored, gives the default and a warning', (t) => {
-  const check = (line: string, applyMs: number | undefined, warned: number): void => {
-    const { options, warnings } = translate(line);
-    t.strictSame(
-      [options.tuning.slowThresholds?.applyMs, warnings.length],
-      [applyMs, warned],
-      line,
-    );
-  };
-  check('--experimental-warning-apply-duration=2s', 2_000, 0);
-  check('--warning-apply-duration=', undefined, 0);
-  check('--warning-apply-duration=0', 0, 0);
-  check('--warning-apply-duration=200', undefined, 1);
-  check(`--config-file=${fileWith('warning-apply-duration: 200000000')}`, 200, 0);
-  check(`--config-file=${fileWith('warning-apply-duration: false')}`, undefined, 1);
+t.test('a threshold for slow requests must be a duration, as in etcd', (t) => {
+  const applyMs = (line: string) => translate(line).options.tuning.slowThresholds?.applyMs;
+  const inFile = (value: string) => `--config-file=${fileWith(`warning-apply-duration: ${value}`)}`;
+  t.equal(applyMs('--experimental-warning-apply-duration=2s'), 2_000);
+  t.equal(applyMs('--warning-apply-duration=0'), 0);
+  t.equal(applyMs(inFile('200000000')), 200);
+  t.equal(applyMs(inFile('2s')), 2_000);
+  for (const name of ['warning-apply-duration', 'warning-unary-request-duration']) {
+    for (const flag of [`--${name}`, `--experimental-${name}`]) {
+      t.throws(() => translate(`${flag}=200`), { message: `"${flag}" flag: expected duration` });
+      t.throws(() => translate(`${flag}=`), /expected duration/);
+    }
+  }
+  t.throws(() => translate(inFile('false')), /warning-apply-duration must be a duration, such as/);
+  t.throws(() => translate(inFile('soon')), /"soon" for warning-apply-duration: expected duration/);
   t.end();
 });
