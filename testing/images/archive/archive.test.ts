@@ -20,7 +20,7 @@ function setUp(t: Test) {
   };
   const loadLayers = async (...layers: Entries[]) =>
     (await load(savedEntries({ name: 'a:1', layers })))[0]!;
-  const cached = () => fs.readdirSync(join(cwd, 'keelson/images-1'));
+  const cached = () => fs.readdirSync(join(cwd, 'keelson/images-2'));
   return { cwd, options, load, loadLayers, cached };
 }
 

@@ -29,11 +29,6 @@ export interface LoadedImage extends Pick<ListedImage, 'id' | 'digests' | 'confi
 type Unpacked = Pick<LoadedImage, 'id' | 'config' | 'root'>;
 
 const OWNERS = '../owners.json';
-const SPARSE_STAND_IN = /\/GNUSparseFile\.\d+\//;
-/** Marks an image that really has such names, because a program in its build misread a tar file. */
-const OWN_STAND_INS = '../own-stand-ins';
-/** Marks a list of owners that has the file capabilities, which releases before 0.7.0 left out. */
-const WITH_CAPABILITIES = '../with-capabilities';
 /** Each build of an operator is a new image. Beyond the latest, only those in use stay. */
 const KEPT_IMAGES = 20;
 const UNUSED_MS_MAX = 24 * 3600_000;
@@ -132,7 +127,7 @@ export function readOwners(image: Pick<LoadedImage, 'root'>): readonly Ownership
 }
 
 function cacheOf({ env = process.env }: CallerOptions): string {
-  return resolve(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'keelson/images-1');
+  return resolve(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'keelson/images-2');
 }
 
 function scratchIn(cache: string): string {
@@ -192,10 +187,7 @@ async function unpackImage(
     });
     if (found !== digest) throw new Error(`the layer ${path} does not match its digest`);
   }
-  const owners = tree.finish();
-  fs.writeFileSync(join(scratch, hex, 'root', OWNERS), JSON.stringify(owners));
-  if (owners.some(({ path }) => SPARSE_STAND_IN.test(path)))
-    fs.writeFileSync(join(scratch, hex, 'root', OWN_STAND_INS), '');
+  fs.writeFileSync(join(scratch, hex, 'root', OWNERS), JSON.stringify(tree.finish()));
   try {
     if (fs.existsSync(join(cache, hex)) && !isWhole(root)) {
       fs.renameSync(join(cache, hex), join(scratch, `damaged-${hex}`));
@@ -204,27 +196,19 @@ async function unpackImage(
   } catch (error) {
     // Another process may have been faster.
     if (!markUsed(root)) throw error;
-    // If that was an older release, its containers may be using the files, so they stay.
-    fs.renameSync(join(scratch, hex, 'root', OWNERS), join(root, OWNERS));
   }
-  fs.writeFileSync(join(root, WITH_CAPABILITIES), '');
   return root;
 }
 
 function isUsable(root: string): boolean {
-  return markUsed(root) && fs.existsSync(join(root, WITH_CAPABILITIES)) && isWhole(root);
+  return markUsed(root) && isWhole(root);
 }
 
-/**
- * Whether a cached image is intact. A power cut may empty its unsynced files, a cleaner may remove
- * some, and release 0.5.0 has left sparse files under the names that stand in for them in a layer.
- */
+/** A power cut may empty the unsynced files of a cached image, and a cleaner may remove some. */
 function isWhole(root: string): boolean {
-  const isMisread = (path: string): boolean =>
-    SPARSE_STAND_IN.test(path) && !fs.existsSync(join(root, OWN_STAND_INS));
   try {
     return readOwners({ root }).every(
-      ({ path, size }) => !isMisread(path) && fs.statSync(root + path).size >= (size ?? 0),
+      ({ path, size }) => fs.statSync(root + path).size >= (size ?? 0),
     );
   } catch {
     return false;

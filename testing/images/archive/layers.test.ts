@@ -111,34 +111,6 @@ void t.test('unnamed parents count as files, and an absurd time is 1970', async 
   await t.rejects(small.add(join(cwd, 'layer')), /more than 2 files/);
 });
 
-void t.test('a cached image with a misread sparse file is unpacked again', async (t) => {
-  const { load } = setUp(t);
-  const entries = savedEntries({ layers: [{ f: 'F' }] });
-  const { root } = await load(entries);
-  fs.mkdirSync(join(root, 'GNUSparseFile.7'));
-  fs.renameSync(join(root, 'f'), join(root, 'GNUSparseFile.7/f'));
-  fs.writeFileSync(join(root, '../owners.json'), '[{"path":"/GNUSparseFile.7/f","size":1}]');
-  t.same(fs.readdirSync((await load(entries)).root), ['f']);
-});
-
-void t.test("an older release's cached image gets a new list, and keeps its files", async (t) => {
-  const { load } = setUp(t);
-  const entries = savedEntries({ layers: [{ f: 'F' }] });
-  const { root } = await load(entries);
-  const { ino } = fs.statSync(root);
-  fs.rmSync(join(root, '../with-capabilities'));
-  fs.writeFileSync(join(root, '../owners.json'), '[]');
-  t.equal(fs.statSync((await load(entries)).root).ino, ino);
-  t.match(fs.readFileSync(join(root, '../owners.json'), 'utf8'), '"/f"');
-});
-
-void t.test('an image that really has such a name stays in place for its containers', async (t) => {
-  const { load } = setUp(t);
-  const entries = savedEntries({ layers: [{ 'GNUSparseFile.0/f': 'F' }] });
-  const { ino } = fs.statSync((await load(entries)).root);
-  t.equal(fs.statSync((await load(entries)).root).ino, ino);
-});
-
 void t.test("each of GNU tar's formats keeps holes, long names and times", { skip }, async (t) => {
   const { cwd, unpack, sh } = setUp(t);
   const long = `${'d'.repeat(97)}/é\n${'n'.repeat(150)}`;

@@ -37,7 +37,7 @@ function pullerOf(tool: string, variables = {}, clock: Clock = new RealClock()) 
   const own = { KEELSON_PULL_TOOL: tool, XDG_CACHE_HOME: cache, ...variables };
   const env = { ...process.env, ...(!skip && registry.login), ...own };
   const puller = new Puller(choosePullTool(env, describeCaller({ env })), { env }, clock);
-  const cached = () => fs.readdirSync(join(cache, 'keelson/images-1'));
+  const cached = () => fs.readdirSync(join(cache, 'keelson/images-2'));
   return { puller, cached, pull: (image: string) => puller.pull(image, NEVER) };
 }
 
