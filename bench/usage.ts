@@ -1,4 +1,5 @@
 /** The help of `npm run bench`. */
+import { LAST_RELEASE } from '../cluster-test/upgrade/release';
 import { CATCH_UP_PARTS } from './catch-up/scenarios';
 import { CHORES_PARTS } from './chores/parts';
 import { ETCD_PARTS } from './etcd/etcd';
@@ -100,7 +101,7 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   operators  the envtest stand-ins beside kube-apiserver on one etcd without fsync
           (both from PATH); parts: ${Object.keys(OPERATOR_PARTS).join(', ')}
   library  keelson/store from its tarball beside @deno/kv, better-sqlite3 and lmdb, which npm
-          installs into a temporary folder; other builds must be 0.6.0 or later
+          installs into a temporary folder
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
   kind    the stand-in for kind: a cluster's start, a Pod's start, and memory per Pod
   workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
@@ -113,8 +114,8 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages"
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
-  --beside BUILD  also measure a release from 0.4.0 on, a later git revision, or the folder of
-                a built checkout
+  --beside BUILD  also measure the last release (${LAST_RELEASE}), a later git revision, or the
+                folder of a built checkout
   --rounds N    how often each build is measured (default 5)
   --in-flight N  requests at a time (default 1; with more, the counts vary with the batches)
   --functions   list the calls of each function, and count nothing else

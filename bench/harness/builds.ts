@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
-import { ALL_RELEASES, commitFolder, releasedCommand } from '../../cluster-test/upgrade/release';
+import { commitFolder, LAST_RELEASE, releasedCommand } from '../../cluster-test/upgrade/release';
 import { nameOn, type Runtime } from './comparison';
 
 /** A build of keelson, and the path of its `keelson` command. */
@@ -40,15 +40,17 @@ export function sidesOf(
 }
 
 /**
- * Finds releases, folders of built checkouts, and git revisions. Releases and revisions are built
- * on first use. Prints the first name that is none of these, and then returns undefined.
+ * Finds the last release and git revisions, which are built on first use, and folders of built
+ * checkouts. Prints the first name that is none of these, and then returns undefined.
  */
 export function findBuilds(names: readonly string[]): readonly Build[] | undefined {
   const builds: Build[] = [];
   for (const name of names) {
     const command = findCommand(name);
     if (command === undefined) {
-      console.error(`Invalid --beside ${name}: not a release, a git revision or a built checkout`);
+      console.error(
+        `Invalid --beside ${name}: not ${LAST_RELEASE}, a git revision or a built checkout`,
+      );
       return undefined;
     }
     builds.push({ name, command });
@@ -57,8 +59,7 @@ export function findBuilds(names: readonly string[]): readonly Build[] | undefin
 }
 
 function findCommand(name: string): string | undefined {
-  const release = ALL_RELEASES.find((each) => each === name);
-  if (release !== undefined) return releasedCommand(release);
+  if (name === LAST_RELEASE) return releasedCommand(LAST_RELEASE);
   if (existsSync(resolve(name, COMMAND))) return resolve(name, COMMAND);
   const args = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`];
   const { status, stdout } = spawnSync('git', args, { cwd: packageRoot(), encoding: 'utf8' });

@@ -21,11 +21,6 @@ const finders = new Map<string, FileFinder>();
 function fileFinder(path: string): FileFinder {
   if (!path.endsWith('bin/main.js') || !existsSync(path)) return () => undefined;
   const source = readFileSync(path, 'utf8');
-  if (!existsSync(`${path}.map`)) {
-    // Up to 0.6.0, a comment names each source file.
-    const starts = [...source.matchAll(/^\/\/ (\S+\.[cm]?[jt]s)$/gm)];
-    return (offset) => starts.findLast(({ index }) => index < offset)?.[1];
-  }
   const map = new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')) as SourceMapPayload);
   const lineStarts = [...source.matchAll(/^/gm)].map(({ index }) => index);
   return (offset) => {

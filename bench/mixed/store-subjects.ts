@@ -103,7 +103,7 @@ export const wholeReads: PrepareReads = async (urls) => {
     const { total } = await storeUsage(access, { prefix: groupPrefix(long.group) });
     expectCount('versions', total.keys + total.historyVersions, long.keys * long.versions);
   };
-  // etcd has no such call, and keelson since 0.7.0.
+  // etcd has no such call.
   const hasDu = await storeUsage(access, { prefix: 'none' }).then(Boolean, () => false);
   return {
     reads: {
