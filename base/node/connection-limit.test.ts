@@ -42,7 +42,11 @@ t.test('a shared port serves some peers, and no clients', async (t) => {
   const address = await listen(t, { security: PLAIN, connections: limitOf() });
   const member = { security: PLAIN, connections: limitOf() };
   t.equal(await dial({ security: PLAIN }, address, 'kv'), 'too many connections');
-  t.equal(await dial({ security: PLAIN }, address, 'raft'), 'served', 'as from 0.5.0');
+  t.equal(
+    await dial({ security: PLAIN }, address, 'raft'),
+    'served',
+    'a peer without a limit of its own',
+  );
   t.equal(await dial(member, address, 'kv'), 'served', 'a forwarded call');
   t.equal(await dial(member, address, 'raft'), 'too many connections');
 });

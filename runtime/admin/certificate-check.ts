@@ -144,7 +144,6 @@ async function askProcess(
       signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
     });
     const body = Buffer.from(await response.readBody(RESPONSE_BYTES_MAX)).toString();
-    if (response.status === 404) throw new CommandError('runs an older keelson: upgrade it');
     if (response.status !== 200) throw new CommandError(`responded with ${response.status}`);
     const loaded = JSON.parse(body) as LoadedFiles;
     if (loaded.files.length > 0) return loaded;

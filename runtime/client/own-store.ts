@@ -9,8 +9,8 @@ const OTHER_STORE = 'it is another store, which knows this member by another log
 const UNPROVEN = "it does not show this member's log ID, so it may be another store";
 
 /**
- * `logMark` is that of the member; one of an older release records none. A replica that `mustProve`
- * has to show the mark. Any other may be an older release, or new to the cluster.
+ * `logMark` is that of the member, if it has recorded one yet. A replica that `mustProve` has to
+ * show the mark. Any other may be new to the cluster.
  */
 export function ownStoreCheck(
   logMark: string | undefined,

@@ -71,7 +71,10 @@ export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): 
   }
 }
 
-/** Whether a member responds from another directory. 0.1.0 has no identity lock to show that. */
+/**
+ * Whether a member responds from another directory. The identity lock does not show one that runs
+ * without a supervisor, and does not hold between Node.js 20 and later versions.
+ */
 async function runsElsewhere(
   paths: DataPaths,
   { clusterId, members }: ClusterFile,

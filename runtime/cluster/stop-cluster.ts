@@ -34,8 +34,8 @@ export async function stopCluster(dataDir: string, killAfterMs = Infinity): Prom
     await delay(clock, SETTLE_MS);
     if ((await holderOf(paths.root)) !== holder) return stopCluster(dataDir, killAfterMs);
     throw new CommandError(
-      `Cannot stop the cluster in ${paths.root} (${holder}): it belongs to another container, ` +
-        'another user or keelson 0.1.0. Send it SIGTERM where it runs.',
+      `Cannot stop the cluster in ${paths.root} (${holder}): it belongs to another container ` +
+        'or another user. Send it SIGTERM where it runs.',
     );
   }
   signal(pid, 'SIGTERM');

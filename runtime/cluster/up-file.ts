@@ -9,8 +9,8 @@ import type { SupervisedProcess } from './supervisor/supervisor';
 
 /** The contents of `up.json`. */
 export interface UpFile {
-  /** The supervisor; 0.1.0 did not record it. */
-  readonly pid?: number;
+  /** The supervisor. */
+  readonly pid: number;
   readonly kubeconfig: string;
   readonly processes: readonly SupervisedProcess[];
   /** The front port, with several API servers. */

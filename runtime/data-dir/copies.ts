@@ -63,7 +63,6 @@ export async function foreignReplicaAt(
 async function mayBeOwn(paths: DataPaths, cluster: ClusterFile, member: string): Promise<boolean> {
   const hasSameInode = cluster.inode === statSync(paths.root).ino;
   const hasSamePath = cluster.directory === realpathSync(paths.root);
-  // This file is also all that shows a replica of 0.1.0 on another Node.js.
   if (hasSamePath ? !hasSameInode : existsSync(join(member, 'lock'))) return true;
   return mayBeHeld(member);
 }

@@ -71,7 +71,7 @@ t.test('a twin behind the advertised URLs gets no request and no password', asyn
   t.notMatch(sent(), 'the-password');
   t.match(await keelson('status', flags[0]!), { stdout: /it is another store/ });
 
-  // A member of an older release records no mark, and can only be found by its cluster ID.
+  // A member that has recorded no mark can only be found by its cluster ID.
   const path = join(root, 'own/keelson/peer-access.json');
   writeFileSync(
     path,

@@ -118,7 +118,7 @@ export class ControlClient {
     const { message } = (isJson ? JSON.parse(body) : {}) as { message?: string };
     const fallback =
       statusCode === 404
-        ? 'does not serve /keelson/v1/: it is not keelson, or is an older version'
+        ? 'does not serve /keelson/v1/: it is not keelson'
         : `responded with ${statusCode}: ${body.trim()}`;
     throw new ControlError(statusCode, message ?? `${this.#target.url} ${fallback}`);
   }

@@ -6,7 +6,7 @@ import { findControlTarget, type TargetOptions } from './target';
 
 const TIMEOUT_MS = 2_000;
 
-/** Resolves with none if there is no API server to ask, or one of an older release. */
+/** Resolves with none if there is no API server to ask. */
 export async function undecodableObjects(
   options: TargetOptions,
 ): Promise<readonly DecodeFailure[]> {

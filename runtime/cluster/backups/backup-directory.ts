@@ -19,7 +19,7 @@ export interface BackupDirectoryOptions {
   /** Part of each file name. No other running supervisor has the same one. */
   readonly owner: string;
   readonly clusterId: string;
-  /** The logs of the running cluster. Undefined if a member of 0.7.0 or older responds. */
+  /** The logs of the running cluster. Undefined while the responding member is being rebuilt. */
   readonly logs: () => Promise<LogMarks | undefined>;
   /** Writes a snapshot of the store to a file. An error from `onProgress` must end it. */
   readonly download: (path: string, onProgress: OnProgress) => Promise<unknown>;

@@ -8,7 +8,7 @@ import { BACKUP_STATUS_PATH, type BackupStatus } from './status';
 const TIMEOUT_MS = 2_000;
 const BODY_BYTES_MAX = 1024 * 1024;
 
-/** Undefined if the replica has no scheduled backups, is an older version, or does not respond. */
+/** Undefined if the replica has no scheduled backups, or does not respond. */
 export async function fetchBackupStatus(
   address: string,
   { tls }: StoreAccess,

@@ -69,7 +69,7 @@ export function etcdIdentityOf(flags: BootstrapFlags): EtcdIdentity {
   return { clusterId, memberId: memberIdOf(clusterId, name), name, members, ...etcdPaths(flags) };
 }
 
-/** `founders` are sorted by name. All releases must agree. */
+/** `founders` are sorted by name. The result is stored, so it must never change. */
 export function clusterIdOf(
   token: string,
   founders: readonly { readonly name: string; readonly address: string }[],
@@ -118,7 +118,7 @@ function parseInitialCluster(text: string): ReadonlyMap<string, readonly PortUrl
   return cluster;
 }
 
-/** Chooses the one address that a member has in the first member table. All releases must agree. */
+/** Chooses a member's one address in the first member table. All founders must choose alike. */
 function peerAddressOf(urls: readonly PortUrl[]): string {
   return urls.map(({ address }) => address).reduce((a, b) => (a < b ? a : b));
 }

@@ -2,7 +2,7 @@
  * The deadlines of a sole member's leases, in a file that each start leaves to the next:
  *
  *   TERM BOOT_ID
- *   uptime:ORIGIN             0.6.0 writes no such line, and takes it for a lease to forget
+ *   uptime:ORIGIN             absent from a file of 0.6.0
  *   LEASE UPTIME_MS WALL_MS   a deadline
  *   LEASE                     forgets one
  *
