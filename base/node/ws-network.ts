@@ -30,6 +30,7 @@ import type {
 } from '../ports/network';
 import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
 import { isLoopback } from './address';
+import { checkAlternativeNames } from './alternative-names';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
 import { onDialFailure } from './handshake-failure';
@@ -270,8 +271,10 @@ export class WsNetwork implements Network {
             .map((der) => new X509Certificate(der)),
         );
         if (reason !== undefined) return new Error(reason);
-        const subject = { ...shown.subject, CN: '' };
-        return checkServerIdentity(host, rules?.ignoresCommonName ? { ...shown, subject } : shown);
+        return (rules?.ignoresCommonName ? checkAlternativeNames : checkServerIdentity)(
+          host,
+          shown,
+        );
       },
     };
   }

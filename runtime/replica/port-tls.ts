@@ -98,8 +98,7 @@ function rulesOf(side: Side, tls: PortTls, checkChain: ChainCheck, clock: Clock)
     minVersion,
     ciphers: ciphersOf(tls),
     isServerUnverified: tls.selfSignedDays !== undefined,
-    // With other settings, released members have accepted a host in the common name.
-    ignoresCommonName: tls.dialWith !== undefined || (ca === undefined && isMutual(side, tls)),
+    ignoresCommonName: true,
     needsWholeChain: revoked !== undefined,
     beforeCheck: revoked && (() => revoked.refresh(clock)),
     checkCertificate: (certificate, issuers) =>

@@ -177,6 +177,7 @@ t.test('certificates are checked against the names of the members', async (t) =>
   const peers = [
     [await issue('member'), /^ok /],
     [await issue('member', { ipAddresses: ['10.0.0.9'] }), /^fail .*ALTNAME/],
+    [await issue('127.0.0.1', { ipAddresses: [] }), /^fail .*common name.*reissue .* IP:127.0.0.1/],
     [await issueOther('member'), /^fail .*UNABLE_TO_VERIFY/],
     [await issue('stranger'), /^fail .*"stranger" is not allowed/],
   ] as const;

@@ -159,12 +159,16 @@ t.test('members dial with a separate certificate, and reload it', needsOpenssl, 
 t.test('a common name does not stand for a dialled host', needsOpenssl, async (t) => {
   const ca = newRoot();
   const named = pki.issue(ca, { name: 'localhost' });
-  const files = { ...filesOf('peer-', named, ca), ...filesOf('peer-client-', named) };
+  const files = filesOf('peer-', named, ca);
   const other = (await startOne(t, files)).peerUrl.replace('127.0.0.1', 'localhost');
   const [flags] = await planCluster(directory, 1);
   const cluster = `${flags!['initial-cluster']},m1=${other}`;
   const member = await startFromFlags(t, { ...flags, ...files, 'initial-cluster': cluster });
-  await t.resolves(member.logged(/handshake with a peer failed .*(DNS name|altnames)/));
+  await t.resolves(
+    member.logged(
+      /handshake with a peer failed .*only as its common name.*reissue it .* DNS:localhost/,
+    ),
+  );
 });
 
 t.test("peers without a CA file use the system's", needsOpenssl, async (t) => {

@@ -3,6 +3,7 @@ import type { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
+import { checkAlternativeNames } from '../../../base/node/alternative-names';
 import type { Clock } from '../../../base/ports/clock';
 import { loadOnce } from '../../pki/certificate-reloader';
 import { RevocationFile } from '../../pki/revocation-file';
@@ -71,6 +72,7 @@ export async function* checkPeerCertificates(
       ciphers,
       minVersion,
       rejectUnauthorized: false,
+      checkServerIdentity: checkAlternativeNames,
     }).on('error', () => undefined);
     try {
       await once(socket, 'secureConnect', { signal: AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS) });
