@@ -296,10 +296,10 @@ t.test('up.json is replaced whole and removed at the end', (t) => {
   const paths = temporaryPaths(t);
   const file = new UpFileWriter(paths.up);
   const etcd = { endpoints: 'a:1', ca: '/a', cert: '/b', key: '/c' };
-  file.write({ kubeconfig: '/k', processes: [], etcd });
+  file.write({ pid: 6, kubeconfig: '/k', processes: [], etcd });
   const process = { name: 'replica-1', role: 'replica', pid: 7, addresses: ['a:1'] } as const;
-  file.write({ kubeconfig: '/k', processes: [process], etcd });
-  const written = { kubeconfig: '/k', processes: [process], etcd };
+  file.write({ pid: 6, kubeconfig: '/k', processes: [process], etcd });
+  const written = { pid: 6, kubeconfig: '/k', processes: [process], etcd };
   t.same(JSON.parse(readFileSync(paths.up, 'utf8')), written);
   file.remove();
   t.throws(() => readFileSync(paths.up));
