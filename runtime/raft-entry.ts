@@ -10,11 +10,7 @@ export type {
   RaftMemberStatus,
   RaftStateMachine,
 } from '../raft/embedded';
-export type {
-  IndexedRaftNodeOptions,
-  RaftLogger,
-  StartRaftNodeOptions,
-} from './library/raft/options';
+export type { RaftLogger, StartRaftNodeOptions } from './library/raft/options';
 export { startRaftNode } from './library/raft/start-raft-node';
 
 export type { Cancel, Clock } from '../base/ports/clock';

@@ -33,7 +33,6 @@ const agreement = mutantsOf('agreement', 'R96', DIVERGENCE);
 const gate = mutantsOf('agreement-gate', 'R96', DIVERGENCE);
 const survey = mutantsOf('state-survey', 'R49', CODEC);
 const codec = mutantsOf('state-codec', 'R49', CODEC);
-const sharing = (module: string) => mutantsOf(module, 'R97', test('raft/embedded/initial-sharing'));
 
 /** `--only=embedded` selects them. */
 export const EMBEDDED_MUTANTS: readonly Mutant[] = [
@@ -109,11 +108,6 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     ` || report.from > start`,
     ``,
   ),
-  mutantsOf('agreement', 'R96', test('raft/embedded/agreement'))(
-    'a member of 0.3.0 counts for both sides of a dispute',
-    `this.dispute() === undefined ? this.#applied : 0`,
-    `this.#applied`,
-  ),
   mutantsOf('leader-changes', 'R96', DIVERGENCE)(
     'a learner is promoted before it agrees',
     `!(await reachesOwnState(parts, memberId))`,
@@ -144,43 +138,18 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
     `      this.#failure = describeThrown(cause);`,
     `      this.#failure = describeThrown(cause);\n      this.#durable = { ...this.#durable, meta: { ...this.#durable.meta, index: 40 } };`,
   ),
-  mutantsOf('snapshot-keeper', 'R49', SNAPSHOTS)(
-    'format 2 is sent to a member that holds the format',
-    `format === 2 &&`,
-    `false &&`,
-  ),
   survey(
     'a shared reference is saved as JSON',
     `this.#exceedJson(() => 'a shared reference');`,
     ``,
   ),
-  codec('a shared reference is lost while the format is held', `!sharing.isConstant`, `false`),
+  codec('a shared reference behind a proxy is lost', `hasSharing(state) ?`, `false ?`),
   survey('negative zero is saved as JSON', ` || Object.is(value, -0)`, ``),
   codec('an object gains a prototype', `Object.setPrototypeOf(each, null);`, `void each;`),
   codec(
     'a typed array is a view on the snapshot',
     `new CopyingDeserializer(`,
     `new DefaultDeserializer(`,
-  ),
-  sharing('sharing-comparison')(
-    'shared references are no longer compared once the values were equal',
-    ` && report.objects === own.objects`,
-    ``,
-  ),
-  sharing('sharing-comparison')(
-    'states without shared references are compared',
-    `if (!this.#owner.table().sharedPart) return;`,
-    ``,
-  ),
-  sharing('state-digest')(
-    'the order of items is ignored where shared references are compared',
-    `parts.join()`,
-    `parts.sort().join()`,
-  ),
-  sharing('program-machine')(
-    'shared references in an old snapshot are overlooked',
-    `formatOf(snapshot.state) === 2`,
-    `false`,
   ),
   verdict(
     'a sole founder serves before its peers can dial it',
@@ -194,6 +163,18 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
   verdict('a rejection is forgotten', `if (saved !== undefined) throw`, `if (saved === '') throw`),
   verdict('one stale peer stops a member', `Math.max(1, voters / 2)`, `0`),
   verdict('a caller of another cluster is ignored', `network.foreignCaller !== undefined`, `false`),
+  {
+    name: 'members are accepted without bootstrap or join',
+    rule: 'R66',
+    patches: [
+      {
+        file: 'runtime/library/raft/options.ts',
+        old: `bootstrap !== undefined ||`,
+        new: `true ||`,
+      },
+    ],
+    killers: [test('runtime/library/lost-directory')],
+  },
   {
     name: 'an empty directory founds a cluster without bootstrap',
     rule: 'R66',

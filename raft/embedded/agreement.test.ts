@@ -9,14 +9,13 @@ const B = 'b' as MemberId;
 const C = 'c' as MemberId;
 
 /** Member a of three, which has applied 10 entries and thrown at 5. */
-function setUp(silent: readonly MemberId[] = []) {
+function setUp() {
   const sent: OutcomeReport[] = [];
   const agreement = new Agreement({
     memberId: A,
     incarnation: 1,
     voters: () => [A, B, C],
     members: () => [A, B, C],
-    isSilent: (id) => silent.includes(id),
     send: (each) => sent.push(each),
   });
   agreement.reset(10, { since: 0, throws: [5] });
@@ -48,14 +47,6 @@ t.test('what a peer reported is void once it restarts or installs a snapshot', (
   t.equal(agreement.dispute()?.index, 5);
   agreement.receive(B, report({ epoch: '2.2' }));
   t.strictSame([agreement.agreedIndex(), agreement.dispute()], [10, undefined]);
-  t.end();
-});
-
-t.test('a member of 0.3.0 is assumed to agree, but decides no dispute', (t) => {
-  const { agreement } = setUp([C]);
-  t.equal(agreement.agreedIndex(), 10);
-  agreement.receive(B, report({ throws: [] }));
-  t.strictSame([agreement.agreedIndex(), agreement.dispute()?.isLost], [4, false]);
   t.end();
 });
 

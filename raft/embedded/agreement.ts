@@ -24,8 +24,6 @@ export interface AgreementOptions {
   readonly voters: () => readonly MemberId[];
   /** All members, learners included. */
   readonly members: () => Iterable<string>;
-  /** Whether a peer is known to run 0.3.0, which reports nothing. */
-  readonly isSilent: (id: MemberId) => boolean;
   readonly send: (report: OutcomeReport, to: MemberId) => void;
 }
 
@@ -102,9 +100,9 @@ export class Agreement {
 
   /** Reports to all members. */
   report({ wantsReply }: { readonly wantsReply: boolean }): void {
-    const { memberId, members, isSilent } = this.#options;
+    const { memberId, members } = this.#options;
     for (const id of members() as Iterable<MemberId>) {
-      if (id !== memberId && !isSilent(id)) this.#send(id, wantsReply);
+      if (id !== memberId) this.#send(id, wantsReply);
     }
   }
 
@@ -127,9 +125,7 @@ export class Agreement {
 
   /** A majority has the same outcomes up to this index. It falls when a peer restarts. */
   agreedIndex(): number {
-    // A member of 0.3.0 is assumed to agree, or an upgrade would stop the cluster. Not during a
-    // dispute, in which both sides would count it.
-    let agreed = this.#count(this.dispute() === undefined ? this.#applied : 0);
+    let agreed = this.#majorityIndex();
     // This member may reach only the leader, or know only voters that have been removed since.
     for (const { matched, report } of this.#peers.values()) {
       agreed = Math.max(agreed, Math.min(matched, report.agreed));
@@ -139,7 +135,7 @@ export class Agreement {
 
   /** Whether a peer has applied the entries up to `index`, with the same outcomes. */
   hasMatched(id: MemberId, index: number): boolean {
-    return this.#options.isSilent(id) || (this.#peers.get(id)?.matched ?? 0) >= index;
+    return (this.#peers.get(id)?.matched ?? 0) >= index;
   }
 
   /** A dispute that this member has lost, or else any that is open. */
@@ -169,13 +165,12 @@ export class Agreement {
     return Math.min(...peers.map((peer) => (peer?.differs === true ? peer.matched + 1 : Infinity)));
   }
 
-  /** The highest index that a majority matches, if silent voters match up to `silentIndex`. */
-  #count(silentIndex: number): number {
-    const { memberId, voters, isSilent } = this.#options;
-    const indexes = voters().map((id) => {
-      if (id === memberId) return this.#applied;
-      return isSilent(id) ? silentIndex : (this.#peers.get(id)?.matched ?? 0);
-    });
+  /** The highest index up to which a majority of the voters has reported this member's outcomes. */
+  #majorityIndex(): number {
+    const { memberId, voters } = this.#options;
+    const indexes = voters().map((id) =>
+      id === memberId ? this.#applied : (this.#peers.get(id)?.matched ?? 0),
+    );
     return indexes.sort((x, y) => y - x)[Math.floor(indexes.length / 2)] ?? 0;
   }
 
@@ -209,7 +204,7 @@ export class Agreement {
         upTo: firstOmitted === undefined ? this.#applied : firstOmitted - 1,
         throws,
         matched: peer?.matched ?? 0,
-        agreed: this.#count(0),
+        agreed: this.#majorityIndex(),
         wantsReply,
       },
       to,

@@ -7,9 +7,10 @@
 export interface RaftStateMachine<Command = unknown, Result = unknown, State = unknown> {
   /**
    * Applies a committed command. It runs on every member in the same order, and again after a
-   * restart for the commands since the last snapshot, so it must be deterministic.
+   * restart for the commands since the last snapshot, so it must be deterministic. `index`
+   * is that of the command's log entry. It is the same on every member, and rises with gaps.
    */
-  readonly apply: (command: Command) => Result;
+  readonly apply: (command: Command, index: number) => Result;
   /**
    * Returns the whole state, as plain data: it may have a `Map` or a shared reference, but no
    * instance of a class. It is serialized at once, so it need not be a copy.
@@ -39,14 +40,10 @@ export interface RaftMemberStatus {
   readonly appliedIndex: number;
   /** The index of the snapshot on disk. */
   readonly snapshotIndex: number;
-  /** The format of that snapshot. keelson 0.3.0 opens only format 1. */
+  /** The format of that snapshot: 1 for JSON or one byte array, and 2 for V8's serialization. */
   readonly snapshotFormat: 1 | 2;
   /** Why the last snapshot failed; undefined if it succeeded. The log grows meanwhile. */
   readonly snapshotError: string | undefined;
-  /** The members with other values, if any. Only a shared reference starts a comparison. */
-  readonly stateDiffersFrom?: readonly string[];
-  /** Whether this member was started with `holdFormat`. */
-  readonly holdFormat: boolean;
   /** Empty while this member waits to be added. */
   readonly members: readonly MemberStatus[];
 }

@@ -115,8 +115,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   status(): RaftMemberStatus {
-    const { node, machine, comparison } = this.#parts;
-    const differing = comparison.differing();
+    const { node, machine } = this.#parts;
     const { term, isLeader, leaderId } = node.leadership();
     return {
       id: this.#options.name,
@@ -127,8 +126,6 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       snapshotIndex: machine.durableAppliedIndex(),
       snapshotFormat: machine.snapshots.durable.format,
       snapshotError: machine.snapshots.failure,
-      ...(differing.length > 0 && { stateDiffersFrom: differing }),
-      holdFormat: this.#options.holdFormat,
       members: this.#members(),
     };
   }
@@ -217,8 +214,8 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   async #close(): Promise<void> {
-    const { node, machine, proposals, reads, changes, peers, gate, comparison } = this.#parts;
-    for (const part of [peers, changes, proposals, reads, gate, comparison]) part.stop();
+    const { node, machine, proposals, reads, changes, peers, gate } = this.#parts;
+    for (const part of [peers, changes, proposals, reads, gate]) part.stop();
     machine.snapshots.stop();
     this.#abort.abort();
     try {

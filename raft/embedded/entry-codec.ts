@@ -7,14 +7,13 @@
 import { concatBytes } from '../../base/encoding/bytes';
 import { hexIdFromBytes, hexIdToBytes } from '../../base/encoding/hex-id';
 import { varintLength, VarintReader, writeVarint } from '../../base/encoding/varint';
-import { RAFT_LIMITS } from '../limits';
 import { decodeFencedProposal, encodeFencedProposal } from '../service';
 
 /** A command of the program, or a record for the member table. Stored by position. */
 const KINDS = ['command', 'logId'] as const;
 
-/** The largest encoded value that fits into an entry with its header. */
-export const VALUE_BYTES_MAX: number = RAFT_LIMITS.oldEntryBytesMax - 64;
+/** The largest encoded value. With its header, an entry has at most 2 MiB. */
+export const VALUE_BYTES_MAX: number = 2 * 1024 * 1024 - 64;
 
 /** The content of a normal entry. */
 export interface ProposalEntry {

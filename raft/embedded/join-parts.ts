@@ -27,10 +27,13 @@ import { configuredMembers, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { isOutcomeReport } from './outcomes';
 import type { ProgramMachine } from './program-machine';
-import { isDigestReport } from './sharing-comparison';
 import { submit } from './submit';
 import { decodeValue, encodeValue } from './value-codec';
-import { ownVersion, SCHEMA } from './versions';
+
+/** The format of entries. It differs from the store's, so that the two never talk. */
+const SCHEMA = 1001;
+/** Tells peers that this member reports its outcomes (R96), and takes snapshots of format 2. */
+const SCHEMA_MAX = 1003;
 
 /** What a running member holds. */
 export interface Parts extends StateParts {
@@ -64,7 +67,6 @@ export function joinParts(
     kind === 'stopped' ? stoppedError(message) : raftError(CODES[kind], explain(message));
   const state: StateParts = joinState(options, opened, {
     transport: () => transport,
-    isLeader: () => node.leadership().isLeader,
     proposals: () => proposals,
     onApplied: (index) => {
       reads.applied(index);
@@ -122,7 +124,7 @@ export function joinParts(
 
 /** Dispatches a peer's message. A malformed one is dropped (R93), and its sender times out. */
 function route(
-  { agreement, gate, comparison, changes }: StateParts & Pick<Parts, 'changes'>,
+  { agreement, gate, changes }: StateParts & Pick<Parts, 'changes'>,
   from: MemberId,
   data: Uint8Array,
 ): void {
@@ -135,8 +137,6 @@ function route(
   if (isOutcomeReport(message)) {
     agreement.receive(from, message);
     gate.update();
-  } else if (isDigestReport(message)) {
-    comparison.receive(from, message);
   } else {
     changes.receive(from, message);
   }
@@ -168,7 +168,7 @@ function createTransport(
     isRemovedMember: (id) => machine.table.removed.has(id),
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
-    storeSchemaMax: ownVersion(options),
+    storeSchemaMax: SCHEMA_MAX,
     snapshotStream: options.snapshotStream ?? {},
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,

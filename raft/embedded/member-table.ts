@@ -13,26 +13,21 @@ import {
 export interface FoundedTable extends MemberTable {
   /** The sorted names of the first voters. */
   readonly founders: readonly string[];
-  /**
-   * Describes a shared reference of which some members may have copies (R97). Empty if none is
-   * known, and absent from the snapshots of 0.3.0 and 0.4.0.
-   */
-  readonly sharedPart?: string | undefined;
 }
 
-/** The table as JSON. */
+/** The table as JSON. Snapshots up to 0.9.0 also have a `sharedPart`, which is ignored. */
 export interface StoredTable {
   readonly members: readonly MemberRecord[];
   readonly removed: readonly string[];
   readonly founders: readonly string[];
-  readonly sharedPart?: string | undefined;
 }
 
-/** The value of an entry of kind `logId`. Every first leader writes one. */
+/**
+ * The value of an entry of kind `logId`. Every first leader writes one. Entries up to 0.9.0 may
+ * also have a `sharedPart`, which is ignored.
+ */
 export interface LogIdEntry extends LogIdRecord {
   readonly founders: readonly string[];
-  /** Asks the members to compare their states here. A new kind would stop older releases. */
-  readonly sharedPart?: string | undefined;
 }
 
 /** The table of a new cluster; without founders, that of a member that waits for a snapshot. */
@@ -42,15 +37,15 @@ export function foundingTable(founders: readonly PeerAddress[]): StoredTable {
 }
 
 /** Converts the table to its form in a snapshot. */
-export function storeTable({ members, removed, founders, sharedPart }: FoundedTable): StoredTable {
-  return { members: [...members.values()], removed: [...removed.keys()], founders, sharedPart };
+export function storeTable({ members, removed, founders }: FoundedTable): StoredTable {
+  return { members: [...members.values()], removed: [...removed.keys()], founders };
 }
 
 /** Rebuilds the table from a snapshot, which does not keep the names of removed members. */
-export function loadTable({ members, removed, founders, sharedPart }: StoredTable): FoundedTable {
+export function loadTable({ members, removed, founders }: StoredTable): FoundedTable {
   const byId = new Map(members.map((member) => [member.memberId, member]));
   const gone = new Map(removed.map((memberId) => [memberId, { memberId, name: memberId }]));
-  return { members: byId, removed: gone, founders, sharedPart };
+  return { members: byId, removed: gone, founders };
 }
 
 /**
@@ -58,7 +53,7 @@ export function loadTable({ members, removed, founders, sharedPart }: StoredTabl
  * the two would count different quorums.
  */
 export function afterLogId(table: FoundedTable, entry: LogIdEntry): FoundedTable {
-  const { founders, sharedPart = table.sharedPart } = entry;
+  const { founders } = entry;
   if (founders.join() !== table.founders.join()) {
     throw raftError(
       'RAFT_CONFIG_INVALID',
@@ -67,5 +62,5 @@ export function afterLogId(table: FoundedTable, entry: LogIdEntry): FoundedTable
         'with "join: true", a new id and a new directory',
     );
   }
-  return afterContact(sharedPart === table.sharedPart ? table : { ...table, sharedPart }, entry);
+  return afterContact(table, entry);
 }

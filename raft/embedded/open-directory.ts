@@ -10,7 +10,6 @@ import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
 import { openWal, type Wal } from '../wal';
 import { openOrHealWal } from '../wal/heal';
-import { sharedPartOf } from './json-like';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';
 import {
@@ -20,8 +19,6 @@ import {
   type StoredSnapshot,
 } from './snapshot-file';
 import { encodeState } from './state-codec';
-import { encodeJson, isJsonLike } from './value-codec';
-import { HELD_BY_OPTION } from './versions';
 
 const WAL_DIRECTORY = 'wal';
 const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
@@ -86,20 +83,8 @@ function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
   const table = foundingTable(isJoining ? [] : configuredMembers(options));
   const confState = simpleConfState(table.founders.map(idOf));
   const meta = { index: 0 as Index, term: 0 as Term, confState };
-  const initial = options.machine.snapshot();
-  const state = firstState(initial, options);
-  const sharedPart = isJoining ? '' : sharedPartOf(initial);
-  return { clusterId, name, meta, isInstalled: false, table: { ...table, sharedPart }, state };
-}
-
-/** Encodes the initial state. A joining member's may be inexact, since it gets the leader's. */
-function firstState(state: unknown, { holdFormat, isJoining }: EmbeddedOptions): Uint8Array {
-  try {
-    return encodeState(state, holdFormat ? HELD_BY_OPTION : undefined);
-  } catch (error) {
-    if (!isJoining || !isJsonLike(state)) throw error;
-    return encodeJson(state);
-  }
+  const state = encodeState(options.machine.snapshot());
+  return { clusterId, name, meta, isInstalled: false, table, state };
 }
 
 function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined): Promise<Wal> {

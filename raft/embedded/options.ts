@@ -20,16 +20,10 @@ export interface EmbeddedOptions {
   readonly isJoining: boolean;
   /** Rejects an empty directory. */
   readonly mustExist?: boolean;
-  readonly machine: Omit<RaftStateMachine, 'apply'> & {
-    apply(command: unknown, index?: number): unknown;
-  };
-  /** Whether `apply` gets the index of the entry. */
-  readonly passIndex: boolean;
+  readonly machine: RaftStateMachine;
   readonly settings: RaftSettings;
   readonly requestTimeoutMs: number;
   readonly snapshotEveryEntries: number;
-  /** Write and accept only snapshots that 0.3.0 can open. */
-  readonly holdFormat: boolean;
   /** Default: that of `raft/limits`. */
   readonly walSegmentBytes?: number;
   /** Default: that of `DEFAULT_LOG_RETENTION`. */

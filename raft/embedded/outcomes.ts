@@ -6,7 +6,7 @@ import { isRecord } from '../../base/arguments/check-fields';
 
 /** What a member knows of its own outcomes. It is saved with each snapshot. */
 export interface Outcomes {
-  /** Outcomes up to this index are unknown: they are too old, or from a snapshot of 0.3.0. */
+  /** Outcomes up to this index are unknown: they are too old, or the snapshot had none. */
   readonly since: number;
   /** The later indexes at which `apply` threw, ascending. */
   readonly throws: readonly number[];

@@ -5,7 +5,6 @@
  * to that file (R40). Results and snapshots leave through the agreement gate (R96).
  */
 import { types } from 'node:util';
-import { assert } from '../../base/assert';
 import { describeThrown } from '../../base/thrown';
 import {
   decodeConfChange,
@@ -13,7 +12,6 @@ import {
   type ConfState,
   type Entry,
   type Index,
-  type MemberId,
   type SnapshotMeta,
 } from '../core';
 import { raftError, type RaftError } from '../errors';
@@ -24,7 +22,6 @@ import type { WalIdentity } from '../wal';
 import type { Agreement } from './agreement';
 import type { AgreementGate } from './agreement-gate';
 import { decodeEntry, type ProposalEntry } from './entry-codec';
-import { sharedPartOf } from './json-like';
 import {
   afterLogId,
   loadTable,
@@ -36,8 +33,7 @@ import type { EmbeddedOptions } from './options';
 import { lastOutcomes } from './outcomes';
 import type { StoredSnapshot } from './snapshot-file';
 import { SnapshotKeeper } from './snapshot-keeper';
-import { decodeState, encodeState, formatOf } from './state-codec';
-import type { SharingComparison } from './sharing-comparison';
+import { decodeState, encodeState } from './state-codec';
 import { decodeValue } from './value-codec';
 
 /**
@@ -51,13 +47,9 @@ export interface MachineOwner {
   readonly identity: WalIdentity;
   readonly agreement: Agreement;
   readonly gate: AgreementGate;
-  readonly comparison: SharingComparison;
   readonly proposals: () => ProposalTracker<unknown>;
   /** The applied index has risen, and the member table may have changed. */
   readonly onApplied: (index: number) => void;
-  /** Why snapshots must stay in format 1; undefined if they need not. */
-  readonly formatHeldBy: () => string | undefined;
-  readonly takesFormat2: (id: MemberId) => boolean;
 }
 
 /** Applies entries to the program's state and to the member table. */
@@ -74,23 +66,14 @@ export class ProgramMachine implements StateMachine {
     this.#options = options;
     this.#owner = owner;
     this.#applied = snapshot.meta;
-    const state = decodeState(snapshot.state);
-    this.#table = tableOf(snapshot, state);
-    if (snapshot.meta.index === 0 && this.#table.sharedPart) {
-      options.logger.warn(
-        'the initial state has a shared reference, which 0.3.0 copies and later releases keep',
-        { part: this.#table.sharedPart },
-      );
-    }
+    this.#table = loadTable(snapshot.table);
     this.snapshots = new SnapshotKeeper(options, snapshot, {
       capture: () => this.#capture(),
       whenAgreed: (query, deadlineMs) => owner.gate.whenAgreed(query, deadlineMs),
       disputedIndex: () => owner.agreement.disputedIndex(),
       onSaved: ({ outcomes }) => owner.agreement.forgetUpTo(outcomes?.since ?? 0),
-      takesFormat2: owner.takesFormat2,
-      isFormatHeld: () => owner.formatHeldBy() !== undefined,
     });
-    this.#restore(snapshot, state);
+    this.#restore(snapshot, decodeState(snapshot.state));
   }
 
   get table(): FoundedTable {
@@ -131,9 +114,8 @@ export class ProgramMachine implements StateMachine {
     this.snapshots.applied(entries);
   }
 
-  snapshot(to?: MemberId): Promise<StateSnapshot> {
-    assert(to !== undefined, 'the driver names the receiver');
-    return this.snapshots.open(to);
+  snapshot(): Promise<StateSnapshot> {
+    return this.snapshots.open();
   }
 
   receive(_id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {
@@ -146,11 +128,9 @@ export class ProgramMachine implements StateMachine {
     // First, so that a state which this Node.js cannot read does not replace the file.
     const state = decodeState(snapshot.state);
     await this.snapshots.install(snapshot);
-    const table = tableOf(snapshot, state);
     this.#restore(snapshot, state);
     this.#applied = meta;
-    this.#table = table;
-    this.#owner.comparison.reset();
+    this.#table = loadTable(snapshot.table);
     gate.discardResults();
     gate.update();
     proposals().installed(meta.term);
@@ -175,9 +155,7 @@ export class ProgramMachine implements StateMachine {
     if (fence !== term) {
       waiting?.fencedOut(counter, fence);
     } else if (proposal.kind === 'logId') {
-      const record = decodeValue(proposal.value) as LogIdEntry;
-      this.#table = afterLogId(this.#table, record);
-      if (record.sharedPart !== undefined) this.#owner.comparison.compareAt(index);
+      this.#table = afterLogId(this.#table, decodeValue(proposal.value) as LogIdEntry);
       waiting?.resolve(counter, undefined);
     } else {
       const outcome = this.#applyCommand(decodeValue(proposal.value), index);
@@ -187,11 +165,10 @@ export class ProgramMachine implements StateMachine {
 
   /** Calls the program's `apply`. A throw is no failure if it happens on every member. */
   #applyCommand(command: unknown, index: number): PromiseSettledResult<unknown> {
-    const { machine, logger, passIndex } = this.#options;
+    const { machine, logger } = this.#options;
     let value: unknown;
     try {
-      // A program of 0.3.0 may have a second parameter of its own, such as `isDryRun`.
-      value = passIndex ? machine.apply(command, index) : machine.apply(command);
+      value = machine.apply(command, index);
     } catch (reason) {
       this.#owner.agreement.threw(index);
       logger.warn('apply threw', { index, error: describeThrown(reason) });
@@ -243,7 +220,7 @@ export class ProgramMachine implements StateMachine {
       isInstalled: false,
       table: storeTable(this.#table),
       outcomes: lastOutcomes(this.#owner.agreement.outcomes, kept),
-      state: encodeState(machine.snapshot(), this.#owner.formatHeldBy(), this.#warnOfLoss),
+      state: encodeState(machine.snapshot(), this.#warnOfLoss),
     };
   }
 
@@ -252,13 +229,6 @@ export class ProgramMachine implements StateMachine {
     this.#hasWarnedOfLoss = true;
     this.#options.logger.warn('a snapshot keeps only the JSON values of the state', { reason });
   };
-}
-
-/** A snapshot's member table. For an older release, shared parts are looked for in the state. */
-function tableOf(snapshot: StoredSnapshot, state: unknown): FoundedTable {
-  const sharedPart =
-    snapshot.table.sharedPart ?? (formatOf(snapshot.state) === 2 ? sharedPartOf(state) : '');
-  return loadTable({ ...snapshot.table, sharedPart });
 }
 
 function applyFailed(cause: unknown): RaftError {

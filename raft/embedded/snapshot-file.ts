@@ -13,7 +13,7 @@ import type { DiskFile } from '../../base/ports/disk';
 import type { SnapshotMeta } from '../core';
 import type { StoredTable } from './member-table';
 import type { Outcomes } from './outcomes';
-import { formatOf, type StateFormat } from './state-codec';
+import { formatOf } from './state-codec';
 
 /** Relative to the member's directory. */
 export const SNAPSHOT_FILE = 'snapshot';
@@ -31,7 +31,7 @@ export interface StoredSnapshot {
   /** Whether it came from the leader, so that the WAL may still lack its mark (R44). */
   readonly isInstalled: boolean;
   readonly table: StoredTable;
-  /** Absent from the first snapshot, and from those of 0.3.0, which ignores it. */
+  /** Absent from the first snapshot, and from those that 0.3.0 wrote. */
   readonly outcomes?: Outcomes | undefined;
   readonly state: Uint8Array;
 }
@@ -61,7 +61,6 @@ export function decodeSnapshotFile(bytes: Uint8Array): StoredSnapshot | undefine
 export interface SnapshotReader {
   /** Not verified until `next` has reached the end. */
   readonly fields: Omit<StoredSnapshot, 'state'>;
-  readonly format: StateFormat;
   /** The next piece of the state; undefined at its end. Rejects there if the file is corrupt. */
   readonly next: (bytesMax: number) => Promise<Uint8Array | undefined>;
 }
@@ -75,7 +74,6 @@ export async function readSnapshotFile(file: DiskFile): Promise<SnapshotReader> 
   let crc = crc32(header, crc32(prefix.subarray(LENGTH_AT)));
   return {
     fields: JSON.parse(fromUtf8(header)) as SnapshotReader['fields'],
-    format: formatOf(await file.readAt(offset, 1)),
     next: async (bytesMax) => {
       const piece = await file.readAt(offset, bytesMax);
       offset += piece.length;

@@ -13,7 +13,7 @@ import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import { delay } from '../../base/ports/clock';
 import { describeThrown, describeWithCauses } from '../../base/thrown';
-import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../core';
+import type { Entry, Index, SnapshotMeta, Term } from '../core';
 import { raftError } from '../errors';
 import type { SnapshotSink, StateSnapshot } from '../transport';
 import type { StoredTable } from './member-table';
@@ -36,7 +36,7 @@ const SNAPSHOT_EVERY_BYTES = 16 * 1024 * 1024;
 
 const NO_SPACE_RETRY_MS = 1_000;
 
-/** The header of a transfer. 0.3.0 sends only the table, and ignores the rest. */
+/** The header of a transfer. */
 type TransferHeader = StoredTable & { readonly outcomes?: Outcomes | undefined };
 
 /** The snapshot on disk. */
@@ -55,8 +55,6 @@ export interface SnapshotOwner {
   /** The lowest index at which a voter is known to have another outcome, or Infinity. */
   readonly disputedIndex: () => number;
   readonly onSaved: (snapshot: StoredSnapshot) => void;
-  readonly takesFormat2: (id: MemberId) => boolean;
-  readonly isFormatHeld: () => boolean;
 }
 
 /** Writes, sends and receives snapshots. */
@@ -122,8 +120,8 @@ export class SnapshotKeeper {
     }
   }
 
-  /** The file, for a transfer to the member `to`. */
-  async open(to: MemberId): Promise<StateSnapshot> {
+  /** The file, for a transfer. */
+  async open(): Promise<StateSnapshot> {
     await this.#hearFromPeers();
     const { disk, random } = this.#options;
     const { file, meta, bytes } = await this.#inTurn(async () => ({
@@ -136,15 +134,10 @@ export class SnapshotKeeper {
       reading = Promise.allSettled([reading]).then(() => Promise.allSettled([file.close()]));
     };
     try {
-      const { fields, format, next } = await readSnapshotFile(file).catch(this.#rewrite);
+      const { fields, next } = await readSnapshotFile(file).catch(this.#rewrite);
       // The receiver acts on the position before the checksum is known.
       if (JSON.stringify(fields.meta) !== JSON.stringify(meta)) this.#rewrite('another position');
       if (this.#owner.disputedIndex() <= meta.index) throw new Error('its state is disputed');
-      if (format === 2 && !this.#owner.takesFormat2(to)) {
-        // It was written before that peer connected. The state may fit format 1 as well.
-        if (this.#owner.isFormatHeld() && this.#failure === undefined) this.#saveInBackground();
-        throw new Error('it has format 2, and the peer runs 0.3.0 or has "holdFormat"');
-      }
       const header: TransferHeader = { ...fields.table, outcomes: fields.outcomes };
       return {
         id: randomHexId(random),

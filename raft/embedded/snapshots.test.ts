@@ -1,4 +1,4 @@
-/** When a member's snapshot is taken, sent, held back or given up. */
+/** When a member's snapshot is taken, sent or given up. */
 import t from 'tap';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
@@ -113,37 +113,24 @@ t.test('a snapshot that cannot be written does not end the member', async (t) =>
   t.equal(await cluster.run(cluster.at('a').snapshot()), cluster.at('a').status().appliedIndex);
 });
 
-t.test('format 2 is written only if it is needed, and no member holds the format', async (t) => {
+t.test('format 2 is written only while it is needed, and reaches a new member', async (t) => {
   let state: unknown = [];
-  const free = { machine: { snapshot: () => state, restore: () => undefined } };
-  const held = { ...free, holdFormat: true };
-  const cluster = await Cluster.start('hold', { a: free, b: held });
-  await cluster.run(cluster.at('b').snapshot());
-  state = { users: new Map() };
-  await t.rejects(cluster.run(cluster.at('a').snapshot()), /\.users is Map.*"b" runs 0.3.0 or has/);
-  await t.rejects(cluster.run(cluster.at('b').snapshot()), /"holdFormat" is set/);
-  t.match(cluster.at('b').status(), { holdFormat: true, snapshotFormat: 1 });
-  t.strictSame([magicOf(cluster, 'a'), magicOf(cluster, 'b')], ['KRS1', 'KRS1']);
+  const restored: unknown[] = [];
+  const machine = { snapshot: () => state, restore: (saved: unknown) => restored.push(saved) };
+  const cluster = await Cluster.start('formats', { a: { machine } });
+  const save = async () => {
+    await cluster.run(cluster.at('a').snapshot());
+    return [cluster.at('a').status().snapshotFormat, magicOf(cluster, 'a')];
+  };
+  t.strictSame(await save(), [1, 'KRS1']);
+  state = { users: new Map([['ann', 1]]) };
+  t.strictSame(await save(), [2, 'KRS2']);
 
-  cluster.powerCut('b');
-  await cluster.start('b', free);
-  await cluster.simulator.runFor(1_000);
-  for (const name of ['a', 'b']) await cluster.run(cluster.at(name).snapshot());
-  t.match(cluster.at('b').status(), { holdFormat: false, snapshotFormat: 2 });
-  t.equal(magicOf(cluster, 'a'), 'KRS2');
-
-  await cluster.start('d', { holdFormat: true });
-  await t.rejects(cluster.run(cluster.at('a').addMember('d', 'd:1')), /has not caught up/);
-  t.equal(magicOf(cluster, 'd'), 'KRS1');
-});
-
-t.test('a file of format 2 is written again for a member that holds the format', async (t) => {
-  const machine = { snapshot: () => ({ gone: undefined }), restore: () => undefined };
-  const cluster = await Cluster.start('again', { a: { machine } });
-  t.equal(magicOf(cluster, 'a'), 'KRS2');
-  await cluster.start('d', { machine, holdFormat: true });
+  await cluster.start('d', { machine: { ...machine, snapshot: () => [] } });
   await cluster.run(cluster.at('a').addMember('d', 'd:1'));
-  t.strictSame([magicOf(cluster, 'a'), magicOf(cluster, 'd')], ['KRS1', 'KRS1']);
+  t.strictSame([restored.at(-1), magicOf(cluster, 'd')], [state, 'KRS2']);
+  state = [];
+  t.strictSame(await save(), [1, 'KRS1']);
 });
 
 t.test('a state with a getter is saved as its JSON, with one warning', async (t) => {

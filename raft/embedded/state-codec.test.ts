@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
 import { decodeState, encodeState, formatOf } from './state-codec';
-import { decodeValue, encodeValue } from './value-codec';
+import { encodeValue } from './value-codec';
 
 /**
  * All that a program can observe of a value but its locks, as text. Objects are numbered as they are
@@ -147,9 +147,7 @@ t.test('any graph of plain data is restored exactly (R49)', (t) => {
   const property = fc.property(fc.oneof(graph, anything, fc.jsonValue()), (value) => {
     const encoded = encodeState([value]);
     formats.add(formatOf(encoded));
-    // Format 1 must also be exact for the decoder of 0.3.0.
-    const decode = formatOf(encoded) === 1 ? decodeValue : decodeState;
-    return observe(decode(encoded)) === observe([value]);
+    return observe(decodeState(encoded)) === observe([value]);
   });
   fc.assert(property, runs);
   t.strictSame([...formats].sort(), [1, 2]);
@@ -179,7 +177,7 @@ t.test('a value that cannot be exact fails or is reported wherever it is, and is
     const value = wraps.reduce((inner, wrap) => wrap(inner), INEXACT[at]![0]);
     try {
       let isReported = false;
-      encodeState([rest, value], undefined, () => (isReported = true));
+      encodeState([rest, value], () => (isReported = true));
       return isReported;
     } catch (error) {
       return error instanceof TypeError;
@@ -189,9 +187,8 @@ t.test('a value that cannot be exact fails or is reported wherever it is, and is
   t.end();
 });
 
-t.test('JSON and byte arrays keep the format of 0.3.0', (t) => {
-  const isJson = (value: unknown) =>
-    formatOf(encodeState(JSON.parse(JSON.stringify(value)), 'it is held')) === 1;
+t.test('JSON and byte arrays have format 1', (t) => {
+  const isJson = (value: unknown) => formatOf(encodeState(JSON.parse(JSON.stringify(value)))) === 1;
   fc.assert(fc.property(fc.jsonValue(), isJson));
   t.strictSame(roundTrip(Uint8Array.of(1, 2)), Buffer.of(1, 2));
   t.equal(formatOf(encodeState(runInNewContext('({ list: [{}] })'))), 1, 'from another realm');
@@ -207,45 +204,32 @@ t.test('a state that is too deep to be read again is not written', (t) => {
   t.end();
 });
 
-t.test('what 0.3.0 saved as JSON is still saved, and the loss is reported', (t) => {
-  const constant = Object.freeze({ tags: Object.freeze([]) });
+t.test('a state that is otherwise JSON is saved as JSON sees it, and the loss is reported', (t) => {
   const deep = Array.from({ length: 1_001 }).reduce((next) => ({ next }), { gone: undefined });
-  const always = [
+  const states = [
     withProperty({}, { get: () => 1, enumerable: true }),
     withProperty({}, PLAIN, Symbol('x')),
     withProperty({}, { ...PLAIN, enumerable: false }),
     new Proxy({ list: [1] }, {}),
     deep,
   ];
-  const whileHeld = [
-    { gone: undefined },
-    [-0],
-    Object.create(null) as object,
-    [constant, constant],
-  ];
-  for (const [heldBy, states] of [
-    [undefined, always],
-    ['it is held', [...always, ...whileHeld]],
-  ] as const) {
-    for (const state of states) {
-      const reasons: string[] = [];
-      const bytes = encodeState(state, heldBy, (reason) => reasons.push(reason));
-      t.strictSame([bytes, reasons.length], [encodeValue(state, 'state'), 1]);
-    }
+  for (const state of states) {
+    const reasons: string[] = [];
+    const bytes = encodeState(state, (reason) => reasons.push(reason));
+    t.strictSame([bytes, reasons.length], [encodeValue(state, 'state'), 1]);
   }
   t.end();
 });
 
-t.test('a shared reference that can change is never lost', (t) => {
+t.test('a shared reference is never lost', (t) => {
   const constant = Object.freeze({});
   const job = Object.freeze({ steps: [] });
   const state = { constants: [constant, constant], byId: { job }, queue: [job] };
   t.equal(observe(roundTrip(new Proxy(state, {}))), observe(state));
-  t.throws(() => encodeState(state, 'it is held'), /queue\[0\] is a shared reference.*it is held/);
   t.end();
 });
 
-t.test('a frozen copy is restored as a state that can be changed, as in 0.3.0', (t) => {
+t.test('a frozen copy is restored as a state that can be changed', (t) => {
   const frozen = Object.freeze({ list: Object.freeze([1]) });
   t.strictSame(encodeState(frozen), encodeValue(frozen, 'state'));
   t.ok(Object.isExtensible(roundTrip(Object.freeze({ ...frozen, gone: undefined }))));

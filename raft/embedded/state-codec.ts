@@ -2,14 +2,14 @@
  * A program's state as bytes, from which it is restored (R49).
  *
  *   format 1   as in `value-codec.ts`: JSON, or one byte array. Used whenever it is exact.
- *   format 2   2, then [state, bare] in V8's serialization format. 0.3.0 cannot read it.
+ *   format 2   2, then [state, bare] in V8's serialization format.
  */
 import { types } from 'node:util';
 import { DefaultDeserializer, serialize } from 'node:v8';
 import { concatBytes } from '../../base/encoding/bytes';
 import { describeThrown } from '../../base/thrown';
 import { raftError } from '../errors';
-import { findSharing, plainCopy } from './json-like';
+import { hasSharing, plainCopy } from './json-like';
 import { surveyState } from './state-survey';
 import { decodeValue, encodeJson, encodeValue, isJsonLike } from './value-codec';
 
@@ -21,47 +21,28 @@ const V8_VERSION_AT = 1;
 export type StateFormat = 1 | 2;
 
 /**
- * Throws a `TypeError` that names the first part which would not be restored. `heldBy` says why
- * format 2 must not be used, if so.
+ * Throws a `TypeError` that names the first part which would not be restored.
  *
- * A state that 0.3.0 took for JSON must still be saved, even if not exactly: its `restore` may
- * never have needed the rest. `onLoss` is then told why. A shared reference that can change is
- * never lost.
+ * A state that is JSON but for proxies, getters or hidden properties is saved as JSON sees it, as
+ * reactive libraries make such states. `onLoss` is then told why. A shared reference is never lost.
  */
-export function encodeState(
-  state: unknown,
-  heldBy?: string,
-  onLoss?: (reason: string) => void,
-): Uint8Array {
+export function encodeState(state: unknown, onLoss?: (reason: string) => void): Uint8Array {
   // An undefined state is a missing `return`, which would lose everything at the next start.
   if (state === undefined || types.isUint8Array(state)) return encodeValue(state, 'snapshot()');
   try {
-    return encodeExactly(state, heldBy);
+    return encodeExactly(state);
   } catch (error) {
     if (!isJsonLike(state)) throw error;
-    const bytes = encodeJsonLike(state, heldBy);
+    const bytes = hasSharing(state) ? encodeExactly(plainCopy(state)) : encodeJson(state);
     onLoss?.(describeThrown(error));
     return bytes;
   }
 }
 
-function encodeExactly(state: unknown, heldBy?: string): Uint8Array {
+function encodeExactly(state: unknown): Uint8Array {
   const { beyondJson, bare } = surveyState(state);
   if (beyondJson === undefined) return encodeJson(state);
-  if (heldBy !== undefined) throw needsFormat2(beyondJson, heldBy);
   return concatBytes(Uint8Array.of(V8_TAG), serialize([state, bare]));
-}
-
-function encodeJsonLike(state: unknown, heldBy: string | undefined): Uint8Array {
-  const sharing = findSharing(state);
-  if (sharing === undefined) return encodeJson(state);
-  if (heldBy === undefined) return encodeExactly(plainCopy(state));
-  if (!sharing.isConstant) throw needsFormat2(sharing.description, heldBy);
-  return encodeJson(state);
-}
-
-function needsFormat2(part: string, heldBy: string): TypeError {
-  return new TypeError(`${part}, which needs snapshot format 2, but ${heldBy}`);
 }
 
 /** Returns a state that shares no memory with `bytes`, or throws `RAFT_SNAPSHOT_UNREADABLE`. */

@@ -171,15 +171,11 @@ class Walk implements Survey {
     throw new TypeError(`${this.#describe(found)}, which cannot be restored exactly`);
   }
 
+  /** Describes the current part for a message, such as "snapshot().jobs[0] is a Proxy". */
   #describe(found: string): string {
-    return describePart(this.#path, found);
+    const steps = this.#path.map((key) => (/^\d+$/.test(key) ? `[${key}]` : `.${key}`));
+    return `snapshot()${steps.join('')} is ${found}`;
   }
-}
-
-/** Describes a part of the state for a message, such as "snapshot().jobs[0] is a Proxy". */
-export function describePart(path: readonly string[], found: string): string {
-  const steps = path.map((key) => (/^\d+$/.test(key) ? `[${key}]` : `.${key}`));
-  return `snapshot()${steps.join('')} is ${found}`;
 }
 
 /** The name of a built-in class. Prototypes cannot be compared: jest mixes two realms. */

@@ -68,8 +68,6 @@ export class EmbeddedCluster {
       settings: RAFT_UP,
       requestTimeoutMs: 3_000,
       snapshotEveryEntries: 10,
-      holdFormat: false,
-      passIndex: true,
       walSegmentBytes: 16 * 1024,
       retainedLogBytes: 0,
       isMutuallyAuthenticated: false,

@@ -84,8 +84,10 @@ const plain = (endpoints: string[]) =>
 async function raftMembers(folder: string, ...ids: string[]) {
   const members = await freeMembers(...ids);
   const machine = { apply: () => undefined, snapshot: () => 0, restore: () => undefined };
-  const optionsOf = (id: string) => ({ directory: join(root, folder, id), id, members });
-  return Promise.all(ids.map((id) => startRaftNode({ ...optionsOf(id), ...machine, ...QUICK })));
+  const common = { members, bootstrap: true, ...machine, ...QUICK };
+  return Promise.all(
+    ids.map((id) => startRaftNode({ ...common, id, directory: join(root, folder, id) })),
+  );
 }
 
 t.test('without a quorum', async (t) => {

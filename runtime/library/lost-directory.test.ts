@@ -45,6 +45,7 @@ async function setUp(t: Test) {
       id,
       members: only(ids),
       directory: join(root, id),
+      bootstrap: true,
       logger: nullLogger,
       ...extra,
       apply: (n: number) => (count += n),
@@ -220,23 +221,25 @@ t.test('openStore: restarts do not get an old copy past its only peer', async (t
   await a.close();
 });
 
-t.test('both libraries warn once on stderr if "members" comes without "bootstrap"', async (t) => {
+t.test('in both libraries, "members" requires "bootstrap" or "join"', async (t) => {
   const { root, start, open } = await setUp(t);
-  const stderr = t.capture(console, 'error');
-  const warnings = () =>
-    stderr().filter(({ args }) => /without "bootstrap".*"bootstrap: false"/.test(String(args[0])));
+  const required = { name: 'TypeError', message: /requires "bootstrap" or "join".*: false" if/ };
   for (const [id, begin] of [
     ['a', start],
     ['b', open],
   ] as const) {
-    for (const bootstrap of [undefined, true, false]) {
-      await (await begin(id, 'abc', { bootstrap, logger: undefined }))[Symbol.asyncDispose]();
-      t.equal(warnings().length, bootstrap === undefined ? 1 : 0, `${id} with ${bootstrap}`);
+    const without = (extra = {}): Promise<unknown> =>
+      begin(id, 'abc', { bootstrap: undefined, ...extra });
+    await t.rejects(without(), required);
+    await t.rejects(without({ join: false }), required);
+    t.notOk(existsSync(join(root, id)), 'nothing is created');
+    for (const bootstrap of [true, false]) {
+      await (await begin(id, 'abc', { bootstrap }))[Symbol.asyncDispose]();
     }
+    await t.rejects(without(), required, 'also at a restart');
   }
-  await (await start('c', 'ac', { join: true, logger: undefined })).stop();
+  await (await start('c', 'ac', { bootstrap: undefined, join: true })).stop();
   await (await openStore({ directory: join(root, 'alone') })).close();
-  t.equal(warnings().length, 0, 'a joiner founds nothing, and a store alone has no peers');
 });
 
 t.test('both libraries warn if the options of a first start stay', async (t) => {

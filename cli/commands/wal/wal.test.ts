@@ -251,6 +251,7 @@ t.test('a single member of startRaftNode goes on by the command in its error', a
       id: 'a',
       members,
       directory,
+      bootstrap: true,
       logger: nullLogger,
       apply: () => ++count,
       snapshot: () => count,

@@ -1,73 +1,115 @@
 /**
- * Goal: `startRaftNode` is upgraded from 0.3.0 one member at a time, and the upgrade can be undone.
- * Method: after each step every member writes and reads. Members are killed, so they open the
- * other release's snapshot and log, and they join by each other's snapshots.
+ * Goal: `startRaftNode` is upgraded from the last release one member at a time, under load, and no
+ * acknowledged command is lost or applied twice.
+ * Method: members are killed, so they open the other release's snapshot and log. Each release leads
+ * the other, and sends it a snapshot. The state has a shared reference, which needs format 2.
  */
-import t from 'tap';
-import { releaseFolder, whyUnavailable } from '../../upgrade/release';
+import t, { type Test } from 'tap';
+import { LAST_RELEASE, releaseFolder, whyUnavailable } from '../../upgrade/release';
 import { MemberProcesses } from './member-processes';
 
-const OFTEN = { snapshotEveryEntries: 8 };
-const HELD = { ...OFTEN, holdFormat: true };
+const FOUNDERS = ['a', 'b', 'c'];
+const OFTEN = { snapshotEveryEntries: 50, retainedLogBytes: 0, counters: 3 };
+const WRITES_PER_STEP = 60;
+const skip = whyUnavailable(LAST_RELEASE);
 
 t.setTimeout(600_000);
 
-t.test(
-  'members of 0.3.0 and of today work together',
-  { skip: whyUnavailable('0.3.0') },
-  async (t) => {
-    const old = releaseFolder('0.3.0');
-    const cluster = new MemberProcesses();
-    t.teardown(() => cluster.destroy());
-    const ids = ['a', 'b', 'c'];
-    let size = 0;
-    const exercise = async (step: string) => {
-      // A write that is forwarded to a killed leader has an unknown outcome.
-      for (const id of ids) await cluster.call(id, 'size');
-      for (const id of ids) {
-        await t.rejects(cluster.call(id, 'propose', { fail: true }), /RAFT_APPLY_FAILED/);
-        for (let i = 0; i < 3; i++)
-          t.equal(await cluster.call(id, 'propose', { count: 1 }), ++size);
+/** Writes through all of `ids`, and counts what must be in the state and what may be. */
+class Load {
+  acknowledged = 0;
+  unknown = 0;
+  readonly #cluster: MemberProcesses;
+
+  constructor(cluster: MemberProcesses) {
+    this.#cluster = cluster;
+  }
+
+  /** Writes while `step` runs, and then until each member has acknowledged more writes. */
+  async during(ids: readonly string[], step: () => Promise<unknown>): Promise<void> {
+    let isStepping = true;
+    const write = async (id: string): Promise<void> => {
+      for (let left = WRITES_PER_STEP; left > 0;) {
+        if ((await this.#writeAt(id)) && !isStepping) left -= 1;
       }
-      for (const id of ids) t.equal(await cluster.call(id, 'size'), size, `${step}: ${id}`);
     };
-    const add = async (id: string, options: object, from?: string) => {
-      await cluster.declare(id);
-      await cluster.start(id, { ...options, join: true }, from);
-      await cluster.call('b', 'addMember', id, cluster.addresses[id]!);
-      ids.push(id);
-      await exercise(`${id} has joined`);
-    };
+    await Promise.all([step().finally(() => (isStepping = false)), ...ids.map(write)]);
+  }
 
-    await cluster.declare(...ids);
-    for (const id of ids) await cluster.start(id, OFTEN, old);
-    await exercise('0.3.0');
-    await add('d', HELD);
-    for (const id of ['a', 'b', 'c']) {
-      await cluster.start(id, HELD);
-      await exercise(`${id} is upgraded`);
+  async #writeAt(id: string): Promise<boolean> {
+    try {
+      await this.#cluster.call(id, 'propose', { count: 1, add: 1 });
+      this.acknowledged += 1;
+      return true;
+    } catch (error) {
+      // It was forwarded to a leader that was killed.
+      if (!String(error).includes('RAFT_OUTCOME_UNKNOWN')) throw error;
+      this.unknown += 1;
+      return false;
     }
-    await add('e', OFTEN, old);
+  }
+}
 
-    await cluster.call('a', 'propose', { alias: true });
-    await t.rejects(cluster.call('a', 'snapshot'), /Snapshot failed.*shared reference/);
-    await exercise('the format is held');
-    // It goes back last, so it leads a majority of 0.3.0 before that.
-    await cluster.call('a', 'transferLeadership', 'd');
+async function declare(t: Test): Promise<MemberProcesses> {
+  const cluster = new MemberProcesses();
+  t.teardown(() => cluster.destroy());
+  await cluster.declare(...FOUNDERS);
+  return cluster;
+}
+
+t.test(`members are upgraded from ${LAST_RELEASE} under load`, { skip }, async (t) => {
+  const old = releaseFolder(LAST_RELEASE);
+  const cluster = await declare(t);
+  const load = new Load(cluster);
+  const ids = [...FOUNDERS];
+  const check = async (step: string): Promise<void> => {
+    const size = await cluster.call('a', 'size');
+    const { acknowledged, unknown } = load;
+    t.ok(size >= acknowledged && size <= acknowledged + unknown, `${step}: ${size} writes`);
     for (const id of ids) {
-      await cluster.start(id, OFTEN, old);
-      await exercise(`${id} is back on 0.3.0`);
+      await t.rejects(cluster.call(id, 'propose', { fail: true }), /RAFT_APPLY_FAILED/);
+      t.equal(await cluster.call(id, 'counters'), [size, size, size].join(), `${step}: ${id}`);
     }
+  };
+  const upgrade = async (id: string): Promise<void> => {
+    const others = ids.filter((each) => each !== id);
+    await load.during(others, () => cluster.start(id, { ...OFTEN, bootstrap: false }));
+    await check(`${id} is upgraded`);
+  };
+  const add = async (id: string, leader: string, from?: string): Promise<void> => {
+    await cluster.call(leader, 'transferLeadership', leader);
+    await cluster.declare(id);
+    await cluster.start(id, { ...OFTEN, join: true }, from);
+    await load.during(ids, () => cluster.call(leader, 'addMember', id, cluster.addresses[id]!));
+    ids.push(id);
+    await check(`${id} has joined`);
+  };
 
-    for (const id of ids) {
-      await cluster.start(id, OFTEN);
-      await exercise(`${id} is upgraded for good`);
-    }
-    await cluster.call('a', 'propose', { alias: true });
-    await cluster.call('a', 'snapshot');
-    await t.rejects(cluster.start('a', OFTEN, old), /newer format/);
-    await cluster.start('a', OFTEN);
-    t.equal((await cluster.call('a', 'status')).snapshotFormat, 2);
-    t.ok(await cluster.call('a', 'isShared'));
-  },
-);
+  for (const id of ids) await cluster.start(id, OFTEN, old);
+  await load.during(ids, () => cluster.call('a', 'transferLeadership', 'a'));
+  await upgrade('a');
+  await add('d', 'a', old);
+  await add('e', 'b');
+  for (const id of ['b', 'c', 'd']) await upgrade(id);
+  for (const id of ids) t.notMatch(await cluster.call(id, 'log'), /disagree|failed to take/);
+});
+
+t.test(`a member of ${LAST_RELEASE} with "holdFormat" follows and leads`, { skip }, async (t) => {
+  const old = releaseFolder(LAST_RELEASE);
+  const cluster = await declare(t);
+  for (const id of FOUNDERS) await cluster.start(id);
+  await cluster.call('a', 'propose', { count: 1, alias: true });
+  for (const id of FOUNDERS) await cluster.call(id, 'snapshot');
+
+  await cluster.declare('d');
+  await cluster.start('d', { join: true, holdFormat: true }, old);
+  await cluster.call('a', 'addMember', 'd', cluster.addresses['d']!);
+  t.ok(await cluster.call('d', 'isShared'), 'it installs a snapshot of format 2');
+  await t.rejects(cluster.call('d', 'snapshot'), /"holdFormat" is set/);
+  await cluster.call('a', 'transferLeadership', 'd');
+  t.equal(await cluster.call('b', 'propose', { count: 1 }), 2);
+
+  await cluster.start('d', { bootstrap: false });
+  t.equal(await cluster.call('d', 'size'), 2);
+  await t.resolves(cluster.call('d', 'snapshot'));
+});

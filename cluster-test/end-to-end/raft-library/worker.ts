@@ -1,7 +1,6 @@
-/** A process with one member of `startRaftNode`, from any release. Its parent calls it over IPC. */
+/** A process with one member of `startRaftNode`, of this or another build. Its parent calls it over IPC. */
 import { createRequire } from 'node:module';
 import { inspect } from 'node:util';
-import { builtPath } from '../../../base/node/package-info';
 import type * as Library from '../../../runtime/raft-entry';
 
 /** Adds `count` records of about 100 bytes, or throws. `alias` makes one record shared. */
@@ -20,6 +19,8 @@ export interface WorkerStart {
   readonly options: Omit<Library.StartRaftNodeOptions, keyof Library.RaftStateMachine> & {
     /** The initial state has one counter this many times. */
     readonly counters?: number;
+    /** Only the last release takes it. */
+    readonly holdFormat?: boolean;
   };
 }
 
@@ -37,8 +38,7 @@ async function start({ library, options: { counters = 0, ...options } }: WorkerS
   const log = (...line: unknown[]): unknown => lines.push(JSON.stringify(line));
   let snapshots = 0;
   const node = await startRaftNode({
-    // Releases up to 0.4.0 reject the option.
-    ...(library === builtPath('runtime/raft-entry.ts') && { bootstrap: true }),
+    bootstrap: true,
     ...options,
     logger: { info: () => undefined, warn: log, error: log },
     apply: ({ count = 0, fail, alias, add = 0 }: RecordsCommand) => {

@@ -1,7 +1,6 @@
 /** A program that embeds one member, with `openStore` or `startRaftNode`, and serves its parent. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { packageRoot } from '../../../base/node/package-info';
 import type * as RaftLibrary from '../../../runtime/raft-entry';
 import type * as StoreLibrary from '../../../runtime/store-entry';
 import { storeConnection, type Requests, type WorkerRequest } from './connections';
@@ -23,9 +22,13 @@ const SNAPSHOT_EVERY_ENTRIES = 50;
 const { library, build, ...place } = JSON.parse(process.argv[2] ?? '') as WorkerStart;
 const entry: unknown = createRequire(__filename)(join(build, `dist/runtime/${library}-entry.js`));
 // Any start may be the first that completes. A stopped member must soon need a snapshot.
-// Older releases reject these options.
-const current = build === packageRoot() && { bootstrap: true, retainedLogBytes: 0 };
-const options = { ...place, ...current, profile: 'up', logger: console } as const;
+const options = {
+  ...place,
+  bootstrap: true,
+  retainedLogBytes: 0,
+  profile: 'up',
+  logger: console,
+} as const;
 
 async function startStore({ openStore }: typeof StoreLibrary): Promise<Requests> {
   const { directory, members, logger } = options;

@@ -29,8 +29,6 @@ export type RaftLogger = Pick<Logger, 'info' | 'warn' | 'error'>;
 
 export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State = unknown>
   extends RaftStateMachine<Command, Result, State>, NetworkOptions {
-  /** See {@link IndexedRaftNodeOptions}. */
-  readonly passIndex?: false | undefined;
   /** This member's key in `members`: lower-case letters, digits, `-` and `.`. */
   readonly id: string;
   /**
@@ -43,9 +41,9 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
   /** At the first start, waits for `addMember` on an existing cluster instead of founding one. */
   readonly join?: boolean | undefined;
   /**
-   * Whether an empty directory may found a cluster; default true. Pass false after the first
-   * start, so that a lost directory is an error and not a second, empty cluster. Leaving it out
-   * logs a warning, as does true at a later start. `join` ignores this option.
+   * Whether an empty directory may found a cluster. Required unless `join` is true, which ignores
+   * it. Pass true at the first start, and false afterwards, so that a lost directory is an error
+   * and not a second, empty cluster. True at a later start logs a warning.
    */
   readonly bootstrap?: boolean | undefined;
   /** The election timeout: from 500 ms (`default`), 200 ms (`up`) or 100 ms (`fast`). */
@@ -62,22 +60,11 @@ export interface StartRaftNodeOptions<Command = unknown, Result = unknown, State
    * 64 MiB.
    */
   readonly retainedLogBytes?: number | undefined;
-  /** Writes nothing that keelson 0.3.0 cannot open, so that an upgrade can be undone. */
-  readonly holdFormat?: boolean | undefined;
   /** By default, warnings and errors go to stderr, each message at most once a minute. */
   readonly logger?: RaftLogger | undefined;
 }
 
-/** Options of `startRaftNode` for an `apply` that needs the index of each log entry. */
-export interface IndexedRaftNodeOptions<
-  Command = unknown,
-  Result = unknown,
-  State = unknown,
-> extends Omit<StartRaftNodeOptions<Command, Result, State>, 'apply' | 'passIndex'> {
-  readonly passIndex: true;
-  /** See {@link RaftStateMachine.apply}. `index` is the same on every member. */
-  readonly apply: (command: Command, index: number) => Result;
-}
+type StartChoice = Pick<StartRaftNodeOptions, 'bootstrap' | 'join'>;
 
 const CALLER = 'startRaftNode';
 
@@ -99,7 +86,6 @@ export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = 
   apply: SYNCHRONOUS,
   snapshot: SYNCHRONOUS,
   restore: SYNCHRONOUS,
-  passIndex: BOOLEAN,
   join: BOOLEAN,
   bootstrap: BOOLEAN,
   ...NETWORK_RULES,
@@ -110,7 +96,6 @@ export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = 
     expected: 'a non-negative integer',
     accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
   },
-  holdFormat: BOOLEAN,
   logger: {
     expected: 'an object with the methods info, warn and error',
     accepts: (value) =>
@@ -123,26 +108,31 @@ export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = 
 export function checkOptions(options: StartRaftNodeOptions): void {
   checkFields(CALLER, options, MEMBER_RULES);
   checkMembers(CALLER, options);
+  requireStartChoice(CALLER, options);
 }
 
-/** The default of `bootstrap` is unsafe, as is keeping the options of a first start. */
+/** An empty directory may be new or lost, and only the caller knows which (R66). */
+export function requireStartChoice(caller: string, { bootstrap, join }: StartChoice): void {
+  if (bootstrap !== undefined || join === true) return;
+  throw new TypeError(
+    `${caller}: "members" requires "bootstrap" or "join", so that a lost directory cannot found ` +
+      'a second cluster. Pass "bootstrap: false" if this member has started before, ' +
+      '"bootstrap: true" to found a cluster, or "join: true" to be added to one.',
+  );
+}
+
+/** Keeping the options of a first start is unsafe. */
 export function warnOfEmptyStart(
-  { bootstrap, join, directory }: Pick<StartRaftNodeOptions, 'bootstrap' | 'join' | 'directory'>,
+  { bootstrap, join, directory }: StartChoice & { readonly directory: string },
   logger: RaftLogger,
 ): void {
-  const risk =
-    'so a member that loses its directory starts empty, which can lose acknowledged writes';
-  if (bootstrap === undefined && join !== true) {
-    logger.warn(
-      `"members" is given without "bootstrap", ${risk}. Pass "bootstrap: true" at the first ` +
-        'start, and "bootstrap: false" at every later one.',
-    );
-  } else if ((bootstrap === true || join === true) && existsSync(resolve(directory, 'wal'))) {
-    logger.warn(
-      `"${join === true ? 'join' : 'bootstrap'}: true" is still given after the first start, ${risk}. ` +
-        'Once the member belongs to its cluster, pass "bootstrap: false" and no "join".',
-    );
-  }
+  if (bootstrap !== true && join !== true) return;
+  if (!existsSync(resolve(directory, 'wal'))) return;
+  logger.warn(
+    `"${join === true ? 'join' : 'bootstrap'}: true" is still given after the first start, so a ` +
+      'member that loses its directory starts empty, which can lose acknowledged writes. ' +
+      'Once the member belongs to its cluster, pass "bootstrap: false" and no "join".',
+  );
 }
 
 /** Checks `members` against the other options, which have passed their own rules. */

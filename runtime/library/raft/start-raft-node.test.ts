@@ -145,13 +145,19 @@ t.test('without a logger, failures reach stderr, and a repeated one only once', 
   t.match(lines.at(-1), /ERROR keelson\/raft: .*must be synchronous/);
 });
 
-t.test('propose takes a signal, and ignores any other second argument', async (t) => {
+t.test('propose takes a signal, and can be passed to map', async (t) => {
   const node = await (await setUp(t, ['a'])).start('a');
   await t.rejects(node.propose(9, { signal: AbortSignal.abort() }), { name: 'AbortError' });
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- as a program of 0.3.0 may
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- it uses no `this`
   await Promise.all([1, 2].map(node.propose));
-  for (const extra of [null, { signal: null }, { id: 1 }]) await node.propose(1, extra as never);
-  t.equal(await node.count(), 6);
+  for (const [extra, message] of [
+    [null, /expected an object of options/],
+    [{ signal: null }, /"signal" must be an AbortSignal/],
+    [{ timeoutMs: 1 }, /unknown option "timeoutMs"/],
+  ] as const) {
+    await t.rejects(node.propose(1, extra as never), { name: 'TypeError', message });
+  }
+  t.equal(await node.count(), 3);
 });
 
 t.test('a web page cannot connect as a peer or as a client', async (t) => {
@@ -186,7 +192,8 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
     [{ restore: undefined }, /"restore" must be/],
     [{ snapshot: () => new WeakMap() }, /snapshot\(\) is an instance of a class: WeakMap/],
     [{ snapshot: () => undefined }, /snapshot\(\) is undefined/],
-    [{ snapshot: () => new Map(), holdFormat: true }, /format 2, but "holdFormat" is set/],
+    [{ holdFormat: true }, /unknown option "holdFormat"/],
+    [{ passIndex: true }, /unknown option "passIndex"/],
     [{ requestTimeoutMs: '5' }, /"requestTimeoutMs" must be/],
   ] as const) {
     await t.rejects(start('a', extra), wrong(message));
@@ -203,27 +210,10 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
   t.throws(() => toMemberId('a'), wrong(/16 lower-case hex digits/));
 });
 
-t.test('apply gets the index with passIndex, and otherwise only the command', async (t) => {
-  const { root, members } = await setUp(t, ['a']);
-  const common = {
-    id: 'a',
-    members,
-    directory: root,
-    bootstrap: true,
-    snapshot: () => 0,
-    restore: () => undefined,
-  };
-  {
-    const apply = (_: string, isDryRun?: boolean) => isDryRun;
-    await using node = await startRaftNode({ ...common, apply });
-    t.equal(await node.propose('x'), undefined);
-  }
-  await using node = await startRaftNode({
-    ...common,
-    passIndex: true,
-    apply: (_, index) => index,
-  });
+t.test('apply gets the index of the entry', async (t) => {
+  const { start } = await setUp(t, ['a']);
+  const node = await start('a', { apply: (_: number, index: number) => index });
   const before = await node.read(() => node.status().appliedIndex);
-  const index = await node.propose('x');
+  const index = await node.propose(0);
   t.ok(index > before && index <= node.status().appliedIndex);
 });

@@ -31,12 +31,7 @@ import { prepareUndo } from '../../data-dir/undo-first-start';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
 import { withLibraryCode } from './directory-error';
-import {
-  checkOptions,
-  warnOfEmptyStart,
-  type IndexedRaftNodeOptions,
-  type StartRaftNodeOptions,
-} from './options';
+import { checkOptions, warnOfEmptyStart, type StartRaftNodeOptions } from './options';
 import { checkWithPeers, requireNotRejected } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
@@ -56,8 +51,7 @@ const REQUESTS = [
  * has restored its snapshot and listens; requests wait for a leader.
  */
 export async function startRaftNode<Command, Result, State>(
-  given:
-    StartRaftNodeOptions<Command, Result, State> | IndexedRaftNodeOptions<Command, Result, State>,
+  given: StartRaftNodeOptions<Command, Result, State>,
 ): Promise<RaftMember<Command, Result>> {
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
@@ -131,7 +125,7 @@ async function takeDirectory(disk: RealDisk, directory: string): Promise<() => P
 }
 
 function settingsOf(
-  options: StartRaftNodeOptions | IndexedRaftNodeOptions,
+  options: StartRaftNodeOptions,
 ): Omit<EmbeddedOptions, 'directory' | 'disk' | 'network'> {
   const { id, apply, snapshot, restore, logger, cluster = DEFAULT_CLUSTER } = options;
   const clusterId = memberIdOf('cluster', cluster);
@@ -146,7 +140,6 @@ function settingsOf(
     isJoining: options.join === true,
     mustExist: options.bootstrap === false && options.join !== true,
     machine: { apply, snapshot, restore },
-    passIndex: options.passIndex === true,
     settings: {
       ...RAFT_PROFILES[options.profile ?? 'default'],
       maxLearners: RAFT_LIMITS.learnersMax,
@@ -154,7 +147,6 @@ function settingsOf(
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
     snapshotEveryEntries: options.snapshotEveryEntries ?? SNAPSHOT_EVERY_ENTRIES,
     retainedLogBytes: options.retainedLogBytes ?? 'auto',
-    holdFormat: options.holdFormat === true,
     isMutuallyAuthenticated: options.tls !== undefined,
     clock,
     random: systemRandom().random,

@@ -42,9 +42,10 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   /** The password of `joinUser`. It is not stored. */
   readonly joinPassword?: string | undefined;
   /**
-   * Whether an empty directory may found a cluster; default true. Pass false after the first
-   * start, so that a lost directory is an error and not a second, empty cluster. With `members`
-   * and without `join`, leaving it out logs a warning, as does true at a later start.
+   * Whether an empty directory may found a cluster. `members` requires it, unless `join` or
+   * `selfHeal` is true; otherwise the default is true. Pass false after the first start, so that a
+   * lost directory is an error and not a second, empty cluster. With `members`, true at a later
+   * start logs a warning.
    */
   readonly bootstrap?: boolean | undefined;
   /**

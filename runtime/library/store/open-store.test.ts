@@ -156,7 +156,10 @@ t.test('a directory has one opener, keeps its data, and passes keelson verify', 
   await run(process.execPath, [builtPath('bin/keelson.ts'), 'verify', directory]);
 
   const members = await freeMembers('a');
-  await t.rejects(openStore({ directory, id: 'a', members }), /belongs to local of cluster/);
+  await t.rejects(
+    openStore({ directory, id: 'a', members, bootstrap: false }),
+    /belongs to local of cluster/,
+  );
   await using second = await openStore({ directory });
   t.equal(await valueOf(second, 'key'), 'kept');
   t.ok(await second.tryLock('lock'), 'closing released the lock');

@@ -62,8 +62,9 @@ t.test('it needs other members, and its wait can be cancelled', async (t) => {
   const alone = memberOptions(directory, 'a', await freeMembers('a'));
   await t.rejects(openStore({ ...alone, selfHeal: true }), /list no other member/);
   const options = memberOptions(directory, 'a', await freeMembers('a', 'b', 'c'));
+  const healing = { ...options, bootstrap: undefined, selfHeal: true };
   const signal = AbortSignal.timeout(300);
-  await t.rejects(openStore({ ...options, selfHeal: true, signal }), { name: 'TimeoutError' });
+  await t.rejects(openStore({ ...healing, signal }), { name: 'TimeoutError' });
 });
 
 t.test('it keeps asking a peer whose name does not resolve', async (t) => {

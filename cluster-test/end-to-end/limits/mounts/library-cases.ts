@@ -101,7 +101,7 @@ void t.test('a Raft node stops, and its snapshot goes to its own directory', asy
     snapshot: () => count,
     restore: (saved: number) => void (count = saved),
   };
-  const node = await startRaftNode(options);
+  const node = await startRaftNode({ ...options, bootstrap: true });
   await node.propose(1);
   const volume = new Volume(directory);
   volume.mountOver(directory);
@@ -111,7 +111,7 @@ void t.test('a Raft node stops, and its snapshot goes to its own directory', asy
   ]);
   volume.checkUnchanged(t);
   count = 0;
-  const again = await startRaftNode(options);
+  const again = await startRaftNode({ ...options, bootstrap: false });
   t.equal(await again.read(() => count), 1);
   await again.stop();
 });

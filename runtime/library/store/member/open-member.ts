@@ -15,7 +15,7 @@ import type { ReplicaConfig } from '../../../../store/replica';
 import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
 import { lacksData } from '../../../data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
-import { warnOfEmptyStart, type RaftLogger } from '../../raft/options';
+import { requireStartChoice, warnOfEmptyStart, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import type * as Identify from './identify-member';
@@ -27,6 +27,10 @@ import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 /** Starts the member. If that fails, its thread has ended and its directory is free. */
 export async function openMember(options: DurableOptions): Promise<OpenedStore> {
   checkOptions(options);
+  // A member that heals founds a cluster only if all the others respond, and are empty too.
+  if (options.members !== undefined && options.selfHeal !== true) {
+    requireStartChoice('openStore', options);
+  }
   const { signal, requestTimeoutMs } = options;
   const peers = peerNetworkOf(peerOptionsOf(options));
   signal?.throwIfAborted();
