@@ -132,7 +132,10 @@ t.test('bad options are rejected by name', async (t) => {
     [{ directory, id: 'b', members }, /must include the id "b"/],
     [{ directory, id: 'a', members, join: true }, /must name a member to join/],
     [{ directory, id: 'a', members: { a: '192.0.2.1:1' } }, /not a loopback address/],
-    [{ directory, id: 'a', members, tls: { ca: '', cert: '', key: '' } }, /"tls.ca" must be/],
+    [
+      { directory, id: 'a', members, bootstrap: true, tls: { ca: '', cert: '', key: '' } },
+      /"tls.ca" must be/,
+    ],
   ] as const;
   for (const [options, message] of cases) {
     await t.rejects(openStore(options as never), { name: 'TypeError', message });
