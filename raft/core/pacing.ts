@@ -8,7 +8,7 @@
  *     any ── an append, a transfer, an unreachable member ──> active
  *
  * A follower that echoes `isQuiet` adds a grace period to its election timeout. The leader slows
- * down only once all have done so. A member of an older version never does.
+ * down only once all have done so.
  */
 import { mark } from '../../base/mark';
 import type { RaftConfig } from './config';

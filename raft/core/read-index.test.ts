@@ -257,7 +257,7 @@ t.test('R87 a request needs no round if its sender and the leader are a quorum',
   t.end();
 });
 
-t.test('R87 a request of another term, or of an older release, needs a round', (t) => {
+t.test('R87 a request of another term needs a round', (t) => {
   for (const term of [0, 2]) {
     const network = elected(3);
     const request = heldRequest(network, TWO);

@@ -63,9 +63,7 @@ export function handleReadIndex(state: RaftState, message: ReadIndex): void {
   answer(state, message.key, state.log.commitIndex);
 }
 
-/**
- * Whether sender and leader are a quorum, so no round is needed. Up to 0.3.0, the term sent is 0.
- */
+/** Whether sender and leader are a quorum, so no round is needed. */
 function confirmsItself(state: RaftState, { from, term }: ReadIndex): boolean {
   if (term !== state.term || !hasCommittedInTerm(state)) return false;
   return isQuorum(state.tracker.voters, (id) => id === from || id === state.config.id);

@@ -19,10 +19,7 @@ import { MemberFilter } from './member-filter';
 
 /** Appends are held back while committed entries of more than this size wait to be applied. */
 const UNAPPLIED_BYTES_MAX = 64 * 1024 * 1024;
-/**
- * The limit on held messages: twice a member's window. Earlier releases have no window, and are not
- * delayed beyond this.
- */
+/** The limit on held messages: twice a member's window. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Counted for each append that waits, so that empty ones are bounded too. */

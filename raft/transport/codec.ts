@@ -19,6 +19,8 @@ export const PROTOCOL_VERSIONS = { min: 1, max: 1 } as const;
 export interface Hello {
   readonly versionMin: number;
   readonly versionMax: number;
+  /** The sender's release number. See `peer-release.ts` for a hello without one. */
+  readonly release?: number;
   readonly clusterId: string;
   /** The clusters that the sender's has replaced in recoveries. */
   readonly formerClusterIds?: readonly string[];
@@ -35,15 +37,15 @@ export interface Hello {
   readonly publicKeys?: readonly string[];
   /** The name under which the sender wants to be listed. */
   readonly announcedName?: string;
-  /** Why the sender may be a member. Releases up to 0.5.0 send none. */
+  /** Why the sender may be a member. */
   readonly proof?: string;
-  /** Tells the sender's founding from another with the same IDs. Releases up to 0.7.0 send none. */
+  /** Tells the sender's founding from another with the same IDs. */
   readonly founding?: {
     readonly logs: readonly string[];
     readonly revision: number;
     readonly keys?: number | undefined;
   };
-  /** The sender's start, and its term and last index then. Releases up to 0.8.0 send none. */
+  /** The sender's start, and its term and last index then. */
   readonly run?: { readonly startedMs: number; readonly term: number; readonly index: number };
 }
 
@@ -54,7 +56,7 @@ export interface DecodedBatch {
   readonly messages: readonly Message[];
   /** Application data, carried instead of messages (N10). */
   readonly application: Uint8Array | undefined;
-  /** Up to where a leader's log is durable. Releases up to 0.8.0 send none. */
+  /** Up to where a leader's log is durable. */
   readonly syncedIndex?: number;
 }
 

@@ -4,9 +4,11 @@
  */
 import { mark } from '../../base/mark';
 import type { MarkName } from '../../base/mark-names';
+import { RELEASE_NUMBER } from '../../base/releases';
 import type { MemberId, Message } from '../core';
 import type { WalIdentity } from '../wal';
 import { PROTOCOL_VERSIONS, type Hello } from './codec';
+import { releaseObjection } from './peer-release';
 
 /** Close codes of peer links, from WebSocket's application range. */
 export const CLOSE_CODES = {
@@ -14,7 +16,7 @@ export const CLOSE_CODES = {
   stopping: 4000,
   /** A frame is malformed, or its sender may not send it (R93, N6). */
   frameInvalid: 4001,
-  /** No common protocol version. */
+  /** No common protocol version, or the releases are too far apart (N13). */
   version: 4002,
   /** The cluster ids differ. */
   cluster: 4003,
@@ -50,7 +52,7 @@ export const CLOSE_CODES = {
   otherHistory: 4018,
 } as const;
 
-/** How the refusal of an `undialled` peer begins, in all releases. */
+/** How the refusal of an `undialled` peer begins. The peer recognizes it by this text. */
 export const UNDIALLED = 'Peer handshake rejected: not reached at its address yet';
 
 /** The close code and message for a rejected hello. */
@@ -167,6 +169,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
   return {
     versionMin: PROTOCOL_VERSIONS.min,
     versionMax: PROTOCOL_VERSIONS.max,
+    release: RELEASE_NUMBER,
     clusterId: own.identity.clusterId,
     memberId: own.identity.memberId,
     expectedPeerId: peerId,
@@ -230,7 +233,7 @@ export function checkHello(
   }
   const isOtherLog = peer.logId !== undefined && peer.logId !== hello.logId;
   if (isOtherLog || own.foundings?.isAgreedLog(hello) === false) {
-    // The expected id is not named: with it, the sender would pass for the member at 0.6.0.
+    // The expected id is not named: without authentication, it lets the sender pass for the member.
     return refuse(
       CLOSE_CODES.otherLog,
       'log ID mismatch: the member has run on another directory',
@@ -262,7 +265,7 @@ export function checkHello(
   return undefined;
 }
 
-/** Rejects a sender that is not of this founding of this cluster, whichever member it is. */
+/** Rejects a sender of another cluster or founding, or a distant release, whichever member it is. */
 function checkCluster(hello: Hello, own: OwnSide): Refusal | undefined {
   if (hello.versionMin > PROTOCOL_VERSIONS.max || hello.versionMax < PROTOCOL_VERSIONS.min) {
     const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;
@@ -273,6 +276,11 @@ function checkCluster(hello: Hello, own: OwnSide): Refusal | undefined {
   }
   if (hello.clusterId !== own.identity.clusterId) {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
+  }
+  // After the cluster: a member of a replaced one must stop, and a stranger needs no upgrade.
+  const tooFar = releaseObjection(hello, own.runs !== undefined);
+  if (tooFar !== undefined) {
+    return { code: CLOSE_CODES.version, message: `Peer handshake rejected: ${tooFar}` };
   }
   const objection = own.foundings?.objection(hello);
   if (objection === undefined) return undefined;

@@ -30,7 +30,7 @@ export interface SnapshotChunk {
   /** The checksum of all payloads up to and including this one; detects reordering and loss. */
   readonly hash: number;
   readonly payload: Uint8Array;
-  /** About how long all payloads are together. Releases up to 0.6.0 leave it out. */
+  /** About how long all payloads are together. */
   readonly estimatedBytes?: number;
 }
 

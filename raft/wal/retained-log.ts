@@ -1,7 +1,7 @@
 /**
  * The segments that the log has released, and keeps on disk for lagging members (R113). They are
- * renamed, so that no start, repair or older release reads them. Nothing durable depends on them:
- * they may be deleted at any time, at the cost of a snapshot.
+ * renamed, so that no start or repair reads them. Nothing durable depends on them: they
+ * may be deleted at any time, at the cost of a snapshot.
  */
 import { assert } from '../../base/assert';
 import { Serial } from '../../base/async/serial';

@@ -10,6 +10,7 @@ import { RealClock, realCredentials, WsNetwork } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import type { Protocol } from '../../base/ports/network';
 import { SeededRandom } from '../../base/ports/random';
+import { RELEASE_NUMBER } from '../../base/releases';
 import { encodeHello, type Hello } from '../../raft/transport/codec';
 import { CLOSE_CODES } from '../../raft/transport/hello';
 import { SCHEMA_VERSION } from '../../store/mvcc';
@@ -165,6 +166,7 @@ t.test('a hello needs a proof, which a log ID is not', async (t) => {
   const common = {
     versionMin: 1,
     versionMax: 1,
+    release: RELEASE_NUMBER,
     clusterId: CLUSTER_ID,
     expectedPeerId: own!.memberId,
   };
@@ -228,6 +230,7 @@ t.test('a new member that has no state yet answers only the members that it dial
   const hello = {
     versionMin: 1,
     versionMax: 1,
+    release: RELEASE_NUMBER,
     clusterId: CLUSTER_ID,
     expectedPeerId: NEW_ID,
     logId: '00000000000000aa',

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { deferred } from '../../../base/async/deferred';
 import { RealClock, systemRandom, WsNetwork } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
+import { RELEASE_NUMBER } from '../../../base/releases';
 import { RAFT_PROFILES } from '../../../raft';
 import { encodeHello } from '../../../raft/transport/codec';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
@@ -81,6 +82,7 @@ t.test('founders admit no stranger before or after their quorum', async (t) => {
   const hello = encodeHello({
     versionMin: 1,
     versionMax: 1,
+    release: RELEASE_NUMBER,
     clusterId,
     memberId: '00000000000000ee',
     expectedPeerId: memberId,
