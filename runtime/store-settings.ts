@@ -41,7 +41,7 @@ export const DATA_SETTINGS = {
   },
   holdFormat: {
     kind: 'switch',
-    help: 'keep the cluster in its current storage format, so that an upgrade can be undone',
+    help: 'no effect in this release: the last one opens its storage format',
   },
   selfHeal: {
     kind: 'switch',

@@ -4,7 +4,7 @@
  *
  * An operator can raise one too, which lasts until it is cleared by hand. It is stored under the
  * complement of the member ID that it names. No member has that ID, so none takes the alarm for its
- * own, and members of older releases can apply it.
+ * own.
  */
 
 /** `noSpace`: a member is over its quota. `corrupt`: no majority has a verified state. */
@@ -54,7 +54,7 @@ export function shownAlarms(stored: Alarms, members: ReadonlyMap<string, unknown
 }
 
 /**
- * Why a full store should accept a put (S59). A `deletion` step may move the cluster to storage
- * format 3; `upkeep` is accepted only once it is there. The caller bounds the growth.
+ * Why a full store should accept a put (S59). A `deletion` step advances a deletion, and `upkeep`
+ * keeps its controllers working. The caller bounds the growth.
  */
 export type QuotaExemption = 'deletion' | 'upkeep';

@@ -6,7 +6,7 @@
 
 /**
  * `MEMBER=DIGEST` for each member whose log is known, sorted. The digest stands for the log's ID,
- * which 0.6.0 takes for a credential.
+ * which only members and root may know.
  */
 export type LogMarks = readonly string[];
 

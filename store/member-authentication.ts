@@ -20,7 +20,7 @@ export function membersWithoutAuthentication(statuses: readonly Reporter[]): rea
   const enabled = statuses.filter((each) => each.authentication?.isMissed === false);
   const [first = [], ...others] = enabled.map((each) => each.authentication?.unconfirmed ?? []);
   const unconfirmed = first.filter((name) => others.every((names) => names.includes(name)));
-  // A peer that is further on is not behind: it has applied `auth disable`, or is an old release.
+  // A peer that is further on is not behind: it has applied `auth disable`.
   const enabledIndex = Math.max(...enabled.map(({ appliedIndex }) => appliedIndex));
   const isAhead = (name: string): boolean =>
     statuses.some((each) => each.name === name && each.appliedIndex >= enabledIndex);

@@ -74,8 +74,8 @@ export interface Membership {
 /** The storage format of a member's data directory. */
 export interface MemberFormat {
   readonly version: number;
-  /** Whether the member keeps the cluster from moving to a newer format (S60). */
+  /** Whether the member runs with `--hold-format`. */
   readonly isHeld: boolean;
-  /** The oldest keelson release that can open it, such as `0.3.0`. */
+  /** The oldest keelson release that the member can go back to, such as `0.9.0`. */
   readonly oldestRelease: string;
 }

@@ -61,8 +61,8 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/wire/server/peer-access.ts',
-        old: `if (!mayBePeer) return false;`,
-        new: ``,
+        old: `if (!mayBePeer || !isPeerCall(body))`,
+        new: `if (!isPeerCall(body))`,
       },
     ],
     killers: [EVERY_CALL],
@@ -111,8 +111,8 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/etcd/tokens.ts',
-        old: `signature === '' && this.#keys.hasKeylessPeer`,
-        new: `true`,
+        old: `!this.#keys.isSigned(`,
+        new: `false && !this.#keys.isSigned(`,
       },
     ],
     killers: [test('runtime/replica/member-keys')],
@@ -123,7 +123,7 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/wire/server/peer-access.ts',
-        old: `return (this.#isSigned && keys.isCurrent(password)) || keys.hasKeylessPeer;`,
+        old: `return this.#isSigned && keys.isCurrent(password);`,
         new: `return true;`,
       },
     ],
@@ -182,18 +182,6 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [EVERY_CALL],
-  },
-  {
-    name: 'a token without a signature outlasts the upgrade',
-    rule: 'S51',
-    patches: [
-      {
-        file: 'store/etcd/tokens.ts',
-        old: `used.isExempt && !this.#keys.hasKeylessPeer`,
-        new: `false`,
-      },
-    ],
-    killers: [test('store/etcd/auth')],
   },
   {
     name: 'a rebuild opens the state to every caller',

@@ -76,16 +76,6 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     killers: [RESULTS, sim()],
   },
   {
-    name: 'session: one opens before all members support it',
-    rule: 'S57',
-    patches: patch(
-      'store/replica/replicated-store.ts',
-      `whyBelow(SESSION_SCHEMA_VERSION)`,
-      `whyBelow(1)`,
-    ),
-    killers: [FAILOVER],
-  },
-  {
     name: 'session: a write in doubt moves to a new session',
     rule: 'S55',
     patches: patch(

@@ -93,7 +93,7 @@ interface FormerClusters {
 interface KeyExchange {
   announce(): readonly string[];
   /** Called for each accepted hello. */
-  learn(id: MemberId, publicKeys: readonly string[], incarnation: number): void;
+  learn(publicKeys: readonly string[]): void;
 }
 
 /** Decides whether a hello comes from a member. Its log id is no secret, and proves nothing. */
@@ -260,7 +260,7 @@ export function checkHello(
   own.admission?.onAccepted(hello);
   own.formerClusters?.learn(hello.formerClusterIds ?? []);
   own.onClientUrls?.(peer.id, hello.clientUrls ?? [], hello.announcedName);
-  own.keys?.learn(peer.id, hello.publicKeys ?? [], hello.incarnation);
+  own.keys?.learn(hello.publicKeys ?? []);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
 }

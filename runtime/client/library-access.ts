@@ -18,10 +18,9 @@ import { makeScratch } from '../admin/offline-member';
 import { openShared } from '../library/store/shared/open-shared';
 import { otherOwnerOf, holdSharedDirectory } from '../library/store/shared/shared-directory';
 
-/** The program's options are unknown. With these, a command drops no history and no way back. */
+/** The program's options are unknown. With these, a command drops no history. */
 const AS_COMMAND = {
   bootstrap: false,
-  holdFormat: true,
   historyKeptMs: Infinity,
   undeleteKeptMs: Infinity,
   quotaBytes: Number.MAX_SAFE_INTEGER,

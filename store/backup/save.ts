@@ -28,8 +28,6 @@ export interface CheckedSnapshot {
 
 /** The idle timeout. */
 const SILENCE_MS = 20_000;
-/** Attempts to open a snapshot while the replica is sweeping: ten minutes in all. */
-const SWEEP_ATTEMPTS_MAX = 60;
 
 /** Saves a snapshot from the first endpoint that delivers a complete one. */
 export async function downloadSnapshot(
@@ -66,7 +64,7 @@ export async function saveFrom(
 ): Promise<CheckedSnapshot> {
   const { network, clock, serializable } = options;
   const source = { network, clock, address, serializable, silenceMs: SILENCE_MS };
-  return saveReading(await openAfterSweeps(source), path, options);
+  return saveReading(await openRemoteSnapshot(source), path, options);
 }
 
 /** Saves an open snapshot, and closes it. */
@@ -83,20 +81,6 @@ export async function saveReading(
     return { file: { path, bytes, madeMs: head.madeMs }, check };
   } finally {
     reading.close();
-  }
-}
-
-/** Opens a snapshot, with retries: a replica of 0.4.0 rejects it while finishing a large delete. */
-async function openAfterSweeps(
-  options: Parameters<typeof openRemoteSnapshot>[0],
-): Promise<SnapshotReading> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await openRemoteSnapshot(options);
-    } catch (error) {
-      const isSweeping = isStoreError(error) && error.details['reason'] === 'sweep';
-      if (!isSweeping || attempt === SWEEP_ATTEMPTS_MAX) throw error;
-    }
   }
 }
 

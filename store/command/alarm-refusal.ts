@@ -19,16 +19,14 @@ export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError |
   return effect === 'grows' ? quotaExceeded(alarms) : undefined;
 }
 
-/** The error under a NOSPACE alarm. `obstacle` is what keeps an exempt write from format 3. */
-export function quotaExceeded(alarms: Alarms, obstacle?: string): StoreError {
+/** The error under a NOSPACE alarm. */
+export function quotaExceeded(alarms: Alarms): StoreError {
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
   const message =
     `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete data, and writes ` +
     'resume within seconds, or raise --quota-bytes. keelson du shows what fills the store. ' +
     'Disarm an alarm that was raised by hand';
-  if (obstacle === undefined) return storeError('STORE_NO_SPACE', message);
-  const why = `This step of a deletion needs storage format 3, but ${obstacle}`;
-  return storeError('STORE_NO_SPACE', `${message}. ${why}`, { details: { obstacle } });
+  return storeError('STORE_NO_SPACE', message);
 }
 
 /** The error under a CORRUPT alarm: the members' states differ, and no majority agrees (S52). */

@@ -48,9 +48,9 @@ export type CommandBody =
   | {
       readonly kind: 'txn';
       readonly txn: Txn;
-      /** Passes the `noSpace` alarm, and moves the state to format 3 (S59). */
+      /** Passes the `noSpace` alarm (S59). */
       readonly isQuotaExempt?: true;
-      /** Moves the state to format 4. An older member stops at it, instead of diverging (S25). */
+      /** It is beyond the default limits. No verdict depends on this mark (S25). */
       readonly isLarge?: true;
     }
   /** Only sets the compact revision. The compactor removes the records later. */

@@ -11,7 +11,6 @@ import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
 import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../test-support/etcd-member';
 import { double } from '../test-support/wire-world';
-import { MemberKeys } from '../wire';
 import { Auth, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
 
 type Events = AsyncIterator<Of<typeof Watch.watch.response>>;
@@ -108,19 +107,15 @@ t.test('a token from the future is accepted only within one lifetime', async (t)
   await t.rejects(caller.ask(KV.put, { key }, far), /invalid auth token/);
 });
 
-t.test('a token without a signature is accepted while a member runs 0.4.0', async (t) => {
-  const known = { ...realCredentials(4), isSigned: () => true };
-  const keys = new MemberKeys(known, { ...SERVED, incarnation: 1 }, () => ['peer']);
-  const { caller } = await withEtcd(t, { keys, credentials: known });
+t.test('a token without a signature is rejected, even if its MAC is right', async (t) => {
+  const { caller } = await withEtcd(t, {
+    credentials: { ...realCredentials(4), isSigned: () => true },
+  });
   await addUsers(caller);
-  const [start = ''] = (await logIn(caller, 'eve', 'apple')).token.split('~');
-  const put = (mac: string) => caller.ask(KV.put, { key }, { token: `${start}.${mac}` });
-  await t.rejects(put('a'), /invalid auth token/, 'a member that is down is not presumed old');
-  keys.learn('peer', [], 1);
-  await put('a');
-  keys.learn('peer', ['peer 2 key'], 2);
-  await t.rejects(put('a'), /invalid auth token/, 'even one in use ends with the upgrade');
-  await t.rejects(put('b'), /invalid auth token/);
+  const { token } = await logIn(caller, 'eve', 'apple');
+  const [start = ''] = token.split('~');
+  await caller.ask(KV.put, { key }, { token });
+  await t.rejects(caller.ask(KV.put, { key }, { token: `${start}.mac` }), /invalid auth token/);
 });
 
 t.test('a JWT expires although it is in use, and needs both claims', async (t) => {

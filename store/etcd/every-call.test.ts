@@ -101,7 +101,6 @@ async function serve(
   const members = {
     keys: new MemberKeys(credentials, { ...SERVED, incarnation: 1 }, () => peerIds),
     isBehindAuthentication: () => false,
-    hasOldMember: (): boolean => false,
     isRebuilder: () => Promise.resolve(false),
   };
   const health = { hasLeader: () => true, onChange: () => nothing };
@@ -332,7 +331,7 @@ for (const [port, [origin, ofClient, ofClaim, ofMember]] of Object.entries(PORTS
     const peer = newKeys();
     const early = await native({ kind: 'leaseList', atLeader: true }, loginOf(peer));
     t.match(early, origin.mayBePeer ? /RAFT_NO_LEADER/ : DENIED, 'before its handshake');
-    members.keys.learn(idOf(2), peer.announce(), 1);
+    members.keys.learn(peer.announce());
     await expect('a member', loginOf(peer), ofMember);
     await expect('a member of another cluster', loginOf(newKeys()), ofClaim);
     await expect('no signature', { isMember: true }, ofClaim);
@@ -340,21 +339,19 @@ for (const [port, [origin, ofClient, ofClaim, ofMember]] of Object.entries(PORTS
     peerIds.pop();
     await expect('a removed member', loginOf(peer), ofClaim);
     peerIds.push(idOf(2));
-    members.keys.learn(idOf(2), newKeys(2).announce(), 2);
+    members.keys.learn(newKeys(2).announce());
     await expect('an earlier process of a member', loginOf(peer), ofClaim);
 
     members.isRebuilder = () => Promise.resolve(true);
-    members.keys.learn(idOf(2), [], 3);
-    const backup = await native({ kind: 'openSnapshot', serializable: true, withSessions: false });
-    t.match(backup, /AUTH_REFUSED|is a peer port/, 'a backup is no rebuild');
-    await expect(
-      'a rebuild',
-      undefined,
-      origin.mayBePeer ? [...ofClient, 'openSnapshot'] : ofClient,
-    );
-    await expect('a member of 0.4.0', { isMember: true }, ofMember);
-    members.hasOldMember = () => true;
-    await expect('a member of 0.3.0', undefined, ofMember);
+    const backup = { kind: 'openSnapshot', serializable: true, withSessions: false } as const;
+    const current = newKeys(3);
+    members.keys.learn(current.announce());
+    for (const login of [{ isMember: true }, loginOf(current)]) {
+      t.match(await native(backup, login), /AUTH_REFUSED|is a peer port/, 'a backup is no rebuild');
+    }
+    const ofRebuild = origin.mayBePeer ? [...ofClaim, 'openSnapshot'] : ofClaim;
+    await expect('a rebuild', { isMember: true }, ofRebuild);
+    await expect('no login, even then', undefined, ofClient);
     await expect('an anonymous client, even then', {}, ofClient);
   });
 }

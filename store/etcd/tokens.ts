@@ -5,8 +5,7 @@
  *
  * The MAC's key is the replicated secret and the user's password hash, so changing the password,
  * deleting the user or disabling authentication revokes the token everywhere. A backup reveals that
- * key, and only the signature prevents forgery. 0.4.0 reads the time up to the `~`, and makes
- * tokens without a signature, which are accepted while such a member remains.
+ * key, and only the signature prevents forgery.
  *
  * A token is valid for 300 s by default. As in etcd, each use starts that time again on the member
  * that sees it.
@@ -35,8 +34,6 @@ interface UsedToken {
   readonly user: string;
   /** The secret that signed it. */
   readonly secret: string;
-  /** The token has no signature, and is valid only while some peer has no keys. */
-  readonly isExempt: boolean;
   usedMs: number;
 }
 
@@ -76,7 +73,6 @@ export class Tokens implements TokenProvider {
     const used = this.#used.get(token);
     if (used === undefined || this.#isOver(used, nowMs)) return this.#firstUse(auth, token, nowMs);
     if (used.secret !== secretOf(auth, used.user)) return undefined;
-    if (used.isExempt && !this.#keys.hasKeylessPeer) return undefined;
     used.usedMs = nowMs;
     return used.user;
   }
@@ -92,11 +88,10 @@ export class Tokens implements TokenProvider {
     if (!(-ageMs < this.#lifetimeMs)) return undefined;
     const secret = secretOf(auth, user);
     if (!this.#credentials.isSigned(`${name}.${middle}`, secret, mac)) return undefined;
-    const isExempt = signature === '' && this.#keys.hasKeylessPeer;
-    if (!isExempt && !this.#keys.isSigned(`${name}.${madeAt}`, signature)) return undefined;
+    if (!this.#keys.isSigned(`${name}.${madeAt}`, signature)) return undefined;
     if (this.#deadlines.hasEnded(token, this.#lifetimeMs - Math.max(0, ageMs))) return undefined;
     for (const [each, used] of this.#used) if (this.#isOver(used, nowMs)) this.#used.delete(each);
-    this.#used.set(token, { user, secret, isExempt, usedMs: nowMs });
+    this.#used.set(token, { user, secret, usedMs: nowMs });
     return user;
   }
 

@@ -29,20 +29,14 @@ import type { Revision } from '../kv';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
 import { metaKey, NAMESPACE } from './keyspace';
 
-/** The layout of a state without client sessions, and of every backup. */
+/** The first layout. Every backup has it, and every hello names it. */
 export const SCHEMA_VERSION = 1;
 
-/** The layout from the first session on. Older releases cannot open it (S57). */
-export const SESSION_SCHEMA_VERSION = 2;
-
-/** The layout for large deletes, and deletions in a full store. It needs 0.4.0 or newer. */
-export const DELETION_SCHEMA_VERSION = 3;
-
-/** The layout for large requests and peer URLs, and the newest. 0.5.0 cannot open it. */
+/**
+ * The layout that a state has from its first applied batch on (S60). Each layout only adds kinds of
+ * records to the one before, so no record is converted, and no verdict or hash depends on it.
+ */
 export const LATEST_SCHEMA_VERSION = 4;
-
-/** The layout from the first URL in the member table on, which 0.5.0 could not dial (S60). */
-export const URL_SCHEMA_VERSION = 4;
 
 /** Whether this version reads the layout. */
 export function isKnownSchema(schema: number): boolean {

@@ -24,7 +24,7 @@ import { putJournal } from './journal';
 import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
-import { putApplied, SESSION_SCHEMA_VERSION, type AppliedRecord, type Configuration } from './meta';
+import { putApplied, type AppliedRecord, type Configuration } from './meta';
 import type { LoggedChange } from './revision-log';
 import type { SessionTable } from './session-table';
 import type { SweepQueue } from './sweep-queue';
@@ -75,7 +75,6 @@ export function makeEncoders(): Encoders {
 /** What a batch starts from. */
 interface StateBefore {
   readonly applied: AppliedRecord;
-  readonly schema: number;
   readonly sweeps: SweepQueue;
 }
 
@@ -99,8 +98,6 @@ export class StagedState {
   revision: Revision;
   compactRevision: Revision;
   logCrc: number;
-  /** The replicated layout. It never falls. */
-  schema: number;
   sweeps: SweepQueue;
   /** The size of the stored records that commands have looked up by key, or return. */
   readBytes = 0;
@@ -130,7 +127,6 @@ export class StagedState {
     this.auth = source.auth;
     this.#writtenAuth = this.auth;
     this.sessions = source.sessions;
-    this.schema = before.schema;
     this.sweeps = before.sweeps;
   }
 
@@ -199,7 +195,6 @@ export class StagedState {
     });
     if (this.members !== this.#source.members) this.#writeMembers();
     putAlarms(writer, this.sink, this.#source.alarms, this.alarms);
-    if (this.sessions.size > 0) this.schema = Math.max(this.schema, SESSION_SCHEMA_VERSION);
     const { revision, compactRevision, logCrc } = this;
     const link = putJournal(writer, this.sink, {
       firstIndex: this.#base.index + 1,

@@ -142,7 +142,7 @@ export class SweepQueue {
   }
 }
 
-/** Writes the queue's position, with the layout to which the state returns afterwards. */
+/** Writes the queue's position, with a copy of the state's layout. */
 export function putSweeping(
   writer: RecordWriter,
   sink: RecordSink,
@@ -163,11 +163,12 @@ export function decodeSweeping(
   location: string,
   value: Uint8Array,
   sweeps: readonly Sweep[],
-): { readonly schema: number; readonly sweeps: SweepQueue } {
+): SweepQueue {
   return decodeBody(location, META_KEYS.sweeping, value, (body) => {
-    const schema = body.next();
+    // The layout, which is never above that in `meta.schema`.
+    body.next();
     const staleCrcs = { main: body.next() as Revision, sub: body.next(), logCrc: body.u32() };
     const cursor = { done: body.next(), key: body.rest() };
-    return { schema, sweeps: new SweepQueue(sweeps, cursor, staleCrcs) };
+    return new SweepQueue(sweeps, cursor, staleCrcs);
   });
 }

@@ -13,7 +13,6 @@ import { SESSIONS_MAX } from '../mvcc';
 import type { RevisionEvents } from '../watch';
 import { MemberTurns } from '../wire/server/member-turns';
 import type { Applier, ApplyListener } from './applier';
-import type { FormatGate } from './format-gate';
 import { AutoCompactor } from './maintenance/auto-compactor';
 import { MaintenanceScheduler } from './maintenance/scheduler';
 import { stateJobs } from './maintenance/state-jobs';
@@ -67,8 +66,6 @@ export interface AssemblyOptions {
   readonly leaseJournal?: LeaseJournal | undefined;
   /** Awaited before each slice of compaction, by a store that shares its thread with a server. */
   readonly maintenanceTurn?: (() => Promise<void> | undefined) | undefined;
-  /** By default every format is accepted. */
-  readonly formatGate?: FormatGate;
   readonly queuedWriteBytes?: number | undefined;
   readonly sessionsMax?: number | undefined;
   readonly undeleteKeptMs?: number | undefined;
@@ -219,7 +216,6 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     transfer: (targetId) => options.transfer(targetId),
     membership,
     turns,
-    formatGate: options.formatGate ?? (() => undefined),
     sessionsMax: options.sessionsMax ?? SESSIONS_MAX,
     undeleteKeptMs: options.undeleteKeptMs ?? 0,
     limits,

@@ -261,20 +261,11 @@ t.test('without a quorum a write fails in time, as unknown only if it was sent',
   });
 });
 
-t.test('sessions start only when every member is known to support them (S57)', async (t) => {
+t.test('sessions open although a member has never run (S57)', async (t) => {
   const cluster = new SimReplicas('support', 3);
-  const run = <T>(promise: Promise<T>) => cluster.simulator.runUntilSettled(promise);
-  const [a, b, c] = cluster.members as [SimMember, SimMember, SimMember];
+  const [a, b] = cluster.members as [SimMember, SimMember];
   await cluster.start(a);
   await cluster.start(b);
   await cluster.leader();
-  t.equal((await run(cluster.client().kv.txn(INCREMENT))).revision, 2, 'writes work meanwhile');
-  t.equal(await run(a.replica!.kv.openSession()), undefined);
-  await cluster.start(c);
-  await cluster.simulator.runFor(1_000);
-  t.ok(await run(a.replica!.kv.openSession()));
-  cluster.kill(c);
-  await cluster.stop(a);
-  await cluster.start(a);
-  t.ok(await run(a.replica!.kv.openSession()), 'and they continue without it');
+  t.ok(await cluster.simulator.runUntilSettled(a.replica!.kv.openSession()));
 });

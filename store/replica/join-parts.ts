@@ -8,12 +8,11 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
 import { isMeantToVote } from '../member-id';
-import { SCHEMA_VERSION } from '../mvcc';
+import { LATEST_SCHEMA_VERSION, SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
 import { Completeness } from './completeness';
-import { announcedFormat, formatGate } from './format-gate';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
@@ -152,7 +151,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onUnreachable: (id) => assembled.messagesLost(id),
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
     storeSchema: SCHEMA_VERSION,
-    storeSchemaMax: announcedFormat(config, state),
+    storeSchemaMax: LATEST_SCHEMA_VERSION,
     reconnectMaxMs: electionTimeoutMs,
     clock,
     random: random.fork('transport'),
@@ -218,7 +217,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     leaseCheckpointMs: config.leaseCheckpointMs,
     leaseClock: options.leaseClock,
     leaseJournal: options.leaseJournal,
-    formatGate: formatGate({ config, state, transport, keys }),
     logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
     holdLog: (index) => node.holdLog(index),
     askLeader: (ask) => link.ask(ask),
@@ -238,8 +236,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
         announcedNameOf: (id) => clientUrls.nameOf(id),
         configuration: () => state.current.applied().confState,
         peerUrlsOf: options.peerUrlsOf,
-        schema: () => state.current.schema(),
-        formatGate: formatGate({ config, state, transport }),
         catchUp: () => assembled.store.currentRevision(),
         submit,
         transfer: () => transferLeadership(node, undefined),

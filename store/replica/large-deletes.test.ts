@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KvWatch, Operation, Revision, TxnKv } from '../kv';
-import { NAMESPACE } from '../mvcc';
+import { META_KEYS, NAMESPACE } from '../mvcc';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
 import { WHOLE_REVISION_BYTES_MAX } from '../watch';
@@ -161,18 +161,8 @@ t.test('reads, writes, backups and other watches do not wait for a sweep (S9)', 
   t.equal((await run(kv.count(prefix('a'), { revision: (revision - 1) as Revision }))).count, 300);
   const backup = await run(first.replica!.kv.openSnapshot({ serializable: false }));
   t.equal(backup.revision, revision + 1);
-  t.equal((await run(kv.status())).format?.version, 3, 'all of that during the sweep');
-});
-
-t.test('a member that holds its format finishes its sweeps before it stops (S9)', async (t) => {
-  const { cluster, first, kv, run, fill } = await setUp(t, 1, { ...SMALL, holdFormat: true });
-  await fill(20);
-  slowDown(first);
-  await run(write(kv, deletion('a')));
-  t.equal((await run(kv.status())).format?.version, 3);
-  await cluster.stop(first);
-  const engine = await first.engines.open();
-  t.equal(engine.getSync(utf8('\0schema'))?.[0], 1);
+  const position = first.engines.current.getSync(META_KEYS.sweeping);
+  t.ok(position, 'all of that during the sweep');
 });
 
 t.test('members that sweep agree with one that does not, through crashes (S2, S9)', async (t) => {
@@ -313,5 +303,5 @@ t.test('writes resume before the sweep of a full store has finished (S27)', asyn
   await run(write(kv, deletion('a')));
   await simulator.runFor(7_000);
   await t.resolves(run(write(kv, put('b'))));
-  t.equal((await run(kv.status())).format?.version, 3, 'it still sweeps');
+  t.ok(engine.getSync(META_KEYS.sweeping), 'it still sweeps');
 });

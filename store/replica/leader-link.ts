@@ -47,7 +47,7 @@ export class LeaderLink {
 
   /** Sends a lease call to the leader, and retries across leader changes. */
   ask<T>(ask: LeaseCall<T>): Promise<T> {
-    return this.#retry(({ atLeader }) => ask(atLeader, this.#mayLeaderBeOld()));
+    return this.#retry(({ atLeader }) => ask(atLeader));
   }
 
   /** Has the leader change the membership. Repeating a change is safe. */
@@ -58,12 +58,6 @@ export class LeaderLink {
   stop(): void {
     this.#isStopped = true;
     this.#client?.kv.close();
-  }
-
-  #mayLeaderBeOld(): boolean {
-    const { keys, proposer } = this.#options;
-    const { leaderId = '', isLeader } = proposer.leadership();
-    return !isLeader && keys?.hasKeylessPeer === true && !keys.signingPeers.includes(leaderId);
   }
 
   async #retry<T>(ask: (leader: Leader) => Promise<T>): Promise<T> {

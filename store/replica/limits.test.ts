@@ -131,9 +131,8 @@ t.test('keys are counted as members would read them: at each revision', async (t
     ranges: { count, walk },
     revision: () => 8,
     compactRevision: () => 2,
-    schema: () => 1,
   };
-  const check = (txn: Txn) => requireBoundedTxn(txn, state as never, () => undefined);
+  const check = (txn: Txn) => requireBoundedTxn(txn, state as never);
   const at = (revision: number): Operation => ({
     kind: 'range',
     range: ALL,
@@ -156,12 +155,10 @@ t.test('a range counts as often as it is returned', async (t) => {
   t.match(verdict, /it returns more than/);
 });
 
-t.test('a plain delete has no limit, unless a member may be an older release (S9)', async (t) => {
+t.test('a plain delete has no limit (S9)', async (t) => {
   const success = [{ kind: 'deleteRange', range: ALL, withPrevious: false }] as const;
   const txn = { ...DELETE_ALL, success };
   t.equal(await said(storeOf(1e9).txn(txn)), '');
-  t.equal(await said(storeOf(500_000, 0, 'r2 is old').txn(txn)), '');
-  t.match(await said(storeOf(500_001, 0, 'r2 is old').txn(txn)), /smaller ranges while r2 is old/);
 });
 
 /** '' for a success, else the failure's message. */
@@ -237,7 +234,7 @@ function batchOf(bytes: number): WatchBatch {
 }
 
 /** A store that reports `count` keys, whose pairs have `bytes` together. */
-function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
+function storeOf(count: number, bytes = 0): ReplicatedStore {
   const result = { kind: 'txn', result: { revision: NONE, succeeded: true, results: [] } };
   const zeros = new Uint8Array(MIB);
   const pair = (i: number) => {
@@ -246,7 +243,6 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
   };
   const pairs = Array.from({ length: bytes === 0 ? 0 : count }, (_, i) => pair(i));
   const options = {
-    formatGate: () => obstacle,
     limits: requestLimitsOf(),
     state: {
       current: {
@@ -254,7 +250,6 @@ function storeOf(count: number, bytes = 0, obstacle?: string): ReplicatedStore {
         alarms: () => [],
         revision: () => 1,
         compactRevision: () => 0,
-        schema: () => 1,
         counter: { isBuilt: true },
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),

@@ -83,7 +83,7 @@ export interface ReplicaConfig {
   readonly leaseCheckpointMs?: number;
   /** How many new client sessions are kept, and as many established ones (S55). Default 2,048. */
   readonly sessionsMax?: number | undefined;
-  /** Keeps the whole cluster in its current storage format (S60). Default false. */
+  /** Only shown in the status: there is no newer storage format to hold back (S60). */
   readonly holdFormat?: boolean | undefined;
   /** Size of a log segment; default of `raft/limits`. */
   readonly walSegmentBytes?: number;
@@ -111,7 +111,7 @@ export interface ReplicaOptions {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * For the log ID, which peers of 0.6.0 take for a credential (S51). A real member needs a stream
+   * For the log ID, which must be hard to guess (S51). A real member needs a stream
    * unrelated to `random`, whose seed is logged and whose values clients see, as in lease IDs.
    */
   readonly logRandom?: Random;

@@ -5,13 +5,8 @@ import type { FoundingCheck } from './membership/founding-check';
 import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
 
-/** The release that introduced each storage format. */
-const OLDEST_RELEASES: Readonly<Record<number, string>> = {
-  1: '0.1.0',
-  2: '0.3.0',
-  3: '0.4.0',
-  4: '0.6.0',
-};
+/** The release that a member can go back to. It opens every format that this code writes. */
+const OLDEST_RELEASE = '0.9.0';
 
 /** Transfers leadership, and converts the outcome to a `TransferResult`. */
 export async function transferLeadership(
@@ -33,7 +28,7 @@ export async function memberStatus(
 ): Promise<MemberStatus> {
   const databaseBytes = await state.current.visibleBytes();
   const { role, leaderId, term, commitIndex, appliedIndex, confState } = node.status();
-  const version = state.current.storedSchema();
+  const version = state.current.schema();
   const { logs, keys } = foundings.announce();
   return {
     name,
@@ -51,7 +46,7 @@ export async function memberStatus(
     alarms: state.current.alarms(),
     rebuiltMs,
     undeleteFromMs: state.current.retainer.reachMs(),
-    format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASES[version] ?? '' },
+    format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASE },
     founding: {
       logs,
       conflicts: foundings.conflicts(),

@@ -22,7 +22,6 @@ import { peersOf } from '../../raft/service';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
 import type { LogMarks } from '../founding';
-import { SESSION_SCHEMA_VERSION } from '../mvcc';
 import type { MemberStatus } from '../kv';
 import type { Membership } from '../membership';
 import { ANY_ORIGIN, MemberKeys, type Gap, type LeaderHealth, type ServedStore } from '../wire';
@@ -62,7 +61,6 @@ export class Replica {
   readonly #listener: Listener;
   readonly #disk: Disk;
   readonly #shortage: DiskShortage;
-  readonly #holdsFormat: boolean;
   readonly #mayServe: () => boolean;
   readonly #ended: Promise<void>;
   readonly #stop = new AbortController();
@@ -115,7 +113,6 @@ export class Replica {
         return origin.mayBePeer ? parts.transport.accept(link, protocol) : undefined;
       });
       const shortage = new DiskShortage(options, wal);
-      warnOfFirstFormat(options, state);
       const replica = new Replica(parts, options, { listener, mayServe, shortage });
       options.onStartStep?.('applying the WAL');
       await replay();
@@ -141,7 +138,6 @@ export class Replica {
     this.#listener = listener;
     this.#disk = options.disk;
     this.#shortage = shortage;
-    this.#holdsFormat = options.config.holdFormat === true;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
     this.membership = forwardedMembership(this.kv, parts.link);
@@ -269,8 +265,6 @@ export class Replica {
     await this.#parts.clientUrls.saved();
     await this.#parts.evidence.saved();
     await this.#parts.savePeerRuns();
-    // An older release can open the state only without sweeps.
-    if (this.#holdsFormat) await state.current.sweeper.finish();
     await this.#shortage.close(state);
     await forgetStarts(this.#disk);
   }
@@ -318,14 +312,6 @@ function stopServing(parts: Parts): void {
   server.close();
   parts.hearing.end();
   load.close();
-}
-
-function warnOfFirstFormat({ config, logger }: ReplicaOptions, state: ReplicaState): void {
-  if (config.holdFormat !== true || state.current.schema() >= SESSION_SCHEMA_VERSION) return;
-  logger?.warn(
-    "holding storage format 1, in which keelson's clients have no exactly-once writes. Remove " +
-      '"holdFormat" or --hold-format, unless you must keep the way back to an older release',
-  );
 }
 
 async function openLog(

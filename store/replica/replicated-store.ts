@@ -38,7 +38,7 @@ import { checkLeaseId, checkLeaseTtl, type KeySelection } from '../lease';
 import { STORE_LIMITS, type RequestLimits } from '../limits';
 import type { Traced } from '../load/request-trace';
 import type { Membership } from '../membership';
-import { checkKey, isReadOnly, SESSION_SCHEMA_VERSION } from '../mvcc';
+import { checkKey, isReadOnly } from '../mvcc';
 import type {
   LeasedAttempt,
   LeaseKeysOptions,
@@ -53,8 +53,7 @@ import type {
 import type { RetainedHistory } from '../retained';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
-import type { FormatGate } from './format-gate';
-import { firstKeyCall, LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
+import { LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { retainedHistory } from './retained-history';
 import { ClientWrites } from './proposals/client-writes';
@@ -89,7 +88,6 @@ export interface ReplicatedStoreOptions {
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
   readonly turns: MemberTurns;
-  readonly formatGate: FormatGate;
   readonly sessionsMax: number;
   readonly undeleteKeptMs: number;
   readonly limits: RequestLimits;
@@ -111,13 +109,11 @@ export class ReplicatedStore implements ServedStore {
     this.#options = options;
     this.membership = options.membership;
     this.turns = options.turns;
-    const { leases, state, proposals, caller, reads, formatGate } = options;
+    const { leases, state, proposals, caller } = options;
     this.#writes = new ClientWrites({
       state,
       proposals,
       caller,
-      formatGate,
-      catchUp: () => reads.confirm(),
       checked: (read) => this.#checked(read),
     });
     this.atLeader = new LeaderLeases({
@@ -179,12 +175,11 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async txn(txn: Txn, attempt: TxnAttempt = {}): Promise<TxnResult> {
-    const { state, formatGate, limits } = this.#options;
-    refuse(checkTxnLimits(txn, limits, formatGate, attempt));
+    const { state, limits } = this.#options;
+    refuse(checkTxnLimits(txn, limits, attempt));
     if (isReadOnly(txn))
       return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
-    if (!isAlwaysBounded(txn, state.current))
-      await this.#checked(prepareTxn(txn, state, formatGate, attempt));
+    if (!isAlwaysBounded(txn)) await this.#checked(prepareTxn(txn, state, attempt));
     const body = { kind: 'txn', txn } as const;
     let result = await this.#writes.submit(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.
@@ -248,7 +243,7 @@ export class ReplicatedStore implements ServedStore {
 
   leaseTimeToLive(leaseId: string, options?: LeaseKeysOptions): Promise<LeaseTimeToLive> {
     if (options?.firstOutside !== undefined) {
-      return this.#options.askLeader(firstKeyCall(this, leaseId, options));
+      return this.#options.askLeader((clocks) => clocks.leaseTimeToLive(leaseId, options));
     }
     return withLocalKeys(this, { ...options, leaseId }, () =>
       this.#options.askLeader((clocks) => clocks.leaseTimeToLive(leaseId)),
@@ -275,9 +270,8 @@ export class ReplicatedStore implements ServedStore {
     return { revision: result.revision };
   }
 
-  async openSession(): Promise<Session | undefined> {
+  async openSession(): Promise<Session> {
     const { random, sessionsMax } = this.#options;
-    if ((await this.#writes.whyBelow(SESSION_SCHEMA_VERSION)) !== undefined) return undefined;
     const token = random.below(2 ** 32);
     return pick(
       await this.#writes.submit({ kind: 'openSession', token, sessionsMax }),

@@ -34,7 +34,6 @@ import {
   putMember,
   putMetaCounter,
   RecordWriter,
-  SCHEMA_VERSION,
   SessionTable,
   SweepQueue,
   type AppliedRecord,
@@ -91,9 +90,9 @@ export async function openState(
   initialMembers: readonly PeerAddress[],
 ): Promise<OpenedState> {
   if (await isEmpty(engine)) return create(engine, clusterId, initialMembers);
-  const storedSchema = checkIdentity(engine, clusterId);
+  const schema = checkIdentity(engine, clusterId);
   refuseDamaged(engine);
-  const { schema, sweeps } = await readSweeps(engine, storedSchema);
+  const sweeps = await readSweeps(engine);
   const applied = decodeApplied(engine.location, required(engine, 'applied'));
   const flushed = decodeFlushed(engine.location, required(engine, 'flushed'));
   await checkIntegrity(engine, applied, flushed, sweeps);
@@ -142,7 +141,7 @@ async function create(
   const flushed = { index, term, revision, logCrc, link };
   const writer = new RecordWriter();
   const batch = engine.batch();
-  putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
+  putMetaCounter(writer, batch, META_KEYS.schema, LATEST_SCHEMA_VERSION);
   putClusterId(writer, batch, clusterId);
   putApplied(writer, batch, applied);
   putFlushed(writer, batch, flushed);
@@ -152,7 +151,7 @@ async function create(
   const leases = new Map<string, LeaseRecord>();
   const sessions = new SessionTable();
   return {
-    schema: SCHEMA_VERSION,
+    schema: LATEST_SCHEMA_VERSION,
     sweeps: SweepQueue.EMPTY,
     applied,
     flushed,
@@ -211,13 +210,10 @@ function readInstalled(engine: KvEngine): AppliedPosition | undefined {
   return { index, term, confState: configuration };
 }
 
-async function readSweeps(
-  engine: KvEngine,
-  storedSchema: number,
-): Promise<Pick<OpenedState, 'schema' | 'sweeps'>> {
+async function readSweeps(engine: KvEngine): Promise<SweepQueue> {
   const { location } = engine;
   const position = engine.getSync(META_KEYS.sweeping);
-  if (position === undefined) return { schema: storedSchema, sweeps: SweepQueue.EMPTY };
+  if (position === undefined) return SweepQueue.EMPTY;
   const records = await readAll(engine, namespaceBounds(NAMESPACE.sweep));
   const sweeps = records.map(({ key, value }) => decodeSweep(location, key, value));
   return decodeSweeping(location, position, sweeps);

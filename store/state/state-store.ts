@@ -43,7 +43,7 @@ import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
 import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
-import { storedSchemaOf, type StoredPosition } from './sweep/stored-position';
+import type { StoredPosition } from './sweep/stored-position';
 import { Sweeper } from './sweep/sweeper';
 
 /** The state of one replica. */
@@ -213,19 +213,9 @@ export class StateStore {
     return this.#source.auth;
   }
 
-  /** The number of client sessions. Above 0, every member has agreed to layout 2 (S57). */
-  sessionCount(): number {
-    return this.#source.sessions.size;
-  }
-
-  /** The layout that the log has moved this state to: the same on all members. */
+  /** The layout on this member's disk. */
   schema(): number {
     return this.#position.schema;
-  }
-
-  /** The layout on this member's disk: the latest one while it sweeps. */
-  storedSchema(): number {
-    return storedSchemaOf(this.#position);
   }
 
   /**

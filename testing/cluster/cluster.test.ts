@@ -78,7 +78,7 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
 t.test('holdFormat reaches the replicas', async (t) => {
   await using cluster = await startCluster({ replicas: 1, holdFormat: true, controllers: false });
   await using store = connectStore({ dataDir: cluster.dataDir });
-  t.match(await store.endpointStatus(), [{ status: { format: { version: 1, isHeld: true } } }]);
+  t.match(await store.endpointStatus(), [{ status: { format: { isHeld: true } } }]);
 });
 
 t.test('a cluster starts whole if another program takes the port of a replica', async (t) => {

@@ -18,10 +18,7 @@ export interface ClusterOptions
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
-  /**
-   * Keeps the cluster in its current storage format, as `--hold-format` does. A new cluster then
-   * has no exactly-once writes.
-   */
+  /** Passes `--hold-format`, which has no effect in this release. */
   readonly holdFormat?: boolean;
 }
 

@@ -1,5 +1,4 @@
 /** Members in this process change their URLs one at a time, also in awkward orders. */
-import { rejects } from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -7,7 +6,6 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { builtPath } from '../../../base/node/package-info';
-import { waitFor } from '../../../cluster-test/fault-injection/harness/processes';
 import { clusterStatus } from '../../../runtime/admin/status';
 import { checkPeerSource } from '../../../runtime/replica/port-tls';
 import {
@@ -77,11 +75,6 @@ async function plan(t: Test, count: number, urlsOf: (at: string[], index: number
 }
 
 const plain = ([address]: string[]) => [`http://${address}`];
-const formatOf = async (dataDir: string) =>
-  (await clusterStatus({ dataDir })).responses.map((each) =>
-    each.reachable ? each.status.format?.version : 'down',
-  );
-
 t.test(
   'a member that was down during its own update, or that of others, finds them (N12)',
   async (t) => {
@@ -91,9 +84,8 @@ t.test(
     const c = members[2]!;
     await Promise.all(members.map((each) => each.start()));
     await c.stop();
-    await t.rejects(a.update('m1', `https://${b.at[0]}`), /format 4, but m2 is not connected/);
     await t.rejects(a.update('m2', `https://${b.at[0]}`), /Peer URLs already exists/);
-    t.same((await formatOf(c.dataDir)).sort(), [1, 1, 'down'], 'a rejected update changes nothing');
+    t.same(await a.listed(), [a.urls, b.urls, c.urls], 'a rejected update changes nothing');
     await a.update('m2', `https://${c.at[1]}`);
     await c.start({ 'listen-peer-urls': `https://${c.at[1]}` });
     t.same(await c.listed(), [a.urls, b.urls, [`https://${c.at[1]}`]]);
@@ -109,7 +101,6 @@ t.test(
       await c.listed(),
       members.map(({ at }) => [`https://${at[1]}`]),
     );
-    t.same(await formatOf(c.dataDir), [4, 4, 4]);
   },
 );
 
@@ -128,7 +119,6 @@ t.test('a member listens with TLS too, before its peers know', async (t) => {
   await b.start({ 'listen-peer-urls': `http://${b.at[1]}` });
   const urls = [`http://${a.at[1]}`, `https://${a.at[2]}`];
   await a.start({ 'listen-peer-urls': urls.join() });
-  t.same(await formatOf(b.dataDir), [1, 1], 'a move within one scheme needs no format');
   await a.update('m0', ...urls);
   await a.start({ 'listen-peer-urls': urls[1]! });
   t.same(await b.listed(), [urls, [`http://${b.at[1]}`]], 'it is dialled at the URL that works');
@@ -162,7 +152,7 @@ t.test('first and added members may have several URLs, and different schemes', a
   t.same((await c.listed()).sort(), [a.urls, b.urls, c.urls].sort());
 });
 
-t.test('only an addition that is accepted moves the format', async (t) => {
+t.test('only an addition that is accepted gives the other members URLs', async (t) => {
   const [a, b] = await plan(t, 2, plain);
   const added = b!.at[1];
   await a!.start({ 'initial-cluster': `m0=${a!.urls[0]}` });
@@ -173,17 +163,11 @@ t.test('only an addition that is accepted moves the format', async (t) => {
   const stored = async () =>
     (await store.memberList()).members.map(({ address }) => address).sort();
   const { member } = await add(b!.urls[0]!);
-  await b!.start({ 'initial-cluster-state': 'existing' });
-  await waitFor('the learner is connected, so that only Raft rejects another', () =>
-    rejects(add(`https://${added}`), /too many learner members/),
-  );
+  await t.rejects(add(`https://${added}`), /too many learner members/);
   t.same(await stored(), [a!.at[0], b!.at[0]].sort());
-  await b!.stop();
   await a!.etcd().ask(Cluster.memberRemove, { memberId: member!.memberId });
-  t.same(await formatOf(a!.dataDir), [1]);
   await add(`https://${added}`);
   t.same(await stored(), [...a!.urls, `https://${added}`], 'the others get URLs too');
-  t.same((await formatOf(a!.dataDir)).sort(), [4, 'down']);
 });
 
 t.test('one client port serves both schemes', async (t) => {

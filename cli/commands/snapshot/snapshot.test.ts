@@ -41,7 +41,7 @@ async function snapshotFile(t: Test): Promise<{ root: string; path: string }> {
   const path = join(root, 'backup');
   const bench = await Bench.open();
   for (let i = 0; i < 50; i++) await bench.apply(put(`key ${i}`, 'v'.repeat(i)));
-  const source = bench.store.export();
+  const source = bench.store.export('backup');
   async function* pieces(): AsyncGenerator<Uint8Array> {
     for (let piece = await source.next(999); piece !== undefined; piece = await source.next(999)) {
       yield piece;
@@ -217,7 +217,7 @@ t.test(
     await bench.apply(put('a', '2'), put('a', '3'));
     const engines = new LevelEngineSet({ disk, root: directory });
     const engine = await engines.open();
-    const source = bench.store.export();
+    const source = bench.store.export('backup');
     const sink = new StateImport({ engine, clusterId, header: (await source.meta()).header });
     for (let piece = await source.next(999); piece !== undefined; piece = await source.next(999)) {
       await sink.write(piece);

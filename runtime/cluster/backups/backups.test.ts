@@ -34,7 +34,7 @@ async function writeSnapshot(path: string, { logId = LOG_ID, puts = 1 } = {}): P
   const bench = await Bench.open(undefined, { initialMembers: [MEMBER] });
   await bench.apply({ kind: 'logId', memberId: MEMBER.memberId, logId, incarnation: 1 });
   for (let i = 0; i < puts; i++) await bench.apply(put('key', 'value'));
-  const source = bench.store.export();
+  const source = bench.store.export('backup');
   async function* pieces() {
     for (let piece; (piece = await source.next(999)) !== undefined;) yield piece;
   }

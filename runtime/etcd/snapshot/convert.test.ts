@@ -183,7 +183,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
           changes.map(({ events }) => `${events.length} ${events[0]?.previous?.modRevision}`),
           ['1 undefined', '1 8', '1 undefined', '30 2', '1 undefined', '1 12'],
         );
-        const source = state.export();
+        const source = state.export('backup');
         const backup = newPath();
         async function* pieces() {
           for (let piece; (piece = await source.next(65_536)) !== undefined;) yield piece;

@@ -47,7 +47,7 @@ export async function readSweeping(
   const sweeps = records.map(({ key, value }) => decodeSweep(engine.location, key, value));
   if (position === undefined) return { sweeps, queue: SweepQueue.EMPTY };
   if (position === 'lost') return { sweeps, queue: undefined };
-  return { sweeps, queue: decodeSweeping(engine.location, position, sweeps).sweeps };
+  return { sweeps, queue: decodeSweeping(engine.location, position, sweeps) };
 }
 
 /** Leaves exactly the live keys in the current column, and calls `onKey` for each. */

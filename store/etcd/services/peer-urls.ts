@@ -1,8 +1,8 @@
 /**
  * Turns the peer URLs of `member add` and `member update` into an address for the member table.
  *
- * While all URLs have one scheme, a single URL is stored as `host:port`, which every release can
- * dial. Anything else is stored as URLs (S60), and the leader then stores the others so too.
+ * While all URLs have one scheme, a single URL is stored as `host:port`.
+ * Anything else is stored as URLs (S60), and the leader then stores the others so too.
  */
 import { ADDRESS_LENGTH_MAX, hostsOf, sharesHost, urlsIn } from '../../../base/peer-address';
 import type { StoreError } from '../../errors';
@@ -46,11 +46,8 @@ export async function prepareAddress(
 
 /** The error for a leader's rejection, if its cause is that the address consists of URLs. */
 export function urlRefusalOf({ message, details }: StoreError): GrpcError | undefined {
-  // A leader of release 0.5.0 takes URLs for an invalid address.
-  const isOld = /must be host:port, got https?:/.test(message);
-  if (!isOld && details['reason'] !== 'needsUrls') return undefined;
-  const advice = 'these peer URLs need storage format 4, but the leader is an older release';
-  return new GrpcError('failedPrecondition', `keelson: ${isOld ? advice : message}`);
+  if (details['reason'] !== 'needsUrls') return undefined;
+  return new GrpcError('failedPrecondition', `keelson: ${message}`);
 }
 
 function isPeerUrl(url: string): boolean {

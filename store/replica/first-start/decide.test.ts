@@ -107,8 +107,12 @@ t.test('founders wait until all show the same logs', (t) => {
   t.match(decision([empty(B), empty(C, { logs: ['c=1'] })]), proposal);
   t.match(decision([empty(B), empty(C, { logs: ['a=2', 'b=1', 'c=1'] })]), proposal, 'a twin');
   const logs = ['a=1', 'b=1'];
-  const withOld = decision([empty(B, { logs }), empty(C, { logs: [] })], {}, { shownLogs: logs });
-  t.match(withOld, { kind: 'found', logs }, 'an older release cannot take part');
+  const withPassive = decision(
+    [empty(B, { logs }), empty(C, { logs: [] })],
+    {},
+    { shownLogs: logs },
+  );
+  t.match(withPassive, { kind: 'found', logs }, 'a peer without a mark takes no part');
   t.end();
 });
 

@@ -238,7 +238,7 @@ class FirstStart {
     assert(logs.includes(ownLog), 'a member founds only with its own log');
     await this.#storeFounder(logs);
     logger?.info('no member has data; founding the cluster');
-    // Lets a peer of an older release see the same. One that misses it joins under a new ID.
+    // Keeps showing the agreed logs, so that the other founders see them in their next round.
     await delay(clock, 2 * POLL_MS);
     requireEmpty();
   }

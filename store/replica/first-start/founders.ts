@@ -35,7 +35,7 @@ export function decideFounding(own: EmptyMember, view: View): Decision | undefin
   }
   const [obstacle] = reports.flatMap((each) => obstacleOf(each, own) ?? []);
   if (obstacle !== undefined) return { kind: 'wait', reason: obstacle };
-  // A peer without a mark runs an older release, or has no self-healing, and cannot take part.
+  // A peer without a mark has no self-healing, and cannot take part.
   const agreeing = reports.filter((each) => isEmpty(each) && ownMark(each) !== undefined);
   const logs = [view.ownLog, ...agreeing.flatMap((each) => ownMark(each) ?? [])].sort();
   const isAgreed = [view.shownLogs, ...agreeing.map(logsOf)].every((it) => areEqual(it, logs));

@@ -111,7 +111,7 @@ export function runningPeers(reports: readonly PeerReport[]): readonly RunningPe
   );
 }
 
-/** Empty for a release up to 0.7.0. */
+/** Empty for a peer that does not respond, or shows no log. */
 export function logsOf({ status }: PeerReport): LogMarks {
   return status?.founding?.logs ?? [];
 }

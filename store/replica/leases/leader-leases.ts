@@ -3,16 +3,12 @@
  * member's own state, because they may be too many for a message between members.
  */
 import { authRefused, KeySet } from '../../auth';
-import { storeError } from '../../errors';
 import type { LeaseList, LeaseRenewal, LeaseTimeToLive, Revision } from '../../kv';
-import { listedBytes } from '../../lease';
 import type { LeaseKeysOptions, RenewalOptions, ServedLeases, ServedStore } from '../../wire';
 import type { LeaseKeeper } from './lease-keeper';
 
-/** A call on the leader. `mayBeOld` says that it may run 0.4.0 or older. */
-export type LeaseCall<T> = (clocks: ServedLeases, mayBeOld?: boolean) => Promise<T>;
-
-const OLD_LEADER_BYTES_MAX = 1024 * 1024;
+/** A call on the leader. */
+export type LeaseCall<T> = (clocks: ServedLeases) => Promise<T>;
 
 type LocalState = Pick<ServedStore, 'attachedKeys' | 'auth' | 'currentRevision'>;
 
@@ -79,20 +75,4 @@ export async function withLocalKeys(
   const keys = await store.attachedKeys(leaseId, page);
   const lease = await timeToLive();
   return lease.remainingSeconds < 0 ? lease : { ...lease, revision, keys };
-}
-
-/** Asks for `firstOutside`. An old leader would read all keys, so it is spared a large lease. */
-export function firstKeyCall(
-  store: LocalState,
-  leaseId: string,
-  options: LeaseKeysOptions,
-): LeaseCall<LeaseTimeToLive> {
-  return async (clocks, mayBeOld = false) => {
-    const bytesMax = OLD_LEADER_BYTES_MAX;
-    const known = mayBeOld ? await store.attachedKeys(leaseId, { bytesMax }) : [];
-    if (known.reduce((sum, key) => sum + listedBytes(key), 0) > bytesMax) {
-      throw storeError('STORE_ANSWER_TOO_LARGE', `Lease ${leaseId} has too many keys to fetch`);
-    }
-    return clocks.leaseTimeToLive(leaseId, options);
-  };
 }

@@ -2,7 +2,7 @@
  * Passes the keys of each handshake on to the other peers. A member catches up before it rejects a
  * token, and the leader's response follows the keys, so it needs no link to the token's issuer.
  */
-import type { MemberId, PeerTransport } from '../../../raft';
+import type { PeerTransport } from '../../../raft';
 import type { MemberKeys } from '../../wire';
 
 /**
@@ -10,12 +10,10 @@ import type { MemberKeys } from '../../wire';
  */
 const MARK = 0;
 
-/** Older releases get nothing, since they would log it as malformed. */
+/** Sends all keys that this member knows to every connected peer. */
 export function sendKeys(keys: MemberKeys, transport: PeerTransport): void {
   const data = Buffer.concat([Buffer.of(MARK), Buffer.from(keys.announce().join('\n'))]);
-  for (const id of keys.signingPeers) {
-    transport.sendApplication(data, id as MemberId, { isUrgent: true });
-  }
+  transport.sendApplication(data, undefined, { isUrgent: true });
 }
 
 /** The keys in a peer's application data; undefined if it holds something else. */

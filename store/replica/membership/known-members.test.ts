@@ -25,21 +25,13 @@ t.test('a new key reaches a member that has no link to its owner', async (t) => 
   t.ok(b.replica!.keys!.isSigned('token', a.replica!.keys!.sign('token')));
 });
 
-t.test('members tell each other of an older release, and forget unlisted members', (t) => {
-  const keysOf = (memberId: string) =>
-    new MemberKeys(credentials, { memberId, incarnation: 1 }, () => ['old']);
-  const a = keysOf('a');
-  const b = keysOf('b');
-  a.learn('old', [], 1);
+t.test('members forget the keys of unlisted members, the oldest first', (t) => {
+  const a = new MemberKeys(credentials, { memberId: 'a', incarnation: 1 });
+  const b = new MemberKeys(credentials, { memberId: 'b', incarnation: 1 });
   b.merge(a.announce());
-  t.ok(b.hasKeylessPeer);
-  b.learn('old', ['old 2 key'], 2);
-  b.merge(a.announce());
-  t.notOk(b.hasKeylessPeer, 'outdated news does not undo an upgrade');
   t.ok(b.isSigned('token', a.sign('token')));
   b.merge(Array.from({ length: 16 }, (_, id) => `${id} 1 key`));
   t.notOk(b.isSigned('token', a.sign('token')));
-  t.strictSame(b.signingPeers, ['old']);
   t.end();
 });
 

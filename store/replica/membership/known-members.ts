@@ -1,6 +1,5 @@
 /** What the native server needs to recognize the other members. */
 import type { PeerTransport } from '../../../raft';
-import { SESSION_SCHEMA_VERSION } from '../../mvcc';
 import { askEndpoint, withLogin, type KnownMembers } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
 
@@ -14,13 +13,6 @@ export function knownMembers(
 ): KnownMembers {
   return {
     ...own,
-    hasOldMember: () =>
-      transport
-        .peers()
-        .some(
-          ({ id, isConnected }) =>
-            isConnected && (transport.storeSchemaMaxOf(id) ?? 0) <= SESSION_SCHEMA_VERSION,
-        ),
     isRebuilder: (password) =>
       new Promise((resolve, reject) => {
         const login = { isMember: true, password };

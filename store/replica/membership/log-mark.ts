@@ -8,7 +8,7 @@ interface MemberLog {
   readonly logId: string;
 }
 
-/** Members of all releases must compute the same mark. */
+/** Marks are stored and compared between members, so this digest must never change. */
 export function logMark({ memberId, logId }: MemberLog): string {
   return `${memberId}=${hexDigest('sha256', `log ${logId}`).slice(0, 16)}`;
 }

@@ -42,11 +42,11 @@ function member(
     evidence,
     fail: (error) => t.error(error),
   });
-  const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof('b') } as Hello;
+  const hello = { memberId, logId: `log-${memberId}`, proof: admission.proof() } as Hello;
   return { admission, keys, hello, now, config, options };
 }
 
-const ofOldRelease = (memberId: string) => ({ memberId, logId: `log-${memberId}` }) as Hello;
+const withoutProof = (memberId: string) => ({ memberId, logId: `log-${memberId}` }) as Hello;
 
 t.test('a leader that this member has never heard of needs the secret, or a witness', (t) => {
   const { admission, keys } = member('a', 'secret');
@@ -63,27 +63,27 @@ t.test('a leader that this member has never heard of needs the secret, or a witn
     keys.merge(leader.keys.announce());
     t.equal(admission.judge(leader.hello, false), 'admitted', 'a peer has passed its key on');
   }
-  t.equal(member('a', '').admission.judge(ofOldRelease('new'), false), 'admitted', 'without users');
+  t.equal(member('a', '').admission.judge(withoutProof('new'), false), 'admitted', 'without users');
   t.end();
 });
 
 t.test('a founder needs no proof at its own address', (t) => {
   const { admission } = member('a', 'secret');
-  t.equal(admission.judge(ofOldRelease('b'), false), 'undialled');
-  t.equal(admission.judge(ofOldRelease('b'), true), 'admitted');
+  t.equal(admission.judge(withoutProof('b'), false), 'undialled');
+  t.equal(admission.judge(withoutProof('b'), true), 'admitted');
   t.end();
 });
 
-t.test('no proof is demanded while a listed peer runs an older release', (t) => {
+t.test('a peer without a proof opens the door for nobody', (t) => {
   const { admission } = member('a', 'secret');
-  const verdict = () => admission.judge(ofOldRelease('new'), false);
-  admission.onAccepted(ofOldRelease('unlisted'));
-  t.equal(verdict(), 'unproven');
-  admission.onAccepted(ofOldRelease('b'));
-  t.equal(verdict(), 'admitted');
-  admission.onAccepted(member('b', 'secret').hello);
-  t.equal(verdict(), 'unproven', 'after its upgrade');
-  t.equal(admission.judge(ofOldRelease('unlisted'), false), 'admitted', 'the same log as before');
+  admission.onAccepted(withoutProof('b'));
+  t.equal(admission.judge(withoutProof('new'), false), 'unproven');
+  t.equal(admission.judge(withoutProof('b'), false, true), 'undialled', 'not even for itself');
+  t.end();
+});
+
+t.test('a proof has the index in its fourth position, where every peer reads it', (t) => {
+  t.match(member('b', 'secret').hello.proof, /^\S+ \S+ {2}9$/);
   t.end();
 });
 
@@ -96,13 +96,13 @@ t.test('a member that has seen authentication stays closed until it has caught u
   const evidence = await open();
   const lagging = member('a', '', evidence).admission;
   t.equal(lagging.judge(stranger, false), 'admitted', 'it cannot know yet');
-  lagging.onAccepted({ ...peer.hello, proof: peer.admission.proof('a') });
+  lagging.onAccepted({ ...peer.hello, proof: peer.admission.proof() });
   t.equal(lagging.judge(stranger, false), 'unproven');
   await evidence.saved();
   const reopened = await open();
   const { admission, now } = member('a', '', reopened);
   t.equal(admission.judge(stranger, false), 'unproven', 'after a restart');
-  t.equal(admission.judge(ofOldRelease('b'), true), 'admitted', 'a peer at its address');
+  t.equal(admission.judge(withoutProof('b'), true), 'admitted', 'a peer at its address');
   const at = (index: number, isEnabled = false) =>
     reopened.isAheadOf({
       applied: () => ({ index }),
@@ -120,29 +120,13 @@ t.test('a member that has seen authentication stays closed until it has caught u
   t.equal(reopened.index, 30, 'a hello without a valid, later index changes nothing');
 });
 
-t.test('an old leader that this member does not list needs a peer that vouches', (t) => {
-  const { admission, keys } = member('x', 'secret');
-  const witness = member('a', 'secret');
-  // The witness lists b, which stands for the leader.
-  t.equal(admission.judge(ofOldRelease('b'), false), 'undialled');
-  witness.admission.onAccepted(ofOldRelease('b'));
-  keys.merge(witness.keys.announce());
-  t.equal(admission.judge(ofOldRelease('b'), false), 'admitted');
-  t.equal(admission.judge({ ...ofOldRelease('b'), logId: 'guess' }, false), 'undialled');
-  witness.admission.onAccepted(member('b', 'secret').hello);
-  t.notMatch(witness.keys.announce().join(), 'log-b', 'not after its upgrade');
-  admission.onAccepted(member('b', 'secret').hello);
-  t.equal(admission.judge(ofOldRelease('b'), false, true), 'undialled', 'nor an earlier word');
-  t.end();
-});
-
 t.test("neither this member's log ID nor a peer's admits a stranger", (t) => {
   const stranger = member('new', '');
-  const hello = { ...stranger.hello, proof: stranger.admission.proof('a') };
+  const hello = { ...stranger.hello, proof: stranger.admission.proof() };
   const { admission } = member('a', 'secret');
   t.equal(admission.judge(hello, false), 'unproven');
   admission.onAccepted(member('b', 'secret').hello);
-  for (const forged of [member('b', '').hello, ofOldRelease('b')]) {
+  for (const forged of [member('b', '').hello, withoutProof('b')]) {
     t.equal(admission.judge(forged, false, true), 'undialled');
   }
   t.end();
@@ -207,6 +191,6 @@ t.test('a new member that got a ticket admits no stranger, whatever a peer says'
   admission.onAccepted(member('b', '').hello);
   t.equal(admission.judge(stranger, false), 'admitted', 'a peer has demanded no ticket');
   admission.onUnproven(address);
-  await simulator.runUntil('has a ticket', () => !admission.proof('b').startsWith(' '));
+  await simulator.runUntil('has a ticket', () => !admission.proof().startsWith(' '));
   t.equal(admission.judge(stranger, false), 'unproven');
 });

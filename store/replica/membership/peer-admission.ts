@@ -4,11 +4,10 @@
  *
  * Every hello needs a proof. A log ID is none, because any client can read it before `auth enable`.
  *
- *   proof       ticket · space · signature · space · pass · space · index
+ *   proof       ticket · space · signature · two spaces · index
  *   ticket      derived from the secret of the auth table. A new member asks for it, as root.
  *   signature   by the sender's key, which another peer may have passed on. It admits a new leader
  *               to a member that has missed a change of the secret.
- *   pass        derived from the recipient's log ID. Only 0.6.0 reads it.
  *   index       where the sender knows that authentication was enabled (`auth-evidence.ts`), or 0
  *
  * Two members that share no secret trust what responds at each other's address. Each refuses the
@@ -33,9 +32,6 @@ type Hello = Parameters<PeerAdmission['judge']>[0];
  */
 const TICKET_TIMEOUT_MS = 10_000;
 
-/** How many hellos are kept of peers that were removed, or that this member does not list yet. */
-const UNLISTED_KEPT = 16;
-
 /** What an admission reads, and how it stops its member. */
 interface AdmissionParts {
   readonly options: Pick<ReplicaOptions, 'config' | 'network' | 'clock' | 'peerUrlsOf'>;
@@ -52,11 +48,10 @@ export class MemberAdmission implements PeerAdmission {
   readonly fingerprint: string;
   readonly #parts: AdmissionParts;
   readonly #signature: string;
-  /** The last accepted hello of each peer. The transport forgets it if the table changes. */
-  readonly #accepted = new Map<string, { readonly logId: string; readonly isOld: boolean }>();
   /** The last refusal from each peer's address. */
   readonly #refusals = new Map<string, string>();
   #granted: string | undefined;
+  #hasAcceptedPeer = false;
   #isAsking = false;
   #wasEnabled: boolean;
 
@@ -65,7 +60,7 @@ export class MemberAdmission implements PeerAdmission {
     this.#wasEnabled = parts.state.current.auth().isEnabled;
     const { memberId } = parts.options.config;
     this.#signature = parts.keys.sign(helloText(memberId));
-    this.fingerprint = parts.keys.pass(memberId, this.#signature);
+    this.fingerprint = parts.keys.fingerprint(memberId, this.#signature);
   }
 
   /** Call it after each applied batch. */
@@ -78,27 +73,24 @@ export class MemberAdmission implements PeerAdmission {
     evidence.isAwaiting(state.current);
   }
 
-  proof(peerId: string): string {
+  proof(): string {
     const { options, state, keys } = this.#parts;
     const { memberId } = options.config;
     // While a new member replays the log, its own secret may be a former one.
     const granted = this.#isRecorded() ? undefined : this.#granted;
     const ticket = granted ?? keys.ticket(memberId, state.current.auth()) ?? '';
-    const logId = state.current.members().members.get(peerId)?.logId ?? NO_ID;
-    const pass = logId === NO_ID ? '' : keys.pass(memberId, logId);
     const own = state.current.auth().isEnabled ? state.current.applied().index : 0;
-    return [ticket, this.#signature, pass, Math.max(own, this.#parts.evidence.index)].join(' ');
+    return `${ticket} ${this.#signature}  ${Math.max(own, this.#parts.evidence.index)}`;
   }
 
   judge(hello: Hello, isDialled: boolean, isKnown = false): ReturnType<PeerAdmission['judge']> {
     const { options, state, keys } = this.#parts;
-    const { memberId, logId, proof = '' } = hello;
+    const { memberId, proof = '' } = hello;
     const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
     const isCertified = hasCertifiedPeers && !(isDialled && this.#hasPlainUrl(memberId));
     if (isMutuallyAuthenticated || isCertified) return 'admitted';
     const { isEnabled } = state.current.auth();
     if (!isEnabled && !this.#expectsAuthentication()) return 'admitted';
-    if (this.#hasOldPeer() || this.#isOld(memberId, logId)) return 'admitted';
     const [ticket = '', signature = ''] = proof.split(' ');
     if (keys.isTicket(ticket, memberId, state.current.auth())) return 'admitted';
     if (keys.isSigned(helloText(memberId), signature)) return 'admitted';
@@ -107,7 +99,8 @@ export class MemberAdmission implements PeerAdmission {
     const mustVote = isEnabled && state.current.members().members.has(memberId);
     const trusted = mustVote ? state.current.applied().confState.voters : this.#peerIds();
     if (!isKnown && !trusted.includes(memberId)) return 'unproven';
-    const isRecognized = this.#refusals.get(memberId)?.endsWith(keys.pass(memberId, signature));
+    const fingerprint = keys.fingerprint(memberId, signature);
+    const isRecognized = this.#refusals.get(memberId)?.endsWith(fingerprint);
     return isDialled || isRecognized === true ? 'admitted' : 'undialled';
   }
 
@@ -120,20 +113,12 @@ export class MemberAdmission implements PeerAdmission {
     else this.#parts.hearing?.settle(peerId);
   }
 
-  onAccepted({ memberId, logId, proof }: Hello): void {
-    this.#accepted.set(memberId, { logId, isOld: proof === undefined });
-    const { keys, evidence } = this.#parts;
-    keys.vouchFor(memberId, proof === undefined ? logId : undefined);
+  onAccepted({ memberId, proof }: Hello): void {
+    this.#hasAcceptedPeer = true;
     const index = Number(proof?.split(' ')[3]);
-    evidence.note(index);
+    this.#parts.evidence.note(index);
     this.#parts.spread?.onHello(memberId, index);
     this.#parts.hearing?.settle(memberId);
-    const listed = this.#peerIds();
-    const unlisted = [...this.#accepted.keys()].filter((id) => !listed.includes(id));
-    for (const id of unlisted.slice(0, -UNLISTED_KEPT)) {
-      this.#accepted.delete(id);
-      keys.vouchFor(id, undefined);
-    }
   }
 
   onUnproven(address: string): boolean {
@@ -173,25 +158,13 @@ export class MemberAdmission implements PeerAdmission {
     if (evidence.isAwaiting(state.current)) return true;
     const { isJoining = false, joinLogin } = options.config;
     if (!isJoining || joinLogin === undefined || this.#isRecorded()) return false;
-    return this.#granted !== undefined || this.#accepted.size === 0;
+    return this.#granted !== undefined || !this.#hasAcceptedPeer;
   }
 
   /** Whether this member has applied the entry that records its first contact. */
   #isRecorded(): boolean {
     const { options, state } = this.#parts;
     return (state.current.members().members.get(options.config.memberId)?.logId ?? NO_ID) !== NO_ID;
-  }
-
-  /** Releases up to 0.5.0 have no proof, and admit any program themselves. */
-  #hasOldPeer(): boolean {
-    return this.#peerIds().some((id) => this.#accepted.get(id)?.isOld === true);
-  }
-
-  /** Whether this is the log ID of an old member that this one may not list yet. */
-  #isOld(memberId: string, logId: string): boolean {
-    const last = this.#accepted.get(memberId);
-    if (last === undefined) return this.#parts.keys.isVouchedFor(memberId, logId);
-    return last.isOld && last.logId === logId;
   }
 
   /** Whether a peer has an `http:` URL, which even a member with TLS dials without it. */

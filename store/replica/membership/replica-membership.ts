@@ -18,9 +18,8 @@ import { encodeCommand, type CommandBody, type CommandResult } from '../../comma
 import { storeError } from '../../errors';
 import type { TransferResult } from '../../kv';
 import type { MemberAddress, MemberInfo, MemberList, Membership } from '../../membership';
-import { checkRequestBytes, URL_SCHEMA_VERSION } from '../../mvcc';
+import { checkRequestBytes } from '../../mvcc';
 import type { Configuration, MemberTable } from '../../state';
-import type { FormatGate } from '../format-gate';
 import { conflictOf, refusalError, type WantedChange } from './member-refusals';
 import { toStoreError } from '../proposals/raft-proposer';
 
@@ -42,8 +41,6 @@ export interface ReplicaMembershipOptions {
   readonly configuration: () => Configuration;
   /** Absent if peers and clients share a port. */
   readonly peerUrlsOf: ((address: string) => readonly string[]) | undefined;
-  readonly schema: () => number;
-  readonly formatGate: FormatGate;
   /** Resolves when this member has applied all that is committed. */
   readonly catchUp: () => Promise<unknown>;
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
@@ -116,7 +113,7 @@ export class ReplicaMembership implements Membership {
     const run = async (): Promise<MemberList> => {
       const hasUrls = [...table().members.values()].some((it) => urlsIn(it.address).length > 0);
       const address = hasUrls && peerUrlsOf ? peerUrlsOf(wanted.address).join() : wanted.address;
-      if (urlsIn(address).length > 0) await this.#requireUrlFormat(wanted.memberId);
+      if (urlsIn(address).length > 0) await this.#requirePeerPorts();
       if (this.#isNeeded({ ...wanted, address })) await commit(address);
       return this.#list();
     };
@@ -196,21 +193,14 @@ export class ReplicaMembership implements Membership {
   }
 
   /** Throws on the leader unless every member can dial an address that consists of URLs (S60). */
-  async #requireUrlFormat(memberId: string): Promise<void> {
-    const { schema, formatGate, catchUp, table, clientUrlsOf, proposer } = this.#options;
+  async #requirePeerPorts(): Promise<void> {
+    const { catchUp, table, clientUrlsOf, proposer } = this.#options;
     if (!proposer.leadership().isLeader) return;
     await catchUp();
-    const details = { reason: 'needsUrls' };
     const shared = [...table().members.values()].find((it) => !clientUrlsOf(it.memberId));
-    if (shared !== undefined) {
-      const message = `The address cannot be a URL, because ${shared.name} has no peer port`;
-      throw storeError('STORE_MEMBER_REFUSED', message, { details });
-    }
-    const obstacle =
-      schema() < URL_SCHEMA_VERSION && formatGate(URL_SCHEMA_VERSION, 'all', memberId);
-    if (!obstacle) return;
-    const message = `These peer URLs need storage format ${URL_SCHEMA_VERSION}, but ${obstacle}`;
-    throw storeError('STORE_MEMBER_REFUSED', message, { details });
+    if (shared === undefined) return;
+    const message = `The address cannot be a URL, because ${shared.name} has no peer port`;
+    throw storeError('STORE_MEMBER_REFUSED', message, { details: { reason: 'needsUrls' } });
   }
 
   /**

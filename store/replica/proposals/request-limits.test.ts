@@ -27,7 +27,7 @@ const IS_UNLEASED: Compare = {
 
 const txnOf = (parts: Partial<Txn>): Txn => ({ compare: [], success: [], failure: [], ...parts });
 const nested = (txn: Txn): Operation => ({ kind: 'txn', txn });
-const codeOf = (txn: Txn) => checkTxnLimits(txn, requestLimitsOf(), () => undefined, {})?.code;
+const codeOf = (txn: Txn) => checkTxnLimits(txn, requestLimitsOf(), {})?.code;
 
 t.test('an invalid part is found in either branch, and in a nested transaction', (t) => {
   const branches: readonly (readonly [readonly Operation[], code?: string])[] = [

@@ -5,19 +5,14 @@ import { sessionExpired } from '../../command';
 import { storeError, type StoreError } from '../../errors';
 import type { Txn } from '../../kv';
 import { HIGHEST_LIMITS, STORE_LIMITS, type RequestLimits } from '../../limits';
-import {
-  checkRequestBytes,
-  checkTxn,
-  countOperations,
-  DELETION_SCHEMA_VERSION,
-  txnBytes,
-} from '../../mvcc';
+import { checkRequestBytes, checkTxn, countOperations, txnBytes } from '../../mvcc';
 import type { WriteAttempt } from '../../write-id';
-import type { FormatGate } from '../format-gate';
 
 /** Upper bounds on what the log's encoding adds to keys and values. */
 const OPERATION_BYTES = 48;
 const HEADER_BYTES = 64 * 1024;
+/** The largest entry of a change of users or roles, or of a transaction that is not marked large. */
+const ORDINARY_ENTRY_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Fills in the defaults, and lowers a limit to the highest that the log and apply support. */
 export function requestLimitsOf(wanted: Partial<RequestLimits> = {}): RequestLimits {
@@ -33,15 +28,9 @@ export function requestLimitsOf(wanted: Partial<RequestLimits> = {}): RequestLim
 export function checkTxnLimits(
   txn: Txn,
   limits: RequestLimits,
-  formatGate: FormatGate,
   attempt: WriteAttempt,
 ): StoreError | undefined {
-  // Releases up to 0.3.0 reject more than the default at apply, so their state would diverge.
-  const hasOldMember =
-    limits.operationsPerTxnMax > STORE_LIMITS.operationsPerTxnMax &&
-    formatGate(DELETION_SCHEMA_VERSION, 'connected') !== undefined;
-  const { operationsPerTxnMax } = hasOldMember ? STORE_LIMITS : limits;
-  const error = checkTxn(txn, operationsPerTxnMax);
+  const error = checkTxn(txn, limits.operationsPerTxnMax);
   if (error === undefined) return checkMemberBytes(txnBytes(txn), limits.requestBytesMax, attempt);
   return attempt.isRepeat === true ? (checkTxn(txn) ?? sessionExpired(error.message)) : error;
 }
@@ -60,14 +49,17 @@ export function checkMemberBytes(
   return error && mayBeApplied ? sessionExpired(error.message) : error;
 }
 
-/** Whether releases up to 0.5.0 may be unable to carry or apply it, so that it needs format 4. */
+/**
+ * Whether it is beyond the default limits, and gets the mark `isLarge`. A member of the last release
+ * learns from that mark that its state may have large values, which its size checks must expect.
+ */
 export function isLargeTxn(txn: Txn): boolean {
   const { inAll, compares, onLongestPath } = countOperations(txn);
   const bytes = txnBytes(txn);
   return (
     bytes > STORE_LIMITS.requestBytesMax ||
     Math.max(inAll, onLongestPath) > STORE_LIMITS.operationsInAllMax ||
-    entryBytes(bytes, inAll + compares) > RAFT_LIMITS.oldEntryBytesMax
+    entryBytes(bytes, inAll + compares) > ORDINARY_ENTRY_BYTES_MAX
   );
 }
 
@@ -80,7 +72,7 @@ export function checkEntryBytes(txn: Txn): StoreError | undefined {
 
 /** Checks a change of users or roles against a fixed size limit, whatever the member's own. */
 export function checkAuthBytes(change: AuthChange): StoreError | undefined {
-  return checkRequestBytes(fieldBytes(change), RAFT_LIMITS.oldEntryBytesMax - HEADER_BYTES);
+  return checkRequestBytes(fieldBytes(change), ORDINARY_ENTRY_BYTES_MAX - HEADER_BYTES);
 }
 
 function fieldBytes(value: unknown): number {

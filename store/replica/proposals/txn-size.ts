@@ -9,49 +9,35 @@ import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
 import { HIGHEST_LIMITS, STORE_LIMITS } from '../../limits';
-import {
-  joinRanges,
-  DELETION_SCHEMA_VERSION,
-  LATEST_SCHEMA_VERSION,
-  needsOfTxn,
-  type TxnSource,
-} from '../../mvcc';
+import { joinRanges, needsOfTxn, type TxnSource } from '../../mvcc';
 import { TurnBudget, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
-import type { FormatGate } from '../format-gate';
 import { following, type ServedState } from '../replica-state';
 
 /** The local state, which need not be current. */
 export interface MeasuredState extends HistoricalState {
   revision(): Revision;
-  schema(): number;
 }
 
 const ADVICE =
   'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
 
+/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
+const MEASURED_PAIRS_MIN = Math.floor(
+  STORE_LIMITS.heldBytesPerTxnMax / HIGHEST_LIMITS.requestBytesMax,
+);
+
 /** Whether a transaction is within the limits in any state, as it names only a few single keys. */
-export function isAlwaysBounded(txn: Txn, state: MeasuredState): boolean {
+export function isAlwaysBounded(txn: Txn): boolean {
   let ranges = 0;
   needsOfTxn(txn, () => (ranges += 1));
-  return ranges === 0 && operationCount(txn) < measuredPairsMin(state);
+  return ranges === 0 && operationCount(txn) < MEASURED_PAIRS_MIN;
 }
 
-/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
-function measuredPairsMin(state: MeasuredState): number {
-  const { requestBytesMax } =
-    state.schema() >= LATEST_SCHEMA_VERSION ? HIGHEST_LIMITS : STORE_LIMITS;
-  return Math.floor(STORE_LIMITS.heldBytesPerTxnMax / requestBytesMax);
-}
-
-/**
- * Rejects a transaction that would read or hold too much. Deleted keys count too while a member may
- * run a release up to 0.3.0, which loads them all.
- */
+/** Rejects a transaction that would read or hold too much. */
 export async function requireBoundedTxn(
   txn: Txn,
   state: MeasuredState,
-  formatGate: FormatGate,
   { isRepeat }: WriteAttempt = {},
 ): Promise<void> {
   const reject = (message: string): never => {
@@ -59,18 +45,15 @@ export async function requireBoundedTxn(
     throw isRepeat === true ? sessionExpired(message) : storeError('STORE_TOO_LARGE', message);
   };
   const reads = withoutPlainDeletes(txn);
-  const deletes = operationCount(reads) < operationCount(txn);
-  const obstacle = deletes ? formatGate(DELETION_SCHEMA_VERSION, 'connected') : undefined;
-  const keys = await keysInRanges(obstacle === undefined ? reads : txn, state);
+  const keys = await keysInRanges(reads, state);
   const { rangeKeysPerTxnMax: limit } = STORE_LIMITS;
   if (keys > limit) {
-    const advice = obstacle === undefined ? ADVICE : `Use smaller ranges while ${obstacle}`;
-    reject(`Transaction ranges cover more than ${limit} keys: got ${keys}. ${advice}`);
+    reject(`Transaction ranges cover more than ${limit} keys: got ${keys}. ${ADVICE}`);
   }
   // Each range may cover all of the keys, and return them again.
   let pairs = operationCount(reads);
   needsOfTxn(reads, () => (pairs += keys));
-  if (pairs < measuredPairsMin(state)) return;
+  if (pairs < MEASURED_PAIRS_MIN) return;
   const excess = await excessOf(txn, state).catch((error: unknown) => {
     if (hasCode(error, 'STORE_COMPACTED')) return undefined;
     throw error;
@@ -85,14 +68,13 @@ export async function requireBoundedTxn(
 export async function prepareTxn(
   txn: Txn,
   state: ServedState,
-  formatGate: FormatGate,
   attempt: WriteAttempt,
 ): Promise<void> {
   const { counter } = state.current;
   const ranges: KeyRange[] = [];
   if (!counter.isBuilt) needsOfTxn(txn, ({ range }) => ranges.push(range));
   for (const range of joinRanges(ranges)) await counter.readRange(range);
-  await requireBoundedTxn(txn, following(state), formatGate, attempt);
+  await requireBoundedTxn(txn, following(state), attempt);
 }
 
 function withoutPlainDeletes({ compare, success, failure }: Txn): Txn {

@@ -134,8 +134,8 @@ t.test('files that cannot be pinned go as records, and applies go on', async (t)
   await source.apply(put('still', 'applied'));
 });
 
-t.test('a reader of records rejects the header of files, as releases up to 0.7.0 do', async (t) => {
-  const { source } = await snapshotWorld('older', 110, FILES);
+t.test('a reader of records rejects the header of files', async (t) => {
+  const { source } = await snapshotWorld('records', 110, FILES);
   const snapshot = await source.applier.snapshot();
   snapshot.close();
   t.throws(() => new SnapshotCheck(snapshot.header), { code: 'STORE_INVALID' });

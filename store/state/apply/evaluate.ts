@@ -4,7 +4,6 @@
  */
 import { waitFor, type Steps } from '../../../base/async/steps';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { urlsIn } from '../../../base/peer-address';
 import { hasAlarm, withAlarm } from '../../alarm';
 import { txnAnswerBytes } from '../../answer-size';
 import { authRefused, changeAuth, rightsOf, type AuthChange } from '../../auth';
@@ -21,7 +20,6 @@ import {
   compactedError,
   evaluateTxn,
   leaseNotFound,
-  URL_SCHEMA_VERSION,
   type Configuration,
   type StagedState,
 } from '../../mvcc';
@@ -64,7 +62,7 @@ export function* evaluateCommand(
       // `evaluateConfChange` applies it together with the configuration.
       return { kind: 'member', revision: state.revision };
     case 'memberMove':
-      setMembers(state, afterMove(state.members, command.memberId, command.address));
+      state.members = afterMove(state.members, command.memberId, command.address);
       return { kind: 'member', revision: state.revision };
     case 'logId':
       state.members = afterContact(state.members, command);
@@ -167,18 +165,11 @@ export function evaluateConfChange(
   if (table.members.size > state.members.members.size) {
     for (const { memberId, address } of offered) table = afterMove(table, memberId, address);
   }
-  setMembers(state, table);
+  state.members = table;
   // A removed member can no longer clear its own alarms.
   const { removed } = state.members;
   const left = state.alarms.filter(({ memberId }) => !removed.has(memberId));
   if (left.length < state.alarms.length) state.alarms = left;
-}
-
-/** The first address that consists of URLs moves the layout (S60). */
-function setMembers(state: StagedState, table: StagedState['members']): void {
-  state.members = table;
-  const hasUrls = [...table.members.values()].some(({ address }) => urlsIn(address).length > 0);
-  if (hasUrls) state.schema = Math.max(state.schema, URL_SCHEMA_VERSION);
 }
 
 /** Ignores an alarm raised by a member that has since been removed, and could never clear it. */

@@ -7,7 +7,7 @@ import type { Steps } from '../../../base/async/steps';
 import { mark } from '../../../base/mark';
 import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
 import type { EngineBatch } from '../../engine';
-import { DELETION_SCHEMA_VERSION, LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
+import { LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
 import type { Configuration, Encoders } from '../../mvcc';
 import type { WriteId } from '../../write-id';
 import type { StateHashes } from '../integrity/state-hashes';
@@ -30,7 +30,7 @@ export interface StagedBatch {
   readonly position: StoredPosition;
   readonly outcome: BatchResult;
   /**
-   * Whether it changes users, members, alarms or the format. A member that starts acts on these
+   * Whether it changes users, members or alarms. A member that starts acts on these
    * before it has applied its log again (S6).
    */
   readonly changesRules: boolean;
@@ -70,7 +70,6 @@ export function* stageBatch(
       if (command.writeId) sessions.record(command.writeId, outcomeOf(result, revision), index);
     }
     results.push(result);
-    staged.schema = Math.max(staged.schema, formatOf(entry));
     const hasSweep = staged.sweeps !== base.sweeps;
     if (hasSweep || hashes.isKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
     // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
@@ -84,7 +83,7 @@ export function* stageBatch(
     last.term,
     isAll ? configuration : base.applied.configuration,
   );
-  const position = { applied, schema: staged.schema, sweeps: staged.sweeps };
+  const position = { applied, schema: LATEST_SCHEMA_VERSION, sweeps: staged.sweeps };
   putPosition(encoders.writer, records, base, position);
   const outcome = {
     entries: isAll ? entries : entries.slice(0, results.length),
@@ -100,8 +99,7 @@ export function* stageBatch(
     staged.auth !== source.auth ||
     last.isConfChange === true ||
     staged.members !== source.members ||
-    staged.alarms !== source.alarms ||
-    staged.schema !== base.schema;
+    staged.alarms !== source.alarms;
   return { records, staged, position, outcome, changesRules };
 }
 
@@ -118,14 +116,4 @@ function earlierResult(
   }
   mark('repeated write not applied again');
   return { kind: 'repeat', outcome: known };
-}
-
-/**
- * The format that an entry needs, or 0. Older releases cannot decode it, so it moves the format
- * even if it is fenced out (S59).
- */
-function formatOf({ fencedOut, command = fencedOut?.command }: StateEntry): number {
-  if (command?.kind !== 'txn') return 0;
-  if (command.isLarge === true) return LATEST_SCHEMA_VERSION;
-  return command.isQuotaExempt === true ? DELETION_SCHEMA_VERSION : 0;
 }

@@ -170,7 +170,7 @@ t.test('without an index, the range of a delete is counted between applies (S76)
   const deletion = { ...remove('0100', '2900'), withPrevious: false };
   const txn = { compare: [], success: [deletion], failure: [] };
   engine.entries = 0;
-  const prepared = prepareTxn(txn, { current: bench.store }, () => undefined, {});
+  const prepared = prepareTxn(txn, { current: bench.store }, {});
   await bench.apply(put('a', ''));
   t.ok(engine.entries < 2800, 'a put passes');
   await prepared;

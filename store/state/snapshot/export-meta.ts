@@ -29,8 +29,8 @@ export interface ExportMeta {
 }
 
 /**
- * The replicated layout, or the hash of a session table that the export leaves out. Without that
- * table the state is in layout 1, which every release reads.
+ * The state's layout, or the hash of a session table that the export leaves out. Without that
+ * table the state is in layout 1, which a restore requires.
  */
 export type ExportLayout = { readonly schema: number } | { readonly omittedSessions: Hash128 };
 

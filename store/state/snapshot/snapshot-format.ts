@@ -13,8 +13,6 @@
  * A state that is sent as files (`engine/engine-files.ts`) has the header
  *
  *   varint 2 · varint schema · id clusterId · varint length of the stream · `meta.applied`
- *
- * which releases up to 0.7.0 reject. Their sender then falls back on the records.
  */
 import { assert } from '../../../base/assert';
 import { copyBytes } from '../../../base/encoding/bytes';
@@ -38,11 +36,6 @@ const KEY_BYTES_MAX = VALUE_BYTES_MAX;
 /** The largest value that a snapshot carries under `key`. Users and roles grow with each grant. */
 export function valueBytesMaxOf(key: Uint8Array): number {
   return key[0] === NAMESPACE.user || key[0] === NAMESPACE.role ? Infinity : VALUE_BYTES_MAX;
-}
-
-/** Whether releases up to 0.5.0 reject a snapshot with this record. */
-export function exceedsOldLimits({ key, value }: EngineEntry): boolean {
-  return key.length > 256 * 1024 || value.length > 4 * 1024 * 1024;
 }
 
 /** The metadata that precedes the first piece. */

@@ -8,6 +8,7 @@ import { storeError } from '../../errors';
 import {
   beginJournal,
   CountsBuilder,
+  LATEST_SCHEMA_VERSION,
   NAMESPACE,
   putApplied,
   putFlushed,
@@ -86,8 +87,8 @@ export function checkOrigin(found: SnapshotHeader, clusterId: string): void {
   if (found.clusterId === clusterId && isKnownSchema(found.schema)) return;
   throw storeError(
     'STORE_INVALID',
-    `Snapshot mismatch: expected cluster ${clusterId} with layout 1 to 3, got ` +
-      `cluster ${found.clusterId} with layout ${found.schema}`,
+    `Snapshot mismatch: expected cluster ${clusterId} with layout 1 to ${LATEST_SCHEMA_VERSION}, ` +
+      `got cluster ${found.clusterId} with layout ${found.schema}`,
   );
 }
 

@@ -35,7 +35,6 @@ import {
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import type { AppliedPosition } from '../apply/batch-result';
 import { BulkWriter } from './bulk-writer';
-import { exceedsOldLimits } from './snapshot-format';
 import { SnapshotCheck } from './snapshot-check';
 
 /** The meta records that say where the history begins. */
@@ -66,7 +65,6 @@ export class StateRestore {
   readonly #writer: BulkWriter;
   readonly #counts: CountsBuilder;
   readonly #keepsHistory: boolean;
-  #schema = SCHEMA_VERSION;
 
   constructor(options: StateRestoreOptions) {
     this.#options = options;
@@ -90,8 +88,6 @@ export class StateRestore {
     for (const { key, value } of this.#check.take(piece)) {
       if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
       this.#counts.add(key);
-      // An older member could neither receive nor back up this state.
-      if (exceedsOldLimits({ key, value })) this.#schema = LATEST_SCHEMA_VERSION;
       if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
       else this.#writer.put(key, value);
       if (this.#writer.isDue) await this.#writer.startWrite();
@@ -132,7 +128,7 @@ export class StateRestore {
     };
     await this.#writer.finish((batch) => {
       const writer = new RecordWriter();
-      putMetaCounter(writer, batch, META_KEYS.schema, this.#schema);
+      putMetaCounter(writer, batch, META_KEYS.schema, LATEST_SCHEMA_VERSION);
       putClusterId(writer, batch, clusterId);
       if (!this.#keepsHistory) {
         for (const key of HISTORY_META) putMetaCounter(writer, batch, key, revision);

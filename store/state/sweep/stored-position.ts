@@ -1,6 +1,5 @@
 /** The position of the sweeps and the layout, which a batch of entries and a slice both write. */
 import {
-  DELETION_SCHEMA_VERSION,
   META_KEYS,
   putMetaCounter,
   putSweeping,
@@ -11,13 +10,8 @@ import type { SweepPosition } from './sweep-slice';
 
 /** The meta records that an apply or a slice may change. */
 export interface StoredPosition extends SweepPosition {
-  /** The replicated layout. */
+  /** The layout in `meta.schema`. */
   readonly schema: number;
-}
-
-/** The layout in `meta.schema`. */
-export function storedSchemaOf({ schema, sweeps }: StoredPosition): number {
-  return sweeps.staleCrcs === undefined ? schema : Math.max(schema, DELETION_SCHEMA_VERSION);
 }
 
 /** Writes the sweep position and the layout, as far as they have changed. */
@@ -29,5 +23,5 @@ export function putPosition(
 ): void {
   if (before.sweeps === after.sweeps && before.schema === after.schema) return;
   putSweeping(writer, sink, after.sweeps, after.schema);
-  putMetaCounter(writer, sink, META_KEYS.schema, storedSchemaOf(after));
+  putMetaCounter(writer, sink, META_KEYS.schema, after.schema);
 }

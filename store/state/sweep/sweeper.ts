@@ -6,8 +6,7 @@
  *
  * It works in the order of revisions, so later deletes delay neither a sweep nor its compaction.
  * The flush replaces the provisional log CRC in `meta.flushed`, where the check at open starts.
- * Until it is idle the state is stored in the latest layout, because older releases would serve the
- * deleted keys. Afterwards its records are those that small deletes would have left.
+ * Once it is idle, the state's records are those that small deletes would have left.
  */
 import { hasCode } from '../../../base/error';
 import { mark } from '../../../base/mark';

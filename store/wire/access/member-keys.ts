@@ -6,7 +6,6 @@
  * thus outlives its issuer, and a restarted member learns its own earlier keys from its peers.
  *
  *   announced   member ID · space · incarnation · space · public key
- *               or member ID · `=` · log ID, of a peer of 0.5.0 or older; those ignore it
  *   signature   the first characters of the public key · the signature proper
  */
 import type { Credentials, Signer } from '../../../base/ports/credentials';
@@ -17,8 +16,6 @@ const KEYS_KEPT = 4;
 /** How many members' keys are kept although they were removed, or are not listed here yet. */
 const UNLISTED_KEPT = 16;
 const KEY_ID_LENGTH = 8;
-/** Stands for the key of a process of 0.4.0 or older. */
-const NO_KEY = '-';
 /** What a member signs to log in to another. A token's text always has a dot. */
 export const MEMBER_LOGIN = 'member';
 
@@ -37,10 +34,6 @@ export class MemberKeys {
   readonly #peerIds: () => readonly string[];
   /** By member ID, the newest first. */
   readonly #keys = new Map<string, readonly MemberKey[]>();
-  /** By member ID, of the peers whose own hello had no proof. */
-  readonly #oldLogIds = new Map<string, string>();
-  /** The last such log IDs that peers have announced. */
-  #vouched: readonly string[] = [];
 
   constructor(
     credentials: Credentials,
@@ -54,38 +47,16 @@ export class MemberKeys {
     this.#add(memberId, { incarnation, publicKey: this.#signer.publicKey });
   }
 
-  /** Whether a peer runs 0.4.0 or older, so that a signature cannot be demanded yet. */
-  get hasKeylessPeer(): boolean {
-    return this.#peerIds().some((id) => this.#newest(id) === NO_KEY);
-  }
-
-  /** The peers that are known to have a key. */
-  get signingPeers(): readonly string[] {
-    return this.#peerIds().filter((id) => (this.#newest(id) ?? NO_KEY) !== NO_KEY);
-  }
-
   /** The keys for a handshake. */
   announce(): readonly string[] {
-    const keys = this.#memberIds().flatMap((id) =>
+    return this.#memberIds().flatMap((id) =>
       (this.#keys.get(id) ?? []).map((key) => `${id} ${key.incarnation} ${key.publicKey}`),
     );
-    const old = this.#peerIds().filter((id) => this.#oldLogIds.has(id));
-    return [...keys, ...old.map((id) => `${id}=${this.#oldLogIds.get(id) ?? ''}`)];
-  }
-
-  /** Vouches to the other peers for one that cannot prove itself. Undefined once it can. */
-  vouchFor(peerId: string, logId: string | undefined): void {
-    if (logId === undefined) this.#oldLogIds.delete(peerId);
-    else this.#oldLogIds.set(peerId, logId);
-  }
-
-  isVouchedFor(memberId: string, logId: string): boolean {
-    return this.#vouched.includes(`${memberId}=${logId}`);
   }
 
   /** Takes the keys of a peer's handshake. */
-  learn(peerId: string, announced: readonly string[], incarnation: number): void {
-    this.merge(announced.length > 0 ? announced : [`${peerId} ${incarnation} ${NO_KEY}`]);
+  learn(announced: readonly string[]): void {
+    this.merge(announced);
     this.onLearned?.();
   }
 
@@ -95,8 +66,6 @@ export class MemberKeys {
       const [, id, incarnation, publicKey = ''] = /^(\w+) (\d+) (\S+)$/.exec(text) ?? [];
       if (id !== undefined) this.#add(id, { incarnation: Number(incarnation), publicKey });
     }
-    const vouched = announced.filter((text) => /^\w+=\S+$/.test(text));
-    this.#vouched = [...new Set([...vouched, ...this.#vouched])].slice(0, UNLISTED_KEPT);
     const listed = this.#memberIds();
     const unlisted = [...this.#keys.keys()].filter((id) => !listed.includes(id));
     for (const id of unlisted.slice(0, -UNLISTED_KEPT)) this.#keys.delete(id);
@@ -128,9 +97,9 @@ export class MemberKeys {
     return isEnabled && this.#credentials.isSigned(`ticket ${memberId}`, tokenSecret, ticket);
   }
 
-  /** Shows that the sender knows `secret`, without revealing it. */
-  pass(senderId: string, secret: string): string {
-    return this.#credentials.sign(`pass ${senderId}`, secret);
+  /** Identifies a member's signature, without revealing it. */
+  fingerprint(memberId: string, signature: string): string {
+    return this.#credentials.sign(`pass ${memberId}`, signature);
   }
 
   #memberIds(): readonly string[] {

@@ -66,18 +66,12 @@ export class UserLeases implements ServedLeases {
     }
   }
 
-  /** False also if a leader of 0.4.0 has more keys than it can send. */
   async #mayRenewByLocalRoles(leaseId: string): Promise<boolean> {
     const granted = await this.#granted('writable');
     if (granted === undefined) return true;
-    try {
-      const options = { withKeys: true, firstOutside: granted };
-      const { keys } = await this.#clocks.leaseTimeToLive(leaseId, options);
-      return keys.every((key) => granted.rangeOf(key) !== undefined);
-    } catch (error) {
-      if (hasCode(error, 'STORE_ANSWER_TOO_LARGE')) return false;
-      throw error;
-    }
+    const options = { withKeys: true, firstOutside: granted };
+    const { keys } = await this.#clocks.leaseTimeToLive(leaseId, options);
+    return keys.every((key) => granted.rangeOf(key) !== undefined);
   }
 
   /** The keys that the caller may access; undefined for a caller with full access. */

@@ -32,7 +32,7 @@ t.test('a member that has missed `auth enable` gives no log ID away', async (t) 
   const list = { memberId: 'a', members: [{ memberId: 'a', logId: 'aa' }] };
   const shown = [];
   for (const isBehind of [true, false]) {
-    const members = { keys: { hasKeylessPeer: false }, isBehindAuthentication: () => isBehind };
+    const members = { isBehindAuthentication: () => isBehind };
     const authentication = { credentials: realCredentials(), unnamed: store, members };
     const access = new ConnectionAccess(store, ANY_ORIGIN, authentication as Authentication);
     shown.push(access.shownMembers(list as unknown as MemberList).members[0]?.logId);

@@ -124,7 +124,7 @@ export class ConnectionAccess {
   }
 
   /**
-   * Hides the log IDs from all but root, since 0.6.0 takes one for a credential. Until a new
+   * Hides the log IDs from all but root, since a peer is recognized by its own. Until a new
    * member has replayed the log up to its first contact, it may take any caller for root.
    */
   shownMembers(list: MemberList): MemberList {

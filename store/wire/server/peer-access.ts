@@ -1,7 +1,7 @@
 /**
  * Tells a member's calls from those of any other program that reaches the same port (S51). A
  * member proves itself by its certificate, or else by a signed login. The exceptions are for
- * members that can do neither: those that join, rebuild their state, or run an older release.
+ * members that can do neither: those that join, or rebuild their state.
  */
 import { MEMBER_LOGIN, type MemberKeys } from '../access/member-keys';
 import type { ClientBody, Login } from '../messages';
@@ -12,11 +12,9 @@ export interface KnownMembers {
   readonly keys: MemberKeys;
   /** Whether this member knows of an `auth enable` that it has yet to apply. */
   readonly isBehindAuthentication: () => boolean;
-  /** Whether a connected member may be of a release that sends no login. */
-  hasOldMember(): boolean;
   /**
    * Asks the members, at their addresses, whether one rebuilds its state and logs in with this
-   * password. One of 0.4.0 or older has none, and confirms any.
+   * password.
    */
   isRebuilder(password: string): Promise<boolean>;
 }
@@ -43,9 +41,7 @@ export class PeerAccess {
   /** Whether the request is served without regard to users and roles. */
   admits(body: ClientBody): boolean {
     const { mayBePeer, mayBeClient } = this.#origin;
-    if (!mayBePeer) return false;
-    // The rebuild of an older release may not ask for the sessions.
-    if (!isPeerCall(body) && body.kind !== 'openSnapshot') return false;
+    if (!mayBePeer || !isPeerCall(body)) return false;
     if (this.#isMember()) return true;
     return (!mayBeClient || this.#login?.isMember === true) && DISCOVERY.includes(body.kind);
   }
@@ -60,19 +56,17 @@ export class PeerAccess {
 
   /** A member that rebuilds its state has made no handshake, so it is called back. */
   async isRebuilder(body: ClientBody): Promise<boolean> {
-    if (!this.#origin.mayBePeer || !isPeerCall(body) || this.#login?.isMember === false)
+    if (!this.#origin.mayBePeer || !isPeerCall(body) || this.#login?.isMember !== true)
       return false;
-    return (await this.#members?.isRebuilder(this.#login?.password ?? '')) === true;
+    return (await this.#members?.isRebuilder(this.#login.password)) === true;
   }
 
   #isMember(): boolean {
     if (this.#origin.isCertifiedPeer === true) return true;
-    if (this.#members === undefined) return false;
+    if (this.#members === undefined || this.#login?.isMember !== true) return false;
     const { keys } = this.#members;
-    if (this.#login === undefined) return keys.hasKeylessPeer && this.#members.hasOldMember();
-    const { isMember, password } = this.#login;
-    if (!isMember) return false;
+    const { password } = this.#login;
     this.#isSigned ||= keys.isSigned(MEMBER_LOGIN, password);
-    return (this.#isSigned && keys.isCurrent(password)) || keys.hasKeylessPeer;
+    return this.#isSigned && keys.isCurrent(password);
   }
 }

@@ -1,0 +1,136 @@
+/**
+ * Goal: a member lets the writes into the log that the alarms and its limits allow, with the marks
+ * that they need, and asks no other member for consent (S25, S59, S60).
+ * Method: three replicas on simulated time.
+ */
+import { deepEqual } from 'node:assert';
+import t, { type Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import type { QuotaExemption } from '../../alarm';
+import { optimisticPutTxn, type CommandBody } from '../../command';
+import type { Revision, Txn } from '../../kv';
+import { HIGHEST_LIMITS } from '../../limits';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
+import { ClientWrites, type ClientWritesOptions } from './client-writes';
+
+const ACCEPTED = 'accepted';
+
+async function setUp(t: Test, seed: string) {
+  const cluster = new SimReplicas(seed, 3, { quotaBytes: 50_000 });
+  const { simulator } = cluster;
+  const [a, b, c] = cluster.members as [SimMember, SimMember, SimMember];
+  await cluster.startAll();
+  t.teardown(() => deepEqual(cluster.failures, []));
+  const settle = () => simulator.runFor(3_000);
+  await settle();
+  const run = <T>(promise: Promise<T>) => simulator.runUntilSettled(promise);
+  const revisions = new Map<string, Revision>();
+  /** Creates or updates a key. Returns `ACCEPTED`, or the error's message. */
+  const put = (via: SimMember, quotaExemption?: QuotaExemption, key = 'k', bytes = 10) => {
+    const { kv } = cluster.client([via.address]);
+    const expected = revisions.get(key) ?? (0 as Revision);
+    const write = kv.optimisticPut(utf8(key), new Uint8Array(bytes), expected, { quotaExemption });
+    const accepted = write.then(({ revision }) => {
+      revisions.set(key, revision);
+      return ACCEPTED;
+    });
+    return run(accepted.catch((error: unknown) => String(error)));
+  };
+  const fill = async () => {
+    await put(a);
+    await put(a, undefined, 'filler', 60_000);
+    await settle();
+  };
+  const restart = async (member: SimMember, config = {}) => {
+    await cluster.stop(member);
+    await cluster.start(member, config);
+    await settle();
+  };
+  const send = (via: SimMember, txn: Txn) =>
+    run(via.replica!.kv.txn(txn).then(() => ACCEPTED, String));
+  return { cluster, a, b, c, run, settle, put, fill, restart, send };
+}
+
+function puts(count: number, bytes = 1): Txn {
+  const success = Array.from(
+    { length: count },
+    (_, i) => optimisticPutTxn(utf8(`k${i}`), new Uint8Array(bytes), 0 as Revision).success[0]!,
+  );
+  return { compare: [], success, failure: [] };
+}
+
+t.test('a full store accepts exempt updates, even while a member is down (S59)', async (t) => {
+  const { cluster, a, b, c, put, fill, settle } = await setUp(t, 'exempt');
+  await fill();
+  cluster.kill(c);
+  await settle();
+  t.equal(await put(a, 'upkeep'), ACCEPTED);
+  t.equal(await put(b, 'deletion'), ACCEPTED);
+  t.match(await put(b), /NOSPACE/);
+  t.match(await put(b, 'deletion', 'new'), /NOSPACE/, 'a create is never exempt');
+});
+
+t.test('an entry has only the marks that it needs (S25, S59)', async (t) => {
+  const bodies: CommandBody[] = [];
+  const writes = new ClientWrites({
+    state: { current: { alarms: () => [], members: () => ({ members: new Map() }) } },
+    proposals: { submit: (body: CommandBody) => Promise.resolve(bodies.push(body)) },
+  } as unknown as ClientWritesOptions);
+  await writes.submitPut(puts(1), { quotaExemption: 'deletion' }, false);
+  for (const txn of [puts(1_024), puts(1_025), puts(1, 1_572_862), puts(1, 1_572_863)]) {
+    await writes.submit({ kind: 'txn', txn });
+  }
+  const marks = bodies.map((body) => Object.keys(body).slice(2));
+  t.strictSame(marks, [[], [], ['isLarge'], [], ['isLarge']]);
+});
+
+t.test('each member has its own limits, but all apply the same (S25)', async (t) => {
+  const { cluster, a, b, c, run, restart, send } = await setUp(t, 'limits');
+  await restart(c, { holdFormat: true });
+  await restart(a, { limits: { operationsPerTxnMax: 200, requestBytesMax: 2_000 } });
+  t.equal(await send(a, puts(200)), ACCEPTED);
+  t.match(await send(a, puts(201)), /more than 200 operations/);
+  t.match(await send(a, puts(1, 2_000)), /more than 2000 bytes/);
+  t.match(await send(b, puts(200)), /more than 128 operations/);
+  const repeat = b.replica!.kv.txn(puts(200), { isRepeat: true });
+  const error = await run(repeat.catch((thrown: unknown) => thrown));
+  t.match(error, { outcome: 'unknown' }, 'another member may have taken it');
+  const all = { start: utf8('k'), end: undefined };
+  for (const { replica } of cluster.members) {
+    t.equal((await run(replica!.kv.count(all))).count, 200);
+  }
+});
+
+t.test('neither a hold nor a member that is down keeps back a write (S60)', async (t) => {
+  const { cluster, a, b, c, run, settle, restart, send } = await setUp(t, 'no consent');
+  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9, holdFormat: true });
+  await restart(b, { quotaBytes: 1e9 });
+  cluster.kill(c);
+  await settle();
+  t.ok(await run(a.replica!.kv.openSession()));
+  t.equal(await send(a, puts(1_025)), ACCEPTED);
+  t.equal(await send(a, puts(1, 1_572_864)), ACCEPTED);
+  const { format } = await run(a.replica!.status());
+  t.strictSame(format, { version: 4, isHeld: true, oldestRelease: '0.9.0' });
+});
+
+t.test('compares that no entry can hold are rejected (S25)', async (t) => {
+  const { a, run, restart } = await setUp(t, 'compares');
+  await restart(a, { limits: HIGHEST_LIMITS });
+  const txn = optimisticPutTxn(utf8('k'), utf8('v'), 0 as Revision);
+  const nested = { compare: Array(1_000).fill(txn.compare[0]) as never, success: [], failure: [] };
+  const failure = Array(1_000).fill({ kind: 'txn', txn: nested }) as never;
+  await t.rejects(run(a.replica!.kv.txn({ ...txn, failure })), /it has 1000001 compares/);
+});
+
+t.test('a change of a role has a fixed size limit (S25)', async (t) => {
+  const { a, run, restart } = await setUp(t, 'role');
+  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9 });
+  const grant = (bytes: number) => {
+    const permission = { kind: 'read', range: { key: new Uint8Array(bytes) } } as const;
+    return run(a.replica!.kv.changeAuth({ kind: 'roleGrantPermission', role: 'r', permission }));
+  };
+  await run(a.replica!.kv.changeAuth({ kind: 'roleAdd', role: 'r' }));
+  await t.resolves(grant(100));
+  await t.rejects(grant(2 * 1024 * 1024), { code: 'STORE_TOO_LARGE' });
+});
