@@ -1,8 +1,8 @@
 /**
- * Goal: a three-member cluster of each release is upgraded one member at a time, under writes.
+ * Goal: a three-member cluster of the last release is upgraded one member at a time, under writes.
  * Method: after each replacement the new member leads, and in a long run every member in turn.
  * Current clients record a history, and the release's API server stays up as an old client.
- * With `--hold-format`, the upgrade of all members is then undone.
+ * A second test undoes the upgrade of all members.
  *
  * `KEELSON_UPGRADE_MIB=420` adds a cluster with TLS and that much data, which goes from the last
  * release up, back and up again. `--grep TLS` runs only that.
@@ -10,55 +10,35 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
-import { isLongRun, LONG_RUN_ONLY } from '../../base/test-support/run-size';
+import { isLongRun } from '../../base/test-support/run-size';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
+import { LATEST_SCHEMA_VERSION } from '../../store/mvcc';
 import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../launch/process-cluster';
 import { outputOf, startUpgraded } from './command';
 import { upAndBack } from './large-store/up-and-back';
-import {
-  ALL_RELEASES,
-  LAST_RELEASE,
-  releasedCommand,
-  whyUnavailable,
-  type Release,
-} from './release';
+import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
 
-/** The format that a cluster of each release reaches. */
-const FORMATS: Readonly<Record<Release, number>> = {
-  '0.1.0': 1,
-  '0.2.0': 1,
-  '0.3.0': 2,
-  '0.4.0': 2,
-  '0.5.0': 2,
-  '0.6.0': 2,
-  '0.7.0': 2,
-  '0.8.0': 2,
-  '0.9.0': 2,
-};
+const skip = whyUnavailable(LAST_RELEASE);
 
-// CI upgrades the last two releases, since the last alone may have the current code and formats.
-for (const release of isLongRun ? ALL_RELEASES : ALL_RELEASES.slice(-2)) {
-  const skip = whyUnavailable(release);
-  t.test(`members of ${release} are upgraded one at a time under writes`, { skip }, (t) =>
-    upgradeUnderWrites(t, release),
-  );
-  t.test(`a held upgrade from ${release} is undone with nothing lost (S60)`, { skip }, (t) =>
-    undoUpgrade(t, release),
-  );
-}
+t.test(
+  `members of ${LAST_RELEASE} are upgraded one at a time under writes`,
+  { skip },
+  upgradeUnderWrites,
+);
+t.test(`an upgrade from ${LAST_RELEASE} is undone with nothing lost (S60)`, { skip }, undoUpgrade);
 
 const largeMib = process.env['KEELSON_UPGRADE_MIB'];
 
 t.test(
   `a large store with TLS goes up from ${LAST_RELEASE}, back and up again`,
-  { skip: largeMib === undefined ? 'set KEELSON_UPGRADE_MIB' : whyUnavailable(LAST_RELEASE) },
-  (t) => upAndBack(t, LAST_RELEASE, Number(largeMib)),
+  { skip: largeMib === undefined ? 'set KEELSON_UPGRADE_MIB' : skip },
+  (t) => upAndBack(t, Number(largeMib)),
 );
 
-async function upgradeUnderWrites(t: Test, release: Release): Promise<void> {
-  const old = releasedCommand(release);
+async function upgradeUnderWrites(t: Test): Promise<void> {
+  const old = releasedCommand(LAST_RELEASE);
   const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
   t.teardown(() => cluster.destroy());
   const { dataDir } = cluster;
@@ -115,15 +95,13 @@ async function upgradeUnderWrites(t: Test, release: Release): Promise<void> {
   await stopUpgraded();
   for (const { lastEnd } of upgraded) t.equal(lastEnd?.how, 'exit code 0');
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
-  const byOld = outputOf(old, 'verify', dataDir);
-  if (FORMATS[release] === 1) await t.rejects(byOld, 'sessions are on, so the layout is new');
-  else await t.resolves(byOld, 'only a deletion in a full store needs format 3');
+  await t.resolves(outputOf(old, 'verify', dataDir));
   const restored = `--data-dir=${join(t.testdirName, 'restored')}`;
   await t.resolves(outputOf(old, 'snapshot', 'restore', backup, restored), 'the way back');
 }
 
-async function undoUpgrade(t: Test, release: Release): Promise<void> {
-  const old = releasedCommand(release);
+async function undoUpgrade(t: Test): Promise<void> {
+  const old = releasedCommand(LAST_RELEASE);
   const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
   t.teardown(() => cluster.destroy());
   const { dataDir } = cluster;
@@ -148,7 +126,7 @@ async function undoUpgrade(t: Test, release: Release): Promise<void> {
       format?.version,
       format?.isHeld,
     ]);
-    t.strictSame(formats, Array(3).fill([FORMATS[release], true]));
+    t.strictSame(formats, Array(3).fill([LATEST_SCHEMA_VERSION, true]));
   };
 
   await replaceAll({ holdFormat: true });
@@ -172,32 +150,3 @@ async function undoUpgrade(t: Test, release: Release): Promise<void> {
   const rebuilt = (await cluster.wholeStatus()).map((row) => row.rebuilt);
   t.strictSame(rebuilt, [null, null, null], 'no member had its state rebuilt');
 }
-
-const skip = isLongRun ? whyUnavailable('0.1.0') : LONG_RUN_ONLY;
-
-t.test(
-  'old followers keep an idle new leader, and replace a stopped one (R15)',
-  { skip },
-  async (t) => {
-    const old = releasedCommand('0.1.0');
-    const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
-    t.teardown(() => cluster.destroy());
-    const inDataDir = `--data-dir=${cluster.dataDir}`;
-    const { name, pid } = cluster.replicas()[0]!;
-    process.kill(pid, 'SIGTERM');
-    await eventually(`the old ${name} has stopped`, () => !isAlive(pid));
-    const upgraded = await startUpgraded(cluster.dataDir, name);
-    t.teardown(() => upgraded.stop());
-    const status = async () => (await cluster.status()).find((row) => row.name === name)!;
-    await eventually(`${name} leads`, async () => {
-      await Promise.allSettled([outputOf(old, 'transfer-leadership', `--to=${name}`, inDataDir)]);
-      return (await status()).role === 'leader';
-    });
-    const { term, revision } = await status();
-    // The old API server renews its Lease every 1.5 s, and the log is idle in between.
-    await eventually('eight renewals', async () => (await status()).revision >= revision + 8);
-    t.match(await status(), { role: 'leader', term });
-    await upgraded.stop();
-    await t.resolves(cluster.kubectl().ok(['create', 'configmap', 'after']));
-  },
-);

@@ -1,12 +1,11 @@
 /**
  * Goal: large leases, deletes, ranges, watches and backups work for a user who is not root, through
- * a follower, on both protocols, while a member joins, and beside members of 0.4.0.
+ * a follower, on both protocols, and while a member joins.
  * Method: real processes, and 16 MB of key names, which exceed a response between members.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { fromUtf8 } from '../../../base/encoding/bytes';
-import { releasedCommand, whyUnavailable } from '../../upgrade/release';
 import { run } from '../../launch/kubectl';
 import { ResidentMemory } from '../commands/resident-memory';
 import { PROTOCOLS, type Calls } from './protocols';
@@ -20,10 +19,10 @@ t.setTimeout(20 * 60_000);
 
 const isAll = (keys: readonly Uint8Array[]) => keys.map(fromUtf8).join() === KEYS.join();
 
-async function start(t: Test, commands: readonly string[]): Promise<UserCluster> {
+async function start(t: Test): Promise<UserCluster> {
   const cluster = new UserCluster();
   t.teardown(() => cluster.close());
-  await cluster.start(commands);
+  await cluster.start();
   return cluster;
 }
 
@@ -68,7 +67,7 @@ async function keysInBackup(calls: Calls, file: string): Promise<unknown> {
 
 for (const [protocol, connect] of Object.entries(PROTOCOLS)) {
   t.test(`${protocol}, while a member joins`, async (t) => {
-    const cluster = await start(t, [TODAY, TODAY, TODAY]);
+    const cluster = await start(t);
     const { follower, programs, workspace } = cluster;
     const memory = new ResidentMemory(() => programs.map(({ pid }) => pid));
     t.teardown(() => memory.stop());
@@ -109,29 +108,4 @@ for (const [protocol, connect] of Object.entries(PROTOCOLS)) {
       });
     });
   });
-
-  t.test(`${protocol}, under a leader of 0.4.0`, { skip: whyUnavailable('0.4.0') }, async (t) => {
-    const old = releasedCommand('0.4.0');
-    const cluster = await start(t, [old, TODAY, old]);
-    const { leaseId } = await fill(cluster, 'root');
-    const calls = await connect(cluster.follower);
-    t.equal(await keysInBackup(calls, join(cluster.workspace.directory, 'backup')), KEYS.length);
-    await useAndRevoke(t, cluster.follower, calls, leaseId);
-  });
 }
-
-t.test(
-  'a follower of 0.4.0 still gets the keys that it checks',
-  { skip: whyUnavailable('0.4.0') },
-  async (t) => {
-    const cluster = await start(t, [TODAY, releasedCommand('0.4.0'), TODAY]);
-    await cluster.settle();
-    const { app, root } = cluster.follower;
-    const { leaseId } = await app.grantLease(TTL_SECONDS.long);
-    await app.put('app/a', '', { leaseId });
-    t.equal((await app.leaseTimeToLive(leaseId, { withKeys: true })).keys.join(), 'app/a');
-    t.equal((await app.keepAliveLease(leaseId)).ttlSeconds, TTL_SECONDS.long);
-    await root.put('secret', '', { leaseId });
-    await t.rejects(app.keepAliveLease(leaseId), /permission denied/);
-  },
-);

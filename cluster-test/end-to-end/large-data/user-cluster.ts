@@ -37,14 +37,12 @@ export class UserCluster {
   readonly programs: Program[] = [];
   readonly #members: Member[] = [];
 
-  /** Starts one founder for each command. */
-  async start(commands: readonly string[]): Promise<void> {
+  /** Starts three founders. */
+  async start(): Promise<void> {
     const { founders } = this;
-    while (founders.length < commands.length) founders.push(await this.#plan());
+    while (founders.length < 3) founders.push(await this.#plan());
     await Promise.all(
-      founders.map((each, i) =>
-        this.#run(each, commands[i]).ready(() => each.etcd.ask(KV.range, APP)),
-      ),
+      founders.map((each) => this.#run(each).ready(() => each.etcd.ask(KV.range, APP))),
     );
     const { etcd } = this.follower;
     await etcd.ask(Auth.roleAdd, { name: 'app' });
@@ -116,11 +114,11 @@ export class UserCluster {
     return member;
   }
 
-  #run(member: Member, command = TODAY): Program {
+  #run(member: Member): Program {
     const { name, address, peerUrl } = member;
     const all = [...new Set([...this.founders, member])];
     const program = this.workspace.run(process.execPath, [
-      command,
+      TODAY,
       'etcd',
       `--name=${name}`,
       `--data-dir=${name}`,

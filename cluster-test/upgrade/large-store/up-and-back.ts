@@ -14,7 +14,7 @@ import { judgeRevisionOrder } from '../../fault-injection/check';
 import { eventually } from '../../launch/process-cluster';
 import { Workspace } from '../../launch/workspace';
 import { outputOf } from '../command';
-import { releasedCommand, type Release } from '../release';
+import { LAST_RELEASE, releasedCommand } from '../release';
 import { Bulk, describeValue } from './bulk';
 import {
   DELETED,
@@ -59,9 +59,9 @@ interface Scene {
 }
 
 /** Runs the test with `mib` MiB of values. */
-export async function upAndBack(t: Test, release: Release, mib: number): Promise<void> {
+export async function upAndBack(t: Test, mib: number): Promise<void> {
   if (!(mib > 0)) throw new Error('KEELSON_UPGRADE_MIB must be a number above 0');
-  const old = releasedCommand(release);
+  const old = releasedCommand(LAST_RELEASE);
   const scene = await startScene(t, old, mib);
   const { cluster, store, load, keepsakes } = scene;
   const lease = await store.lease(RENEWED_TTL_SECONDS);
@@ -75,7 +75,6 @@ export async function upAndBack(t: Test, release: Release, mib: number): Promise
 
   await go(t, scene, { name: 'back', command: old, holdsFormat: false, needsSnapshot: true });
   const returned = await addKeepsake(scene, 'returned');
-  // The old release may grant this without updating the record `grants`.
   const late = await cluster.addUser('late', DELETED);
 
   await go(t, scene, {

@@ -1,0 +1,212 @@
+/**
+ * Goal: members of the last release and of this one admit each other, accept each other's tokens
+ * and forwarded calls, and keep the same state, whatever format the older ones have or hold.
+ * Method: `keelson etcd` with authentication, and with plaintext peers, which need a proof.
+ */
+import t, { type Test } from 'tap';
+import { builtPath } from '../../base/node/package-info';
+import { connectStore } from '../../runtime/store-entry';
+import { waitFor } from '../fault-injection/harness/processes';
+import { planEtcdCluster, type EtcdMember } from '../launch/etcd-process';
+import { Workspace, type ProgramOptions } from '../launch/workspace';
+import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
+
+const CURRENT = builtPath('bin/keelson.ts');
+const ROOT = { name: 'root', password: 'root' };
+const KEY = { key: 'aw==' };
+
+interface Reply {
+  readonly token: string;
+  readonly header: { readonly member_id: string };
+  readonly hash: number;
+  readonly members: readonly { readonly isLearner?: boolean }[];
+}
+
+async function post({ port }: EtcdMember, path: string, body: object, token?: string) {
+  const headers = { connection: 'close', ...(token !== undefined && { authorization: token }) };
+  const init = { method: 'POST', headers, body: JSON.stringify(body) };
+  const text = await (await fetch(`http://127.0.0.1:${port}/v3/${path}`, init)).text();
+  if (text.includes('"error"')) throw new Error(`${path}: ${text}`);
+  return JSON.parse(text) as Reply;
+}
+
+async function logIn(member: EtcdMember): Promise<string> {
+  return (await post(member, 'auth/authenticate', ROOT)).token;
+}
+
+async function asRoot(member: EtcdMember, path: string, body: object): Promise<Reply> {
+  return post(member, path, body, await logIn(member));
+}
+
+function connect({ port }: EtcdMember) {
+  const login = { user: ROOT.name, password: ROOT.password };
+  return connectStore({ endpoints: [`127.0.0.1:${port}`], insecurePlaintext: true, ...login });
+}
+
+async function expectSameState(t: Test, members: readonly EtcdMember[]): Promise<void> {
+  // Members compare their states at every 256th entry.
+  const token = await logIn(members[0]!);
+  for (let i = 0; i < 300; i++) await post(members[0]!, 'kv/put', KEY, token);
+  const hashes = new Set<number>();
+  for (const member of members) {
+    await asRoot(member, 'kv/range', KEY);
+    hashes.add((await asRoot(member, 'maintenance/hashkv', {})).hash);
+    await using store = connect(member);
+    t.match(await store.status(), { alarms: { length: 0 }, rebuiltMs: 0 }, member.name);
+  }
+  t.equal(hashes.size, 1);
+}
+
+async function enable(member: EtcdMember): Promise<void> {
+  await post(member, 'auth/user/add', ROOT);
+  await post(member, 'auth/user/grant', { user: 'root', role: 'root' });
+  await post(member, 'auth/enable', {});
+}
+
+type Three = [EtcdMember, EtcdMember, EtcdMember];
+type Extra = ProgramOptions & { readonly flags?: readonly string[] };
+
+async function plan(t: Test, count: number) {
+  const workspace = new Workspace('mixed');
+  t.teardown(() => workspace.close());
+  const members = await planEtcdCluster(count);
+  const run = (command: string, member: EtcdMember, cluster = members, extra: Extra = {}) => {
+    const { name, port, peerUrl } = member;
+    return workspace.run(
+      process.execPath,
+      [
+        command,
+        'etcd',
+        `--name=${name}`,
+        `--data-dir=${name}`,
+        '--auth-token-ttl=900',
+        `--initial-cluster=${cluster.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
+        ...['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://127.0.0.1:${port}`),
+        ...['listen', 'initial-advertise'].map((verb) => `--${verb}-peer-urls=${peerUrl}`),
+        ...(extra.flags ?? []),
+      ],
+      extra,
+    );
+  };
+  const start = async (command: string, member: EtcdMember, extra?: Extra) => {
+    const program = run(command, member, members, extra);
+    await program.ready(() => post(member, 'auth/status', {}));
+    return program;
+  };
+  return { members, run, start };
+}
+
+t.setTimeout(900_000);
+
+const skip = whyUnavailable(LAST_RELEASE);
+
+t.test('tokens and forwarded calls work in every mix', { skip }, async (t) => {
+  const released = releasedCommand(LAST_RELEASE);
+  const { members, start } = await plan(t, 3);
+  const running = await Promise.all(members.map((member) => start(released, member)));
+  const first = members[0]!;
+  await post(first, 'lease/grant', { ID: 7, TTL: 900 });
+  await enable(first);
+  const earliest = await logIn(first);
+
+  for (const [index, upgraded] of members.entries()) {
+    await running[index]!.kill('SIGTERM');
+    await start(CURRENT, upgraded);
+    const tokens = [earliest, ...(await Promise.all(members.map(logIn)))];
+    for (const member of members) {
+      for (const token of tokens) await post(member, 'kv/range', KEY, token);
+      const renewal = await post(member, 'lease/keepalive', { ID: 7 }, earliest);
+      t.match(renewal, { result: { TTL: '900' } }, `${member.name}, with ${index + 1} upgraded`);
+      const { header } = await post(member, 'kv/range', KEY, earliest);
+      const update = { ID: header.member_id, peerURLs: [member.peerUrl] };
+      await post(member, 'cluster/member/update', update, earliest);
+    }
+  }
+});
+
+t.test(
+  'members that hold format 1 apply all that this release writes (S60)',
+  { skip },
+  async (t) => {
+    const released = releasedCommand(LAST_RELEASE);
+    const { members, start } = await plan(t, 3);
+    const [first, second, third] = members as Three;
+    const held = { flags: ['--hold-format'] };
+    const running = await Promise.all(members.map((member) => start(released, member, held)));
+    await enable(first);
+    const formatOf = async (member: EtcdMember) => {
+      await using store = connect(member);
+      await store.get('k');
+      return (await store.status()).format?.version;
+    };
+    await running[0]!.kill('SIGTERM');
+    const limits = ['--max-request-bytes=8000000', '--max-txn-ops=2000'];
+    const upgraded = await start(CURRENT, first, { flags: [...held.flags, ...limits] });
+    await expectSameState(t, members);
+    t.strictSame([await formatOf(first), await formatOf(second)], [4, 1]);
+
+    // This member misses the writes, and applies them to a state of format 1 when it returns.
+    await running[2]!.kill('SIGKILL');
+    await using store = connect(first);
+    await store.put('in a session', '');
+    t.equal(await formatOf(second), 2);
+    const puts = Array.from(
+      { length: 2_000 },
+      (_, i) => ({ kind: 'put', key: `many/${i}`, value: '' }) as const,
+    );
+    await store.txn({ success: puts });
+    await store.put('large', new Uint8Array(5_000_000));
+    t.equal(await formatOf(second), 4, 'its format tells what it holds');
+    await start(released, third, held);
+    await expectSameState(t, members);
+
+    await upgraded.kill('SIGKILL');
+    await start(released, first, held);
+    await expectSameState(t, members);
+  },
+);
+
+t.test('members of each release join under a leader of the other', { skip }, async (t) => {
+  const released = releasedCommand(LAST_RELEASE);
+  for (const [ofLeader, ofJoiner] of [
+    [released, CURRENT],
+    [CURRENT, released],
+  ] as const) {
+    const { members, run } = await plan(t, 2);
+    const [first, second] = members as Three;
+    await run(ofLeader, first, [first]).ready(() => post(first, 'kv/put', KEY));
+    await enable(first);
+    await asRoot(first, 'cluster/member/add', { peerURLs: [second.peerUrl] });
+    const flags = ['--initial-cluster-state=existing', '--join-user=root:root'];
+    await run(ofJoiner, second, members, { flags }).ready(() => asRoot(second, 'kv/put', KEY));
+    await waitFor('it votes', async () => {
+      const list = await asRoot(first, 'cluster/member/list', {});
+      if (list.members.some(({ isLearner }) => isLearner)) throw new Error('It is a learner');
+    });
+    await expectSameState(t, members);
+  }
+});
+
+t.test('a member that has missed a new secret forms a quorum in every mix', { skip }, async (t) => {
+  const released = releasedCommand(LAST_RELEASE);
+  const { members, run } = await plan(t, 3);
+  const [first, second, third] = members as Three;
+  let [ahead, other, behind] = members.map((member) => run(released, member));
+  await ahead!.ready(() => post(first, 'kv/put', KEY));
+  await enable(first);
+  for (const [ofAhead, ofBehind] of [
+    [released, CURRENT],
+    [CURRENT, released],
+  ] as const) {
+    await behind!.ready(() => asRoot(third, 'kv/put', KEY));
+    await other!.ready(() => asRoot(second, 'kv/put', KEY));
+    await behind!.kill('SIGTERM');
+    await ahead!.ready(() => asRoot(first, 'kv/put', KEY));
+    await asRoot(first, 'auth/disable', {});
+    await post(first, 'auth/enable', {});
+    for (const program of [ahead!, other!]) await program.kill('SIGTERM');
+    [ahead, behind] = [run(ofAhead, first), run(ofBehind, third)];
+    await t.resolves(behind.ready(() => asRoot(third, 'kv/put', KEY)));
+    other = run(released, second);
+  }
+});
