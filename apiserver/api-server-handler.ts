@@ -63,8 +63,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
   const { clock, random, logger, kv, serviceAccountTokens: tokens } = options;
   const authorizer = options.authorizer(parts);
   const { admission, enforcingConfigurations } = assembleAdmission(options, assembly, authorizer);
-  const failAsKubernetes = options.failAsKubernetes === true;
-  const forStores = storeOptions({ admission, clock, random, limits, types, failAsKubernetes });
+  const forStores = storeOptions({ admission, clock, random, limits, types });
   const computed = [new ComponentStatuses(() => storeProblem({ kv, clock }))];
   const resources = routedResources(definitions, storages, {
     ...forStores,
@@ -87,7 +86,6 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     forStores,
     readApiFile,
     resources: assembly.resources,
-    removedVersions: failAsKubernetes ? 'fail' : 'warn',
   });
   parts.runBeside((signal) => custom.run(signal), custom.whenLoaded);
   const authenticators = [assembly.loopback, ...options.authenticators(parts)];
@@ -155,13 +153,12 @@ function pipelineParts(
     storageOf: parts.storageOf,
     runBeside: parts.runBeside,
     hasPriorityAndFairness: options.enablePriorityAndFairness ?? true,
-    isTestServer: options.failAsKubernetes === true,
+    withoutDefaultLimits: options.withoutDefaultRequestLimits === true,
     givenLimits: options.limits ?? {},
     interceptor: assembly.control,
     metrics: requestMetrics,
     types: assembly.types,
     allowAnonymous: options.allowAnonymous ?? true,
-    isLenient: (request) => options.failAsKubernetes !== true && !assembly.loopback.isOwn(request),
     storeSilentMs: assembly.storeSilentMs,
     auditLog: options.auditLog,
     shutdown,

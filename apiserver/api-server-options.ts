@@ -78,7 +78,14 @@ export interface ApiServerOptions extends FeatureSettings {
   readonly limits?: Partial<ApiServerLimits>;
   /** Whether FlowSchemas and PriorityLevelConfigurations have an effect; true by default. */
   readonly enablePriorityAndFairness?: boolean | undefined;
+  /**
+   * Lifts the default limits on concurrent requests, for a test whose client does not retry a 429.
+   * Those in `limits`, and priority levels that were created or changed, still apply.
+   */
+  readonly withoutDefaultRequestLimits?: boolean | undefined;
   readonly cacheLimits?: Partial<CacherLimits>;
+  /** Applies `cacheLimits.historyLoadMs` only to built-in kinds; a custom resource gets 0. */
+  readonly withoutCustomResourceHistory?: boolean | undefined;
   /** Key prefix of all objects (K76); `/registry` by default. */
   readonly keyPrefix?: string;
   /** Names this server among those that share the store; `apiserver` by default. */
@@ -124,11 +131,6 @@ export interface ApiServerOptions extends FeatureSettings {
    * the encryption configuration cannot read, and `allow` for the others.
    */
   readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
-  /**
-   * Fails malformed requests, and those that meet a version which a CRD no longer has, as
-   * Kubernetes does. By default they succeed with a warning where their meaning is clear.
-   */
-  readonly failAsKubernetes?: boolean | undefined;
   /** The audit log, with its policy of which requests to record. */
   readonly auditLog?: AuditLog;
 }

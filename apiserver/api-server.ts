@@ -94,7 +94,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const clusterIpRanges = parseClusterIpRanges(options.serviceClusterIpRange);
   const state = { isStarted: false, isSuperseded: false };
   const types = loadTypes(options, () => state.isSuperseded);
-  const definitions = builtinResources(types, options);
+  const definitions = builtinResources(types);
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
@@ -334,8 +334,7 @@ function openStorages(
   const { clock, logger } = options;
   const { kv, keyPrefix, types } = facts;
   // An older version has the default one's storage, also for the resources that it does not serve.
-  const stored =
-    types.stored === undefined ? facts.definitions : builtinResources(types.stored, options);
+  const stored = types.stored === undefined ? facts.definitions : builtinResources(types.stored);
   const forStorage = storageMetrics(facts.metrics);
   const storages = new Storages(stored, {
     kv,
@@ -345,7 +344,7 @@ function openStorages(
     scheduler: facts.scheduler,
     cacheLimits: options.cacheLimits ?? {},
     withoutCache: options.withoutCache ?? false,
-    failAsKubernetes: options.failAsKubernetes ?? false,
+    withoutCustomResourceHistory: options.withoutCustomResourceHistory ?? false,
     encryption: options.encryption,
     metrics: forStorage,
   });

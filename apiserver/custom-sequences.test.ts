@@ -3,7 +3,7 @@ import t from 'tap';
 import { objectsAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
 import { startTestApi, type TestApi } from './test-support/test-api';
-import { verdicts } from './test-support/verdict-pairs';
+import { verdicts } from './test-support/verdicts';
 import { SCHEMA, V1, widget, widgets } from './test-support/widgets';
 
 const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -47,7 +47,7 @@ for (const [what, object, kubernetes] of [
 ] as const) {
   verdicts(
     `whether a second apply with ${what} is stored, and its generation`,
-    { kubernetes, durable: [false, 1], options },
+    { kubernetes, options },
     async (api) => {
       await define(api);
       const first = (await api.apply(WIDGET, 'm', object)).json.metadata;
@@ -59,7 +59,7 @@ for (const [what, object, kubernetes] of [
 
 verdicts(
   'an apply that changes the Scale, and a patch that leaves the replicas unset',
-  { kubernetes: [400, 500], durable: [200, 200], options },
+  { kubernetes: [400, 500], options },
   async (api) => {
     await define(api);
     await api.post(WIDGETS, widget('a'));
@@ -72,7 +72,7 @@ verdicts(
 
 verdicts(
   'whether empty managedFields reset the managers',
-  { kubernetes: false, durable: true, options },
+  { kubernetes: false, options },
   async (api) => {
     await define(api);
     await api.post(WIDGETS, widget('a'));
@@ -82,10 +82,10 @@ verdicts(
 );
 
 verdicts(
-  "a CRD's /status writes labels, and its first DELETE takes no policy",
+  "a CRD's /status writes labels, and whether its first DELETE takes a policy",
   {
     kubernetes: [{ a: 'b' }, ['customresourcecleanup.apiextensions.k8s.io']],
-    durable: [undefined, ['customresourcecleanup.apiextensions.k8s.io', 'orphan']],
+    keelson: [{ a: 'b' }, ['customresourcecleanup.apiextensions.k8s.io', 'orphan']],
   },
   async (api) => {
     await api.post(DEFINITIONS, widgets());
@@ -106,12 +106,26 @@ verdicts(
 );
 
 verdicts(
-  'a deleted collection of CRDs has no cleanup',
-  { kubernetes: 404, durable: 200 },
+  'the objects of a CRD that is created again after a deletecollection',
+  { kubernetes: 1, keelson: 0, options },
   async (api) => {
-    await api.post(DEFINITIONS, widgets());
+    await define(api);
+    await api.post(WIDGETS, widget('a'));
     await api.delete(DEFINITIONS);
-    return (await api.get(DEFINITION)).status;
+    await api.until(async () => (await api.get(WIDGETS)).status === 404);
+    await define(api);
+    return (await api.get(WIDGETS)).json.items.length;
+  },
+);
+
+verdicts(
+  'a patch of the Scale with the uid of an earlier object',
+  { kubernetes: 200, keelson: 409, options },
+  async (api) => {
+    await define(api);
+    await api.post(WIDGETS, widget('a'));
+    const patch = { metadata: { uid: 'old' }, spec: { replicas: 2 } };
+    return (await api.patch(`${WIDGET}/scale`, 'merge', patch)).status;
   },
 );
 
@@ -177,7 +191,7 @@ verdicts('a CRD gives up its short names', { kubernetes: false, options }, async
 
 verdicts(
   'whether a second DELETE of a CRD records a grace period',
-  { kubernetes: true, durable: false },
+  { kubernetes: true },
   async (api) => {
     await api.post(DEFINITIONS, widgets());
     await api.delete(DEFINITION);
@@ -217,7 +231,7 @@ verdicts(
 
 verdicts(
   'a Scale without managers fails an apply before the configuration is checked',
-  { kubernetes: 500, durable: 400, options },
+  { kubernetes: 500, options },
   async (api) => {
     await define(api);
     await api.post(WIDGETS, widget('a'));
@@ -229,7 +243,7 @@ verdicts(
 
 verdicts(
   'a CRD that a grace period keeps reports the end of the deletion of its objects',
-  { kubernetes: 200, durable: 404, options },
+  { kubernetes: 200, options },
   async (api) => {
     const metadata = { name: 'widgets.example.com', deletionGracePeriodSeconds: 5 };
     await api.apply(DEFINITION, 'm', { ...widgets(), metadata });

@@ -3,7 +3,7 @@ import t from 'tap';
 import { storeError } from '../store/errors';
 import { CONTROLLER_NAMES } from './controllers';
 import { startTestApi, type TestBody } from './test-support/test-api';
-import { named, verdicts } from './test-support/verdict-pairs';
+import { named, verdicts } from './test-support/verdicts';
 
 const CM = '/api/v1/namespaces/default/configmaps';
 const PODS = '/api/v1/namespaces/default/pods';
@@ -334,7 +334,7 @@ const MARKED = { deletionTimestamp: '2015-01-01T00:00:00Z' };
 
 verdicts(
   'the status of a namespace that was created with a deletionTimestamp',
-  { kubernetes: [422, 200], durable: [200, 422] },
+  { kubernetes: [422, 200], keelson: [200, 200] },
   async (api) => {
     const path = '/api/v1/namespaces/a';
     await api.apply(path, 'm', named(MARKED, { apiVersion: 'v1', kind: 'Namespace' }));
@@ -346,7 +346,7 @@ verdicts(
 
 verdicts(
   "a deletionTimestamp in a write to an APIService's status",
-  { kubernetes: 422, durable: 200 },
+  { kubernetes: 422 },
   async (api) => {
     const path = '/apis/apiregistration.k8s.io/v1/apiservices';
     const spec = { group: 'a.io', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1 };

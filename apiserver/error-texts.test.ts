@@ -1,4 +1,4 @@
-/** Error texts that depend on the version served, or on whether the server is a test server. */
+/** Error texts that programs match on, or that depend on the version served. */
 import t from 'tap';
 import { storeError } from '../store/index';
 import { configMap } from './test-support/bodies';
@@ -52,25 +52,18 @@ t.test('1.32 gives no advice about a removed version that is still stored', asyn
   t.match(json.message, /Invalid value: "v1": must appear in spec\.versions$/);
 });
 
-t.test('only a durable server names the request in a 405 (K28)', async (t) => {
-  const message = 'the server does not allow this method on the requested resource';
-  for (const failAsKubernetes of [true, false]) {
-    const api = await startTestApi(t, { failAsKubernetes });
-    const { json } = await api.put(CM, configMap('a'));
-    t.equal(json.message, failAsKubernetes ? message : `${message}: PUT ${CM}`);
-  }
+t.test("a 405 has Kubernetes' message (K28)", async (t) => {
+  const api = await startTestApi(t);
+  const { json } = await api.put(CM, configMap('a'));
+  t.equal(json.message, 'the server does not allow this method on the requested resource');
 });
 
-t.test("only a test server fails with etcd's error for an object that is too large", async (t) => {
-  for (const [failAsKubernetes, expected] of [
-    [true, { code: 500, message: 'etcdserver: request is too large' }],
-    [false, { code: 413, message: 'Request too large' }],
-  ] as const) {
-    const api = await startTestApi(t, { failAsKubernetes });
-    api.kv.optimisticPut = () => Promise.reject(storeError('STORE_TOO_LARGE', 'Request too large'));
-    t.has((await api.post(CM, configMap('a'))).json, expected);
-    const event = { metadata: { name: 'a' }, involvedObject: { namespace: 'default' } };
-    const leased = await api.post('/api/v1/namespaces/default/events', event);
-    t.has(leased.json, expected, 'with a lease too');
-  }
+t.test("an object that is too large to store fails with etcd's error", async (t) => {
+  const expected = { code: 500, message: 'etcdserver: request is too large' };
+  const api = await startTestApi(t);
+  api.kv.optimisticPut = () => Promise.reject(storeError('STORE_TOO_LARGE', 'Request too large'));
+  t.has((await api.post(CM, configMap('a'))).json, expected);
+  const event = { metadata: { name: 'a' }, involvedObject: { namespace: 'default' } };
+  const leased = await api.post('/api/v1/namespaces/default/events', event);
+  t.has(leased.json, expected, 'with a lease too');
 });

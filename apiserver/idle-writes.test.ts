@@ -2,13 +2,13 @@
 import { listAt, textAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import type { TestAnswer, TestApi } from './test-support/test-api';
-import { named, verdicts } from './test-support/verdict-pairs';
+import { named, verdicts } from './test-support/verdicts';
 import { V1, widget, widgets } from './test-support/widgets';
 
 const CLAIMS = '/api/v1/namespaces/default/persistentvolumeclaims';
 const JOBS = '/apis/batch/v1/namespaces/default/jobs';
 const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
-const ONCE = { kubernetes: [true, false], durable: [false, false] };
+const ONCE = { kubernetes: [true, false] };
 const NEVER = { kubernetes: [false, false] };
 
 const bodyOf = ({ text }: { text: string }) => JSON.parse(text) as JsonObject;
@@ -124,7 +124,7 @@ for (const [kubernetesVersion, kubernetes] of [
 ] as const) {
   verdicts(
     `the conditions after repeated applies of an empty one, on ${kubernetesVersion}`,
-    { kubernetes, durable: [1, 1, 1], options: { kubernetesVersion } },
+    { kubernetes, options: { kubernetesVersion } },
     async (api) => {
       await api.post(CLAIMS, claim);
       const sent = { ...claim, spec: undefined, status: { conditions: [{}] } };

@@ -241,14 +241,13 @@ t.test("a client's disconnect ends its watch and releases it (K41)", async (t) =
   t.equal(api.clock.pending, timers);
 });
 
-t.test('names with colons and percent-encoding, HEAD, trailing slash (K26, T24)', async (t) => {
+t.test('names with colons and percent-encoding, trailing slash (K26, T24)', async (t) => {
   const api = await startTestApi(t);
   const roles = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
   t.equal((await api.post(roles, { metadata: { name: 'system:coredns' }, rules: [] })).status, 201);
   for (const name of ['system:coredns', 'system%3Acoredns', 'system:coredns/']) {
     t.equal((await api.get(`${roles}/${name}`)).json.metadata.name, 'system:coredns', name);
   }
-  t.equal((await api.call('HEAD', `${roles}/system:coredns`)).status, 200);
   t.equal((await api.get(`${CM}/a%2Fb`)).status, 404, 'an encoded slash starts a subresource');
   for (const name of ['..', 'a%25b']) {
     t.equal((await api.get(`${CM}/${name}`)).status, 400, name);
@@ -315,28 +314,18 @@ t.test('deprecated kinds are served with a warning (K38)', async (t) => {
   );
 });
 
-t.test('what only Kubernetes rejects is served with a warning by default', async (t) => {
+t.test('sloppy requests get the responses of Kubernetes', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, { metadata: { name: 'a' } });
-  const partial = 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io';
   const patch = { body: {}, headers: { 'content-type': 'Application/Merge-Patch+JSON' } };
-  const responses = [
-    await api.get(`/${CM}//a`),
-    await api.call('HEAD', CM),
-    await api.get(`${CM}?limit=&timeoutSeconds=`),
-    await api.get(`${CM}/a?export=true`),
-    await api.get(CM, { accept: 'Application/*' }),
-    await api.get(CM, { accept: `${partial}, application/json` }),
-    await api.call('PATCH', `${CM}/a`, patch),
-  ];
-  for (const each of responses)
-    t.match(each, { status: 200, headers: { warning: [/but Kubernetes/] } });
-  const watch = await api.watch(`${CM}/a?watch=1`);
-  t.match(await watch.next(), { type: 'ADDED', object: { metadata: { name: 'a' } } });
-  await api.delete(`${CM}/a?dryRun=&orphanDependents=`);
-  t.equal((await watch.next()).type, 'DELETED');
-  const correct = await api.get('/api/v1/namespaces//configmaps/');
-  t.same([correct.status, correct.headers['warning']], [200, undefined]);
+  t.equal((await api.get(`/${CM}//a`)).status, 404);
+  t.equal((await api.call('HEAD', CM)).status, 405);
+  t.equal((await api.get(`${CM}?limit=`)).status, 400);
+  t.equal((await api.get(`${CM}/a?export=true`)).status, 400);
+  t.equal((await api.get(CM, { accept: 'Application/*' })).status, 406);
+  t.equal((await api.call('PATCH', `${CM}/a`, patch)).status, 415);
+  t.equal((await api.get(`${CM}/a?watch=1`)).json.kind, 'ConfigMap', 'one object is not watched');
+  t.equal((await api.get('/api/v1/namespaces//configmaps/')).status, 200);
 });
 
 t.test('a JSON response ends with one newline, as in Kubernetes', async (t) => {

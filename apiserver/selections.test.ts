@@ -3,12 +3,12 @@ import t from 'tap';
 import { encodeContinueToken } from './storage/continue-token';
 import { configMap } from './test-support/bodies';
 import { startTestApi, type TestAnswer, type TestApi } from './test-support/test-api';
-import { SCHEMA, V1, widgets } from './test-support/widgets';
+import { SCHEMA, V1, widget, widgets } from './test-support/widgets';
 
 const DEFAULT = '/api/v1/namespaces/default';
 const CM = `${DEFAULT}/configmaps`;
 const EVENTS = `${DEFAULT}/events`;
-const STRICT = { failAsKubernetes: true, kubernetesVersion: '1.34' } as const;
+const V1_34 = { kubernetesVersion: '1.34' } as const;
 
 const names = ({ json }: TestAnswer): string => json.items.map((each) => each.metadata.name).join();
 
@@ -21,11 +21,9 @@ async function createEvent(api: TestApi, name: string): Promise<string> {
   return json.metadata.resourceVersion;
 }
 
-t.test('K24: label selectors that only a durable server accepts', async (t) => {
-  const strict = await startTestApi(t, STRICT);
-  const later = await startTestApi(t, { failAsKubernetes: true, kubernetesVersion: '1.35' });
-  const durable = await startTestApi(t, { kubernetesVersion: '1.34' });
-  await durable.post(CM, configMap('a', { metadata: { labels: { n: '2' } } }));
+t.test('K24: malformed bounds and sets in label selectors', async (t) => {
+  const api = await startTestApi(t, V1_34);
+  const later = await startTestApi(t, { kubernetesVersion: '1.35' });
   for (const [selector, message] of [
     ['n>-1', 'values[0][n]: Invalid value: "-1": a valid label must be'],
     ['n<+3', 'values[0][n]: Invalid value: "+3": a valid label must be'],
@@ -33,24 +31,19 @@ t.test('K24: label selectors that only a durable server accepts', async (t) => {
     ['n in (2,,)', "found ')', expected: ',', or identifier"],
     ['n in (,,,2,,,,)', "found ')', expected: ',', or identifier"],
   ] as const) {
-    t.match((await byLabels(strict, selector)).json, { code: 400, message }, selector);
-    const served = await byLabels(durable, selector);
-    t.equal(names(served), 'a');
-    t.match(String(served.headers['warning']), 'but Kubernetes rejects its label selector');
+    t.match((await byLabels(api, selector)).json, { code: 400, message }, selector);
   }
   for (const selector of ['n in (2,)', 'n in (2,,,)', 'n in (,,2)', 'n in (,2,)', 'n in ()']) {
-    t.equal((await byLabels(strict, selector)).status, 200, selector);
+    t.equal((await byLabels(api, selector)).status, 200, selector);
   }
   t.equal((await byLabels(later, 'n in (2,,)')).status, 200);
   t.match((await byLabels(later, `n>${'0'.repeat(64)}`)).json.message, 'more than 63 bytes');
   t.match((await byLabels(later, 'a/b/c')).json.message, ': a valid label key must');
-  t.match((await byLabels(strict, 'a/b/c')).json.message, ': a qualified name must');
+  t.match((await byLabels(api, 'a/b/c')).json.message, ': a qualified name must');
 });
 
-t.test('K24: empty terms, unknown fields and the order of faults', async (t) => {
-  const api = await startTestApi(t, STRICT);
-  await api.post(CM, configMap('a'));
-  t.equal(names(await api.get(`${CM}?fieldSelector==,!=,==`)), 'a');
+t.test('K24: unknown fields and the order of faults', async (t) => {
+  const api = await startTestApi(t, V1_34);
   for (const [path, message] of [
     [CM, '"x" is not a known field selector: only "metadata.name", "metadata.namespace"'],
     [`${DEFAULT}/pods`, 'field label not supported: x'],
@@ -69,8 +62,8 @@ t.test('K24: empty terms, unknown fields and the order of faults', async (t) => 
   t.match((await api.get(watch)).json.message, /requires setting.*Unsupported.*when continue/);
 });
 
-t.test('K11: Pods by Node end with their last page, and status.podIPs is empty', async (t) => {
-  const api = await startTestApi(t, STRICT);
+t.test('K11: Pods by Node end with their last page', async (t) => {
+  const api = await startTestApi(t, V1_34);
   const pods = `${DEFAULT}/pods`;
   for (const [name, nodeName] of Object.entries({ a: 'one', b: 'one', c: 'two' })) {
     const containers = [{ name: 'main', image: 'app' }];
@@ -85,12 +78,9 @@ t.test('K11: Pods by Node end with their last page, and status.podIPs is empty',
     await continues(`fieldSelector=spec.nodeName=one&limit=2&resourceVersion=${resourceVersion}`),
   );
   t.ok(await continues('fieldSelector=spec.nodeName!=two&limit=2'), 'no index tells');
-  await api.patch(`${pods}/a/status`, 'merge', { status: { podIPs: [{ ip: '10.1.0.1' }] } });
-  t.equal(names(await api.get(`${pods}?fieldSelector=status.podIP=10.1.0.1`)), 'a');
-  t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs=`)), 'a,b,c');
 });
 
-t.test('K24: a durable server selects and deletes no more than earlier releases', async (t) => {
+t.test('K24: a deletion reaches no more objects than its selector names', async (t) => {
   const api = await startTestApi(t);
   const pods = `${DEFAULT}/pods`;
   const { resourceVersion } = (await api.post(CM, configMap('earlier'))).json.metadata;
@@ -105,13 +95,11 @@ t.test('K24: a durable server selects and deletes no more than earlier releases'
   t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs=10.0.0.2%5C,fd00::2`)), 'b');
   t.equal(names(await api.get(`${pods}?fieldSelector=status.podIPs!=10.0.0.1`)), 'b,c');
   t.equal(names(await api.delete(`${pods}?fieldSelector=status.podIPs=`)), 'c');
-  const strict = await startTestApi(t, { ...STRICT, kv: api.kv });
   for (const query of ['fieldSelector==', 'fieldSelector=!=', 'labelSelector=%00app=web']) {
-    t.equal(names(await strict.get(`${pods}?${query}`)), 'a,b', query);
+    t.equal((await api.get(`${pods}?${query}`)).status, 400, query);
     t.equal((await api.delete(`${pods}?${query}`)).status, 400, query);
   }
   const past = `${pods}?fieldSelector=metadata.name=a&resourceVersion=${resourceVersion}`;
-  t.equal(names(await api.get(`${past}&limit=1`)), '');
   t.equal(names(await api.delete(past)), '');
   t.equal(names(await api.get(pods)), 'a,b');
 });
@@ -120,7 +108,7 @@ for (const withoutCache of [false, true]) {
   t.test(
     `K11: a selected namespace bounds the pages, cache ${String(!withoutCache)}`,
     async (t) => {
-      const api = await startTestApi(t, { ...STRICT, withoutCache });
+      const api = await startTestApi(t, { ...V1_34, withoutCache });
       await api.post(CM, configMap('x'));
       await api.post(CM, configMap('y'));
       const other = '/api/v1/namespaces/kube-public/configmaps';
@@ -139,7 +127,7 @@ for (const withoutCache of [false, true]) {
 }
 
 t.test('K5: what a limit means beside a resourceVersion', async (t) => {
-  const api = await startTestApi(t, STRICT);
+  const api = await startTestApi(t, V1_34);
   const { resourceVersion } = (await api.post(CM, configMap('a'))).json.metadata;
   for (const name of ['b', 'c']) await api.post(CM, configMap(name));
   const past = `limit=1&resourceVersion=${resourceVersion}&fieldSelector=metadata.name=b`;
@@ -159,7 +147,7 @@ t.test('K5: what a limit means beside a resourceVersion', async (t) => {
 });
 
 t.test("K12: a malformed token is reported in Go's words", async (t) => {
-  const api = await startTestApi(t, STRICT);
+  const api = await startTestApi(t, V1_34);
   const encoded = (json: string): string => Buffer.from(json).toString('base64url');
   const v = '"v":"meta.k8s.io/v1"';
   for (const [token, end] of [
@@ -179,18 +167,12 @@ t.test("K12: a malformed token is reported in Go's words", async (t) => {
 });
 
 t.test('K3, K34: a watch with a bad resourceVersion or a negative timeout', async (t) => {
-  const strict = await startTestApi(t, STRICT);
-  const durable = await startTestApi(t);
+  const api = await startTestApi(t, V1_34);
   const message = 'resourceVersion: Invalid value: "x": strconv.ParseUint: parsing "x": invalid';
-  t.match((await strict.get(`${CM}?watch=1&resourceVersion=x`)).json, { code: 500, message });
-  t.match((await durable.get(`${CM}?watch=1&resourceVersion=x`)).json, { code: 400, message });
-  const ending = await strict.watch(`${CM}?watch=1&timeoutSeconds=-1`);
-  const lasting = await durable.watch(`${CM}?watch=1&timeoutSeconds=-1`);
-  for (const { clock } of [strict, durable]) clock.advance(1);
+  t.match((await api.get(`${CM}?watch=1&resourceVersion=x`)).json, { code: 500, message });
+  const ending = await api.watch(`${CM}?watch=1&timeoutSeconds=-1`);
+  api.clock.advance(1);
   t.ok(await ending.ended());
-  await durable.post(CM, configMap('a'));
-  t.equal((await lasting.next()).type, 'ADDED');
-  t.match(String(lasting.answer.headers['warning']), 'negative timeout');
 });
 
 t.test('K3: in 1.32, a bad resourceVersion is a 500 only in a list from the cache', async (t) => {
@@ -246,8 +228,8 @@ t.test(
         { ...V1, selectableFields },
         { ...V1, name: 'v2', storage: false, ...second },
       ]);
-    const strict = await startTestApi(t, STRICT);
-    const tried = (second: object) => strict.post(`${definitions}?dryRun=All`, crd(second));
+    const api = await startTestApi(t, V1_34);
+    const tried = (second: object) => api.post(`${definitions}?dryRun=All`, crd(second));
     t.match((await tried({ schema, selectableFields })).json, {
       code: 422,
       message: 'spec.selectableFields: Invalid value: "": may only be set when validations.schema',
@@ -259,20 +241,28 @@ t.test(
     for (const second of [{ selectableFields }, { schema }]) {
       t.match(await tried(second), { status: 201, headers: { warning: undefined } });
     }
-    const durable = await startTestApi(t);
-    const created = await durable.post(definitions, crd({}));
-    t.equal(created.status, 201);
-    t.match(String(created.headers['warning']), 'keelson accepts this, but Kubernetes requires');
-    const controllers = ['definition-names'] as const;
-    const reopened = await startTestApi(t, { ...STRICT, kv: durable.kv, controllers });
-    const selected = '/apis/example.com/v1/widgets?fieldSelector=spec.color=red';
-    await reopened.until(async () => (await reopened.get(selected)).status === 200);
-    const labels = { metadata: { labels: { a: 'b' } } };
-    t.equal(
-      (await reopened.patch(`${definitions}/widgets.example.com`, 'merge', labels)).status,
-      200,
-    );
-    const old = await reopened.watch('/apis/example.com/v1/widgets?watch=1&resourceVersion=2');
-    t.match(await old.next(), { type: 'ERROR', object: { code: 410 } }, 'from before its cache');
   },
 );
+
+for (const [withoutCustomResourceHistory, type] of [
+  [false, 'ADDED'],
+  [true, 'ERROR'],
+] as const) {
+  t.test(`K14: a watch from before a custom resource's cache gets ${type}`, async (t) => {
+    const controllers = ['definition-names'] as const;
+    const path = '/apis/example.com/v1/namespaces/default/widgets';
+    const first = await startTestApi(t, { controllers });
+    await first.post('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', widgets());
+    await first.until(async () => (await first.get(path)).status === 200);
+    const { resourceVersion } = (await first.post(CM, configMap('a'))).json.metadata;
+    await first.post(CM, configMap('b'));
+    await first.post(path, widget('a'));
+    const api = await startTestApi(t, { kv: first.kv, withoutCustomResourceHistory });
+    const firstEvent = async (collection: string): Promise<string> => {
+      const watch = await api.watch(`${collection}?watch=1&resourceVersion=${resourceVersion}`);
+      return (await watch.next()).type;
+    };
+    t.equal(await firstEvent(path), type);
+    t.equal(await firstEvent(CM), 'ADDED', 'a built-in kind resumes');
+  });
+}

@@ -1,6 +1,6 @@
 /** Verdicts on built-in kinds that depend on earlier writes. Each is kube-apiserver's. */
 import { validObjects } from './registry/resources/validation/test-support/valid-objects';
-import { named, verdicts } from './test-support/verdict-pairs';
+import { named, verdicts } from './test-support/verdicts';
 
 const NS = '/api/v1/namespaces/default';
 const MAPS = `${NS}/configmaps`;
@@ -75,7 +75,7 @@ verdicts(
 
 verdicts(
   'a binding with an old resourceVersion, and one without a target',
-  { kubernetes: [true, 500], durable: [true, 422] },
+  { kubernetes: [true, 500] },
   async (api) => {
     await api.post(PODS, named({}, { spec: podSpec }));
     const old = named({ resourceVersion: '1' }, { target: { name: 'n' } });
@@ -90,7 +90,7 @@ verdicts(
 
 verdicts(
   'a DELETE with a resourceVersion that drops the last finalizer',
-  { kubernetes: 409, durable: 200 },
+  { kubernetes: 409 },
   async (api) => {
     await api.post(MAPS, map());
     const { json } = await api.delete(`${MAPS}/a`, { propagationPolicy: 'Orphan' });
@@ -102,7 +102,7 @@ verdicts(
 
 verdicts(
   'an apply creates an object with its deletionTimestamp',
-  { kubernetes: '2015-01-01T00:00:00Z', durable: 'none' },
+  { kubernetes: '2015-01-01T00:00:00Z' },
   async (api) => {
     const marked = map({ ...HOLD, deletionTimestamp: '2015-01-01T00:00:00Z' });
     return (await api.apply(`${MAPS}/a`, 'm', marked)).json.metadata.deletionTimestamp ?? 'none';
@@ -120,7 +120,7 @@ verdicts(
 
 verdicts(
   'an empty list in a NetworkPolicy begins a generation at each apply',
-  { kubernetes: 2, durable: 1 },
+  { kubernetes: 2 },
   async (api) => {
     const spec = { podSelector: {}, ingress: [] };
     const policy = named({}, { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', spec });
@@ -129,19 +129,15 @@ verdicts(
   },
 );
 
-verdicts(
-  'an empty map in an immutable ConfigMap is a change',
-  { kubernetes: 422, durable: 200 },
-  async (api) => {
-    const frozen = map({}, { immutable: true, binaryData: {} });
-    await api.apply(`${MAPS}/a`, 'm', frozen);
-    return (await api.apply(`${MAPS}/a`, 'm', frozen)).status;
-  },
-);
+verdicts('an empty map in an immutable ConfigMap is a change', { kubernetes: 422 }, async (api) => {
+  const frozen = map({}, { immutable: true, binaryData: {} });
+  await api.apply(`${MAPS}/a`, 'm', frozen);
+  return (await api.apply(`${MAPS}/a`, 'm', frozen)).status;
+});
 
 verdicts(
   'an empty list within an atomic one takes that from its manager',
-  { kubernetes: ['second'], durable: ['first'] },
+  { kubernetes: ['second'] },
   async (api) => {
     const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles';
     const rule = { apiGroups: [''], resources: ['pods'], verbs: ['get'] };
@@ -154,7 +150,7 @@ verdicts(
 
 verdicts(
   'an idle apply is stored if its new time reorders the managers',
-  { kubernetes: true, durable: false },
+  { kubernetes: true },
   async (api) => {
     await api.apply(`${MAPS}/a`, 'first', map({ labels: {} }, { data: { a: '' } }));
     api.clock.advance(1000);
@@ -179,7 +175,7 @@ verdicts(
 
 verdicts(
   'a manager that applies a Scale without replicas keeps them',
-  { kubernetes: 409, durable: 200 },
+  { kubernetes: 409 },
   async (api) => {
     await api.apply(DEPLOYMENT, 'b', deployment);
     await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale({ replicas: 3 }));
@@ -198,7 +194,7 @@ verdicts('a null annotation of an autoscaler in v1 is empty', { kubernetes: 201 
 
 verdicts(
   'whether the creator still owns the replicas after an idle write to /scale',
-  { kubernetes: false, durable: true },
+  { kubernetes: false },
   async (api) => {
     await api.post(`${DEPLOYMENT.slice(0, -2)}?fieldManager=b`, deployment);
     await api.patch(`${DEPLOYMENT}/scale`, 'merge', { spec: { replicas: 2 } });
@@ -207,7 +203,7 @@ verdicts(
   },
 );
 
-verdicts('a forced apply of null replicas', { kubernetes: 0, durable: 2 }, async (api) => {
+verdicts('a forced apply of null replicas', { kubernetes: 0 }, async (api) => {
   await api.apply(DEPLOYMENT, 'b', deployment);
   await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale({ replicas: null }));
   return (await api.get(DEPLOYMENT)).json.spec['replicas'];
@@ -215,7 +211,7 @@ verdicts('a forced apply of null replicas', { kubernetes: 0, durable: 2 }, async
 
 verdicts(
   'whether a part keeps a generateName that is not sent, and leaves the manager of an image',
-  { kubernetes: [false, 409], durable: [true, 200] },
+  { kubernetes: [false, 409] },
   async (api) => {
     const pod = (image: string, metadata = {}) =>
       named(metadata, {
@@ -281,7 +277,7 @@ for (const [kubernetesVersion, kubernetes] of [
 ] as const) {
   verdicts(
     `an update with the uid of a deleted object in ${kubernetesVersion}`,
-    { kubernetes, durable: 404, options: { kubernetesVersion } },
+    { kubernetes, options: { kubernetesVersion } },
     async (api) => (await api.put(`${MAPS}/a`, map({ uid: 'old' }))).status,
   );
 }
@@ -340,7 +336,7 @@ for (const [kubernetesVersion, kubernetes] of [
 ] as const) {
   verdicts(
     `a second apply of a StorageClass with empty parameters in ${kubernetesVersion}`,
-    { kubernetes, durable: 200, options: { kubernetesVersion } },
+    { kubernetes, options: { kubernetesVersion } },
     async (api) => {
       const path = '/apis/storage.k8s.io/v1/storageclasses/a';
       const kind = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' };
@@ -369,7 +365,7 @@ verdicts(
 
 verdicts(
   'an apply that empties a map with a required field, in 1.36',
-  { kubernetes: 422, durable: 200, options: { kubernetesVersion: '1.36' } },
+  { kubernetes: 422, options: { kubernetesVersion: '1.36' } },
   async (api) => {
     const apply = (seccompProfile: object) => {
       const spec = { ...podSpec, securityContext: { seccompProfile } };

@@ -48,7 +48,7 @@ export interface StoragesOptions {
   readonly logger: Logger;
   readonly keyPrefix: string;
   readonly withoutCache: boolean;
-  readonly failAsKubernetes: boolean;
+  readonly withoutCustomResourceHistory: boolean;
   readonly cacheLimits: Partial<CacherLimits>;
   readonly metrics: StorageMetrics;
   /** Without it values are stored as they are. */
@@ -142,13 +142,13 @@ export class Storages {
   /** Opens the storage of a resource. The caller must run its cache. */
   open(definition: ResourceDefinition, selectable: readonly SelectableField[]): Cacher | KvStorage {
     const { resource, keySegment } = definition;
-    const { clock, logger, withoutCache, cacheLimits, failAsKubernetes } = this.#options;
+    const { clock, logger, withoutCache, cacheLimits, withoutCustomResourceHistory } =
+      this.#options;
     const storage = this.uncached(definition, selectable);
     if (withoutCache) return storage;
     // A changed CRD may select other objects without any event, so its clients must relist.
     const isChanged = this.#opened.has(keySegment);
-    // Kubernetes has no history of a custom resource from before its cache.
-    const isCutOff = failAsKubernetes && definition.custom !== undefined;
+    const isCutOff = withoutCustomResourceHistory && definition.custom !== undefined;
     const limits = { ...cacheLimits, ...((isChanged || isCutOff) && { historyLoadMs: 0 }) };
     const cache = new Cacher({ storage, clock, limits, logger: logger.with({ resource }) });
     this.#opened.set(keySegment, new WeakRef(cache));
@@ -175,7 +175,6 @@ export class Storages {
       metrics,
       warnings,
       format: definition.builtin?.format,
-      failAsKubernetes: this.#options.failAsKubernetes,
       ...(transformer === undefined ? {} : { transformer }),
     });
   }
@@ -205,7 +204,6 @@ export interface StoreOptions {
   readonly random: Random;
   readonly limits: ApiServerLimits;
   readonly types: BuiltinTypes;
-  readonly failAsKubernetes: boolean;
   readonly conversionCache: ConversionCache;
   readonly pendingRewrites: PendingRewrites;
   /** The type by which a resource's fields are merged and owned (K54). */
@@ -235,11 +233,8 @@ export function routedResources(
   const repair = new ClaimRepair(store, logger, options.scheduler.background('service claims'));
   options.runBeside((signal) => repair.run(signal));
   const endpoints = storages.of({ group: '', resource: 'endpoints' });
-  const {
-    types: { gates },
-    failAsKubernetes,
-  } = options;
-  const claims = { store, repair, endpoints, clusterIpRanges, random, gates, failAsKubernetes };
+  const { gates } = options.types;
+  const claims = { store, repair, endpoints, clusterIpRanges, random, gates };
   const beginClaims: BeginClaims = (write) => new ServiceClaims(claims, write);
   return definitions.map((definition): RoutedResource => {
     if (!definition.strategy.isStored) {

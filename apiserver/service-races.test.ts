@@ -3,10 +3,11 @@ import t from 'tap';
 import { SeededRandom } from '../base/ports/random';
 import { numberAt, objectsAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
-import { startTestApi, type TestApi } from './test-support/test-api';
+import { startTestApi, TestApi } from './test-support/test-api';
 
 const SERVICES = '/api/v1/namespaces/default/services';
 const PORTS = [30_001, 30_002];
+const ADDRESS = { host: '127.0.0.1', port: 6443 };
 const ROUNDS = 150;
 
 const service = (name: string, nodePort?: number) => ({
@@ -38,24 +39,41 @@ function write(api: TestApi, random: SeededRandom) {
   ])();
 }
 
-for (const failAsKubernetes of [false, true]) {
-  t.test(failAsKubernetes ? 'a test server' : 'a durable server', async (t) => {
-    const api = await startTestApi(t, { failAsKubernetes });
-    const random = new SeededRandom('races');
-    delayWrites(api, random);
-    const faults: string[] = [];
-    for (let round = 0; round < ROUNDS && faults.length === 0; round++) {
-      await Promise.all([1, 2, 3, 4].map(() => write(api, random)));
-      const held = (await api.get(SERVICES)).json.items
-        .flatMap(({ spec }) => objectsAt(spec as JsonObject, 'ports'))
-        .map((port) => numberAt(port, 'nodePort'));
-      for (const port of PORTS) {
-        const holders = held.filter((each) => each === port).length;
-        const { status } = await api.post(`${SERVICES}?dryRun=All`, service('c', port));
-        if (holders === (status === 201 ? 0 : 1)) continue;
-        faults.push(`round ${round}: ${holders} hold ${port}, and a request gets ${status}`);
-      }
+t.test('each node port has at most one holder, and is free without one', async (t) => {
+  const api = await startTestApi(t);
+  const random = new SeededRandom('races');
+  delayWrites(api, random);
+  const faults: string[] = [];
+  for (let round = 0; round < ROUNDS && faults.length === 0; round++) {
+    await Promise.all([1, 2, 3, 4].map(() => write(api, random)));
+    const held = (await api.get(SERVICES)).json.items
+      .flatMap(({ spec }) => objectsAt(spec as JsonObject, 'ports'))
+      .map((port) => numberAt(port, 'nodePort'));
+    for (const port of PORTS) {
+      const holders = held.filter((each) => each === port).length;
+      const { status } = await api.post(`${SERVICES}?dryRun=All`, service('c', port));
+      if (holders === (status === 201 ? 0 : 1)) continue;
+      faults.push(`round ${round}: ${holders} hold ${port}, and a request gets ${status}`);
     }
-    t.strictSame(faults, []);
-  });
-}
+  }
+  t.strictSame(faults, []);
+});
+
+t.test('servers that start together agree on the Service `kubernetes`', async (t) => {
+  const first = await startTestApi(t, { bootstrap: ['defaults'] });
+  const { kv, clock } = first;
+  const second = new TestApi({}, clock, kv);
+  t.teardown(() => second.server.close());
+  // The other server creates the Service just before this one claims its address.
+  const put = kv.optimisticPut.bind(kv);
+  kv.optimisticPut = async (key, ...rest) => {
+    if (Buffer.from(key).includes('/ipaddresses/')) {
+      kv.optimisticPut = put;
+      const spec = { clusterIP: '10.96.0.1', ports: [{ port: 443 }] };
+      t.equal((await first.post(SERVICES, { metadata: { name: 'kubernetes' }, spec })).status, 201);
+    }
+    return put(key, ...rest);
+  };
+  await t.resolves(second.server.start(ADDRESS));
+  t.equal((await second.get(`${SERVICES}/kubernetes`)).status, 200);
+});

@@ -2,7 +2,7 @@
 import { objectAt, objectsAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import { allPlugins } from './test-support/guarded-api';
-import { named, verdicts } from './test-support/verdict-pairs';
+import { named, verdicts } from './test-support/verdicts';
 
 const NS = '/api/v1/namespaces/default';
 const SERVICES = `${NS}/services`;
@@ -15,18 +15,14 @@ const causesOf = (response: { text: string }) =>
 const service = (metadata = {}) =>
   named(metadata, { spec: { clusterIP: '10.96.0.9', ports: [{ port: 80 }] } });
 
-verdicts(
-  'a Service that is created twice with one address',
-  { kubernetes: 422, durable: 409 },
-  async (api) => {
-    await api.post(SERVICES, service());
-    return (await api.post(SERVICES, service())).status;
-  },
-);
+verdicts('a Service that is created twice with one address', { kubernetes: 422 }, async (api) => {
+  await api.post(SERVICES, service());
+  return (await api.post(SERVICES, service())).status;
+});
 
 verdicts(
   'the status of a deleted Service, with its uid, with its address, and with neither',
-  { kubernetes: [409, 422, 201], durable: [404, 404, 404] },
+  { kubernetes: [409, 422, 201] },
   async (api) => [
     (await api.put(`${SERVICES}/a/status`, service({ uid: 'old' }))).status,
     (await api.put(`${SERVICES}/a/status`, service())).status,
@@ -36,7 +32,7 @@ verdicts(
 
 verdicts(
   'a quota whose usage is unknown rejects an update of a Service',
-  { kubernetes: 403, durable: 200, options: { admissionPlugins: allPlugins } },
+  { kubernetes: 403, options: { admissionPlugins: allPlugins } },
   async (api) => {
     await api.post(SERVICES, service());
     await api.post(`${NS}/resourcequotas`, named());
@@ -51,7 +47,7 @@ verdicts(
 
 verdicts(
   'a write of invalid annotations to /status, and the next update',
-  { kubernetes: [200, 422], durable: [200, 200] },
+  { kubernetes: [200, 422], keelson: [200, 200] },
   async (api) => {
     await api.post(SERVICES, service());
     const annotations = {
@@ -68,10 +64,6 @@ verdicts(
   "an update fails on a Service's addresses and node ports before its other fields",
   {
     kubernetes: [['spec.ipFamilyPolicy'], 'duplicate nodePort: {TCP 30001}'],
-    durable: [
-      ['metadata.uid', 'spec.ipFamilyPolicy'],
-      'Service "a" is invalid: spec.ports[1].nodePort: Duplicate value: 30001',
-    ],
   },
   async (api) => {
     const port = (port: number) => ({ name: `p${port}`, port, nodePort: 30_001 });
@@ -92,7 +84,7 @@ verdicts('a repeated node port that is out of range', { kubernetes: 422 }, async
 
 verdicts(
   'a load balancer that /status would create gets no port for its health check',
-  { kubernetes: [422, 201], durable: [404, 404] },
+  { kubernetes: [422, 201] },
   async (api) => {
     const spec = { type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port: 80 }] };
     const create = async (more: object) =>
@@ -105,7 +97,6 @@ verdicts(
   'a Service that /status would create is rejected with all its errors',
   {
     kubernetes: ['metadata.labels', 'spec.ports', 'spec.sessionAffinity', 'spec.clusterIPs'],
-    durable: [],
   },
   async (api) => {
     const spec = { clusterIP: 'None', sessionAffinity: 'Other' };
@@ -115,7 +106,7 @@ verdicts(
 
 verdicts(
   'an update gives no address to a Service that /status has created',
-  { kubernetes: [undefined, ['IPv4']], durable: [undefined, undefined] },
+  { kubernetes: [undefined, ['IPv4']] },
   async (api) => {
     await api.put(`${SERVICES}/a/status`, named({}, { spec: { ports: [{ port: 80 }] } }));
     const updated = await api.patch(`${SERVICES}/a`, 'merge', { metadata: HOLD });
@@ -128,7 +119,6 @@ verdicts(
   'a node port that is taken or out of range hides the other errors of a Service',
   {
     kubernetes: [['spec.ports[0].nodePort'], ['spec.ports[0].nodePort']],
-    durable: [['spec.ports[1].nodePort'], ['spec.ports[0].nodePort']],
   },
   async (api) => {
     const port = (port: number, nodePort?: number) => ({ name: `p${port}`, port, nodePort });
@@ -172,7 +162,7 @@ verdicts(
 
 verdicts(
   'a Service that /status has created holds its address',
-  { kubernetes: 422, durable: 201 },
+  { kubernetes: 422 },
   async (api) => {
     const spec = { clusterIP: '10.96.0.9', clusterIPs: ['10.96.0.9'], ports: [{ port: 80 }] };
     // The first allocation claims what the existing Services hold.
@@ -207,7 +197,7 @@ verdicts(
 
 verdicts(
   'an external name that /status creates with a malformed address',
-  { kubernetes: 201, durable: 404 },
+  { kubernetes: 201 },
   async (api) => {
     const spec = { type: 'ExternalName', externalName: 'a.example.com', clusterIP: 'a.b' };
     return (await api.put(`${SERVICES}/a/status`, named({}, { spec }))).status;
@@ -216,7 +206,7 @@ verdicts(
 
 verdicts(
   'one node port for two port numbers, and for a port and the health check',
-  { kubernetes: [422, 500], durable: [201, 201] },
+  { kubernetes: [422, 500] },
   async (api) => {
     const create = async (name: string, spec: object) =>
       (await api.post(SERVICES, named({ name }, { spec }))).status;
@@ -236,14 +226,10 @@ verdicts(
   },
 );
 
-verdicts(
-  'a dry run with an address that is taken',
-  { kubernetes: 201, durable: 422 },
-  async (api) => {
-    await api.post(SERVICES, service());
-    return (await api.post(`${SERVICES}?dryRun=All`, service({ name: 'b' }))).status;
-  },
-);
+verdicts('a dry run with an address that is taken', { kubernetes: 201 }, async (api) => {
+  await api.post(SERVICES, service());
+  return (await api.post(`${SERVICES}?dryRun=All`, service({ name: 'b' }))).status;
+});
 
 verdicts(
   'a quota does not count an access review',
@@ -264,7 +250,7 @@ verdicts(
 
 verdicts(
   'an update that moves a node port to the health check',
-  { kubernetes: 500, durable: 200 },
+  { kubernetes: 500 },
   async (api) => {
     const ports = (nodePort: number) => [{ port: 80, nodePort }];
     await api.post(SERVICES, named({}, { spec: { type: 'LoadBalancer', ports: ports(30_001) } }));

@@ -126,7 +126,7 @@ t.test('one of several concurrent creates of a Service wins, and keeps its addre
   const api = await startTestApi(t);
   const wanted = service('a', { clusterIP: '10.96.0.9' });
   const answers = await Promise.all([1, 2, 3].map(() => api.post(path, wanted)));
-  t.strictSame(answers.map(({ status }) => status).sort(), [201, 409, 409]);
+  t.strictSame(answers.map(({ status }) => status).sort(), [201, 422, 422]);
   t.strictSame(await claimed(api), ['a']);
   t.equal((await api.post(path, service('b', { clusterIP: '10.96.0.9' }))).status, 422);
 });
@@ -279,7 +279,7 @@ t.test('a generated name that is taken does not take the values of its Service',
   let fixed = 5;
   random.below = (limit) => (limit === 27 && fixed-- > 0 ? 0 : below(limit));
   t.equal((await api.post(path, { metadata: { generateName: 'a-' }, spec })).status, 422);
-  t.ok(fixed < 0, 'a second name was tried');
+  t.equal(fixed, 0, 'the name was the taken one');
   t.strictSame(await claimed(api), ['a-bbbbb']);
 });
 

@@ -214,7 +214,7 @@ rules:
     'Metadata ResponseComplete get 200 admin',
     'Metadata ResponseComplete get 404 admin',
     'Metadata ResponseComplete update 403 admin',
-    'Metadata ResponseComplete list 401 nobody',
+    'Metadata ResponseStarted list 401 nobody',
     'Request ResponseComplete delete 200 admin',
     'Metadata ResponseStarted watch 200 admin',
     'Metadata ResponseComplete watch 200 admin',

@@ -164,8 +164,6 @@ t.test('a replica and an API server run in process, also after a failed start', 
   await t.rejects(startApiServer({ ...apiOptions, listen: taken }, context), /in use/);
   const api = await startApiServer({ ...apiOptions, listen: '127.0.0.1:0' }, context);
   t.equal(await readyz(`https://${api.addresses[0]}`, dataDir), 200);
-  const { headers } = await get(`https://${api.addresses[0]}`, dataDir, '//api');
-  t.match(headers.warning, /keelson accepts/, 'a durable server warns where Kubernetes fails');
 
   await api.close();
   await replica.close();

@@ -43,10 +43,6 @@ t.test('kubectl works as any user while the test blocks', async (t) => {
   t.equal(await statusOf(dev, CONFIG_MAPS), 403);
 });
 
-t.test('a test server fails what Kubernetes fails', async (t) => {
-  t.equal(await statusOf(k, `${CONFIG_MAPS}?limit=`), 400);
-});
-
 t.test('fetch takes bodies, headers and a signal', async (t) => {
   const headers = new Headers({ 'Content-Type': 'application/yaml' });
   const created = await k.fetch(CONFIG_MAPS, {

@@ -59,8 +59,6 @@ export interface AdmissionAttributes {
   /** Aborts when the client disconnects or the request times out. */
   readonly signal?: AbortSignal;
   readonly versions?: AdmissionVersions;
-  /** Whether the server follows Kubernetes even where earlier releases were kinder. */
-  readonly failAsKubernetes?: boolean | undefined;
   /** A key for what plugins remember during one request: the same object in all its steps. */
   readonly request?: object;
   /** Adds a `Warning` header to the response. */

@@ -16,10 +16,10 @@ export interface VersionForm {
 
 /** A resource, seen through the subresource that a request writes. */
 export interface OwnedKind extends Pruning {
-  /** Looks up a version. For a removed one it throws, or returns undefined to drop its entries. */
+  /** Looks up a version. Returns undefined for a removed one, whose entries are dropped. */
   version(apiVersion: string): VersionForm | undefined;
-  /** Whether an apply makes all of Kubernetes' conversions, and so fails if one of them does. */
-  readonly convertsAsKubernetes?: boolean | undefined;
+  /** Whether an apply converts to every manager's version, and so fails if one conversion does. */
+  readonly convertsForAllManagers?: boolean | undefined;
   /** Whether a repeated apply removes a list item of which no manager owns any field. */
   readonly dropsHollowItems?: boolean | undefined;
   /** Whether the request can write a field of the object at all (K46): `status`, for instance. */

@@ -159,7 +159,7 @@ export async function applyConfiguration(
   const served = await servedAs(form, live);
   const unconverted = mergeConfiguration(form.type, served, configuration);
   const merged = await form.toHub(unconverted);
-  if (kind.convertsAsKubernetes === true) await tryConversions(write, previous, { live, merged });
+  if (kind.convertsForAllManagers === true) await tryConversions(write, previous, { live, merged });
   const object =
     previous === undefined
       ? merged

@@ -46,27 +46,20 @@ t.test('a request is logged as it was decoded, a patch as it was sent', async (t
   t.strictSame(last()['responseObject'], failed.json);
 });
 
-t.test('only a durable server logs a generated name', async (t) => {
-  for (const failAsKubernetes of [false, true]) {
-    const { api, last } = await audited(t, 'Metadata', { failAsKubernetes });
-    await api.post(`${NS}/secrets`, { metadata: { generateName: 'a' } });
-    t.equal('name' in (last()['objectRef'] ?? {}), !failAsKubernetes);
-  }
+t.test('a generated name is not logged', async (t) => {
+  const { api, last } = await audited(t, 'Metadata');
+  await api.post(`${NS}/secrets`, { metadata: { generateName: 'a' } });
+  t.notOk('name' in (last()['objectRef'] ?? {}));
 });
 
-t.test('a test server logs a failed authentication once', async (t) => {
-  for (const [failAsKubernetes, stages] of [
-    [true, ['ResponseStarted']],
-    [false, ['RequestReceived', 'ResponseComplete']],
-  ] as const) {
-    const { api, lines } = await audited(t, 'Metadata', { failAsKubernetes });
-    await api.get(NS, { 'x-user': 'wrong' });
-    const failed = lines.filter((line) => line.includes('"user":{}'));
-    t.strictSame(
-      failed.map((line) => /"stage":"(\w+)"/.exec(line)?.[1]),
-      stages,
-    );
-  }
+t.test('a failed authentication is logged once', async (t) => {
+  const { api, lines } = await audited(t, 'Metadata');
+  await api.get(NS, { 'x-user': 'wrong' });
+  const failed = lines.filter((line) => line.includes('"user":{}'));
+  t.strictSame(
+    failed.map((line) => /"stage":"(\w+)"/.exec(line)?.[1]),
+    ['ResponseStarted'],
+  );
 });
 
 t.test('omitManagedFields covers the rows of a Table', async (t) => {

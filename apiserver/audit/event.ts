@@ -13,8 +13,6 @@ export interface AuditFacts {
   readonly requestUri: string;
   readonly attributes: AuthorizationAttributes;
   readonly impersonatedUser: UserInfo | undefined;
-  /** The name of a created object, which is not in the request's URL. */
-  readonly createdName: string | undefined;
   /** The decoded body's metadata, which completes what the URL says of the object. */
   readonly requestMetadata: JsonObject;
   readonly sourceIps: readonly string[];
@@ -82,14 +80,13 @@ function responseStatusOf({ status, message, reason, details, code }: Partial<St
 function objectRefOf({
   attributes: { target },
   requestMetadata,
-  createdName,
 }: AuditFacts): JsonObject | undefined {
   if (target.kind === 'nonResource') return undefined;
   const sent = (field: string): Json | undefined => requestMetadata[field] || undefined;
   return {
     resource: target.resource,
     namespace: target.namespace || sent('namespace'),
-    name: target.name || (sent('name') ?? createdName),
+    name: target.name || sent('name'),
     uid: sent('uid'),
     apiGroup: target.group || undefined,
     apiVersion: target.version,

@@ -118,9 +118,6 @@ export class Control implements Interceptor {
 
   onResponse(context: RequestContext, status: number, latencyMs: number): void {
     this.#writes.add(context, status, latencyMs);
-    if (status >= 500 && this.#dependencies.loopback.isOwn(context.request)) {
-      this.#findings?.onOwnFailure(context);
-    }
     if (this.#isExempt(context)) return;
     // A request that a reset has released belongs to the log that the reset cleared.
     if (context.record.faults?.some((id) => this.#faults.wasAborted(id)) === true) return;

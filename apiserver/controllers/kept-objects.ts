@@ -90,8 +90,21 @@ async function create(
   } catch (error) {
     // Another server created it first, or the namespace has just started terminating.
     const isSettled = isApiError(error, 'AlreadyExists') || isApiError(error, 'Forbidden');
-    if (!isSettled) throw error;
-    return undefined;
+    if (isSettled) return undefined;
+    // A Service is rejected for its address before its name is found to be taken.
+    const own = `${path}/${object.metadata.name ?? ''}`;
+    if (isApiError(error, 'Invalid') && (await exists(client, own))) return undefined;
+    throw error;
+  }
+}
+
+async function exists(client: Client, path: string): Promise<boolean> {
+  try {
+    await client.send({ method: 'GET', path });
+    return true;
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return false;
+    throw error;
   }
 }
 

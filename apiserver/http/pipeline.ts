@@ -28,7 +28,6 @@ import {
   forbidden,
   internalError,
   isApiError,
-  namingRequest,
   timeout,
   unauthorized,
   type ApiError,
@@ -42,7 +41,6 @@ import { isProbe } from './endpoints/health';
 import { RequestMeter, targetLabels } from './filters/measure';
 import { userLabel, type ApiMetrics } from './filters/metrics';
 import { FlowControl, type FlowControlParts } from './flow-control/flow-control';
-import { repairRequest } from './lenient-request';
 import { isLongRunning, requestInfoOf } from './request-info';
 import { requestedTimeoutMs } from './requested-timeout';
 import type { Handler, Interceptor, OpenContext, RequestContext } from './request-context';
@@ -69,8 +67,6 @@ export interface PipelineParts extends FlowControlParts {
   readonly isShuttingDown: (request: ApiRequest) => boolean;
   /** Whether a resource and its subresource are served: other names become no metric labels. */
   readonly isKnown: (info: RequestContext['info']) => boolean;
-  /** Whether a malformed request is repaired where its meaning is clear. */
-  readonly isLenient: (request: ApiRequest) => boolean;
   /** Time without a store response while requests are pending. */
   readonly storeSilentMs: () => number;
 }
@@ -129,7 +125,6 @@ export function pipeline(parts: PipelineParts, router: Handler): ApiHandler {
   );
   return async (request) => {
     const context = newContext(parts, request, request.flow ?? unclassified);
-    if (parts.isLenient(request)) repairRequest(context, parts.isKnown);
     const startMs = clock.monotonicMs();
     let response: ApiResponse;
     parts.shutdown.beginRequest();
@@ -174,7 +169,6 @@ function newContext(
   return {
     request,
     info: requestInfoOf(request),
-    isLenient: false,
     types,
     auditId: given !== undefined && /^[\w.-]{1,64}$/.test(given) ? given : newUid(random),
     warnings: new Warnings(limits.warningBytesMax),
@@ -197,14 +191,10 @@ function newContext(
  * bug in one request must not end all other clients' watches. The error is logged with its stack.
  * The store checks its own invariants in its own process.
  */
-function failureOf(
-  { logger, isTestServer }: PipelineParts,
-  context: RequestContext,
-  error: unknown,
-): ApiError {
+function failureOf({ logger }: PipelineParts, context: RequestContext, error: unknown): ApiError {
+  if (isApiError(error)) return error;
   const { request, info, auditId } = context;
-  const { method, path } = request;
-  if (isApiError(error)) return isTestServer ? error : namingRequest(error, method, path);
+  const { method } = request;
   // The client has disconnected, so the error is a cancellation and not a server fault.
   if (request.signal.aborted) return timeout();
   const cause = error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -12,8 +12,6 @@ import type { Warnings } from './encoding/warnings';
 export interface RequestContext {
   readonly request: ApiRequest;
   readonly info: RequestInfo;
-  /** Whether forms of a request that Kubernetes rejects are served; see `lenient-request.ts`. */
-  readonly isLenient: boolean;
   /** For responses in protobuf. */
   readonly types: BuiltinTypes;
   readonly auditId: string;

@@ -138,8 +138,7 @@ export class Router {
     const { definition } = resource;
     noteDeprecation(context, definition.custom?.warning);
     checkCustomRoute(context, definition);
-    const caller = this.#parts.isOwn(context.request) ? 'controller' : 'client';
-    await resource.checkMigration?.(context, caller);
+    if (!this.#parts.isOwn(context.request)) await resource.checkMigration?.(context);
     return this.#answerStored(context, resource);
   }
 

@@ -54,11 +54,8 @@ export interface ServedResource {
   readonly store: RegistryStore;
   /** For a custom resource: reads objects in their stored version, without conversion. */
   readonly unconverted?: Pick<RegistryStore, 'get' | 'list' | 'watch'>;
-  /** For a custom resource: warns or fails if objects are stored in a removed version. */
-  readonly checkMigration?: (
-    context: ResourceRequestContext,
-    caller: 'client' | 'controller',
-  ) => Promise<void>;
+  /** For a custom resource: warns if objects are stored in a removed version. */
+  readonly checkMigration?: (context: ResourceRequestContext) => Promise<void>;
   readonly printer: TablePrinter;
   readonly selectable: readonly SelectableField[];
 }

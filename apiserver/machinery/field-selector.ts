@@ -82,34 +82,21 @@ export function checkFieldsSelectable(
   if (unknown !== undefined) throw badRequest(textOf(unknown.field));
 }
 
-/** How a server reads selectors. */
-export interface FieldSyntax {
-  /** Kubernetes ignores a term such as `=`, so that alone it selects everything. */
-  readonly rejectsEmptyTerms?: boolean;
-}
-
 /** Parses a selector that may name any field; empty text selects everything. Throws a 400. */
-export function parseFieldTerms(
-  text: string,
-  { rejectsEmptyTerms = false }: FieldSyntax = {},
-): readonly FieldRequirement[] {
-  return goSorted(splitTerms(text))
-    .map((term): FieldRequirement => {
-      const match = /^(.*?)(!=|==|=)(.*)$/s.exec(term);
-      if (match === null) {
-        throw badRequest(`invalid selector: '${text}'; can't understand '${term}'`);
-      }
-      const [, field = '', operator, right = ''] = match;
-      const value = unescape(right);
-      return { field, operator: operator === '!=' ? 'notEqual' : 'equal', value };
-    })
-    .filter(({ field, value }) => {
-      const isEmpty = field === '' && value === '';
-      if (isEmpty && rejectsEmptyTerms) {
-        throw badRequest(`invalid selector: '${text}'; a term has no field`);
-      }
-      return !isEmpty;
-    });
+export function parseFieldTerms(text: string): readonly FieldRequirement[] {
+  return goSorted(splitTerms(text)).map((term): FieldRequirement => {
+    const match = /^(.*?)(!=|==|=)(.*)$/s.exec(term);
+    if (match === null) {
+      throw badRequest(`invalid selector: '${text}'; can't understand '${term}'`);
+    }
+    const [, field = '', operator, right = ''] = match;
+    const value = unescape(right);
+    // Kubernetes ignores such a term, so a deletion by `$FIELD=$VALUE` could reach every object.
+    if (field === '' && value === '') {
+      throw badRequest(`invalid selector: '${text}'; a term has no field`);
+    }
+    return { field, operator: operator === '!=' ? 'notEqual' : 'equal', value };
+  });
 }
 
 /**

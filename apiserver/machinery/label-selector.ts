@@ -27,18 +27,16 @@ interface Scanned {
   readonly literal: string;
 }
 
-/** How a server reads selectors. By default it takes every one whose meaning is clear. */
+/** The variants of the selector language. */
 export interface LabelSyntax {
   /** The older parser rejects `a in (b,,)`, and words the rules of labels differently. */
   readonly isOlder?: boolean;
-  /** Kubernetes may end a selector at a NUL, and so select more than the whole of it would. */
-  readonly acceptsNul?: boolean;
-  /** Decides on what Kubernetes rejects although its meaning is clear, such as `n>-1`. */
-  readonly tolerates?: (problem: string) => boolean;
+  /** Accepts a bound that is no label value, as in `n>-1`. Stored Pod rules may have one. */
+  readonly acceptsAnyBound?: boolean;
 }
 
-/** A symbol or a word. Go's lexer drops a NUL after either, and ends the input at any other. */
-const TOKEN = /[ \t\r\n]*(?:(==|!=|[=!(),><])|([^\0 \t\r\n=!(),><]+))\0?/gy;
+/** A symbol or a word. */
+const TOKEN = /[ \t\r\n]*(?:(==|!=|[=!(),><])|([^ \t\r\n=!(),><]+))/gy;
 const OPERATORS = 'in, notin, =, ==, !=, gt, lt';
 
 function scan(text: string): Scanned[] {
@@ -170,7 +168,7 @@ class Parser {
       if (token === ',') continue;
       // The older parser takes commas in pairs, and expects no bracket after a pair.
       if (token === ')' && commas > 0 && commas % 2 === 0 && this.#syntax.isOlder === true) {
-        this.#rejectUnlessTolerated("found ')', expected: ',', or identifier");
+        throw new SelectorError("found ')', expected: ',', or identifier");
       }
       const after = token === 'id' ? this.#take() : { token, literal };
       if (after.token === ')') return goSorted(values);
@@ -189,7 +187,7 @@ class Parser {
       const text = "for 'Gt', 'Lt' operators, the value must be an integer";
       rejectAny([this.#invalid('values[0]', value, [text]), ...errors]);
     }
-    for (const error of errors) this.#rejectUnlessTolerated(error);
+    if (this.#syntax.acceptsAnyBound !== true) rejectAny(errors);
     return value;
   }
 
@@ -206,10 +204,6 @@ class Parser {
     const text = problems.join('; ');
     const worded = this.#syntax.isOlder === true ? withOlderLabelWording(text) : text;
     return `${field}: Invalid value: ${goQuote(value)}: ${worded}`;
-  }
-
-  #rejectUnlessTolerated(problem: string): void {
-    if (this.#syntax.tolerates?.(problem) === false) throw new SelectorError(problem);
   }
 }
 
@@ -233,7 +227,8 @@ export function parseLabelSelector(
   text: string,
   syntax: LabelSyntax = {},
 ): readonly LabelRequirement[] {
-  if (syntax.acceptsNul !== true && text.includes('\0')) {
+  // Kubernetes may end a selector at a NUL, so a deletion could reach more than it names.
+  if (text.includes('\0')) {
     throw badRequest('a label selector must not contain a NUL character');
   }
   try {

@@ -67,11 +67,10 @@ t.test('K24: label selectors parse to requirements', (t) => {
       ['a', 'greaterThan', ['5']],
       ['b', 'lessThan', ['-1']],
     ],
-    'a\0=b \0,c': [['a', 'in', ['b']]],
     'app.kubernetes.io/name=x.y_z-1': [['app.kubernetes.io/name', 'in', ['x.y_z-1']]],
   };
   for (const [text, expected] of Object.entries(cases)) {
-    const parsed = parseLabelSelector(text, { acceptsNul: true }).map(
+    const parsed = parseLabelSelector(text, { acceptsAnyBound: true }).map(
       ({ key, operator, values }) => [key, operator, values],
     );
     t.strictSame(parsed, expected, JSON.stringify(text));

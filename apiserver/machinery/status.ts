@@ -280,19 +280,6 @@ export function verbNotSupported(
   return new ApiError({ code: 405, reason: 'MethodNotAllowed', message, details });
 }
 
-/** Adds method and path to Kubernetes' two generic 405s, since clients print only the message. */
-export function namingRequest(error: ApiError, method: string, path: string): ApiError {
-  const {
-    code,
-    reason,
-    message,
-    status: { details = {} },
-  } = error;
-  const isGeneric = message === WRONG_METHOD || /^\w* is not supported on resources/.test(message);
-  if (code !== 405 || !isGeneric) return error;
-  return new ApiError({ code, reason, details, message: `${message}: ${method} ${path}` });
-}
-
 const MEDIA_TYPES = ['application/json', 'application/yaml', 'application/vnd.kubernetes.protobuf'];
 
 /** 406 (K29). */

@@ -123,7 +123,6 @@ function attributesOf(
     user: context.user,
     verb: context.verb,
     isDryRun: context.isDryRun,
-    failAsKubernetes: parts.failAsKubernetes,
     options: operationOptions(operation, context),
     signal: context.signal,
     versions: admissionVersions(parts, context),

@@ -1,6 +1,6 @@
 /** Server-side apply (K55): an update computed from field ownership, or a create if none exists. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
-import { objectAt, textAt, valueAt, withoutFields } from '../machinery/fields';
+import { objectAt, textAt, withoutFields } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
 import {
   apiVersionOf,
@@ -106,30 +106,22 @@ function unconverted(which: 'live' | 'new', scale: JsonObject): string {
 
 /** Before it reads the configuration, Kubernetes fails on a custom Scale without managers. */
 function checkScaleIsTracked(
-  { definition, failAsKubernetes }: StoreParts,
+  { definition }: StoreParts,
   scale: KubernetesObject | undefined,
 ): void {
   const isTracked = scale?.metadata['managedFields'] !== undefined;
-  if (isTracked || !failAsKubernetes || definition.custom === undefined) return;
+  if (isTracked || definition.custom === undefined) return;
   throw failure(`failed to create manager for existing fields: ${unconverted('live', {})}`);
 }
 
 /** Kubernetes cannot convert the Scale of a custom resource, so only an idle apply succeeds. */
 async function applyToScale(
-  { definition, failAsKubernetes }: StoreParts,
+  { definition }: StoreParts,
   request: ApplyRequest,
   live: KubernetesObject,
 ): Promise<JsonObject> {
-  if (!failAsKubernetes) {
-    // Null replicas count as absent ones, where Kubernetes scales to zero.
-    const hasReplicas = valueAt(request.configuration, 'spec', 'replicas') !== undefined;
-    const configuration = hasReplicas
-      ? request.configuration
-      : withoutFields(request.configuration, 'spec');
-    return serverSideApply({ ...request, configuration }, live);
-  }
-  if (definition.custom === undefined) return serverSideApply(request, live);
   const merged = await serverSideApply(request, live);
+  if (definition.custom === undefined) return merged;
   const content = ({ metadata, ...rest }: JsonObject): JsonObject => ({
     ...rest,
     metadata: withoutFields(objectAt(metadata), 'managedFields'),

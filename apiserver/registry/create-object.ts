@@ -174,9 +174,9 @@ export function beginTrial(
   return parts.beginClaims?.({ isDryRun, isTrial: true, signal });
 }
 
-/** Has a test server store the object's next update, even an idle one. */
+/** Has the object's next update stored, even an idle one. */
 export function rewriteLater(parts: StoreParts, stored: StoredObject, context: WriteContext): void {
-  if (parts.failAsKubernetes && !context.isDryRun) parts.pendingRewrites.add(stored);
+  if (!context.isDryRun) parts.pendingRewrites.add(stored);
 }
 
 /** The time to live of new objects of this resource, if they have one (K80). */

@@ -11,7 +11,8 @@ const DELETES_AT_ONCE = 64;
 /**
  * Deletes the objects that the list selects, or one page of them if it has a limit. An object that
  * another request deleted meanwhile is not a failure. Returns the deleted objects, with the
- * resourceVersion of the first page.
+ * resourceVersion of the first page. Each CRD gets its cleanup, which Kubernetes skips here,
+ * leaving the custom resources in the store.
  */
 export async function deleteCollection(
   parts: StoreParts,
@@ -19,7 +20,6 @@ export async function deleteCollection(
   request: DeletionRequest,
   context: WriteContext,
 ): Promise<StoredList> {
-  const deleting = parts.failAsKubernetes ? withoutCleanup(parts) : parts;
   const items: StoredObject[] = [];
   const limit = list.limit === 0 ? parts.limits.deleteCollectionPageSize : list.limit;
   let page = await parts.reader.list({ ...list, limit });
@@ -30,7 +30,7 @@ export async function deleteCollection(
       await list.flow?.turn(list.signal);
       const { name = '', namespace = '' } = item.object.metadata;
       try {
-        await deleteObject(deleting, name, request, { ...context, namespace });
+        await deleteObject(parts, name, request, { ...context, namespace });
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;
         gone.add(item);
@@ -46,11 +46,4 @@ export async function deleteCollection(
     }
     page = await parts.reader.list({ ...list, limit, continueToken: page.continueToken });
   }
-}
-
-/** Kubernetes deletes a collection of CRDs like any other, and leaves their objects behind. */
-function withoutCleanup(parts: StoreParts): StoreParts {
-  const { definition } = parts;
-  const strategy = { ...definition.strategy, cleanup: undefined };
-  return { ...parts, definition: { ...definition, strategy } };
 }

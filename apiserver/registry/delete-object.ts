@@ -156,9 +156,8 @@ function decider(
     checkDeletion(parts, name, request.preconditions, current);
     const decided = decideDeletion(parts.definition, object, {
       requestedSeconds: request.gracePeriodSeconds,
-      propagationPolicy: ignoresPolicy(parts, object) ? undefined : request.propagationPolicy,
+      propagationPolicy: request.propagationPolicy,
       nowMs: parts.clock.wallMs(),
-      failAsKubernetes: parts.failAsKubernetes,
     });
     if (decided.kind === 'keep' && isWindingDown(parts, object)) return decided;
     // Kubernetes writes the unchanged object back, as an idle update does.
@@ -171,7 +170,7 @@ function decider(
     const admitting = isFirstMark ? withGracePeriod(parts, context, decision.object) : context;
     await admitDeletion(parts, admitting, object);
     admittedVersion = resourceVersion;
-    if (decision.kind === 'remove' && losesPrecondition(parts, request, object)) {
+    if (decision.kind === 'remove' && losesPrecondition(request, object)) {
       const why = failedPrecondition('ResourceVersion', '', resourceVersion);
       throw storageConflict(parts, context, name, why);
     }
@@ -179,22 +178,12 @@ function decider(
   };
 }
 
-function ignoresPolicy(
-  { definition, failAsKubernetes }: StoreParts,
-  object: KubernetesObject,
-): boolean {
-  const { ignoresPolicy: isIgnored = false } = definition.strategy.cleanup ?? {};
-  return failAsKubernetes && isIgnored && !isMarkedDeleted(object);
-}
-
 /** Kubernetes forgets the wanted resourceVersion when a DELETE drops the last finalizer. */
 function losesPrecondition(
-  { failAsKubernetes }: StoreParts,
   { preconditions }: DeletionRequest,
   { metadata }: KubernetesObject,
 ): boolean {
-  const hasBoth = preconditions.resourceVersion !== undefined && metadata.finalizers !== undefined;
-  return failAsKubernetes && hasBoth;
+  return preconditions.resourceVersion !== undefined && metadata.finalizers !== undefined;
 }
 
 /** Whether a grace period or a namespace's cleanup runs, so a repeated delete skips admission. */

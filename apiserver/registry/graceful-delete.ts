@@ -32,14 +32,13 @@ export interface DeletionWish {
   readonly requestedSeconds: number | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
   readonly nowMs: number;
-  readonly failAsKubernetes?: boolean;
 }
 
 /** Decides whether a DELETE removes the object, marks it or leaves it unchanged. */
 export function decideDeletion(
   definition: ResourceDefinition,
   object: KubernetesObject,
-  { requestedSeconds, propagationPolicy, nowMs, failAsKubernetes = false }: DeletionWish,
+  { requestedSeconds, propagationPolicy, nowMs }: DeletionWish,
 ): DeletionDecision {
   // k8s: a Namespace that is being emptied takes no other policy.
   if (isMarkedDeleted(object) && specFinalizers(definition, object).length > 0)
@@ -54,7 +53,7 @@ export function decideDeletion(
   if (isMarkedDeleted(object)) {
     const left = object.metadata.deletionGracePeriodSeconds;
     // Kubernetes records a grace period of zero if the mark has none that applies.
-    if (failAsKubernetes && left !== 0 && (left === undefined || period === undefined)) {
+    if (left !== 0 && (left === undefined || period === undefined)) {
       const marked = withMetadata(finalized, { deletionGracePeriodSeconds: 0 });
       return isHeld ? { kind: 'mark', object: marked } : { kind: 'remove' };
     }

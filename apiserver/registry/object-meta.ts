@@ -60,16 +60,11 @@ export function withOwnersOf(old: KubernetesObject, object: KubernetesObject): K
 
 /**
  * {@link withOwnersOf}, but with the uid that was sent, so that validation rejects a write that is
- * meant for another object. Kubernetes takes two more fields. k8s: ResetObjectMetaForStatus.
+ * meant for another object. The other two fields are as in k8s: ResetObjectMetaForStatus.
  */
-export function withIdentityOf(
-  old: KubernetesObject,
-  object: KubernetesObject,
-  { failAsKubernetes = false }: { readonly failAsKubernetes?: boolean },
-): KubernetesObject {
+export function withIdentityOf(old: KubernetesObject, object: KubernetesObject): KubernetesObject {
   const { uid, generateName, deletionGracePeriodSeconds } = object.metadata;
-  const sent = failAsKubernetes ? { uid, generateName, deletionGracePeriodSeconds } : { uid };
-  return withMetadata(withOwnersOf(old, object), sent);
+  return withMetadata(withOwnersOf(old, object), { uid, generateName, deletionGracePeriodSeconds });
 }
 
 /** Removes duplicate ownerReferences, with the warning that Kubernetes gives. */

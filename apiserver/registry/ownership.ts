@@ -8,12 +8,7 @@ import {
   type Owner,
   type VersionForm,
 } from '../apply';
-import {
-  ConversionError,
-  MANAGED_IN_REMOVED,
-  MANAGED_IN_UNFIT,
-  removedVersionError,
-} from '../conversion';
+import { ConversionError, MANAGED_IN_REMOVED, MANAGED_IN_UNFIT } from '../conversion';
 import {
   apiVersionOf,
   type GroupVersionKind,
@@ -21,10 +16,9 @@ import {
   type KubernetesObject,
 } from '../machinery/object';
 import { KindCodec, type BuiltinTypes } from '../schema';
-import type { UpdateTarget } from './before-update';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
-import { nowText, strategyContext, type StoreParts, type WriteContext } from './store-parts';
+import { nowText, type StoreParts, type WriteContext } from './store-parts';
 import { findVersion } from './versions';
 
 /** One version of the resource, with its conversion from and to the hub. */
@@ -48,7 +42,7 @@ export function versionForm(
     'kind' in object ? versions.convert(object as KubernetesObject, to, context.signal) : object;
   // k8s does not prune what it converts for a manager, and then rejects what the schema lacks.
   const checked = (object: JsonObject): JsonObject => {
-    const problem = versions.removed === 'fail' ? configurationProblem(type, object) : undefined;
+    const problem = configurationProblem(type, object);
     if (problem === undefined) return object;
     context.annotate(MANAGED_IN_UNFIT, apiVersionOf(version));
     throw new ConversionError(problem);
@@ -67,8 +61,7 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   const { subresource } = context;
   const { hasStatus, unownedFields, parts: objectParts } = definition.strategy;
   const isStatus = subresource === 'status' || objectParts[subresource]?.isOfStatus === true;
-  const writesAll =
-    !hasStatus || (parts.failAsKubernetes && subresource in objectParts && !isStatus);
+  const writesAll = !hasStatus || (subresource in objectParts && !isStatus);
   const keepsEmptied = parts.types.gates.isEnabled('ApplyKeepsEmptiedMaps');
   return {
     version: (apiVersion) => {
@@ -76,25 +69,26 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
       if (version === undefined) onRemovedVersion(parts, context, apiVersion);
       return version && versionForm(parts, context, version);
     },
-    convertsAsKubernetes: versions.removed === 'fail',
-    readsIgnoredFields: parts.failAsKubernetes && hasStatus && definition.conversion === undefined,
-    // A durable server still drops an emptied map of a built-in kind, which could be invalid.
-    keepsEmptied: keepsEmptied && (parts.failAsKubernetes || definition.custom !== undefined),
-    dropsHollowItems: parts.failAsKubernetes && !keepsEmptied,
+    convertsForAllManagers: definition.custom !== undefined,
+    readsIgnoredFields: hasStatus && definition.conversion === undefined,
+    keepsEmptied,
+    dropsHollowItems: !keepsEmptied,
     unowned: unownedFields[subresource],
     writes: (field) => field === 'metadata' || writesAll || (field === 'status') === isStatus,
   };
 }
 
-/** Kubernetes drops the entries of a removed version only for built-in kinds. */
+/**
+ * Reports that the entries of a CRD's removed version are dropped. Kubernetes rejects the apply
+ * instead, or drops the entries of all versions.
+ */
 function onRemovedVersion(
-  { versions }: StoreParts,
+  { definition }: StoreParts,
   context: WriteContext,
   apiVersion: string,
 ): void {
-  if (versions.removed === undefined) return;
+  if (definition.custom === undefined) return;
   context.annotate(MANAGED_IN_REMOVED, apiVersion);
-  if (versions.removed === 'fail') throw removedVersionError('to', apiVersion);
   context.warn(
     `dropped the managedFields in ${apiVersion}, which the CRD no longer has. Kubernetes would ` +
       'reject an apply: delete such entries before you remove a version.',
@@ -129,7 +123,7 @@ export function trackOwners(
   { old, object, document }: Change,
 ): Eventual<KubernetesObject> {
   const kind = ownedKind(parts, context);
-  const isTyped = parts.failAsKubernetes && parts.definition.custom === undefined;
+  const isTyped = parts.definition.custom === undefined;
   const write = {
     kind,
     owner: ownerOf(parts, context, 'Update'),
@@ -162,23 +156,4 @@ export function plainKind(
     marshal: (each) => codec.marshal(each),
   };
   return { kind: { version: () => form, writes: () => true }, form };
-}
-
-/**
- * {@link trackOwners} for an update. The fields that a part ignores get no manager, except on a
- * test server: Kubernetes gives them to the writer.
- */
-export async function trackUpdateOwners(
-  parts: StoreParts,
-  context: WriteContext,
-  target: UpdateTarget,
-  change: Change & { readonly old: KubernetesObject },
-): Promise<KubernetesObject> {
-  if (typeof target !== 'object' || parts.failAsKubernetes)
-    return trackOwners(parts, context, change);
-  const { old, object } = change;
-  const written = target.prepare(object, old, strategyContext(parts, context));
-  const { metadata } = await trackOwners(parts, context, { old, object: written });
-  // Admission sees the ignored fields as they were sent.
-  return withMetadata(object, { managedFields: metadata['managedFields'] });
 }

@@ -1,7 +1,7 @@
 /**
  * Kubernetes stores some objects in a form that reading changes: without a default, or with an
  * empty field. The next update then writes other bytes, even if it changes nothing. keelson stores
- * the form that is read, so a test server remembers those revisions to cause the same event.
+ * the form that is read, so a server remembers those revisions to cause the same event.
  */
 import { LRUCache } from '../../base/bundled/lru-cache';
 import type { StoredObject } from '../storage';

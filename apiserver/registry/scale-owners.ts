@@ -49,8 +49,8 @@ export function withReplicaOwners(
 }
 
 /**
- * The object with the Scale's managers as those of its replicas. Kubernetes has two faults here,
- * which only a test server shares. A manager keeps the replicas while it owns any field of the
+ * The object with the Scale's managers as those of its replicas. It shares two faults of
+ * Kubernetes. A manager keeps the replicas while it owns any field of the
  * Scale. And an `Update` manager is not recognized in the Scale's version, so its replicas return
  * as a second entry, which the next write drops.
  */
@@ -59,25 +59,24 @@ export function withScaleOwners(
   object: KubernetesObject,
   scale: KubernetesObject,
 ): KubernetesObject {
-  const { failAsKubernetes } = parts;
-  const idOf = (entry: ManagedEntry): string =>
-    ownerId(failAsKubernetes ? entry : { ...entry, apiVersion: '' });
-  const managers = entriesOf(scale).filter((each) => failAsKubernetes || owns(each, OF_SCALE));
-  const ofScale = new Set(managers.map(idOf));
+  const managers = entriesOf(scale);
+  const ofScale = new Set(managers.map(ownerId));
   const known = new Set<string>();
   const kept = entriesOf(object).flatMap((entry) => {
     const replicas = replicasIn(parts, entry.apiVersion);
     if (replicas === undefined) return [];
     if (!owns(entry, replicas)) return [entry];
-    known.add(idOf(entry));
+    known.add(ownerId(entry));
     return [
-      ofScale.has(idOf(entry)) ? entry : { ...entry, fields: difference(entry.fields, replicas) },
+      ofScale.has(ownerId(entry))
+        ? entry
+        : { ...entry, fields: difference(entry.fields, replicas) },
     ];
   });
   const apiVersion = apiVersionOf(parts.definition);
   const fields = replicasIn(parts, apiVersion) ?? {};
   const added = managers
-    .filter((entry) => owns(entry, OF_SCALE) && !known.has(idOf(entry)))
+    .filter((entry) => owns(entry, OF_SCALE) && !known.has(ownerId(entry)))
     .map((entry) => ({ ...entry, apiVersion, fields, time: undefined }));
   return withMetadata(object, { managedFields: writeManagedFields([...kept, ...added]) });
 }

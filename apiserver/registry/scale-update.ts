@@ -41,9 +41,7 @@ function scaleBefore(parts: StoreParts, old: KubernetesObject): KubernetesObject
   const paths = parts.definition.custom?.scale;
   const scale = withReplicaOwners(parts, scaleOf(old, paths), old);
   const isUnset = paths && valueAt(old, ...paths.specReplicasPath.split('.')) === undefined;
-  return isUnset === true && parts.failAsKubernetes
-    ? { ...scale, spec: { replicas: UNSET_REPLICAS } }
-    : scale;
+  return isUnset === true ? { ...scale, spec: { replicas: UNSET_REPLICAS } } : scale;
 }
 
 async function tracking(
@@ -62,13 +60,16 @@ async function tracking(
   return withOwners({ kind, owner, now: nowText(parts) }, old, scale);
 }
 
-/** The uid of a patched Scale is a precondition. Kubernetes ignores it for a custom resource. */
+/**
+ * The uid of a patched Scale is a precondition. Kubernetes ignores it for a custom resource, and so
+ * may scale a later object of the same name.
+ */
 function checkScaleUid(
-  { definition: { group, resource, custom }, failAsKubernetes }: StoreParts,
+  { definition: { group, resource } }: StoreParts,
   { metadata: { uid = '' } }: KubernetesObject,
   { metadata: { name = '', uid: stored = '' } }: KubernetesObject,
 ): void {
-  if (uid === '' || uid === stored || (custom !== undefined && failAsKubernetes)) return;
+  if (uid === '' || uid === stored) return;
   const why = failedPrecondition('UID', uid, stored);
   throw conflict({ group, resource: `${resource}/scale` }, name, why);
 }

@@ -28,8 +28,6 @@ export interface StoreParts {
   readonly admission: Pick<AdmissionChain, 'mutate' | 'validate'>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Whether writes follow Kubernetes even where earlier releases were kinder. */
-  readonly failAsKubernetes: boolean;
   readonly pendingRewrites: PendingRewrites;
   /** Set for resources that allocate exclusive values, such as Service IPs. */
   readonly beginClaims?: BeginClaims;
@@ -86,6 +84,5 @@ export function nowText(parts: StoreParts): string {
 
 /** What a strategy's hooks are told of an update. */
 export function strategyContext(parts: StoreParts, { user }: WriteContext): StrategyContext {
-  const { types, failAsKubernetes } = parts;
-  return { now: nowText(parts), user, gates: types.gates, failAsKubernetes };
+  return { now: nowText(parts), user, gates: parts.types.gates };
 }

@@ -15,8 +15,6 @@ export interface StrategyContext {
   readonly now: string;
   readonly user: UserInfo;
   readonly gates: FeatureGates;
-  /** Whether the write follows Kubernetes even where earlier releases were kinder. */
-  readonly failAsKubernetes?: boolean;
   /** Whether the server chose a new object's name. */
   readonly isNameGenerated?: boolean;
   /** Adds a warning to the response to a create, even if the object is then rejected. */
@@ -44,8 +42,6 @@ export interface ObjectPart {
 export interface Cleanup {
   /** The finalizer that the first DELETE adds. */
   readonly addedFinalizer?: string;
-  /** The first DELETE adds no finalizer for the garbage collector in Kubernetes. */
-  readonly ignoresPolicy?: true;
   /** The finalizers that hold the object beside those of its metadata. */
   readonly specFinalizers?: (object: KubernetesObject) => readonly string[];
   /** The marked object, with a status that reports the deletion. */

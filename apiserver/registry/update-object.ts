@@ -21,7 +21,7 @@ import {
 } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
-import { trackOwners, trackUpdateOwners } from './ownership';
+import { trackOwners } from './ownership';
 import { checkUid, checkVersion } from './preconditions';
 import { hiddenChange, storesEmptyFields, type ObjectChange, type Proposal } from './proposal';
 import { normalized } from './resource';
@@ -119,11 +119,11 @@ async function update(
 
 /** Whether a write to this subresource creates an absent object, as two of Kubernetes' do. */
 export function createsThroughStatus(
-  { definition: { strategy }, failAsKubernetes }: StoreParts,
+  { definition: { strategy } }: StoreParts,
   subresource: string,
   verb: 'update' | 'apply',
 ): boolean {
-  if (!failAsKubernetes || subresource !== 'status') return false;
+  if (subresource !== 'status') return false;
   return strategy.allowCreateOnUpdate || (verb === 'apply' && strategy.allowCreateOnStatusApply);
 }
 
@@ -135,8 +135,7 @@ async function createInstead(
   context: ClaimingContext,
 ): Promise<Written> {
   if (!change.mayCreate) {
-    const checksUid =
-      parts.failAsKubernetes && !parts.types.gates.isEnabled('MissingObjectBeforeUid');
+    const checksUid = !parts.types.gates.isEnabled('MissingObjectBeforeUid');
     if (checksUid && context.verb === 'update') {
       checkUid(parts, context, name, (await change.apply(undefined)).object, undefined);
     }
@@ -154,16 +153,13 @@ async function createInstead(
   const prepared = await prepareNew(parts, { object: admitted, name }, context);
   // Only a POST clears these in Kubernetes.
   const { deletionTimestamp, deletionGracePeriodSeconds } = admitted.metadata;
-  const object = parts.failAsKubernetes
-    ? withMetadata(prepared, { deletionTimestamp, deletionGracePeriodSeconds })
-    : prepared;
+  const object = withMetadata(prepared, { deletionTimestamp, deletionGracePeriodSeconds });
   await admitValidating(parts, context, { name, object });
-  const { definition, failAsKubernetes } = parts;
+  const { definition } = parts;
   const isChangedByReading =
-    failAsKubernetes &&
-    (definition.strategy.isStoredWithoutDefault(admitted) ||
-      (document !== undefined &&
-        storesEmptyFields(definition, hiddenChange(definition, change, document, object))));
+    definition.strategy.isStoredWithoutDefault(admitted) ||
+    (document !== undefined &&
+      storesEmptyFields(definition, hiddenChange(definition, change, document, object)));
   return { object, isChangedByReading };
 }
 
@@ -201,11 +197,7 @@ async function admittedProposal(
   const owned =
     change.hasOwners === true
       ? sent
-      : await trackUpdateOwners(parts, context, change.target, {
-          ...proposed,
-          old: stored,
-          object: sent,
-        });
+      : await trackOwners(parts, context, { ...proposed, old: stored, object: sent });
   const object = await admitMutating(parts, context, { name, object: owned, old });
   return { object, old, document: proposed.document };
 }
@@ -216,7 +208,7 @@ async function changed(
   { name, change, current }: { name: string; change: ObjectChange; current: StoredObject },
   context: ClaimingContext,
 ): Promise<Written> {
-  const { definition, failAsKubernetes } = parts;
+  const { definition } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
   const stored = normalized(definition, definition.strategy.applyDefaults(current.object));
   const writing = strategyContext(parts, context);
@@ -232,16 +224,15 @@ async function changed(
     { object: unique, old, target: change.target },
     writing,
   );
-  const spelled = failAsKubernetes ? document : undefined;
-  const hidden = spelled ? hiddenChange(definition, change, spelled, prepared) : 'none';
+  const hidden = document ? hiddenChange(definition, change, document, prepared) : 'none';
   const generation = (old.metadata.generation ?? 0) + 1;
   const valid = hidden === 'generation' ? withMetadata(prepared, { generation }) : prepared;
   const errors = [
     ...updateErrors(parts, { object: valid, old, target: change.target }),
-    ...(spelled === undefined ? [] : definition.strategy.validateDocument(spelled, old)),
+    ...(document === undefined ? [] : definition.strategy.validateDocument(document, old)),
   ];
   // Kubernetes allocates before it validates, so the errors of the allocation hide all others.
-  if (errors.length > 0 && failAsKubernetes && change.target === 'object') {
+  if (errors.length > 0 && change.target === 'object') {
     await beginTrial(parts, context)?.complete(valid, old);
   }
   rejectInvalid(parts, valid.metadata.name ?? '', errors);
@@ -251,8 +242,7 @@ async function changed(
   const completed = claimed ?? valid;
   const idle = hidden === 'none' ? withoutIdleTimes(completed, stored) : completed;
   // Kubernetes keeps the new times if they reorder the managers.
-  const keepsTimes =
-    idle !== completed && failAsKubernetes && !hasSameOwnerOrder(completed, stored);
+  const keepsTimes = idle !== completed && !hasSameOwnerOrder(completed, stored);
   const result = keepsTimes ? completed : idle;
   const metadata = { ...result.metadata, resourceVersion: current.resourceVersion };
   await admitValidating(parts, context, { name, object: { ...result, metadata }, old });

@@ -26,10 +26,7 @@ export function createErrors(
 }
 
 /** The errors that an update introduces. */
-export function updateErrors(
-  { definition, failAsKubernetes }: StoreParts,
-  update: BeforeUpdateInput,
-): FieldErrors {
+export function updateErrors({ definition }: StoreParts, update: BeforeUpdateInput): FieldErrors {
   const errors = allErrors(definition, update);
   if (errors.length === 0) return errors;
   const { old } = update;
@@ -39,8 +36,12 @@ export function updateErrors(
     definition.custom === undefined
       ? allErrors(definition, { object: writtenBack(definition, old), old, target })
       : validateMetadata(definition, old).filter(isExcusable);
-  const excusable = failAsKubernetes ? existing.filter(mayKubernetesExcuse) : existing;
-  const excused = new Set(excusable.map(identityOf));
+  return withoutExisting(errors, existing);
+}
+
+/** The errors that are not among those of the stored object. */
+export function withoutExisting(errors: FieldErrors, existing: FieldErrors): FieldErrors {
+  const excused = new Set(existing.map(identityOf));
   return errors.filter((error) => !excused.has(identityOf(error)));
 }
 
@@ -50,14 +51,6 @@ export function updateErrors(
  */
 export function isExcusable({ field }: FieldError): boolean {
   return !field.endsWith('metadata.labels');
-}
-
-/**
- * A write to /status can store invalid metadata, and a namespace that is created with a
- * `deletionTimestamp` has the wrong phase. Kubernetes then rejects the updates that keep the error.
- */
-function mayKubernetesExcuse({ field }: FieldError): boolean {
-  return !field.startsWith('metadata.') && field !== 'status.Phase';
 }
 
 /** The object after a client has read it and sent it back, which conversion may not preserve. */

@@ -12,8 +12,6 @@ import { normalized, type ResourceDefinition } from './resource';
 export interface ResourceVersions {
   /** Includes a CRD's versions that are not served: managers and webhooks may still name them. */
   readonly all: readonly ResourceDefinition[];
-  /** For a CRD: whether a request fails or warns if an object names a version that was removed. */
-  readonly removed?: 'fail' | 'warn';
   /** Converts from the object's own `apiVersion`, without pruning or defaulting. */
   convert(
     object: KubernetesObject,

@@ -109,8 +109,8 @@ export function putValue(
   const { kv, leases } = resource;
   const { quotaExemption } = write;
   const fail = (error: unknown): never => {
-    const isAsEtcd = resource.failAsKubernetes === true && hasCode(error, 'STORE_TOO_LARGE');
-    throw isAsEtcd ? tooLargeForEtcd(key.length + value.length) : toApiError(error);
+    if (hasCode(error, 'STORE_TOO_LARGE')) throw tooLargeForEtcd(key.length + value.length);
+    throw toApiError(error);
   };
   if (ttlSeconds === undefined || ttlSeconds <= 0) {
     return kv.optimisticPut(key, value, expected, { leaseId: NO_ID, quotaExemption }).catch(fail);

@@ -41,8 +41,6 @@ export interface KvStorageOptions {
   readonly transformer?: ValueTransformer;
   /** Set for built-in resources. */
   readonly format?: ValueFormat | undefined;
-  /** Whether an object that is too large to store gets Kubernetes' 500 in place of a 413. */
-  readonly failAsKubernetes?: boolean;
 }
 
 /** The options with defaults applied and the key layout derived. */

@@ -131,7 +131,6 @@ export async function serveApi(
         ...hints,
         ...(shared.workloads === undefined ? [] : [certManagerHint(parts)]),
       ],
-      failAsKubernetes: backend.isInMemory,
       isStoreInMemory: backend.isInMemory === true,
       ...backend.overrides,
       control: { ...shared.control, ...backend.overrides?.control },

@@ -82,18 +82,12 @@ export async function recordVersion(
       store.kv.optimisticPut(key, utf8(wanted), modRevision),
     );
     if (!put.succeeded) await recordVersion(store, wanted);
-    else if (version !== undefined) logMove(store.logger, version, wanted);
+    else if (version !== undefined)
+      store.logger.info(`moved up from Kubernetes ${version} to ${wanted}`);
   } catch (error) {
     if (!isStoreError(error) || error.code !== 'STORE_NO_SPACE') throw error;
     void recordLater(store, wanted);
   }
-}
-
-function logMove(logger: Logger, from: KubernetesVersion, to: KubernetesVersion): void {
-  logger.info(`moved up from Kubernetes ${from} to ${to}`);
-  // At 1.36, those releases do not follow the key, and nothing in the store shows that one runs.
-  if (from === UNMARKED)
-    logger.warn(`stop any API server of keelson 0.4.0 or older: it would drop the fields of ${to}`);
 }
 
 async function recordLater(store: VersionedStore, wanted: KubernetesVersion): Promise<void> {

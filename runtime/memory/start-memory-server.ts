@@ -173,7 +173,10 @@ async function assemble(
     wrapAdmission: (plugins) => fence.around(plugins),
     overrides: {
       limits: { ...LIMITS, ...options.limits },
+      withoutDefaultRequestLimits: true,
       cacheLimits: CACHE_LIMITS,
+      // kube-apiserver starts the cache of a custom resource late, and has no earlier events.
+      withoutCustomResourceHistory: true,
       clusterClock,
       leadership: leader,
       whenPopulated: store.whenPopulated,

@@ -98,7 +98,7 @@ async function serveFromEtcd(
     checkAccess: () => storage.checkAccess?.(),
     overrides: {
       limits: options.limits,
-      failAsKubernetes: true,
+      withoutDefaultRequestLimits: true,
       // After a restart, kube-apiserver makes its clients relist.
       cacheLimits: { historyLoadMs: 0 },
       keyPrefix: options.etcdPrefix,

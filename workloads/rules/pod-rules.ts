@@ -82,6 +82,6 @@ function applies({ spec, requirements }: CompiledRule, pod: Pod, container: Name
 }
 
 function requirementsOf(labels: PodMatch['labels'] = {}): readonly LabelRequirement[] {
-  if (typeof labels === 'string') return parseLabelSelector(labels);
+  if (typeof labels === 'string') return parseLabelSelector(labels, { acceptsAnyBound: true });
   return Object.entries(labels).map(([key, value]) => ({ key, operator: 'in', values: [value] }));
 }

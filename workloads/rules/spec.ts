@@ -149,7 +149,7 @@ function checkPatterns(field: string, value: Json | undefined): void {
 function checkLabels(labels: Json | undefined): void {
   if (typeof labels === 'string') {
     try {
-      parseLabelSelector(labels);
+      parseLabelSelector(labels, { acceptsAnyBound: true });
       return;
     } catch (error) {
       throw isApiError(error) ? badRequest(`match.labels: ${error.message}`) : error;

@@ -117,15 +117,14 @@ function chargedQuota(
   const name = quota.metadata.name ?? '';
   const limited = amountsAt(quota, 'status', 'hard');
   const resource = groupResourceName(write.resource);
-  const isStrict = write.failAsKubernetes === true && isEvaluated(write);
-  if (resource === 'pods' && (write.operation === 'create' || isStrict)) {
+  if (resource === 'pods' && isEvaluated(write)) {
     const unsaid = unsaidAmounts([...limited.keys()], write.object);
     if (unsaid !== '') throw refusal(write, `failed quota: ${name}: must specify ${unsaid}`);
   }
   const more = new Map([...asked].filter(([each, { nanos }]) => nanos > 0n && limited.has(each)));
   const before = amountsAt(quota, 'status', 'used');
   const names = [...limited.keys()].filter((each) => usersOf(each) === resource).sort();
-  const needed = isStrict ? names : [];
+  const needed = isEvaluated(write) ? names : [];
   if ([...more.keys(), ...needed].some((each) => !before.has(each))) {
     throw refusal(write, `status unknown for quota: ${name}, resources: ${names.join()}`);
   }

@@ -6,8 +6,6 @@ import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';
 import { clientName, clipped, evidenceLine, targetName } from './wording';
 
-type Seen = Pick<SeenResponse, 'context' | 'sighting'>;
-
 const EVIDENCE_LINES_MAX = 2;
 
 const FAULTS = {
@@ -44,12 +42,7 @@ const FAULTS = {
 } as const;
 
 export class BrokenMigrations implements Detector {
-  /** Explains why a CRD, a namespace or an owner is never deleted. */
-  onOwnFailure(response: Seen, scope: DetectorScope): void {
-    this.onResponse(response, scope);
-  }
-
-  onResponse({ context, sighting }: Seen, { findings }: DetectorScope): void {
+  onResponse({ context, sighting }: SeenResponse, { findings }: DetectorScope): void {
     const { annotations } = context.record;
     const { [STORED_IN_REMOVED]: stored, [MANAGED_IN_REMOVED]: managed } = annotations;
     if (managed !== undefined) report(findings, sighting(), 'managed', managed);

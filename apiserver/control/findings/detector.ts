@@ -32,8 +32,6 @@ export interface SeenResponse {
 export interface Detector {
   onWrite?(write: SeenWrite, scope: DetectorScope): void;
   onResponse?(response: SeenResponse, scope: DetectorScope): void;
-  /** A request of the server's own controllers got a 5xx. */
-  onOwnFailure?(response: Pick<SeenResponse, 'context' | 'sighting'>, scope: DetectorScope): void;
   onWatchOpened?(sighting: Sighting, query: URLSearchParams, scope: DetectorScope): void;
   /** `how` is "was closed" or "failed: …". Not called if a fault hit the watch. */
   onWatchEnded?(sighting: Sighting, query: URLSearchParams, how: string): void;

@@ -76,11 +76,6 @@ export class Findings {
     for (const each of scope.detectors) each.onResponse?.(seen, scope);
   }
 
-  onOwnFailure(context: RequestContext): void {
-    const seen = { context, sighting: () => sightingOf(context, this.#clock.wallMs()) };
-    for (const each of this.#scope.detectors) each.onOwnFailure?.(seen, this.#scope);
-  }
-
   /** `ended` aborts when the watch ends. */
   onWatch(context: RequestContext, ended: AbortSignal): void {
     if (isBusyByDesign(context)) return;

@@ -4,7 +4,7 @@
  * Without a webhook, converting changes only `apiVersion`.
  */
 import { assert } from '../../../base/assert';
-import { removedVersionError, type StorageConversion } from '../../conversion';
+import type { StorageConversion } from '../../conversion';
 import { selectableFieldsOf } from '../../machinery/field-selector';
 import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
 import { withMetadata, type ResourceDefinition, type ResourceVersions } from '../../registry';
@@ -17,7 +17,6 @@ import { conformStored } from './stored-metadata';
 /** The versions of a CRD in one of its states. */
 export class CustomVersions implements ResourceVersions {
   readonly all: readonly ResourceDefinition[];
-  readonly removed: 'fail' | 'warn';
   readonly #crd: CustomResourceDefinition;
   readonly #webhooks: ConversionWebhooks;
   readonly #types: BuiltinTypes;
@@ -30,14 +29,12 @@ export class CustomVersions implements ResourceVersions {
     parts: {
       readonly conversionWebhooks: ConversionWebhooks;
       readonly types: BuiltinTypes;
-      readonly removedVersions: 'fail' | 'warn';
     },
   ) {
     this.all = all;
     this.#crd = crd;
     this.#webhooks = parts.conversionWebhooks;
     this.#types = parts.types;
-    this.removed = parts.removedVersions;
     const { group, versions } = crd;
     this.#schemas = new Map(versions.map(({ name, schema }) => [`${group}/${name}`, schema]));
     this.#storageApiVersion = `${group}/${versions.find(({ isStored }) => isStored)?.name ?? ''}`;
@@ -70,9 +67,6 @@ export class CustomVersions implements ResourceVersions {
       apiVersion,
       format: untypedFormat,
       fromStorage: (stored) => {
-        if (this.removed === 'fail' && !this.#schemas.has(stored.apiVersion)) {
-          throw removedVersionError('from', stored.apiVersion ?? '');
-        }
         const object = this.defaulted(stored);
         if (object.apiVersion === apiVersion || webhook !== undefined) return object;
         return this.#pruned({ ...object, apiVersion });

@@ -22,7 +22,6 @@ export interface CustomResourceParts {
   readonly logger: Logger;
   readonly conversionCache: ConversionCache;
   readonly conversionWebhooks: ConversionWebhooks;
-  readonly removedVersions: 'fail' | 'warn';
   /** Opens the storage that all served versions share. */
   readonly open: (
     resource: ResourceDefinition,
@@ -118,7 +117,7 @@ export class CustomResource {
     this.#served = opened.map(({ resource, storage }) => ({
       ...serve(resource, { storage, versions }),
       unconverted: serve(resource, { storage: shared, versions }).store,
-      checkMigration: (context, caller) => unmigrated.check(context, caller),
+      checkMigration: (context) => unmigrated.check(context),
     }));
     for (const [version, known] of before) {
       if (this.#versions.get(version)?.storage !== known.storage) known.storage.endWatches();

@@ -19,10 +19,7 @@ const versionsOf = (...names: string[]) =>
   }));
 
 /** Applies a widget as v1, and then makes v2 the storage version. */
-async function start(
-  t: Test,
-  options: Pick<ApiServerOptions, 'failAsKubernetes' | 'withoutCache'>,
-) {
+async function start(t: Test, options: Pick<ApiServerOptions, 'withoutCache'> = {}) {
   const api = await startTestApi(t, {
     ...options,
     controllers: ['definition-names', 'definition-removal'],
@@ -57,7 +54,7 @@ async function start(
 }
 
 t.test('a complete migration is no finding', async (t) => {
-  const { api, patch, apply, removeV1, findings } = await start(t, { failAsKubernetes: true });
+  const { api, patch, apply, removeV1, findings } = await start(t);
   await patch(WIDGET, { metadata: { managedFields: [{}] } });
   await removeV1();
   t.equal((await api.get(widgets('v2'))).status, 200);
@@ -65,60 +62,43 @@ t.test('a complete migration is no finding', async (t) => {
   t.same(await findings(), []);
 });
 
-t.test('an object that was not rewritten ends watches, and is a finding', async (t) => {
-  const { api, removeV1, findings } = await start(t, { failAsKubernetes: true });
-  const watch = await api.watch(`${widgets('v2')}?watch=1`);
-  await watch.next();
+t.test('an object that was not rewritten is a finding', async (t) => {
+  const { api, removeV1, findings } = await start(t);
   await removeV1();
-  t.ok(await watch.ended());
-  t.equal((await api.get(widgets('v2').replace('default', 'other'))).status, 429);
+  t.equal((await api.get(widgets('v2').replace('default', 'other'))).status, 200);
   const message = /^widgets.example.com default\/a is stored as example.com\/v1/;
   t.match(await findings(), [
     { kind: 'broken-migration', message, remedy: /Put the version back/ },
   ]);
 });
 
-t.test(
-  'a CRD that cannot be deleted is a finding, though no client reads its objects',
-  async (t) => {
-    const { api, removeV1, findings } = await start(t, { failAsKubernetes: true });
-    await removeV1();
-    await api.delete(CRD);
-    await api.until(async () => (await findings()).length > 0);
-    t.match(await findings(), [{ kind: 'broken-migration', name: 'a' }]);
-    t.equal((await api.get(CRD)).status, 200);
-  },
-);
-
 t.test('a manager that was left behind is a finding', async (t) => {
-  const { patch, apply, removeV1, findings } = await start(t, { failAsKubernetes: true });
+  const { patch, apply, removeV1, findings } = await start(t);
   await patch(WIDGET, {});
   await removeV1();
-  t.equal((await apply('v2')).status, 500);
+  t.equal((await apply('v2')).status, 200);
   t.match(await findings(), [{ name: 'a', field: 'metadata.managedFields', remedy: /delete its/ }]);
 });
 
-for (const failAsKubernetes of [true, false]) {
-  t.test(`a field that a manager's version lacks (test server: ${failAsKubernetes})`, async (t) => {
-    const { api, patch, apply, findings } = await start(t, { failAsKubernetes });
-    const [v2, v1] = versionsOf('v2', 'v1');
-    const properties = { spec: { type: 'string' }, added: { type: 'string' } };
-    const schema = { openAPIV3Schema: { type: 'object', properties } };
-    await patch(CRD, { spec: { versions: [{ ...v2, schema }, v1] } });
-    const tried = () => patch(`${WIDGET}?dryRun=All`, { added: 'b' });
-    await api.until(async () => 'added' in (await tried()).json);
-    t.same(await findings(), [], 'an update succeeds');
-    const { status } = await apply('v2', { added: 'b' });
-    t.equal(status, failAsKubernetes ? 500 : 200);
-    const expected = [/has managedFields in example.com\/v1, whose schema.* change apiVersion/];
-    const found = (await findings()).map(({ message, remedy }) => `${message} ${remedy ?? ''}`);
-    t.equal(found.length, failAsKubernetes ? 1 : 0);
-    if (failAsKubernetes) t.match(found, expected);
-  });
-}
+t.test("a field that a manager's version lacks fails an apply, and is a finding", async (t) => {
+  const { api, patch, apply, findings } = await start(t);
+  const [v2, v1] = versionsOf('v2', 'v1');
+  const properties = { spec: { type: 'string' }, added: { type: 'string' } };
+  const schema = { openAPIV3Schema: { type: 'object', properties } };
+  await patch(CRD, { spec: { versions: [{ ...v2, schema }, v1] } });
+  const tried = () => patch(`${WIDGET}?dryRun=All`, { added: 'b' });
+  await api.until(async () => 'added' in (await tried()).json);
+  t.same(await findings(), [], 'an update succeeds');
+  const { status } = await apply('v2', { added: 'b' });
+  t.equal(status, 500);
+  const expected = [/has managedFields in example.com\/v1, whose schema.* change apiVersion/];
+  const found = (await findings()).map(({ message, remedy }) => `${message} ${remedy ?? ''}`);
+  t.equal(found.length, 1);
+  t.match(found, expected);
+});
 
 for (const withoutCache of [false, true]) {
-  t.test(`by default it warns until the object is written (cache: ${!withoutCache})`, async (t) => {
+  t.test(`it warns until the object is written (cache: ${!withoutCache})`, async (t) => {
     const { api, apply, removeV1 } = await start(t, { withoutCache });
     await removeV1();
     t.match(await api.get(widgets('v2')), {

@@ -1,15 +1,15 @@
 /**
  * Tracks the objects of one CRD that are stored in a version which it no longer has (K89). One of
  * them keeps Kubernetes' watch cache from starting, so it breaks informers in every namespace.
- * No write adds one, so storage is searched once for each state of the CRD.
+ * keelson serves them with a warning. No write adds one, so storage is searched once for each state
+ * of the CRD.
  */
 import type { Flow } from '../../../base/async/scheduler';
 import type { Logger } from '../../../base/ports/logger';
-import { removedVersionError, STORED_IN_REMOVED } from '../../conversion';
+import { STORED_IN_REMOVED } from '../../conversion';
 import type { ResourceRequestContext } from '../../http';
-import { parseListOptions } from '../../machinery/list-options';
-import { apiVersionOf, groupResourceName } from '../../machinery/object';
-import { isApiError, tooManyRequests } from '../../machinery/status';
+import { groupResourceName } from '../../machinery/object';
+import { isApiError } from '../../machinery/status';
 import { findVersion, type ResourceVersions } from '../../registry';
 import { everything, WHOLE, type Storage, type StoredObject } from '../../storage';
 
@@ -30,25 +30,18 @@ export class UnmigratedObjects {
     this.#logger = logger;
   }
 
-  /** Warns of an unmigrated object, or fails a request that needs the watch cache, as k8s does. */
-  async check(context: ResourceRequestContext, caller: 'client' | 'controller'): Promise<void> {
+  /** Warns a client if the resource has an unmigrated object. */
+  async check(context: ResourceRequestContext): Promise<void> {
     // The request meets a failure of storage itself, if it is affected.
     const found = await this.#first(context).catch(ignoreApiError);
     if (found === undefined) return;
     const { apiVersion = '', kind = '' } = found.object;
     context.record.annotations[STORED_IN_REMOVED] = `${apiVersion} ${found.path}`;
-    if (caller === 'controller') return;
-    if (this.#versions.removed !== 'fail') {
-      // Only the log names it, since the client may have no right to know.
-      context.warnings.add(
-        `a ${kind} is stored as ${apiVersion}, which its CRD no longer has. It is read without ` +
-          'conversion, where Kubernetes fails. Check the fields of each object, and write it again.',
-      );
-    } else if (needsWatchCache(context)) {
-      const listed = `${apiVersionOf(context.info)}, Kind=${kind}`;
-      const { message } = removedVersionError('from', apiVersion);
-      throw tooManyRequests(`storage is (re)initializing: failed to list ${listed}: ${message}`);
-    }
+    // Only the log names it, since the client may have no right to know.
+    context.warnings.add(
+      `a ${kind} is stored as ${apiVersion}, which its CRD no longer has. It is read without ` +
+        'conversion, where Kubernetes fails. Check the fields of each object, and write it again.',
+    );
   }
 
   async #first({ flow, signal }: ResourceRequestContext): Promise<StoredObject | undefined> {
@@ -111,13 +104,6 @@ const HEAD_BYTES = 420;
 function storedVersionOf(stored: StoredObject): string | undefined {
   const head = Buffer.from(stored.json.subarray(0, HEAD_BYTES)).toString();
   return /^\{(?:"kind":"\w+",)?"apiVersion":"([^"]+)"/.exec(head)?.[1] ?? stored.object.apiVersion;
-}
-
-/** k8s: without its cache it serves only the lists that are paged and have no selector. */
-function needsWatchCache({ info, request }: ResourceRequestContext): boolean {
-  if (info.verb !== 'list') return info.verb === 'watch';
-  const { limit, labelSelector, fieldSelector } = parseListOptions(request.query);
-  return limit === 0 || labelSelector !== '' || fieldSelector !== '';
 }
 
 function ignoreApiError(error: unknown): undefined {

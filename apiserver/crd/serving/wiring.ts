@@ -39,7 +39,6 @@ export interface Surroundings {
   readonly discovery: DiscoveryEndpoint;
   readonly openapi: OpenapiEndpoint;
   readonly resources: ResourceTable;
-  readonly removedVersions: 'fail' | 'warn';
 }
 
 /** Creates the service, which does nothing until it is run. */
@@ -53,7 +52,6 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
     flow: parts.scheduler.flow(CACHE_LEVEL, 'served CRDs'),
     clock: parts.clock,
     logger: parts.logger,
-    removedVersions: parts.removedVersions,
     conversionCache: forStores.conversionCache,
     conversionWebhooks: new ConversionWebhooks({ ...parts, random: forStores.random }),
     definitions: storages.of({

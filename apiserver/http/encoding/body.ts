@@ -161,7 +161,7 @@ export function decodeObject(
   if (fieldValidation === 'Warn') for (const fault of faults) context.warnings.add(fault);
   const { metadata } = decoded.object;
   // Kubernetes drops the empty list of a custom resource before it looks for a reset.
-  const reset = custom === undefined || context.isLenient ? forgottenOwners(value) : {};
+  const reset = custom === undefined ? forgottenOwners(value) : {};
   return {
     ...decoded.object,
     kind: kind.kind,
@@ -187,7 +187,7 @@ export async function readOptionalObject(
 const CONTENT_TYPE = /^([^\s;]+)\s*(?:;\s*[^\s;="]+\s*=\s*(?:"[^"]*"|[^\s;,="]+)\s*)*;?$/;
 
 /** In lower case and without parameters; JSON if it is not given, and undefined if malformed. */
-export function bodyMediaType({ request }: RequestContext): string | undefined {
+function bodyMediaType({ request }: RequestContext): string | undefined {
   const header = request.headers['content-type']?.trim() ?? '';
   return header === '' ? 'application/json' : CONTENT_TYPE.exec(header)?.[1]?.toLowerCase();
 }

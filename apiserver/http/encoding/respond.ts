@@ -31,9 +31,8 @@ export function representationFor(context: RequestContext, servable: Servable): 
 }
 
 /** A custom resource has no protobuf encoding, and in Kubernetes neither has its Scale (K31). */
-function hasProtobuf({ info, types, isLenient }: RequestContext): boolean {
+function hasProtobuf({ info, types }: RequestContext): boolean {
   if (info.kind !== 'resource') return false;
-  if (isLenient && info.subresource === 'scale') return true;
   return types.resources.some(
     ({ group, version, resource }) =>
       group === info.group && version === info.version && resource === info.resource,

@@ -17,7 +17,7 @@ import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
-import { isApiError, namingRequest, type ApiError, type Status } from '../../machinery/status';
+import { isApiError, type ApiError, type Status } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import { isProtobuf, parseProtobuf, type BuiltinTypes } from '../../schema';
 import { authorizationAttributes } from './authorization';
@@ -38,7 +38,6 @@ export interface AuditParts {
   readonly limits: ApiServerLimits;
   readonly metrics: ApiMetrics;
   readonly auditLog: AuditLog | undefined;
-  readonly isTestServer: boolean;
 }
 
 /** Runs the remaining stages, and audits the request if an audit log is configured. */
@@ -72,8 +71,8 @@ async function written(
 }
 
 /** Kubernetes logs a failed authentication once, at the stage `ResponseStarted`. */
-function hasOneEvent({ record, isLenient }: RequestContext): boolean {
-  return record.user === undefined && !isLenient;
+function hasOneEvent({ record }: RequestContext): boolean {
+  return record.user === undefined;
 }
 
 const STATUS_KIND = { group: '', version: 'v1', kind: 'Status' };
@@ -154,9 +153,7 @@ class RequestAudit {
   }
 
   /** Logs the Status that the client gets. */
-  failed(error: ApiError): void {
-    const { method, path } = this.#context.request;
-    const { status } = this.#parts.isTestServer ? error : namingRequest(error, method, path);
+  failed({ status }: ApiError): void {
     const hasResponse = this.#decision.level === 'RequestResponse';
     this.log(
       hasOneEvent(this.#context) ? 'ResponseStarted' : 'ResponseComplete',
@@ -169,7 +166,7 @@ class RequestAudit {
   log(stage: AuditStage, responseStatus?: Partial<Status>, responseObject?: Json): void {
     if (this.#decision.omitStages.includes(stage)) return;
     const { clock, metrics, auditLog } = this.#parts;
-    const { request, record, auditId, isLenient } = this.#context;
+    const { request, record, auditId } = this.#context;
     const { decodedRequest: decoded } = record;
     const requestObject = (): Json | undefined =>
       request.method === 'PATCH' ? record.requestObject : decoded?.whole();
@@ -182,8 +179,6 @@ class RequestAudit {
       attributes: this.#attributes,
       impersonatedUser: record.impersonatedUser,
       requestMetadata: decoded?.metadata ?? {},
-      // Kubernetes does not log a generated name.
-      createdName: isLenient ? record.objectName : undefined,
       sourceIps: sourceIpsOf(request.headers, request.remoteAddress),
       userAgent: request.headers['user-agent'],
       receivedMs: this.#receivedMs,

@@ -86,14 +86,18 @@ t.test('busy levels divide the thread by their shares', async (t) => {
   t.ok(Math.abs(ofPerson - 30) <= 3, `20 shares against 100 got ${ofPerson} of 180`);
 });
 
-t.test('a flood of writes is rejected, except on a test server or if exempt', async (t) => {
+t.test('a flood of writes is rejected, except without default limits or if exempt', async (t) => {
   const table: readonly [Partial<ApiServerOptions>, user: string, isRejected: boolean][] = [
     [{}, ACCOUNT, true],
     [{}, MASTER, false],
     [{ enablePriorityAndFairness: false }, ACCOUNT, true],
-    [{ failAsKubernetes: true }, ACCOUNT, false],
-    [{ failAsKubernetes: true, enablePriorityAndFairness: false }, ACCOUNT, false],
-    [{ failAsKubernetes: true, limits: { writeRequestsInFlightMax: 100 } }, ACCOUNT, true],
+    [{ withoutDefaultRequestLimits: true }, ACCOUNT, false],
+    [{ withoutDefaultRequestLimits: true, enablePriorityAndFairness: false }, ACCOUNT, false],
+    [
+      { withoutDefaultRequestLimits: true, limits: { writeRequestsInFlightMax: 100 } },
+      ACCOUNT,
+      true,
+    ],
   ];
   for (const [options, user, isRejected] of table) {
     const api = await startTestApi(t, options);
@@ -164,26 +168,29 @@ t.test('a default level accepts as many as the limits of reads and writes would'
   t.same([countOf(answers, 200), countOf(answers, 201)], [700, 500]);
 });
 
-t.test('catch-all rejects a burst, except on a test server', async (t) => {
-  for (const failAsKubernetes of [false, true]) {
-    const api = await startTestApi(t, { failAsKubernetes });
+t.test('catch-all rejects a burst, except without default limits', async (t) => {
+  for (const withoutDefaultRequestLimits of [false, true]) {
+    const api = await startTestApi(t, { withoutDefaultRequestLimits });
     await api.delete(SCHEMAS);
     await api.until(async () => {
       const { headers } = await api.get(CACHED);
       return headers['x-kubernetes-pf-flowschema-uid'] === '';
     });
     const answers = await Promise.all(times(50, () => api.get(CACHED)));
-    t.equal(countOf(answers, 200), failAsKubernetes ? 50 : 2 * 13);
+    t.equal(countOf(answers, 200), withoutDefaultRequestLimits ? 50 : 2 * 13);
   }
 });
 
-t.test("an administrator's levels limit requests, on a test server too", async (t) => {
+t.test("an administrator's levels limit requests, also without default limits", async (t) => {
   let held: Promise<void> | undefined;
   const authorize: Authorizer['authorize'] = async ({ user }) => {
     if (user.name !== 'admin') await held;
     return { isAllowed: true, reason: '' };
   };
-  const api = await startTestApi(t, { failAsKubernetes: true, authorizer: () => ({ authorize }) });
+  const api = await startTestApi(t, {
+    withoutDefaultRequestLimits: true,
+    authorizer: () => ({ authorize }),
+  });
   const capped = { nominalConcurrencyShares: 1, borrowingLimitPercent: 0 };
   const queuing = { queues: 4, handSize: 2, queueLengthLimit: 3 };
   const queued = { ...capped, limitResponse: { type: 'Queue', queuing } };
@@ -262,7 +269,10 @@ t.test('a request that leaves while it waits for its turn frees its seat', async
 });
 
 t.test('the controller sets Dangling, and restores the defaults after a minute', async (t) => {
-  const api = await startTestApi(t, { controllers: ['flow-control'], failAsKubernetes: true });
+  const api = await startTestApi(t, {
+    controllers: ['flow-control'],
+    withoutDefaultRequestLimits: true,
+  });
   const read = async (url: string): Promise<TestAnswer['json']> => (await api.get(url)).json;
   const untilDangling = (name: string, status: string): Promise<void> =>
     api.until(

@@ -67,8 +67,8 @@ export interface FlowControlParts extends ClassifierParts {
   readonly isKnown: (info: RequestContext['info']) => boolean;
   /** If false, stored objects have no effect, and priority levels no limits. */
   readonly hasPriorityAndFairness: boolean;
-  /** A test server's default limits reject nothing, since a test's client need not retry. */
-  readonly isTestServer: boolean;
+  /** If true, only limits that were given, and levels that were created or changed, apply. */
+  readonly withoutDefaultLimits: boolean;
   readonly givenLimits: Partial<ApiServerLimits>;
 }
 
@@ -214,9 +214,9 @@ export class FlowControl {
   }
 
   #take({ context, schema: { level }, flowName, kind }: Ticket): Eventual<Seating> {
-    const { clock, hasPriorityAndFairness, isTestServer, givenLimits } = this.#parts;
+    const { clock, hasPriorityAndFairness, withoutDefaultLimits, givenLimits } = this.#parts;
     const { signal, user } = context;
-    const hasLimit = hasPriorityAndFairness && !(isTestServer && level.isDefault);
+    const hasLimit = hasPriorityAndFairness && !(withoutDefaultLimits && level.isDefault);
     const givenLength = givenLimits.requestsQueuedPerUserMax ?? givenLimits.requestsQueuedMax;
     const excessMax = kind !== 'mutating' && givenLength === undefined ? EXCESS_READS_MAX : 0;
     const timeoutMs = (kind === undefined ? undefined : requestedTimeoutMs(context)) ?? Infinity;
@@ -265,9 +265,9 @@ function levelLimitsOf({ limits, givenLimits }: FlowControlParts): ApiServerLimi
 }
 
 function kindLevelsOf(parts: FlowControlParts): readonly LevelLimits[] {
-  const { limits, givenLimits, hasPriorityAndFairness, isTestServer } = parts;
+  const { limits, givenLimits, hasPriorityAndFairness, withoutDefaultLimits } = parts;
   const isGiven = KIND_LIMITS.some((name) => givenLimits[name] !== undefined);
-  if (!isGiven && (hasPriorityAndFairness || isTestServer)) return [];
+  if (!isGiven && (hasPriorityAndFairness || withoutDefaultLimits)) return [];
   return [
     fixedLevel('readOnly', limits.readRequestsInFlightMax, limits),
     fixedLevel('mutating', limits.writeRequestsInFlightMax, limits),

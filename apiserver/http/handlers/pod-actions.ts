@@ -85,7 +85,7 @@ async function handleBinding(
     validate,
     options,
   } = await readAction(context, { kind: BINDING, pods }, parts);
-  checkBinding(body, context);
+  checkBinding(body);
   await validate(body);
   const { name = '' } = body.metadata;
   await pods.update(

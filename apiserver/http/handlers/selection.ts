@@ -20,7 +20,6 @@ import {
   type Scope,
   type SelectionPredicate,
 } from '../../storage';
-import { tolerate } from '../lenient-request';
 import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts, ServedResource } from '../served-resource';
 
@@ -45,15 +44,11 @@ export function readSelection(
   { definition, selectable }: ServedResource,
   { types: { gates } }: HandlerParts,
 ): ReadSelection {
-  const { info, request, isLenient } = context;
+  const { info, request } = context;
   const sent = parseListOptions(request.query);
-  // A lenient server selects no more than earlier releases, which rejected NULs and empty terms.
-  const labels = parseLabelSelector(sent.labelSelector, {
-    isOlder: !gates.isEnabled('RevisedLabelSelectors'),
-    acceptsNul: !isLenient,
-    tolerates: (problem) => tolerate(context, `rejects its label selector: ${problem}`),
-  });
-  const fields = parseFieldTerms(sent.fieldSelector, { rejectsEmptyTerms: isLenient });
+  const isOlder = !gates.isEnabled('RevisedLabelSelectors');
+  const labels = parseLabelSelector(sent.labelSelector, { isOlder });
+  const fields = parseFieldTerms(sent.fieldSelector);
   const options = checkedListOptions(sent, { isWatchListEnabled: gates.isEnabled('WatchList') });
   checkFieldsSelectable(fields, selectable, definition.builtin?.unknownFieldText);
   const isEverything = labels.length === 0 && fields.length === 0;
@@ -78,13 +73,16 @@ export function readSelection(
 
 /** What a list, or the list of a deletecollection, asks of storage. */
 export function listSelection(
-  { isLenient }: ResourceRequestContext,
+  { info }: ResourceRequestContext,
   { options, selection }: ReadSelection,
   { definition }: ServedResource,
   { types: { gates } }: HandlerParts,
 ): ListSelection {
-  // A lenient server reads one name at the exact revision too, as earlier releases did.
-  const isPoint = !isLenient && pointPath(selection.scope, definition.isNamespaced) !== undefined;
+  // Kubernetes reads one name at the present. A deletecollection would then delete an object that
+  // is newer than its resourceVersion.
+  const isPoint =
+    info.verb !== 'deletecollection' &&
+    pointPath(selection.scope, definition.isNamespaced) !== undefined;
   // A bad token is reported before a resourceVersion that does not go with it.
   if (options.continueToken !== '') decodeContinueToken(options.continueToken);
   const cached = gates.isEnabled('ContinueFromCache') ? 'all' : 'first';

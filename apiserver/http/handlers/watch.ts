@@ -12,7 +12,6 @@ import { notAcceptable } from '../../machinery/status';
 import { PROTOBUF_TYPE } from '../../schema';
 import { targetLabels } from '../filters/measure';
 import { ALL_FORMS, checkPartialKind, WITHOUT_TABLE } from '../encoding/negotiate';
-import { tolerate } from '../lenient-request';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
@@ -29,11 +28,8 @@ export async function handleWatch(
   // An Accept header that cannot be served is reported before bad options.
   const preferred = representationFor(context, ALL_FORMS);
   const { options, selection } = readSelection(context, resource, parts);
-  const selected = watchSelection(options, context, resource);
-  const hasTable =
-    !selected.initialEventsEnd ||
-    context.isLenient ||
-    parts.types.gates.isEnabled('WatchListAsTable');
+  const selected = watchSelection(options, resource);
+  const hasTable = !selected.initialEventsEnd || parts.types.gates.isEnabled('WatchListAsTable');
   const { mediaType } = preferred;
   const { form } = hasTable ? preferred : representationFor(context, WITHOUT_TABLE);
   const encoding = mediaType === PROTOBUF_TYPE ? protobufEncoding(context) : 'json';
@@ -42,7 +38,7 @@ export async function handleWatch(
     throw notAcceptable(['application/json', PROTOBUF_TYPE].map((type) => `${type};stream=watch`));
   }
   checkPartialKind(form, 'object');
-  const timeoutMs = lifetimeMs(options.timeoutSeconds ?? 0, context, parts);
+  const timeoutMs = lifetimeMs(options.timeoutSeconds ?? 0, parts);
 
   const seat = context.keepSeat?.();
   const end = sharedAbortController();
@@ -91,13 +87,8 @@ export async function handleWatch(
   }
 }
 
-function watchSelection(
-  options: ListOptions,
-  { isLenient }: ResourceRequestContext,
-  { definition }: ServedResource,
-): WatchSelection {
-  // Earlier releases sent 400, which a lenient server keeps.
-  if (!isLenient) failOnBadResourceVersion(options.resourceVersion);
+function watchSelection(options: ListOptions, { definition }: ServedResource): WatchSelection {
+  failOnBadResourceVersion(options.resourceVersion);
   const selected = selectWatch(options);
   // In Kubernetes the watch cache sends timed bookmarks, and Events have no cache (K15).
   return isEventResource(definition) ? { ...selected, bookmarks: false } : selected;
@@ -109,15 +100,9 @@ function protobufEncoding({ request }: ResourceRequestContext): FrameOptions['en
 }
 
 /** The client's timeout, else a random one so that clients do not all reconnect at once (K34). */
-function lifetimeMs(
-  timeoutSeconds: number,
-  context: ResourceRequestContext,
-  parts: HandlerParts,
-): number {
+function lifetimeMs(timeoutSeconds: number, parts: HandlerParts): number {
   if (timeoutSeconds > 0) return timeoutSeconds * 1000;
-  if (timeoutSeconds < 0 && !tolerate(context, 'ends a watch with a negative timeout at once')) {
-    return 0;
-  }
+  if (timeoutSeconds < 0) return 0;
   const least = parts.limits.watchTimeoutMsMin;
   return least + parts.random.below(least);
 }

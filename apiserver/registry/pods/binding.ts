@@ -4,17 +4,14 @@ import { fieldErrorsText, requiredField, unsupportedField } from '../../machiner
 import { objectAt, withoutFields } from '../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { ApiError, conflict, invalid } from '../../machinery/status';
+import { ApiError, conflict } from '../../machinery/status';
 import { withMetadata } from '../object-meta';
 import { checkUid, failedPrecondition, storageConflict } from '../preconditions';
 import type { ResourceDefinition } from '../resource';
 import { withStatusCondition } from './conditions';
 
-/** Rejects a Binding whose target is not a named node. Kubernetes does so with a bare 500. */
-export function checkBinding(
-  binding: KubernetesObject,
-  { isLenient }: { readonly isLenient: boolean },
-): void {
+/** Rejects a Binding whose target is not a named node, with Kubernetes' bare 500. */
+export function checkBinding(binding: KubernetesObject): void {
   const target = isJsonObject(binding['target']) ? binding['target'] : {};
   const { kind = '', name = '' } = target;
   const errors = [
@@ -24,9 +21,7 @@ export function checkBinding(
     ...(name === '' ? [requiredField('target.name', '')] : []),
   ];
   if (errors.length === 0) return;
-  if (!isLenient) throw new ApiError({ code: 500, reason: '', message: fieldErrorsText(errors) });
-  const causes = errors.map((error) => ({ ...error }));
-  throw invalid({ group: '', kind: 'Binding' }, binding.metadata.name ?? '', causes);
+  throw new ApiError({ code: 500, reason: '', message: fieldErrorsText(errors) });
 }
 
 /** A Binding's uid and resourceVersion, if it has them, must be those of the pod. */

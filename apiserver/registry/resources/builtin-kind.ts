@@ -79,21 +79,12 @@ export interface BuiltinKind extends Partial<Omit<Strategy, Derived>> {
   readonly escapeStored?: ValueFormat['escape'];
 }
 
-/** Whether a server follows Kubernetes even where earlier releases of keelson did not. */
-export interface Strictness {
-  readonly failAsKubernetes?: boolean | undefined;
-}
-
 /** A kind whose defaults, validation, warnings or columns depend on gates. */
-export type GatedKind = (gates: FeatureGates, strictness?: Strictness) => BuiltinKind;
+export type GatedKind = (gates: FeatureGates) => BuiltinKind;
 
 /** The kind as a server with these gates has it. */
-export function kindWith(
-  kind: BuiltinKind | GatedKind,
-  gates: FeatureGates,
-  strictness?: Strictness,
-): BuiltinKind {
-  return typeof kind === 'function' ? kind(gates, strictness) : kind;
+export function kindWith(kind: BuiltinKind | GatedKind, gates: FeatureGates): BuiltinKind {
+  return typeof kind === 'function' ? kind(gates) : kind;
 }
 
 /** A version and its conversion. One that is no longer served has no `fromStored`. */
@@ -125,9 +116,9 @@ export function builtinStrategy(kind: BuiltinKind, found: BuiltinResource): Stra
   const keepMetadata = statusKeepsMetadata === 'wholly' ? withOwnersOf : withIdentityOf;
   const withStatus: Strategy['prepareForStatusUpdate'] =
     kind.prepareForStatusUpdate ??
-    ((object, old, context) => ({
+    ((object, old) => ({
       ...old,
-      metadata: (statusKeepsMetadata ? keepMetadata(old, object, context) : object).metadata,
+      metadata: (statusKeepsMetadata ? keepMetadata(old, object) : object).metadata,
       status: object['status'],
     }));
   return strategyOf({

@@ -7,13 +7,7 @@ import { compareVersions } from '../../crd/schema';
 import { apiVersionOf } from '../../machinery/object';
 import { KindCodec, type BuiltinResource, type BuiltinTypes } from '../../schema';
 import type { ResourceDefinition } from '../resource';
-import {
-  builtinStrategy,
-  kindWith,
-  otherVersion,
-  type BuiltinKind,
-  type Strictness,
-} from './builtin-kind';
+import { builtinStrategy, kindWith, otherVersion, type BuiltinKind } from './builtin-kind';
 import * as kinds from './kinds';
 import { storedFormat } from './stored-format';
 
@@ -30,12 +24,9 @@ export {
 } from './networking/service/ranges';
 
 /** All built-in resources in discovery order: by group preference, version, name. */
-export function builtinResources(
-  types: BuiltinTypes,
-  strictness?: Strictness,
-): readonly ResourceDefinition[] {
+export function builtinResources(types: BuiltinTypes): readonly ResourceDefinition[] {
   const hashes = new Map(types.resources.map((each) => [idOf(each), each.storageVersionHash]));
-  const descriptions = Object.values(kinds).map((kind) => kindWith(kind, types.gates, strictness));
+  const descriptions = Object.values(kinds).map((kind) => kindWith(kind, types.gates));
   return types.resources
     .toSorted((a, b) => (a.resource < b.resource ? -1 : 1))
     .map((resource) => definitionOf(types, resource, describe(descriptions, resource), hashes))

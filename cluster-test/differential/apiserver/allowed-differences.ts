@@ -6,6 +6,35 @@ const ABSENT = /^\(absent\)$/;
 
 const ALLOWED: readonly AllowedDifference[] = [
   {
+    reason: 'the default audience is the issuer, and `keelson up` has its own',
+    caseName: /token$/,
+    aspects: ['body', 'calls'],
+    at: /\.spec\.audiences\[0\]/,
+    keelson: /^"https:\/\/kubernetes\.default\.svc\.cluster\.local"$/,
+    reference: /^"https:\/\/kubernetes\.default\.svc"$/,
+  },
+  {
+    reason: "keelson serves what is stored or managed in a CRD's removed version, so none is lost",
+    caseName: /^migration: /,
+    aspects: ['code'],
+    at: /^200 for (500|429)/,
+    reference: /request to convert CR (from|to) an invalid group\/version/,
+  },
+  {
+    reason: "keelson warns of what is stored or managed in a CRD's removed version",
+    caseName: /^migration: /,
+    aspects: ['warnings'],
+    at: /\/v1, which (its|the) CRD no longer has/,
+    reference: ABSENT,
+  },
+  {
+    reason: 'keelson drops only the managers of a removed version, and kube-apiserver drops all',
+    caseName: /^migration: a manager in a removed version$/,
+    aspects: ['body'],
+    at: /^\.metadata\.managedFields/,
+    reference: ABSENT,
+  },
+  {
     reason: 'keelson reads an empty list of items as absent, which warns of an overlap before 1.34',
     caseName: /^pod-files: .*projected\.sources\..*items empty$/,
     aspects: ['warnings'],

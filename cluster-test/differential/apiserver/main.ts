@@ -21,6 +21,7 @@ import { isUnexplained, runSuites, type Finding } from './run';
 import { SCENARIOS } from './scenarios';
 import * as sequences from './sequences';
 import { startKeelson } from './servers/keelson';
+import { startDurable } from './servers/keelson-up';
 import {
   findReference,
   hasEtcdProgress,
@@ -38,6 +39,7 @@ const USAGE = `Usage: npm run diff:kubernetes -- [options]
   --reads N        compare N generated selectors and list and watch options instead
   --sequences N    compare N generated sequences of writes, with their events and audit events
   --no-confirm     with --sequences: do not play a sequence again that shows a difference
+  --durable        compare "keelson up" with its three replicas; --reads always does that too
   --seed S         selects the mutations and their verbs, the expressions or the requests (random)
   --resource A,B   only these resources, samples or sample files
   --grep PATTERN   only the selected cases whose name matches
@@ -56,6 +58,7 @@ const OPTIONS = {
   reads: { type: 'string' },
   sequences: { type: 'string' },
   'no-confirm': { type: 'boolean', default: false },
+  durable: { type: 'boolean', default: false },
   seed: { type: 'string', default: String(randomInt(1e9)) },
   resource: { type: 'string' },
   grep: { type: 'string', default: '' },
@@ -99,7 +102,12 @@ async function compareCel(
   { command, version }: ReferenceBinary,
   gates: readonly string[],
   features: FeatureSettings,
-  options: { readonly seed: string; readonly count: number; readonly hasWording: boolean },
+  options: {
+    readonly seed: string;
+    readonly count: number;
+    readonly hasWording: boolean;
+    readonly isDurable: boolean;
+  },
 ): Promise<number> {
   const expressions = cel.generate(options.seed, options.count, {
     hasMutations:
@@ -109,7 +117,7 @@ async function compareCel(
     version,
   });
   const reference = await startReference(gates, command);
-  const keelson = await startKeelson(features);
+  const keelson = await (options.isDurable ? startDurable : startKeelson)(features);
   try {
     const results = await cel.compareExpressions(expressions, keelson, reference);
     console.log(
@@ -192,6 +200,7 @@ async function main(): Promise<number> {
     return compareSequences(binary, {
       seed: options.seed,
       count: Number(options.sequences),
+      kind: options.durable ? 'durable' : 'memory',
       isWanted: ({ name }) => pattern.test(name),
       cache,
       confirms: !options['no-confirm'],
@@ -204,11 +213,16 @@ async function main(): Promise<number> {
       ? { kubernetesVersion: version, featureGates }
       : { kubernetesVersion: options.as };
   if (options.cel !== undefined) {
-    const { seed, wording: hasWording } = options;
-    return compareCel(binary, gates, features, { seed, count: Number(options.cel), hasWording });
+    const { seed, wording: hasWording, durable: isDurable } = options;
+    return compareCel(binary, gates, features, {
+      seed,
+      count: Number(options.cel),
+      hasWording,
+      isDurable,
+    });
   }
   const reference = new RecordedReference(binary, cache, gates);
-  const keelson = await startKeelson(features);
+  const keelson = await (options.durable ? startDurable : startKeelson)(features);
   try {
     const samples = select(await loadSamples(keelson, featureGatesOf(features)), options.resource);
     const scenarios =

@@ -27,7 +27,7 @@ export function namespaceOf(suite: Suite): string {
 /** The responses to each case's steps. If the setup fails, every step reports that failure. */
 export async function play(server: Server, suite: Suite): Promise<readonly Response[][]> {
   const namespace = namespaceOf(suite);
-  const webhooks = await SuiteWebhooks.start(suite, namespace);
+  const webhooks = await SuiteWebhooks.start(suite, namespace, server);
   try {
     const results = await playCases(new CaseRunner(server, namespace, webhooks), suite);
     return results.map((responses) => responses.map((each) => webhooks?.mask(each) ?? each));

@@ -4,7 +4,7 @@ import { WebhookServer } from '../../../apiserver/test-support/webhook-server';
 import type { Suite } from './cases/case';
 import { parseBody } from './normalise';
 import { frontProxyPki } from './servers/front-proxy';
-import type { Response } from './servers/server';
+import type { Response, Server } from './servers/server';
 
 /** Each API server gets its own, so that calls can be attributed. */
 export class SuiteWebhooks {
@@ -15,11 +15,15 @@ export class SuiteWebhooks {
   }
 
   /** Undefined for a suite without webhooks. */
-  static async start({ webhooks }: Suite, namespace: string): Promise<SuiteWebhooks | undefined> {
+  static async start(
+    { webhooks }: Suite,
+    namespace: string,
+    { frontProxyCa }: Server,
+  ): Promise<SuiteWebhooks | undefined> {
     if (webhooks === undefined) return undefined;
     const server = await WebhookServer.start({
       dnsNames: [`webhook.${namespace}.svc`],
-      clientCa: (await frontProxyPki()).ca,
+      clientCa: frontProxyCa ?? (await frontProxyPki()).ca,
     });
     for (const [path, handler] of Object.entries(webhooks)) server.handle(path, handler);
     return new SuiteWebhooks(server);

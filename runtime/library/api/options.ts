@@ -19,7 +19,7 @@ import { API_SETTINGS } from '../../settings';
 
 export interface ApiServerOptions extends Omit<
   Parts,
-  'workloads' | 'sliceClock' | 'isStoreInMemory'
+  'workloads' | 'sliceClock' | 'isStoreInMemory' | 'withoutCustomResourceHistory'
 > {
   /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
   readonly workloads?: boolean | WorkloadOptions | undefined;
@@ -86,7 +86,7 @@ const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
   withoutCache: BOOLEAN,
   encryption: OBJECT,
   undecodable: oneOf('reject', 'report', 'allow'),
-  failAsKubernetes: BOOLEAN,
+  withoutDefaultRequestLimits: BOOLEAN,
   auditLog: OBJECT,
   flags: OBJECT,
   ...rulesOf(offeredBy(API_SETTINGS, 'library')),

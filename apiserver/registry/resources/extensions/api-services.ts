@@ -111,10 +111,10 @@ export const apiServiceKind: BuiltinKind = {
     }),
   ),
   statusKeepsMetadata: true,
-  prepareForStatusUpdate(service, old, context) {
+  prepareForStatusUpdate(service, old) {
     // k8s does not reset this field, so validation rejects a new one.
-    const { deletionTimestamp } = (context.failAsKubernetes === true ? service : old).metadata;
-    const kept = withMetadata(withIdentityOf(old, service, context), { deletionTimestamp });
+    const { deletionTimestamp } = service.metadata;
+    const kept = withMetadata(withIdentityOf(old, service), { deletionTimestamp });
     return { ...kept, status: service['status'] };
   },
   otherVersions: [{ apiVersion: 'apiregistration.k8s.io/v1beta1', toStored: (same) => same }],

@@ -11,7 +11,6 @@ import {
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
 import type { KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
-import { withIdentityOf } from '../../object-meta';
 import type { Cleanup } from '../../strategy';
 import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
@@ -81,7 +80,6 @@ const deletionPending: DefinitionCondition = {
 
 const cleanup: Cleanup = {
   addedFinalizer: DEFINITION_FINALIZER,
-  ignoresPolicy: true,
   withTerminatingStatus: (crd, now) => withCondition(crd, deletionPending, now),
   manualAdvice: (name) => `Delete its objects first: kubectl delete ${name} --all --all-namespaces`,
 };
@@ -112,7 +110,7 @@ const printer: TablePrinter = {
 };
 
 /** Describes CustomResourceDefinitions. */
-export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => ({
+export const crdKind: GatedKind = (gates) => ({
   group: 'apiextensions.k8s.io',
   kind: 'CustomResourceDefinition',
   shortNames: ['crd', 'crds'],
@@ -135,24 +133,18 @@ export const crdKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
   ),
   prepare: recordStoredVersion,
   validateStatusUpdate: always(fields({ status: fields({ acceptedNames: nameErrors }) })),
-  warnings: (crd, old) => [
-    ...definitionWarnings(gates, crd, old),
-    ...selectableLayoutErrors(crd).map(
-      ({ field }) =>
-        `${field}: keelson accepts this, but Kubernetes requires the versions to have both equal schemas and equal selectableFields, or neither`,
-    ),
-  ],
+  warnings: (crd, old) => definitionWarnings(gates, crd, old),
   unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
-  prepareForStatusUpdate: (crd, old, context) =>
+  prepareForStatusUpdate: (crd, old) =>
     withFirstStoredVersion({
       ...old,
       // Kubernetes means to keep the metadata, and does not.
-      metadata: (failAsKubernetes ? crd : withIdentityOf(old, crd, context)).metadata,
+      metadata: crd.metadata,
       status: crd['status'],
     }),
   validate: (crd, old) => [
     ...definitionErrors(gates, crd, old),
-    ...(failAsKubernetes ? selectableLayoutErrors(crd) : []),
+    ...selectableLayoutErrors(crd),
     ...webhookAndVersions(crd, ''),
     ...conversionCaUpdateErrors(crd, old),
   ],

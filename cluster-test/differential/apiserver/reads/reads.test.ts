@@ -9,20 +9,18 @@ import { isUnexplained, resultOf } from './run';
 
 t.setTimeout(1_800_000);
 
-t.test('any other line is a difference, and only a durable server may have a listed one', (t) => {
+t.test('any other line is a difference', (t) => {
   const read: ReadCase = { family: 'lists', path: '/api/v1/pods', parameters: [] };
   const outcome = (...lines: string[]) => ({ lines, warnings: '' });
   const listed = outcome('200:', 'a', 'b');
   const rejected = outcome('400: no');
-  const warned = { ...listed, warnings: 'keelson accepts this request, but' };
   for (const [real, test, durable, fails] of [
     [listed, listed, listed, false],
     [listed, outcome('200:', 'b', 'a'), listed, true],
     [listed, listed, outcome('200:', 'a'), true],
     [rejected, outcome('400: never'), rejected, true],
     [rejected, rejected, listed, true],
-    [rejected, rejected, warned, true],
-    [rejected, warned, warned, true],
+    [rejected, listed, rejected, true],
   ] as const) {
     t.equal(isUnexplained(resultOf(read, { real, test, durable }, [])), fails);
   }
@@ -34,21 +32,20 @@ t.test('an allowed difference has exactly the lines of an equivalent request', (
   const events = ['200:', 'ADDED a', 'DELETED a', 'open'];
   const failed = ['200:', 'ERROR 500', 'ended'];
   const expired = ['200:', 'ERROR 410', 'ended'];
-  const rejected = ['400: no'];
-  const warning = 'keelson accepts this request, but';
-  for (const [real, ours, warnings, lines, fails] of [
-    [expired, events, '', events, false],
-    [expired, ['200:', 'open'], '', events, true],
-    [expired, ['200:', 'ADDED a', 'open'], '', events, true],
-    [expired, failed, '', events, true],
-    [expired, failed, '', failed, true],
-    [rejected, events, warning, events, false],
-    [rejected, events, '', events, true],
-    [rejected, ['200:', 'open'], warning, events, true],
-    [rejected, ['500: no'], warning, events, true],
+  const empty = ['200:', 'open'];
+  for (const [server, real, ours, lines, fails] of [
+    ['durable', expired, events, events, false],
+    ['test', expired, events, events, true],
+    ['durable', expired, empty, events, true],
+    ['durable', expired, ['200:', 'ADDED a', 'open'], events, true],
+    ['durable', expired, failed, events, true],
+    ['durable', expired, failed, failed, true],
+    ['test', empty, events, events, false],
+    ['test', empty, failed, events, true],
   ] as const) {
     const upstream = { lines: real, warnings: '' };
-    const outcomes = { real: upstream, test: upstream, durable: { lines: ours, warnings } };
+    const alike = { real: upstream, test: upstream, durable: upstream };
+    const outcomes = { ...alike, [server]: { lines: ours, warnings: '' } };
     const expected = { lines, reason: 'listed', isResumed: real === expired };
     t.equal(isUnexplained(resultOf(read, outcomes, [expected])), fails, ours.join());
   }

@@ -61,7 +61,7 @@ export function describeTotals(world: World, results: readonly ReadResult[]): re
     }),
     ...[...new Set(allowances)].map((reason) => {
       const { length } = allowances.filter((each) => each === reason);
-      return `allowed in ${length} cases: a durable server ${reason}`;
+      return `allowed in ${length} cases: ${reason}`;
     }),
   ];
 }

@@ -1,6 +1,6 @@
 /** Sends each case to all servers at once, and compares their outcomes with the real one's. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { durableAllowance, type Expected } from './allowed-differences';
+import { allowanceFor, type Expected } from './allowed-differences';
 import type { Stream } from './connection';
 import { equivalentsOf, type Equivalent } from './equivalents';
 import { liveWrites } from './fixtures';
@@ -63,13 +63,13 @@ export function resultOf(
   outcomes: Each<Outcome>,
   expected: readonly Expected[],
 ): ReadResult {
-  const { real, durable } = outcomes;
+  const { real } = outcomes;
   const mismatches = (['test', 'durable'] as const)
     .filter((server) => outcomes[server].lines.join('\n') !== real.lines.join('\n'))
     .map((server) => ({
       server,
       lines: outcomes[server].lines,
-      allowance: server === 'durable' ? durableAllowance(read, durable, real, expected) : undefined,
+      allowance: allowanceFor(server, read, outcomes[server], expected),
     }));
   return { read, real: real.lines, mismatches };
 }

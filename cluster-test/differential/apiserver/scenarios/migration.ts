@@ -1,15 +1,16 @@
-/** A CRD that loses v1 while objects are still stored in it, or have managers in it. */
+/**
+ * A CRD that loses v1 while objects are still stored in it, or have managers in it. Kubernetes fails
+ * on both, and keelson warns. Those writes are dry runs, so both servers keep the same objects.
+ */
 import { objectsAt } from '../../../../apiserver/machinery/fields';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
 import { casesOf, patch, post, thing, THING_CRD, things } from './steps';
 
 const CRD = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/things.$NS.example.com';
 const THINGS = things('v2');
-const MIGRATED = ['applied', 'cleared', 'patched'];
-const UNREADABLE = /^500 .*request to convert CR from an invalid group\/version: \S+\/v1"/;
-const NOT_APPLIED = /^500 .*request to convert CR to an invalid group\/version: \S+\/v1"/;
-const NO_CACHE = /^429 .*invalid group\/version/;
-const UNMANAGED = /^200 (?!.*managedFields)/;
+const MIGRATED = ['applied', 'cleared'];
+const UNCONVERTED = /^200 .*is stored as \S+\/v1, which its CRD no longer has/s;
+const DROPPED = /^200 .*dropped the managedFields in \S+\/v1/;
 
 const get = (path: string, ...expect: RegExp[]): Step => ({ method: 'GET', path, expect });
 
@@ -35,7 +36,7 @@ function setVersions(column: string, ...names: readonly string[]): readonly Step
   ];
 }
 
-/** The last case repairs the CRD, which could not be deleted otherwise. */
+/** The last case repairs the CRD, which Kubernetes could not delete otherwise. */
 export const MIGRATION_SUITE: Suite = {
   name: 'migration',
   setup: [
@@ -48,30 +49,29 @@ export const MIGRATION_SUITE: Suite = {
   ],
   cases: casesOf('migration', {
     'a manager in a removed version': [
-      apply('v2', 'applied', 'new', NOT_APPLIED),
-      apply('v2', 'applied', 'old&force=true', NOT_APPLIED),
-      patch(`${THINGS}/patched`, { spec: { part: {} } }, UNMANAGED),
-      patch(`${THINGS}/cleared`, { metadata: { managedFields: [{}] } }, UNMANAGED),
+      apply('v2', 'applied', 'new&dryRun=All', DROPPED),
+      apply('v2', 'applied', 'old&force=true&dryRun=All', DROPPED),
+      patch(`${THINGS}/applied?dryRun=All`, { spec: { part: {} } }, DROPPED),
+      patch(`${THINGS}/cleared`, { metadata: { managedFields: [{}] } }, /^200 (?!.*"manager")/),
       apply('v2', 'cleared', 'new', /^200/),
     ],
     'an object in a removed version': [
-      get(`${THINGS}/stale`, UNREADABLE),
-      get(`${THINGS}?limit=500`, UNREADABLE),
-      patch(`${THINGS}/stale`, {}, UNREADABLE),
-      apply('v2', 'stale', 'new', UNREADABLE),
-      { method: 'DELETE', path: `${THINGS}/stale`, expect: [UNREADABLE] },
-      { method: 'DELETE', path: THINGS, expect: [UNREADABLE] },
+      get(`${THINGS}/stale`, UNCONVERTED),
+      get(`${THINGS}?limit=500`, UNCONVERTED),
+      patch(`${THINGS}/stale?dryRun=All`, {}, UNCONVERTED),
+      apply('v2', 'stale', 'new&dryRun=All', UNCONVERTED),
+      { method: 'DELETE', path: `${THINGS}/stale?dryRun=All`, expect: [UNCONVERTED] },
+      { method: 'DELETE', path: `${THINGS}?dryRun=All`, expect: [UNCONVERTED] },
       post(THINGS, thing('v2', 'stale'), /^409/),
     ],
     'the other objects of its resource': [
       get(`${THINGS}/applied`, /^200/),
       get(`${THINGS}?limit=1`, /^200/),
       post(THINGS, thing('v2', 'new'), /^201/),
-      // Without a resourceVersion these two lists are 429s too, but 500s with an etcd too old for
-      // consistent reads from the cache.
-      get(`${THINGS}?resourceVersion=0`, NO_CACHE),
-      get(`${THINGS}?resourceVersion=0&labelSelector=a&limit=1`, NO_CACHE),
-      get(`${THINGS}?watch=1&timeoutSeconds=1`, NO_CACHE),
+      // Kubernetes cannot start the watch cache, which these three need.
+      get(`${THINGS}?resourceVersion=0`, UNCONVERTED),
+      get(`${THINGS}?resourceVersion=0&labelSelector=a&limit=1`, UNCONVERTED),
+      get(`${THINGS}?watch=1&timeoutSeconds=1`, UNCONVERTED),
     ],
     'the version comes back': [
       ...setVersions('Restored', 'v1', 'v2'),

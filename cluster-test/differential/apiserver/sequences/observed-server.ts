@@ -1,14 +1,12 @@
 /** A server process that is reached over HTTP/2, with its watches and its audit log. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from 'yaml';
 import { objectsAt } from '../../../../apiserver/machinery/fields';
-import { packageRoot } from '../../../../base/node/package-info';
 import { waitFor } from '../../../fault-injection/harness/processes';
-import { tokenFileText } from '../../../launch/kube-apiserver';
 import { Workspace } from '../../../launch/workspace';
 import type { Sample } from '../cases/samples';
 import { Connection, type Endpoint } from '../reads/connection';
+import { runKeelsonUp, type ServerKind } from '../servers/keelson-up';
 import { startReference, type ReferenceBinary } from '../servers/reference';
 import { headersOf, USERS, type Request, type Response, type Server } from '../servers/server';
 import { AUDIT_POLICY, AUDITED_USERS, AuditLog } from './audit-log';
@@ -18,9 +16,6 @@ const ALL_USERS = [
   ...USERS,
   ...AUDITED_USERS.map((name) => ({ name, uid: name, groups: ['system:masters'] })),
 ] as const;
-
-/** The controllers that kube-apiserver itself runs. */
-const CONTROLLERS = ['api-services', 'definition-names', 'definition-removal'];
 
 /** A running server. */
 export class ObservedServer implements Server {
@@ -119,35 +114,17 @@ export async function observeReference({ command }: ReferenceBinary): Promise<Ob
   return new ObservedServer(server.endpoint, workspace, () => server.close());
 }
 
-interface Kubeconfig {
-  readonly clusters: readonly [
-    { cluster: Record<'server' | 'certificate-authority-data', string> },
-  ];
-}
-
-/** Starts `keelson up --memory`, which is a test server. */
-export async function observeKeelson(kubernetesVersion: string): Promise<ObservedServer> {
+/** Starts `keelson up`. */
+export async function observeKeelson(
+  kubernetesVersion: string,
+  kind: ServerKind,
+): Promise<ObservedServer> {
   const workspace = new Workspace('sequences');
-  writeFileSync(join(workspace.directory, 'tokens.csv'), tokenFileText(ALL_USERS));
-  const program = workspace.run(process.execPath, [
-    join(packageRoot(), 'dist/bin/keelson.js'),
-    'up',
-    '--memory',
-    '--port=0',
-    '--data-dir=data',
-    '--token-file=tokens.csv',
-    `--kubernetes-version=${kubernetesVersion}`,
-    `--controllers=${CONTROLLERS.join()}`,
-    '--enable-priority-and-fairness=false',
-    ...auditFlags(workspace),
-  ]);
-  const kubeconfig = (): Kubeconfig =>
-    parse(readFileSync(join(workspace.directory, 'data/kubeconfig'), 'utf8')) as Kubeconfig;
-  await program.ready(() => Promise.resolve().then(kubeconfig));
-  const [{ cluster }] = kubeconfig().clusters;
-  const ca = Buffer.from(cluster['certificate-authority-data'], 'base64');
-  const endpoint = { url: cluster.server, tls: { ca } };
-  const server = new ObservedServer(endpoint, workspace);
-  await program.ready(() => server.connection.json('/api/v1/namespaces/default'));
-  return server;
+  const { url, authority } = await runKeelsonUp(workspace, {
+    kind,
+    features: { kubernetesVersion },
+    users: ALL_USERS,
+    flags: auditFlags(workspace),
+  });
+  return new ObservedServer({ url, tls: { ca: authority } }, workspace);
 }

@@ -6,6 +6,7 @@ import { valueAt } from '../../../../apiserver/machinery/fields';
 import { inParallel } from '../../../../base/async/in-parallel';
 import { digest } from '../play';
 import { isUnexplained, type Finding } from '../run';
+import type { ServerKind } from '../servers/keelson-up';
 import type { ReferenceBinary } from '../servers/reference';
 import { compareSequence, type SequenceComparison } from './compare';
 import { generateSequences } from './generator';
@@ -22,6 +23,7 @@ const SEQUENCES_AT_ONCE = 250;
 export interface SequenceOptions {
   readonly seed: string;
   readonly count: number;
+  readonly kind: ServerKind;
   readonly isWanted?: (sequence: Sequence) => boolean;
   /** Where kube-apiserver's transcripts are kept; nowhere by default. */
   readonly cache?: string | undefined;
@@ -41,10 +43,10 @@ export interface SequenceResult extends SequenceComparison {
 /** keelson serves the version of `binary`. */
 export async function compareSequences(
   binary: ReferenceBinary,
-  { seed, count, isWanted = () => true, cache, confirms = true }: SequenceOptions,
+  { seed, count, kind, isWanted = () => true, cache, confirms = true }: SequenceOptions,
 ): Promise<readonly SequenceResult[]> {
   const results = new Map<Sequence, SequenceResult>();
-  await withServers(binary, cache, async (servers, targets) => {
+  await withServers(binary, { kind, cache }, async (servers, targets) => {
     const sequences = generateSequences(seed, count, targets).filter(isWanted);
     await inParallel(sequences, SEQUENCES_AT_ONCE, async (sequence) => {
       results.set(sequence, await attempt(servers, sequence, 0));
@@ -53,7 +55,7 @@ export async function compareSequences(
   const differing = [...results.values()].filter(({ findings }) => findings.some(isUnexplained));
   if (!confirms || differing.length === 0) return [...results.values()];
   // The first attempt may have left an object that cannot be deleted, and that holds an address.
-  await withServers(binary, cache, (servers) =>
+  await withServers(binary, { kind, cache }, (servers) =>
     inParallel(differing, SEQUENCES_AT_ONCE / 5, async (first) => {
       const again = await attempt(servers, first.sequence, 1);
       const unconfirmed = again.findings.some(isUnexplained) ? [] : first.findings;
@@ -70,10 +72,10 @@ interface Servers {
 
 async function withServers(
   binary: ReferenceBinary,
-  cache: string | undefined,
+  { kind, cache }: Pick<SequenceOptions, 'kind' | 'cache'>,
   use: (servers: Servers, targets: readonly Target[]) => Promise<unknown>,
 ): Promise<void> {
-  const keelson = await observeKeelson(binary.version);
+  const keelson = await observeKeelson(binary.version, kind);
   let reference: Reference | undefined;
   try {
     const gates = featureGatesOf({ kubernetesVersion: binary.version });

@@ -73,7 +73,7 @@ const COUNT = isLongRun ? 2000 : 240;
 const replay = `npm run diff:kubernetes -- --against 1.34 --sequences ${COUNT} --seed test`;
 
 t.test("sequences of writes get kube-apiserver's verdicts", { skip: binary.skip }, async (t) => {
-  const results = await compareSequences(binary, { seed: 'test', count: COUNT });
+  const results = await compareSequences(binary, { seed: 'test', count: COUNT, kind: 'memory' });
   t.same(describeDifferences(results), [], replay);
   const counts = countStates(results);
   for (const state of ['absent', 'present', 'terminating', 'deleted', 'recreated']) {

@@ -57,7 +57,7 @@ export async function startKeelson(
     random: new SeededRandom('diff'),
     logger: nullLogger,
     readApiFile,
-    failAsKubernetes: true,
+    withoutDefaultRequestLimits: true,
     controllers: ['api-services', 'definition-names', 'definition-removal', 'flow-control'],
     enablePriorityAndFairness: hasFlowControl,
     authenticators: ({ storageOf }) => [

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { join } from 'node:path';
 import { KUBERNETES_VERSIONS } from '../../../../apiserver/features';
-import { open1, type Target } from '../../../../apiserver/test-support/tls-client';
+import type { Target } from '../../../../apiserver/test-support/tls-client';
 import { systemCode } from '../../../../base/node';
 import { packageRoot } from '../../../../base/node/package-info';
 import { etcdVersion, whyUnusable } from '../../etcd/etcd-oracle';
@@ -17,16 +17,8 @@ import {
 import { prepareKubeApiserver, type TokenUser } from '../../../launch/kube-apiserver';
 import type { Endpoint } from '../reads/connection';
 import { writeFrontProxy } from './front-proxy';
-import {
-  flowUidsOf,
-  headersOf,
-  readContent,
-  USERS,
-  type Request,
-  type Response,
-  type Server,
-  type ServerOptions,
-} from './server';
+import { sendOverHttp } from './send-over-http';
+import { USERS, type Request, type Response, type Server, type ServerOptions } from './server';
 
 /** By gate, the resources that are beta before keelson serves them, and their version then. */
 const BETAS = [
@@ -127,7 +119,7 @@ export async function startReference(
       const beta = betas.find(([, path]) => request.path.includes(path))?.[2];
       const sent =
         beta === undefined
-          ? send(agent, launch, request)
+          ? sendOverHttp(agent, launch, request)
           : sendAsBeta(agent, launch, request, beta);
       return sent.catch(asPanic);
     },
@@ -183,23 +175,11 @@ async function sendAsBeta(
   beta: string,
 ): Promise<Response> {
   const stable = beta.replace(/beta\d$/, '');
-  const response = await send(agent, target, {
+  const response = await sendOverHttp(agent, target, {
     ...request,
     path: request.path.replace(stable, beta),
     body: request.body.replaceAll(stable, beta),
   });
   const text = response.text.replace(/"(pkixPublicKey|proofOfPossession)":null,/g, '');
   return { ...response, text: text.replaceAll(beta, stable) };
-}
-
-async function send(agent: Agent, target: Target, request: Request): Promise<Response> {
-  const { method, path, bytes: body = request.body } = request;
-  const headers = { ...headersOf(request), 'content-length': String(Buffer.byteLength(body)) };
-  const { response } = await open1(target, { agent, method, path, headers, body });
-  return {
-    code: response.statusCode ?? 0,
-    warnings: response.headersDistinct['warning'] ?? [],
-    flowUids: flowUidsOf(response.headers),
-    ...(await readContent(response, request, response.headers['content-type'])),
-  };
 }

@@ -29,6 +29,8 @@ export interface Response {
 
 /** A running server. Requests are the administrator's unless they bring another bearer token. */
 export interface Server {
+  /** The CA of the certificate that it shows to aggregated servers; `frontProxyPki` by default. */
+  readonly frontProxyCa?: string;
   send(request: Request): Promise<Response>;
   close(): Promise<void>;
 }

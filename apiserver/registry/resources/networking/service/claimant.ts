@@ -18,7 +18,6 @@ import { isClaimOf, isServiceClaim, withWrites, type ClaimStore } from './claim-
 export interface ClaimantParts {
   readonly store: ClaimStore;
   readonly repair: ClaimRepair;
-  readonly failAsKubernetes: boolean;
 }
 
 const none = { uid: undefined, resourceVersion: undefined };
@@ -124,10 +123,10 @@ export class Claimant {
     claim: KubernetesObject,
     service: KubernetesObject,
   ): Promise<boolean> {
-    const { store, failAsKubernetes } = this.#parts;
+    const { store } = this.#parts;
     // Two servers may create the same Service at once; the Service's own write picks the winner.
     // Kubernetes rejects the address of a Service that exists, before it notices the name.
-    if (isClaimOf(claim, service)) return failAsKubernetes && store.isUsed(name, claim);
+    if (isClaimOf(claim, service)) return store.isUsed(name, claim);
     return store.isRecent(claim) || !isServiceClaim(claim) || store.isUsed(name, claim);
   }
 

@@ -5,12 +5,13 @@
  */
 import type { Random } from '../../../../../base/ports/random';
 import type { FeatureGates } from '../../../../features';
-import { invalidField } from '../../../../machinery/field-error';
+import { invalidField, type FieldError } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { ApiError, internalError, isApiError } from '../../../../machinery/status';
 import type { Storage } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
+import { withoutExisting } from '../../../validate-object';
 import { claimName, heldBy, isAddressClaim } from './claim-store';
 import { Claimant, type ClaimantParts } from './claimant';
 import { resolveFamilies, type Families } from './families';
@@ -48,11 +49,8 @@ export class ServiceClaims implements Claims {
   ): Promise<KubernetesObject> {
     const spec = objectAt(service, 'spec');
     if (spec['type'] === 'ExternalName') return service;
-    // A durable server has validated an update, and has excused what the stored Service got wrong.
-    if (old === undefined || this.#parts.failAsKubernetes) {
-      const invalid = ipFieldValidation(this.#parts.gates)(service, old);
-      if (invalid.length > 0) throw invalidService(service, invalid);
-    }
+    const invalid = newIpFieldErrors(this.#parts.gates, service, old);
+    if (invalid.length > 0) throw invalidService(service, invalid);
     const configured = this.#parts.clusterIpRanges.map(({ family }) => family);
     const { families, errors } = resolveFamilies(spec, objectAt(old, 'spec'), configured);
     if (errors.length > 0) throw invalidService(service, errors);
@@ -72,7 +70,7 @@ export class ServiceClaims implements Claims {
     if (stored === undefined && old !== undefined) await this.#deleteEndpoints(old);
     const kept = new Set(heldBy(stored));
     const owner = stored ?? old;
-    if (stored !== undefined && this.#parts.failAsKubernetes) await this.#adopt(stored, old);
+    if (stored !== undefined) await this.#adopt(stored, old);
     for (const name of new Set([...this.#claimant.names(), ...heldBy(old)])) {
       await this.#claimant.settle(name, owner, kept.has(name));
     }
@@ -110,15 +108,13 @@ export class ServiceClaims implements Claims {
     { clusterIPs: given, ipFamilies }: Families,
     old: KubernetesObject | undefined,
   ): Promise<readonly string[]> {
-    const { clusterIpRanges: ranges, failAsKubernetes, gates } = this.#parts;
+    const { clusterIpRanges: ranges, gates } = this.#parts;
     // k8s allocates a primary address only once, even if /status created the Service without one.
-    const isPrimaryFixed =
-      failAsKubernetes && old !== undefined && textAt(old, 'spec', 'type') !== 'ExternalName';
+    const isPrimaryFixed = old !== undefined && textAt(old, 'spec', 'type') !== 'ExternalName';
     if (given[0] === 'None' || (isPrimaryFixed && given.length === 0)) return given;
     const kept = new Set(heldBy(old));
     // k8s does not look for the IPAddress in a dry run.
-    const isUnchecked =
-      failAsKubernetes && this.#write.isDryRun && gates.isEnabled('MultiCIDRServiceAllocator');
+    const isUnchecked = this.#write.isDryRun && gates.isEnabled('MultiCIDRServiceAllocator');
     for (const address of given.slice(isPrimaryFixed ? 1 : 0).map(claimName)) {
       if (kept.has(address)) continue;
       const isInRange = ranges.some((range) => range.contains(address));
@@ -159,19 +155,20 @@ export class ServiceClaims implements Claims {
     const kept = new Set(heldBy(old));
     const pairs = new Set<string>();
     const numbers = new Set<number>();
-    const { failAsKubernetes } = this.#parts;
+    // A stored Service may repeat a pair, and must stay updatable.
+    const rejectsRepeats = old !== undefined && !repeatsNodePort(old);
     for (const [i, port] of list.entries()) {
       const asked = numberAt(port, 'nodePort') ?? 0;
       if (asked === 0) continue;
-      const pair = `${textAt(port, 'protocol')} ${asked}`;
-      if (pairs.has(pair) && old !== undefined && failAsKubernetes) {
+      const pair = pairOf(port);
+      if (pairs.has(pair) && rejectsRepeats) {
         const message = `duplicate nodePort: {${pair}}`;
         throw new ApiError({ code: 500, reason: '', message });
       }
       pairs.add(pair);
       if (known.get(port['port']) === asked) continue;
       // On a create, k8s allocates a node port again for each port number.
-      const isRepeated = failAsKubernetes && old === undefined && numbers.has(asked);
+      const isRepeated = old === undefined && numbers.has(asked);
       numbers.add(asked);
       const problem = isRepeated ? ALLOCATED : await this.#port(asked, service, kept);
       const at = `spec.ports[${String(i)}].nodePort`;
@@ -190,8 +187,7 @@ export class ServiceClaims implements Claims {
       ports.push({ ...port, nodePort });
     }
     // Validation rejects a change of the health check's port.
-    const isFixed =
-      failAsKubernetes && hasHealthCheck(objectAt(old, 'spec')) && 'healthCheckNodePort' in spec;
+    const isFixed = hasHealthCheck(objectAt(old, 'spec')) && 'healthCheckNodePort' in spec;
     if (!hasHealthCheck(spec) || isFixed) return { ports };
     return { ports, healthCheckNodePort: await this.#healthPort(service, kept, numbers) };
   }
@@ -204,8 +200,7 @@ export class ServiceClaims implements Claims {
   ): Promise<number> {
     const given = numberAt(service, 'spec', 'healthCheckNodePort') ?? 0;
     if (given === 0) return Number(await this.#any(nodePorts, service, 'HealthCheck NodePort'));
-    const isRepeated =
-      this.#parts.failAsKubernetes && (requested.has(given) || kept.has(String(given)));
+    const isRepeated = requested.has(given) || kept.has(String(given));
     const problem = isRepeated ? ALLOCATED : await this.#port(given, service, kept);
     if (problem === undefined) return given;
     const what = `requested HealthCheck NodePort ${String(given)}`;
@@ -235,4 +230,27 @@ export class ServiceClaims implements Claims {
     }
     throw internalError(`failed to allocate a ${what}: range is full`);
   }
+}
+
+/** The errors in the IP fields, without those that the stored Service already has. */
+function newIpFieldErrors(
+  gates: FeatureGates,
+  service: KubernetesObject,
+  old: KubernetesObject | undefined,
+): readonly FieldError[] {
+  const validate = ipFieldValidation(gates);
+  const errors = validate(service, old);
+  return old === undefined ? errors : withoutExisting(errors, validate(old, old));
+}
+
+/** A port's protocol and node port, as Kubernetes prints them. */
+function pairOf(port: Json): string {
+  return `${textAt(port, 'protocol')} ${numberAt(port, 'nodePort') ?? 0}`;
+}
+
+function repeatsNodePort(service: KubernetesObject): boolean {
+  const pairs = listAt(service, 'spec', 'ports')
+    .filter((port) => (numberAt(port, 'nodePort') ?? 0) !== 0)
+    .map(pairOf);
+  return new Set(pairs).size < pairs.length;
 }

@@ -4,7 +4,6 @@ import { listAt, objectAt, textAt, valueAt } from '../../../../machinery/fields'
 import { canonicalJson } from '../../../../machinery/json';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import { isMarkedDeleted, withIdentityOf } from '../../../object-meta';
-import type { StrategyContext } from '../../../strategy';
 import { canonicalIp, familyOf } from '../../validation/addresses';
 import { immutable } from '../../validation/change';
 import {
@@ -51,7 +50,6 @@ function allocatedDevices(claim: KubernetesObject): ReadonlySet<string> {
 export function prepareClaimStatus(
   claim: KubernetesObject,
   old: KubernetesObject,
-  context: StrategyContext,
 ): KubernetesObject {
   const allocated = allocatedDevices(claim);
   const before = allocatedDevices(old);
@@ -60,7 +58,7 @@ export function prepareClaimStatus(
     (device) => allocated.has(deviceId(device)) || !before.has(deviceId(device)),
   );
   return {
-    ...withIdentityOf(old, claim, context),
+    ...withIdentityOf(old, claim),
     status: devices.length === 0 ? status : { ...status, devices },
   };
 }

@@ -28,7 +28,10 @@ function gracePeriodSeconds(pod: KubernetesObject, requested: number | undefined
   return wanted < 0 ? 1 : wanted;
 }
 
-/** All addresses, joined by commas; one is usual. */
+/**
+ * All addresses, joined by commas; one is usual. Kubernetes never gives this field a value, so a
+ * deletion by `status.podIPs=` or `status.podIPs!=ADDRESS` reaches every Pod there.
+ */
 const podIpsField: SelectableField = {
   name: 'status.podIPs',
   isIndexed: false,
@@ -38,11 +41,8 @@ const podIpsField: SelectableField = {
       .join(','),
 };
 
-/** Kubernetes accepts this field, and never gives it a value. */
-const emptyPodIpsField: SelectableField = { ...podIpsField, valueOf: () => '' };
-
 /** Describes Pods. */
-export const podKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => ({
+export const podKind: GatedKind = (gates) => ({
   group: '',
   kind: 'Pod',
   shortNames: ['po'],
@@ -74,7 +74,7 @@ export const podKind: GatedKind = (gates, { failAsKubernetes = false } = {}) => 
     pathField('spec.hostNetwork', { absent: 'false' }),
     pathField('status.phase'),
     pathField('status.podIP'),
-    failAsKubernetes ? emptyPodIpsField : podIpsField,
+    podIpsField,
     pathField('status.nominatedNodeName'),
   ],
   printer: podPrinter(gates),

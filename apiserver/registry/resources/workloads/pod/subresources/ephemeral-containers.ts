@@ -15,7 +15,7 @@ export const ephemeralContainersPart: ObjectPart = {
     const ephemeralContainers = valueAt(pod, 'spec', 'ephemeralContainers');
     const spec = { ...objectAt(old, 'spec'), ephemeralContainers };
     const written = context.gates.isEnabled('EphemeralContainerOwners')
-      ? withIdentityOf(old, pod, context)
+      ? withIdentityOf(old, pod)
       : withMetadata(old, { uid: pod.metadata.uid, resourceVersion: undefined });
     return dropGatedPodFields({ ...written, spec }, old, context);
   },

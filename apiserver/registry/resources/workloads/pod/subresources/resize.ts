@@ -19,7 +19,7 @@ import {
 import { sameJson } from '../../../../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../../../../machinery/object';
 import { withIdentityOf } from '../../../../object-meta';
-import type { ObjectPart, StrategyContext } from '../../../../strategy';
+import type { ObjectPart } from '../../../../strategy';
 import { amountOf } from '../../../validation/quantities';
 import { isMirrorPod } from '../annotations';
 import { withPodLevelDefaults } from '../pod-level-defaults';
@@ -36,8 +36,7 @@ const RESIZABLE = ['cpu', 'memory'];
 /** Writes the resources of a pod and its containers. */
 export function resizePart(gates: FeatureGates): ObjectPart {
   return {
-    prepare: (pod, old, context) =>
-      withNewResources(gates, keepingPodResources(pod, old, gates), old, context),
+    prepare: (pod, old) => withNewResources(gates, keepingPodResources(pod, old, gates), old),
     errors: (pod, old) => resizeErrors(gates, pod, old),
   };
 }
@@ -47,7 +46,6 @@ function withNewResources(
   gates: FeatureGates,
   object: KubernetesObject,
   old: KubernetesObject,
-  context: StrategyContext,
 ): KubernetesObject {
   const spec = objectAt(object, 'spec');
   const before = objectAt(old, 'spec');
@@ -58,7 +56,7 @@ function withNewResources(
   const containers = lists.map((name) => [name, resized(objectsAt(spec, name), before, name)]);
   const { resources } = gates.isEnabled('InPlacePodLevelResourcesVerticalScaling') ? spec : before;
   const changed = { ...before, resources, ...(Object.fromEntries(containers) as JsonObject) };
-  return { ...withIdentityOf(old, object, context), spec: withPodLevelDefaults(changed, gates) };
+  return { ...withIdentityOf(old, object), spec: withPodLevelDefaults(changed, gates) };
 }
 
 /** Renamed or reordered containers are left as sent, for {@link resizeErrors} to reject. */
