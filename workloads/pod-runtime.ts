@@ -82,13 +82,10 @@ export interface PodIdentity {
 export interface PodSandbox {
   /** Creates a volume, or replaces its files atomically. Without `files` it is an `emptyDir`. */
   writeVolume(name: string, files?: readonly VolumeFile[]): Promise<void>;
-  /**
-   * Creates a volume with the files that any Pod has left under `id`. Returns their removal.
-   * Without it, a claim is an `emptyDir`.
-   */
-  shareVolume?(name: string, id: string): () => Promise<void>;
+  /** Creates a volume with the files that any Pod has left under `id`. Returns their removal. */
+  shareVolume(name: string, id: string): () => Promise<void>;
   /** Makes a path of a Node a volume, and returns whether it could. Throws for the wrong type. */
-  nodeVolume?(name: string, path: NodePath): boolean;
+  nodeVolume(name: string, path: NodePath): boolean;
   /**
    * Rejects with a message for an Event if the container cannot work at this level, and with a
    * {@link ReplicaRunningError} if only another replica is in its way.

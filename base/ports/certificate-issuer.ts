@@ -46,13 +46,9 @@ export interface CertificateIssuer {
   /** Certifies `key`, or else a new one. The certificate is self-signed unless there is a CA. */
   issue(spec: CertificateSpec, ca: KeyPair | undefined, key?: string): Promise<KeyPair>;
   /** Undefined unless both parts can be read and belong together. */
-  inspect(
-    pair: KeyPair,
-  ):
-    | { readonly isCa: boolean; readonly notBeforeMs?: number; readonly notAfterMs: number }
-    | undefined;
+  inspect(pair: KeyPair): (Validity & { readonly isCa: boolean }) | undefined;
   /** Orders certificates upwards from the first. Undefined unless they form a single chain. */
-  chain?(certificates: readonly string[]): Chain | undefined;
+  chain(certificates: readonly string[]): Chain | undefined;
   /** Whether a private key has this algorithm and size. Undefined if it cannot be read. */
   fits(key: string, spec: KeySpec): boolean | undefined;
 }

@@ -59,13 +59,10 @@ export async function reconcileCertificate(step: Step, object: KubernetesObject)
     validity.notAfterMs > nowMs
   ) {
     if (!hasMetadata(secret, metadata)) return writeSecret(step, object, secret, { metadata });
-    const { notBeforeMs, notAfterMs } = validity;
     return writeStatus(step, subject, READY, {
-      notAfter: formatTime(notAfterMs),
-      ...(notBeforeMs !== undefined && {
-        notBefore: formatTime(notBeforeMs),
-        renewalTime: formatTime(renewalMsOf(object, { notBeforeMs, notAfterMs })),
-      }),
+      notBefore: formatTime(validity.notBeforeMs),
+      notAfter: formatTime(validity.notAfterMs),
+      renewalTime: formatTime(renewalMsOf(object, validity)),
       revision: Number(revision) || 1,
     });
   }
@@ -133,11 +130,6 @@ async function issuerOf(step: Step, { metadata, spec }: KubernetesObject): Promi
 
 /** The chain in a CA's Secret. cert-manager reads only the first certificate of `ca.crt`. */
 function chainOf({ pki }: Step, ca: KubernetesObject): Chain | undefined {
-  if (pki.chain === undefined) {
-    const stored = secretText(ca, 'tls.crt');
-    const top = secretText(ca, 'ca.crt') || stored;
-    return { intermediates: stored === top ? [] : [stored], top };
-  }
   const blocks = (key: string): readonly string[] =>
     secretText(ca, key).match(PEM_CERTIFICATE) ?? [];
   return pki.chain([...blocks('tls.crt'), ...blocks('ca.crt').slice(0, 1)]);

@@ -75,6 +75,8 @@ export class FakeRuntime implements PodRuntime {
         this.volumes.set(`${pod.name}/${name}`, files);
         return Promise.resolve();
       },
+      shareVolume: () => () => Promise.resolve(),
+      nodeVolume: () => false,
       start: (launch) => this.duringStart().then(() => this.#start(pod, launch)),
       apiAddress: () => Promise.resolve('[::1]:6443'),
       connect: (port) => {

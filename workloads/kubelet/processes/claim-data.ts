@@ -43,16 +43,15 @@ export class ClaimData {
   }
 
   /**
-   * Gives a Pod's volume the files of its claim. Rejects unless that is bound. `mountOnNode`
+   * Gives a Pod's volume the files of its claim. Throws unless that is bound. `mountOnNode`
    * returns whether the Pod's Node can supply a path.
    */
-  async mount(
+  mount(
     pod: Pod,
     use: { volume: string; name: string },
     sandbox: PodSandbox,
     mountOnNode: (source: HostPath) => boolean,
-  ): Promise<void> {
-    if (sandbox.shareVolume === undefined) return sandbox.writeVolume(use.volume);
+  ): void {
     const volume = this.#volumeOf(keyIn(pod.metadata.namespace, use.name));
     if (volume === undefined) throw new Error(`claim "${use.name}" has no PersistentVolume`);
     const source = nodeSourceOf(volume);

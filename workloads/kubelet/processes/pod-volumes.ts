@@ -51,7 +51,7 @@ export class PodVolumes {
       if (this.#written.has(name) && isDeepStrictEqual(this.#written.get(name), files)) return;
       const claim = claimsOf(parts.pod).find((use) => use.volume === name);
       const onNode = (source: HostPath): boolean => this.#mountOnNode(parts.pod, name, source);
-      if (claim !== undefined) await this.#claims.mount(parts.pod, claim, this.#sandbox, onNode);
+      if (claim !== undefined) this.#claims.mount(parts.pod, claim, this.#sandbox, onNode);
       else if (volume.hostPath !== undefined) this.hostPaths.set(name, onNode(volume.hostPath));
       else await this.#sandbox.writeVolume(name, files);
       this.#written.set(name, files);
@@ -72,7 +72,7 @@ export class PodVolumes {
 
   #mountOnNode({ spec }: Pod, name: string, source: HostPath): boolean {
     const path = nodePathOf(this.#context.workloads.nodes, spec.nodeName, source);
-    return path !== undefined && this.#sandbox.nodeVolume?.(name, path) === true;
+    return path !== undefined && this.#sandbox.nodeVolume(name, path);
   }
 
   #checkTokensLater(): void {

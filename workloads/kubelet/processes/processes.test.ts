@@ -3,7 +3,6 @@ import {
   CONFIG_MAPS,
   DEPLOYMENTS,
   isPodReady,
-  PERSISTENT_VOLUME_CLAIMS,
   PODS,
   SECRETS,
   SERVICES,
@@ -374,22 +373,3 @@ t.test(
     t.same(sim.warnings, []);
   },
 );
-
-t.test('a claim is an emptyDir in a runtime that cannot share volumes, as in 0.4.0', async (t) => {
-  const sim = await startProcessSimulation(t);
-  const resources = { requests: { storage: '1Gi' } };
-  const spec = { accessModes: ['ReadWriteOnce' as const], resources, volumeName: 'data' };
-  const claim = await sim.client.create(PERSISTENT_VOLUME_CLAIMS, {
-    metadata: named('data'),
-    spec,
-  });
-  await sim.client.updateStatus(PERSISTENT_VOLUME_CLAIMS, { ...claim, status: { phase: 'Bound' } });
-  const { nodeName = '' } = (await sim.run('other', { containers: [APP] })).spec;
-  const pod = await sim.run('op', {
-    nodeName,
-    containers: [{ ...OPERATOR, volumeMounts: [{ name: 'data', mountPath: '/data' }] }],
-    volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
-  });
-  t.ok(isPodReady(pod));
-  t.ok(sim.runtime.volumes.has('op/data'));
-});
