@@ -109,7 +109,7 @@ export const UNFIT_WIDGET: InvalidObject = {
   isCreatable: true,
 };
 
-/** Its versions have equal schemas and different selectable fields. */
+/** A CRD whose versions have equal schemas and different selectable fields. */
 export const INVALID_DEFINITION: InvalidObject = {
   name: 'a CRD with selectable fields in only one of two equal versions',
   key: 'apiextensions.k8s.io/customresourcedefinitions',

@@ -1,6 +1,6 @@
 /**
- * A CRD that loses v1 while objects are still stored in it, or have managers in it. Kubernetes fails
- * on both, and keelson warns. Those writes are dry runs, so both servers keep the same objects.
+ * A CRD that loses v1 while objects are still stored in it, or have managers in it. Kubernetes
+ * fails on both, and keelson warns. Those writes are dry runs, so both keep the same objects.
  */
 import { objectsAt } from '../../../../apiserver/machinery/fields';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
