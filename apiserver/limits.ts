@@ -63,7 +63,6 @@ export const DEFAULT_API_SERVER_LIMITS: ApiServerLimits = {
   idleConnectionMsMax: 90_000,
   watchTimeoutMsMin: 1_800_000,
   jsonPatchOperationsMax: 10_000,
-  // eslint-disable-next-line @typescript-eslint/no-deprecated -- part of the released interface
   generateNameAttemptsMax: 8,
   deleteCollectionPageSize: 10_000,
   warningBytesMax: 4096,
