@@ -1,0 +1,44 @@
+/** The directories of `openStore` and `startRaftNode`, which a program of its own writes and reads. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { builtPath } from '../../../../base/node/package-info';
+import type { Release } from '../../release';
+import type { Job, LibraryForm } from '../program/job';
+import type { Ending } from '../writes';
+import type { Form } from './form';
+
+const PROGRAM = builtPath('cluster-test/upgrade/frozen/program/main.ts');
+const EVERY_ENDING: readonly Ending[] = ['stopped', 'killed', 'killed-in-delete'];
+
+/** `openStore` alone, shared and replicated, and `startRaftNode`. */
+export const LIBRARIES: readonly Form[] = [
+  libraryForm('store', '0.4.0', EVERY_ENDING),
+  libraryForm('shared-store', '0.6.0', EVERY_ENDING),
+  libraryForm('replicated-store', '0.4.0', EVERY_ENDING),
+  libraryForm('raft', '0.3.0', ['stopped', 'killed']),
+];
+
+function libraryForm(form: LibraryForm, since: Release, endings: readonly Ending[]): Form {
+  return {
+    name: form,
+    since,
+    endings,
+    async write(run) {
+      try {
+        await runProgram({ action: 'write', form, run });
+      } catch (error) {
+        const hasKilledItself = (error as { signal?: string }).signal === 'SIGKILL';
+        if (run.ending === 'stopped' || !hasKilledItself) throw error;
+      }
+    },
+    async list(opening) {
+      return JSON.parse(await runProgram({ action: 'list', form, opening })) as readonly unknown[];
+    },
+  };
+}
+
+async function runProgram(job: Job): Promise<string> {
+  const args = [PROGRAM, JSON.stringify(job)];
+  const limits = { maxBuffer: Infinity, timeout: 120_000 };
+  return (await promisify(execFile)(process.execPath, args, limits)).stdout;
+}

@@ -1,0 +1,20 @@
+/** The frozen directories and backups of `openStore` and `startRaftNode`. */
+import { join } from 'node:path';
+import t from 'tap';
+import { restoreStore } from '../../../runtime/store-entry';
+import { LIBRARIES } from './forms/libraries';
+import { backupsIn, expectListing, recordedListing, testForm } from './test-form';
+
+t.setTimeout(20 * 60_000);
+
+const ALONE = LIBRARIES.find(({ name }) => name === 'store')!;
+
+for (const form of LIBRARIES) {
+  testForm(t, form, async (t, opening) => {
+    for (const file of backupsIn(opening.folder)) {
+      const folder = join(opening.folder, 'restored');
+      await restoreStore(file, { directory: join(folder, 'data') }, { bumpRevision: 0 });
+      expectListing(t, await ALONE.list({ ...opening, folder }), recordedListing(opening.folder));
+    }
+  });
+}

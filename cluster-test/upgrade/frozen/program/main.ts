@@ -1,0 +1,18 @@
+/** A user's program on any build's libraries. It has a process of its own, so that it can be killed. */
+import type { Job } from './job';
+import { listRaft, writeRaft } from './raft';
+import { listStore, writeStore } from './store';
+
+async function main(job: Job): Promise<void> {
+  if (job.action === 'write') {
+    await (job.form === 'raft' ? writeRaft(job.run) : writeStore(job.form, job.run));
+    return;
+  }
+  const listing = job.form === 'raft' ? listRaft(job.opening) : listStore(job.form, job.opening);
+  console.log(JSON.stringify(await listing));
+}
+
+main(JSON.parse(process.argv[2] ?? '') as Job).catch((error: unknown) => {
+  console.error(error);
+  process.exit(1);
+});

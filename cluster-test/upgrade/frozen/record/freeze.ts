@@ -1,0 +1,60 @@
+/** Has a release write its directories, and records what that release itself reads from them. */
+import { deepStrictEqual } from 'node:assert';
+import { cpSync, lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { assert } from '../../../../base/assert';
+import { releaseFolder, type Release } from '../../release';
+import { pack } from '../archive';
+import type { Form, Run } from '../forms/form';
+import type { Listing } from '../listing';
+import { BULK_PREFIX, LAST_KEY } from '../writes';
+import { hasUnfinishedDelete } from './unfinished-delete';
+
+/** Directories store their own path, so it says nothing about this machine. */
+const WORK = join(tmpdir(), 'keelson-frozen');
+const KILL_DELAYS_MS = [20, 10, 30, 5, 40, 15, 60, 2, 80, 25, 0, 120];
+
+/** Writes the archive of a release's form, with a folder for each ending. */
+export async function freeze(release: Release, form: Form): Promise<void> {
+  const build = releaseFolder(release);
+  const frozen = join(WORK, 'archive');
+  rmSync(WORK, { recursive: true, force: true });
+  for (const ending of form.endings) {
+    const base = { release, build, ending, folder: join(WORK, ending) };
+    let isRecorded = false;
+    for (const killDelayMs of KILL_DELAYS_MS) {
+      isRecorded ||= await tryRun(form, { ...base, killDelayMs }, join(frozen, ending));
+    }
+    assert(isRecorded, 'some kill hits the delete');
+  }
+  await pack(frozen, `${release}-${form.name}`);
+  rmSync(WORK, { recursive: true });
+}
+
+/** Copies what a run left, but for logs, kubectl's cache and sockets. */
+function copyData(from: string, to: string): void {
+  const filter = (path: string): boolean =>
+    !['logs', 'kubectl-cache'].includes(basename(path)) && !lstatSync(path).isSocket();
+  cpSync(from, to, { recursive: true, filter });
+}
+
+/** Resolves with false if the kill came before or after the delete. */
+async function tryRun(form: Form, run: Run, target: string): Promise<boolean> {
+  for (const folder of [run.folder, target]) rmSync(folder, { recursive: true, force: true });
+  mkdirSync(run.folder, { recursive: true });
+  await form.write(run);
+  if (run.ending === 'killed-in-delete' && !(await hasUnfinishedDelete(run))) return false;
+  copyData(run.folder, target);
+
+  const [listing, ...others] = await form.list(run);
+  for (const other of others) deepStrictEqual(other, listing);
+  const { keys } = listing as Partial<Listing>;
+  if (keys?.some((line) => line.includes(BULK_PREFIX))) return false;
+  if (keys !== undefined && run.ending !== 'stopped') {
+    const hasLast = keys.some((line) => line.includes(LAST_KEY));
+    assert(hasLast, 'the release has kept its last write');
+  }
+  writeFileSync(join(target, 'listing.json'), JSON.stringify(listing, undefined, 1));
+  return true;
+}
