@@ -1,4 +1,4 @@
-/** Every `keelson` command line in the README and `docs/` of each release still parses. */
+/** Every `keelson` command line in the README and `docs/` parses, and those of the last release. */
 import { CommanderError, type Command } from 'commander';
 import t from 'tap';
 import { commandsOf, keelsonArguments } from '../cluster-test/upgrade/samples/commands';

@@ -1,4 +1,4 @@
-/** The released versions that the current code must stay compatible with. */
+/** The releases. The current code opens the data of all, and runs beside the last. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { cachedFolder, npm } from '../launch/fixtures/cache';
 
 type Versions = Readonly<Record<string, string>>;
 
-/** The commit of each release, oldest first. Every test of a release follows from its line. */
+/** The commit of each release, oldest first. Tests build only the last one. */
 export const RELEASES = {
   '0.1.0': '9639e47',
   '0.2.0': 'fa82535f',
@@ -54,9 +54,7 @@ export function commitFolder(commit: string): string {
     } else {
       npm(folder, 'ci', '--ignore-scripts', '--prefer-offline');
     }
-    // 0.1.0 cannot skip its declarations, which take most of a build.
-    const flags = commit === RELEASES['0.1.0'] ? [] : ['--no-declarations'];
-    execFileSync('npm', ['run', 'build', '--', ...flags], { cwd: folder });
+    execFileSync('npm', ['run', 'build', '--', '--no-declarations'], { cwd: folder });
   });
 }
 
@@ -64,8 +62,7 @@ export function commitFolder(commit: string): string {
 export function releaseManual(release: Release): string {
   const commit = RELEASES[release];
   return cachedFolder(`manual-${commit}`, (folder) => {
-    const listed = git('ls-tree', '--name-only', commit, 'README.md', 'docs', 'examples');
-    unpack(commit, folder, ...listed.trim().split('\n'));
+    unpack(commit, folder, 'README.md', 'docs', 'examples');
   });
 }
 

@@ -1,5 +1,5 @@
-/** The programs in the manual of the newest release, and of the working tree, still work. */
+/** The programs in the manual of the last release, and of the working tree, still work. */
 import t from 'tap';
 import { testPrograms } from './samples/test-programs';
 
-testPrograms(t, 'newest');
+testPrograms(t);

@@ -1,8 +1,8 @@
 /**
- * Goal: members of 0.4.0 and of this version agree on every entry, and take over each other's
- * unfinished sweeps (S2, S9).
- * Method: two states get the same random commands. One stays with 0.4.0 and never sweeps. The other
- * has tiny limits, and is reopened by either version between slices.
+ * Goal: members of the last release and of this version agree on every entry, and take over each
+ * other's unfinished sweeps (S2, S9).
+ * Method: two states get the same random commands. One stays with the release and never sweeps. The
+ * other has tiny limits, and is reopened by either version between slices.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import * as current from '../../store/state';
 import { Commands, expectSame, exported } from '../../store/state/sweep/test-support';
 import { at, Bench, CLUSTER } from '../../store/state/test-support';
 import { tuningWith } from '../../store/tuning';
-import { releaseFolder, whyUnavailable } from './release';
+import { LAST_RELEASE, releaseFolder, whyUnavailable } from './release';
 
 const SEEDS = isLongRun ? 100 : 15;
 
@@ -22,24 +22,19 @@ t.setTimeout(600_000);
 
 async function open({ StateStore }: typeof current, engine: MemoryEngine, keysMax: number) {
   const batches: current.BatchResult[] = [];
-  const batchLimits = { keysMax, bytesMax: 1e6 };
-  // Releases up to 0.8.0 take the limits without a tuning.
-  const limits = { batchLimits, tuning: tuningWith({ batchLimits }) };
   const store = await StateStore.open({
     engine,
     clusterId: CLUSTER,
-    ...limits,
+    tuning: tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } }),
     onApplied: (batch) => void batches.push(batch),
   });
   return new Bench(engine, store, batches);
 }
 
 async function runSeed(seed: number, released: typeof current): Promise<void> {
-  /** The history hash of 0.4.0 is the running CRC of the revision log. */
-  const hashesOf = async ({ store, engine }: Bench) => {
+  const hashesOf = async ({ store }: Bench) => {
     await store.sweeper.finish();
-    const reader = await open(released, engine.fork(), 1e6);
-    return [store.stateHash(), await reader.store.events.historyHash(at(0))];
+    return [store.stateHash(), await store.events.historyHash(at(0))];
   };
   const random = new SeededRandom(`verdicts ${seed}`);
   const commands = new Commands(random);
@@ -63,8 +58,10 @@ async function runSeed(seed: number, released: typeof current): Promise<void> {
   expectSame('hashes', await hashesOf(mixed), await hashesOf(old));
 }
 
-t.test('0.4.0 gives the same results and hashes', { skip: whyUnavailable('0.4.0') }, async (t) => {
-  const path = join(releaseFolder('0.4.0'), 'dist/store/state');
+const skip = whyUnavailable(LAST_RELEASE);
+
+t.test(`${LAST_RELEASE} gives the same results and hashes`, { skip }, async (t) => {
+  const path = join(releaseFolder(LAST_RELEASE), 'dist/store/state');
   const released = createRequire(__filename)(path) as typeof current;
   for (let seed = 0; seed < SEEDS; seed++)
     await t.resolves(runSeed(seed, released), `seed ${seed}`);

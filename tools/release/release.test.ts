@@ -48,10 +48,7 @@ t.test('a late fix repeats the steps of its areas, and the full run', (t) => {
   t.equal(due(), '');
   t.equal(due('CHANGELOG.md'), 'mutants install full');
   t.equal(due('raft/core/paper.test.ts'), 'mutants full');
-  t.equal(
-    due('store/watch/hub.ts'),
-    'mutants simulator faults upgrades bench-work bench-builds full',
-  );
+  t.equal(due('store/watch/hub.ts'), 'mutants simulator faults bench-work bench-builds full');
   t.end();
 });
 

@@ -29,9 +29,6 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
   });
   const storeCode = changeOf(['raft', 'store'], { withTests: false });
   const serverCode = changeOf(['raft', 'store', 'apiserver'], { withTests: false });
-  const upgrades = ['stored-data', 'stored-data-older'].map(
-    (name) => `cluster-test/upgrade/${name}`,
-  );
   const installs = ['install', 'runners'].map((name) => `cluster-test/end-to-end/package/${name}`);
   const atFullSize = (files: readonly string[]): string =>
     `npm run test:long -- ${files.map((file) => `${file}.long.test.ts`).join(' ')}`;
@@ -43,7 +40,6 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
     },
     step('simulator', 'npm run sim -- --minutes=2', storeCode),
     step('faults', 'npm run cluster-test -- --minutes=3', serverCode),
-    step('upgrades', atFullSize(upgrades), changeOf(['store', 'commands'], { withTests: true })),
     step(
       'install',
       atFullSize(installs),

@@ -1,15 +1,15 @@
 /**
- * `examples/`, and those of each release, against the packed tarball, as their README runs them.
- * An example that several versions share runs once. Needs the npm registry.
+ * `examples/`, and those of the last release, against the packed tarball, as their README runs them.
+ * An example that both share runs once. Needs the npm registry.
  */
-import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { packageRoot, packageVersion } from '../../../base/node/package-info';
 import { npm } from '../../launch/fixtures/cache';
-import { ALL_RELEASES, releaseManual, whyUnavailable } from '../../upgrade/release';
+import { LAST_RELEASE, releaseManual, whyUnavailable } from '../../upgrade/release';
 import { findHelm, findKubectl, newestKubectl, run } from '../../launch/kubectl';
 import { bundleKubernetesClient } from './kubernetes-client';
 
@@ -34,28 +34,23 @@ t.test('the examples pass on the packed tarball', async (t) => {
   t.match(output, LAST_SHELL_OUTPUT);
 
   const seen = new Set(foldersIn(CURRENT).map((name) => contentOf(join(CURRENT, name))));
-  for (const release of ALL_RELEASES) {
-    await t.test(`those of ${release}`, { skip: whyUnavailable(release) }, async (t) => {
-      const examples = join(releaseManual(release), 'examples');
-      for (const name of foldersIn(examples)) {
-        const content = contentOf(join(examples, name));
-        // The example for kind is a hosted workflow, with nothing that can run here.
-        if (seen.has(content) || name === 'kind') continue;
-        seen.add(content);
-        // Inside the project, so that it finds its packages and commands.
-        const folder = join(project, release, name);
-        cpSync(join(examples, name), folder, { recursive: true });
-        const isShell = name === 'shell';
-        const script = isShell ? 'sh routes.sh' : 'node --test';
-        const printed = await runIn(t, folder, ['npm', 'exec', '--call', script]);
-        t.match(printed, isShell ? LAST_SHELL_OUTPUT : /\bpass [1-9]/, name);
-      }
-    });
-  }
+  await t.test(`those of ${LAST_RELEASE}`, { skip: whyUnavailable(LAST_RELEASE) }, async (t) => {
+    const examples = join(releaseManual(LAST_RELEASE), 'examples');
+    for (const name of foldersIn(examples)) {
+      // The example for kind is a hosted workflow, with nothing that can run here.
+      if (seen.has(contentOf(join(examples, name))) || name === 'kind') continue;
+      // Inside the project, so that it finds its packages and commands.
+      const folder = join(project, LAST_RELEASE, name);
+      cpSync(join(examples, name), folder, { recursive: true });
+      const isShell = name === 'shell';
+      const script = isShell ? 'sh routes.sh' : 'node --test';
+      const printed = await runIn(t, folder, ['npm', 'exec', '--call', script]);
+      t.match(printed, isShell ? LAST_SHELL_OUTPUT : /\bpass [1-9]/, name);
+    }
+  });
 });
 
 function foldersIn(examples: string): string[] {
-  if (!existsSync(examples)) return [];
   return readdirSync(examples, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && entry.name !== 'node_modules')
     .map(({ name }) => name);

@@ -41,8 +41,7 @@ export function commandsOf(block: string): string[] {
     line
       .replace(prompt, '')
       .replace(/^npx /, '')
-      // 0.1.0 sets off its comments by spaces alone.
-      .replace(/ +# .*|(?<=^keelson .*\S) {2,}.*/, ''),
+      .replace(/ +# .*/, ''),
   );
 }
 

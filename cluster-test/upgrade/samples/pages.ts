@@ -1,12 +1,12 @@
-/** The code blocks in the README and `docs/` of each release, and of the working tree. */
+/** The code blocks in the README and `docs/` of the last release, and of the working tree. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../../base/node/package-info';
-import { ALL_RELEASES, releaseManual, whyUnavailable } from '../release';
+import { LAST_RELEASE, releaseManual, whyUnavailable } from '../release';
 
 /** One page of one version. */
 export interface Page {
-  /** A release, or `current`. */
+  /** The last release, or `current`. */
   readonly version: string;
   readonly path: string;
   /** The JavaScript and TypeScript blocks. */
@@ -17,13 +17,11 @@ export interface Page {
   readonly transcripts: readonly string[];
 }
 
-/** Oldest version first. The working tree is included, since it becomes the next release. */
+/** The release first. The working tree is included, since it becomes the next release. */
 export function readPages(): readonly Page[] {
-  const releases = ALL_RELEASES.filter((release) => whyUnavailable(release) === false);
-  return [
-    ...releases.flatMap((release) => pagesOf(release, releaseManual(release))),
-    ...pagesOf('current', packageRoot()),
-  ];
+  const current = pagesOf('current', packageRoot());
+  if (whyUnavailable(LAST_RELEASE) !== false) return current;
+  return [...pagesOf(LAST_RELEASE, releaseManual(LAST_RELEASE)), ...current];
 }
 
 /** All pages but the tutorials, which `tutorials.long.test.ts` follows from block to block. */
@@ -31,9 +29,9 @@ export function readSamplePages(): readonly Page[] {
   return readPages().filter(({ path }) => !path.endsWith('/tutorial.md'));
 }
 
-/** Whether each sample is a whole program. Up to 0.7.0, the store's guides had fragments too. */
-export function hasWholePrograms({ version, path }: Page): boolean {
-  return path.startsWith('docs/store/') && !/^0\.[1-7]\./.test(version);
+/** Whether each sample is a whole program, and not a fragment. */
+export function hasWholePrograms({ path }: Page): boolean {
+  return path.startsWith('docs/store/');
 }
 
 /** Leaves out each sample whose steps are the first steps of another. Of equals the first stays. */

@@ -1,5 +1,6 @@
 /**
- * Goal: the programs in the README and `docs/` of each release still work with the current build.
+ * Goal: the programs in the README and `docs/` of the last release and of the working tree
+ * work with the current build.
  * Method: the code blocks come from git. Those of a page run in order, in a copy of
  * `samples/project`. A page does not run if another makes the same calls and checks first.
  * Whole programs run as a reader runs them: each in a process of its own, without stand-ins.
@@ -8,7 +9,6 @@ import type { Test } from 'tap';
 import { freePorts } from '../../../base/test-support/free-ports';
 import { builtPath } from '../../../base/node/package-info';
 import { KEELSON } from '../../launch/process-cluster';
-import { LAST_RELEASE } from '../release';
 import { distinct, hasWholePrograms, readSamplePages, withoutPrefixes, type Page } from './pages';
 import { moduleOf, portsOf, promisedOutput, withPorts } from './programs';
 import { archiveFor, createProject, runIn, whyNotLoadable } from './sample-project';
@@ -25,30 +25,17 @@ function programsOf(pages: readonly Page[]): (readonly [string, readonly string[
   return withoutPrefixes(all, ([, samples]) => stepsOf(samples));
 }
 
-/**
- * Adds a test to `root` for each page of the newest release and the working tree, or for each
- * older page that those do not cover.
- */
-export function testPrograms(root: Test, age: 'newest' | 'older'): void {
-  const isNewest = (version: string): boolean => version === LAST_RELEASE || version === 'current';
-  const all = readSamplePages();
-  const pages = all.filter((page) => !hasWholePrograms(page));
-  const newest = pages.filter(({ version }) => isNewest(version));
-  const older = pages.filter(({ version }) => !isNewest(version));
-  const programs =
-    age === 'newest'
-      ? programsOf(newest)
-      : programsOf([...newest, ...older]).filter(([where]) => !isNewest(where.split(' ')[0] ?? ''));
-  for (const [where, samples] of programs) {
+/** Adds a test to `root` for each page that has programs. */
+export function testPrograms(root: Test): void {
+  const pages = readSamplePages();
+  for (const [where, samples] of programsOf(pages.filter((page) => !hasWholePrograms(page)))) {
     const skip = whyNotLoadable(samples.join());
     void root.test(`${where}: the programs run`, { skip }, (t) => runPrograms(t, samples));
   }
-  // In reverse, so that a page that has not changed counts among the newest.
-  const whole = distinct(all.filter(hasWholePrograms).reverse(), ({ programs, typeScript }) =>
+  const whole = distinct(pages.filter(hasWholePrograms), ({ programs, typeScript }) =>
     programs.length > 0 ? [{ programs, typeScript }] : [],
   );
   for (const [where, page] of whole) {
-    if (isNewest(where.split(' ')[0] ?? '') !== (age === 'newest')) continue;
     void root.test(`${where}: each program runs by itself`, (t) => runWholePrograms(t, page));
   }
 }

@@ -13,7 +13,6 @@ export const NOT_IN_CI: Readonly<Record<string, string>> = {
     'The size is the test: 100,000 objects, changed at full speed.',
   'cluster-test/end-to-end/raft-library/large-state':
     'It counts elections while 100 MB move, so it needs idle cores.',
-  'cluster-test/upgrade/large-delete': 'The size is the test: 300 MB exhaust the memory of 0.3.0.',
   'testing/reset.long': 'A small leak shows only over thousands of resets.',
   'workloads/pod-limit': 'The size is the test: it fills the real limit on Pods.',
   'cluster-test/end-to-end/etcd-users/patroni': 'CI does not install Patroni and PostgreSQL.',
@@ -39,7 +38,7 @@ export interface AllowedSkip {
 export const SKIP_WITHOUT_HISTORY: AllowedSkip = {
   path: '',
   says: NOT_IN_HISTORY,
-  why: 'The releases are built from their commits.',
+  why: 'The last release is built from its commit.',
 };
 
 /** The skips that do not fail CI. */

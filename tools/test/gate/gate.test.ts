@@ -64,8 +64,8 @@ t.test('files have their places, and every listed path has a test', (t) => {
     'simulator/sim': 'always',
     'fault-injection/run/pressure.long': 'always',
     'differential/etcd/etcd': 'always',
-    'upgrade/stored-data.long': 'always',
-    'upgrade/stored-data-older.long': GROUPS[0],
+    'upgrade/frozen/up.long': 'always',
+    'upgrade/rolling.long': GROUPS[0],
     'end-to-end/raft-library/upgrade.long': GROUPS[0],
     'end-to-end/control-plane/explore.long': GROUPS[1],
     'storage/storage.long': 'always',
@@ -84,10 +84,10 @@ t.test('a group is due after a change of its files, or of what they depend on', 
       .join();
   t.equal(due(), '');
   t.equal(due('bench/main.ts', 'raft/wal/wal.test.ts'), '');
-  t.equal(due('raft/wal/wal.ts'), 'older releases,rare paths and chores');
+  t.equal(due('raft/wal/wal.ts'), 'upgrades,rare paths and chores');
   t.equal(due('ui/model/model.ts'), 'explore');
   t.equal(due('testing/explore/search.long.test.ts'), 'explore');
-  t.equal(due(...EVERYTHING), 'older releases,explore,rare paths and chores');
+  t.equal(due(...EVERYTHING), 'upgrades,explore,rare paths and chores');
   t.end();
 });
 
@@ -140,7 +140,7 @@ t.test('the report names each file that is left out, and why', (t) => {
       .slice(0, -1),
     [
       'always: the 1 files of npm test, and 1 more.',
-      'older releases: 0 of 2 files run, since no recent commit affects them. Left out:',
+      'upgrades: 0 of 2 files run, since no recent commit affects them. Left out:',
       '  cluster-test/upgrade/o1',
       '  cluster-test/upgrade/o2',
       'explore: 1 of 1 files run.',

@@ -12,7 +12,7 @@ export interface Group {
 /** The groups of the gate. */
 export const GROUPS: readonly Group[] = [
   {
-    name: 'older releases',
+    name: 'upgrades',
     paths: [
       'cluster-test/upgrade/',
       'cluster-test/end-to-end/raft-library/sharing',
@@ -39,11 +39,10 @@ export const IN_EVERY_RUN: readonly string[] = [
   'cluster-test/differential/apiserver/reads/',
   'cluster-test/differential/apiserver/sequences/',
   'cluster-test/differential/etcd/',
-  // The newest release's stored data and programs.
+  // Stored data, and the last release's programs.
   'cluster-test/upgrade/formats/',
-  'cluster-test/upgrade/interface.long',
+  'cluster-test/upgrade/frozen/',
   'cluster-test/upgrade/samples-programs.long',
-  'cluster-test/upgrade/stored-data.long',
 ];
 
 /** When a file runs: always, with its group, or in rotation. */
