@@ -1,12 +1,7 @@
-/**
- * Reads a directory of backups. A newer file often has some keys of the prefix too, and every older
- * one has keys that were deleted on purpose. So each file counts by the keys that it is the last to
- * have.
- */
+/** Finds the backups in a directory, and puts them in order. */
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { bytesId } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { isEtcdSnapshot, openSnapshotFile } from '../../store/backup/snapshot-file';
@@ -14,12 +9,6 @@ import { backupKindOf } from '../admin/backup-kind';
 import type { BackupVersions } from '../admin/backup-versions';
 import { headOf, isGzip } from '../admin/gzipped-backup';
 import { readBackup } from '../cluster/backups/backup-files';
-import { BackupPast, spanOf } from './backup';
-import { isNoise, weightOf, type Removal } from './deletions';
-import { parentOf, type Scope } from './kubernetes';
-import type { LeaseObstacle } from './leases';
-import type { Span } from './past';
-import { roleOf, survey, type Survey } from './survey';
 
 /** Verifies a backup, and runs `use` on it. */
 export type OpenBackup = <T>(
@@ -27,113 +16,12 @@ export type OpenBackup = <T>(
   use: (backup: BackupVersions) => Promise<T>,
 ) => Promise<T>;
 
-/** Keys that no newer backup has: among a file's last keys, or `deleted` in its history. */
-export interface Loss {
-  readonly file: string;
-  readonly madeMs: number;
-  readonly deleted?: Span;
-  readonly ids: readonly string[];
-  /** Without the keys that go by themselves. */
-  readonly weight: number;
-  /** Whether one of the keys is not back. */
-  readonly isMissing: boolean;
-  readonly hasParent: boolean;
-}
-
-export interface DirectorySearch {
-  readonly scope: Scope;
-  /** The survey of the running store. */
-  readonly found: Survey;
-  readonly needsParent: boolean;
-  readonly obstacleOf: LeaseObstacle;
-  readonly open: OpenBackup;
-}
-
-/** A file, and the revisions that it has. */
-export interface BackupFile extends Span {
-  readonly path: string;
-}
-
-/** What was read of a directory. Files and losses are in order, the latest first. */
-export interface Directory {
-  readonly files: readonly BackupFile[];
-  readonly losses: readonly Loss[];
-  /** Why a file may be missing from that order, or misplaced in it. */
-  readonly doubts: readonly string[];
-}
-
-type Key = Pick<Removal, 'id' | 'createRevision' | 'role'>;
-
 const BACKUP_NAME = /\.(snapshot|snap|db|gz)$/;
 
 /** Whether a path is a directory of backups. etcd's data directory is itself one backup. */
 export function isBackupDirectory(path: string): boolean {
   const hasDatabase = ['member/snap/db', 'snap/db', 'db'].some((it) => existsSync(join(path, it)));
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true && !hasDatabase;
-}
-
-/** Reads the backups from the newest on, until the end or the one that `isLast` accepts. */
-export async function readDirectory(
-  directory: string,
-  search: DirectorySearch,
-  isLast: (file: BackupFile, losses: readonly Loss[]) => boolean,
-): Promise<Directory> {
-  const { files: listed, doubts } = await listBackups(directory, search);
-  const seen = new Set<string>();
-  const losses: Loss[] = [];
-  const files: BackupFile[] = [];
-  for (const { path } of listed) {
-    const read = async (backup: BackupVersions): Promise<boolean> => {
-      const file = { ...spanOf(backup), path };
-      const found = await lossesOf(path, backup, seen, search);
-      files.push(file);
-      for (const loss of found) losses.push(loss);
-      return isLast(file, found);
-    };
-    if (await search.open(path, read).catch(noteIn(doubts))) break;
-  }
-  return { files, losses, doubts };
-}
-
-/** `seen` has the keys of later losses. A restored key stays a loss, so a repeat chooses alike. */
-async function lossesOf(
-  file: string,
-  backup: BackupVersions,
-  seen: Set<string>,
-  { scope, found, obstacleOf }: DirectorySearch,
-): Promise<Loss[]> {
-  const past = new BackupPast(backup, scope);
-  const { deletions, terminations } = await survey(past, spanOf(backup), obstacleOf);
-  const parentId = parentOf(scope)?.key;
-  const lossOf = (all: readonly Key[], deleted?: Span): Loss => {
-    const keys = all.filter(
-      ({ id, createRevision, role }) =>
-        !isNoise({ role }) && !seen.has(id) && found.present.get(id) !== createRevision,
-    );
-    for (const { id } of keys) seen.add(id);
-    return {
-      file,
-      madeMs: backup.madeMs,
-      ...(deleted && { deleted: { from: deleted.from, to: deleted.to } }),
-      ids: keys.map(({ id }) => id),
-      weight: weightOf(keys),
-      isMissing: keys.some(({ id }) => !found.present.has(id)),
-      hasParent: keys.some(({ id }) => id === parentId),
-    };
-  };
-  // A file that has only the end of a deletion must not hide an older one with all of its keys.
-  if (terminations.at(-1)?.isCutOff === true) return [];
-  const last: Key[] = [];
-  for await (const { keyValue } of past.keysAt(backup.revision)) {
-    const { key, createRevision } = keyValue;
-    last.push({
-      id: bytesId(key),
-      createRevision,
-      role: await roleOf(scope, keyValue, backup.revision, obstacleOf),
-    });
-  }
-  const losses = [lossOf(last), ...deletions.toReversed().map((it) => lossOf(it.removals, it))];
-  return losses.filter(({ ids }) => ids.length > 0);
 }
 
 /** A backup, before it is read. It was taken by `timeMs`. */
@@ -147,7 +35,8 @@ export interface Head {
 /** A directory's backups or one file, newest first, and what speaks against trusting that order. */
 export async function listBackups(
   directory: string,
-  { open, found: live }: DirectorySearch,
+  open: OpenBackup,
+  storeRevision: number,
 ): Promise<{ readonly files: readonly Head[]; readonly doubts: string[] }> {
   const doubts: string[] = [];
   const found: Head[] = [];
@@ -165,7 +54,7 @@ export async function listBackups(
   }
   found.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
   // etcd's format has no cluster ID, and a restore changes the ID, so these show a foreign file.
-  const ahead = found.find(({ revision }) => revision > live.to);
+  const ahead = found.find(({ revision }) => revision > storeRevision);
   if (ahead) doubts.push(`${ahead.path} has a higher revision than the store.`);
   const early = found.find(({ timeMs }, i) => timeMs < (found[i + 1]?.timeMs ?? 0));
   if (early) doubts.push(`${early.path} is older than a backup with a lower revision.`);

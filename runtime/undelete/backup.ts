@@ -56,15 +56,6 @@ export class BackupPast implements Past {
     }
   }
 
-  /** Each key's newest version, whether it still exists or not. */
-  async *lastVersions(): AsyncGenerator<Stored> {
-    for await (const segment of this.#segments()) {
-      const keyValue = segment.to === Infinity ? segment.versions[0]?.keyValue : undefined;
-      if (keyValue === undefined || !isInScope(this.scope, keyValue)) continue;
-      yield { keyValue, at: this.#readerOf(keyValue.key, segment) };
-    }
-  }
-
   /** Reads the file again for a revision outside the segment that it has. */
   #readerOf(key: Uint8Array, segment: Segment): Stored['at'] {
     return async (revision) => {

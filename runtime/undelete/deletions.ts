@@ -13,16 +13,12 @@ export interface Removal {
   /** The revisions of the deleted version. */
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Controllers replace what is `routine`. A `leaseGone` key may have expired. */
-  readonly role: 'data' | 'owned' | 'leaseGone' | 'routine' | 'lock' | 'event';
+  /** A `routine` key goes by itself: it has an owner, a controller replaces it, or it expired. */
+  readonly role: 'data' | 'routine' | 'lock' | 'event';
   /** A finalizer still holds the object, which got its `deletionTimestamp` at `revision`. */
   readonly isHeld: boolean;
   /** When the key went, if `revision` is that of its earlier `deletionTimestamp`. */
   readonly releasedAt?: number;
-  /** A checksum of the object's uid, or else of the value. */
-  readonly print: number;
-  /** The key was later created again as it was. */
-  isUndone: boolean;
 }
 
 /** From a parent's `deletionTimestamp` to its removal. */
@@ -39,7 +35,11 @@ export interface Deletion extends Span {
 }
 
 /** Single deletes that are more revisions apart are not one run. */
-export const GAP_MAX = 100;
+const GAP_MAX = 100;
+/** Nor are those with a longer pause between them. */
+const PAUSE_MS_MAX = 20_000;
+/** Twice the share of its age by which a revision's time can be late. */
+const TIME_ERROR = 1 / 30;
 
 /** `removals` are in order. */
 export function groupDeletions(
@@ -71,18 +71,42 @@ export function groupDeletions(
   return deletions;
 }
 
+/** Cuts each run at its pauses, so that each part gets a `--since` of its own. */
+export function splitAtPauses(
+  deletions: readonly Deletion[],
+  timeOf: (revision: number) => number | undefined,
+  nowMs: number,
+): Deletion[] {
+  const isPause = (before: number, after: number): boolean => {
+    const startMs = timeOf(before);
+    const endMs = timeOf(after);
+    if (startMs === undefined || endMs === undefined) return false;
+    return endMs - startMs > Math.max(PAUSE_MS_MAX, (nowMs - startMs) * TIME_ERROR);
+  };
+  return deletions.flatMap((deletion) => {
+    if (deletion.kind !== 'run' || !isPause(deletion.from, deletion.to)) return deletion;
+    const runs: (Deletion & { to: number; removals: Removal[] })[] = [];
+    for (const removal of deletion.removals) {
+      const { revision } = removal;
+      const open = runs.at(-1);
+      if (open === undefined || isPause(open.to, revision)) {
+        runs.push({ kind: 'run', from: revision, to: revision, removals: [removal] });
+      } else {
+        open.removals.push(removal);
+        open.to = revision;
+      }
+    }
+    return runs;
+  });
+}
+
 /** A deletion's size without the keys that go by themselves. */
-export function weightOf(removals: readonly Pick<Removal, 'role'>[]): number {
+export function weightOf(removals: readonly Removal[]): number {
   return removals.reduce((sum, { role }) => sum + Number(role === 'data'), 0);
 }
 
-/** A deletion's size without locks and Events. */
-export function sizeOf(removals: readonly Removal[]): number {
-  return removals.reduce((sum, each) => sum + Number(!isNoise(each)), 0);
-}
-
 /** Whether the key is a lock or an Event, which come and go all the time. */
-export function isNoise({ role }: Pick<Removal, 'role'>): boolean {
+export function isNoise({ role }: Removal): boolean {
   return role === 'lock' || role === 'event';
 }
 

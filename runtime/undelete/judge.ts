@@ -4,7 +4,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyValue, Kv, Revision } from '../../store';
 import { unlessForbidden } from './forbidden';
 import type { History } from './history';
-import { isControllerMade, isTerminating, metadataOf, namespaceKeyOf } from './kubernetes';
+import { isControllerMade, isEvent, isTerminating, metadataOf, namespaceKeyOf } from './kubernetes';
 import type { Scope } from './kubernetes';
 import type { LeaseObstacle } from './leases';
 import type { Survey } from './survey';
@@ -80,7 +80,10 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
     if (isOlder && !options.allowsOlder) return lost('rewritten');
     if (await isNamespaceTerminating(namespaceKeyOf(scope, old))) return lost('inTerminating');
     if (obstacle === 'leaseNamed') return lost(obstacle);
-    if (obstacle && options.withoutLease !== true) return lost(obstacle);
+    if (obstacle && options.withoutLease !== true) {
+      // An Event that has expired would be gone without the accident too.
+      return { skip: obstacle, isLoss: !isEvent(scope, old.key) };
+    }
     const modRevision = now?.modRevision ?? (0 as Revision);
     const leaseId = obstacle ? NO_ID : old.leaseId;
     const { key, value, aliveAt } = old;

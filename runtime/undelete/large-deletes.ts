@@ -2,9 +2,9 @@
 import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { parseBytes } from '../../base/encoding/key-text';
 import type { KeyRange } from '../../store';
-import { overlapping, subtractRanges } from '../../store/key-range';
+import { overlapping } from '../../store/key-range';
 import type { ClusterLoad } from '../../store/load/cluster-load';
-import { objectsRange, parentOf, type Scope } from './kubernetes';
+import { objectsRange, type Scope } from './kubernetes';
 import type { Span } from './past';
 
 /** A row of `keelson top`. */
@@ -32,12 +32,6 @@ export function senderOf(
       revision === to || (from <= revision && revision < to && mayTouch(range, scope)),
   );
   return sent && { sender: nameOf(sent), time: sent.time };
-}
-
-/** Whether a delete took only keys of the scope, so that its size says how many are lost. */
-export function isWithin({ range }: KnownDelete, scope: Scope): boolean {
-  if (parentOf(scope) !== undefined || !/(\*|^\(all keys\))$/.test(range)) return false;
-  return subtractRanges(rangeOf(range), [scope.range]).length === 0;
 }
 
 export function describeDelete(known: KnownDelete): string {

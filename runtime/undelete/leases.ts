@@ -2,7 +2,7 @@
 import { LRUCache } from '../../base/bundled/lru-cache';
 import { bytesId } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import type { KeyValue, TxnKv } from '../../store';
+import type { KeyValue } from '../../store';
 import { leaseIdOf } from '../../store/lock';
 
 /** The store's revision when the lease with an ID was granted; undefined if there is none. */
@@ -17,11 +17,6 @@ export type LeaseObstacle = (
   pair: KeyValue,
   aliveAt: number,
 ) => Promise<'lock' | 'leaseNamed' | 'leaseGone' | undefined>;
-
-/** For members up to 0.8.0, which do not tell the revision: every lease counts as old. */
-export function grantByTimeToLive(kv: Pick<TxnKv, 'leaseTimeToLive'>): GrantOf {
-  return async (leaseId) => ((await kv.leaseTimeToLive(leaseId)).ttlSeconds === 0 ? undefined : 1);
-}
 
 /** Whether a key that existed at `aliveAt` had the lease. A later one has only the same ID. */
 export function isOwnLease(grantedRevision: number | undefined, aliveAt: number): boolean {

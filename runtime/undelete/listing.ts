@@ -1,15 +1,14 @@
-/** Describes the deletions to choose from, and those whose keys are still missing. */
-import { flagOf, isReaction, weightOf, type Deletion, type Removal } from './deletions';
+/** Describes a deletion as a row, and lists those whose keys are still missing. */
+import { flagOf, isReaction, type Deletion, type Removal } from './deletions';
 import { senderOf, type KnownDelete } from './large-deletes';
 import type { Span } from './past';
-import type { Selection, Source } from './selection';
+import type { Source } from './selection';
 
 /** One row. `sample` has the ids of a few keys, and `flags` selects the deletion. */
 export interface Listed extends Span {
   readonly flags: string;
-  /** In a list to choose from: the `--since` that restores it and all later deletions. */
-  readonly since?: number;
   readonly keys: number;
+  /** Without the keys that go by themselves. */
   readonly weight: number;
   /** In ISO 8601. It is exact if there is a `sender`, and otherwise coarse. */
   readonly time?: string;
@@ -24,17 +23,11 @@ export interface Origin {
   readonly known: readonly KnownDelete[];
 }
 
-/** Deleted keys that no survey has, and the flags that select them. */
-export interface Remedy extends Omit<Listed, 'keys' | 'sample'> {
-  readonly ids: readonly string[];
-}
-
 /** Where deleted keys are known from. A key counts under the first of these that has it. */
 export interface Records {
   /** The revision of each key that was deleted while the command ran, and is absent. */
   readonly meanwhile: Iterable<readonly [id: string, revision: number]>;
   readonly origins: readonly Origin[];
-  readonly losses: readonly Remedy[];
   /** Keys that no flags are known for. */
   readonly unlisted: Iterable<string>;
   /** The keys that return only with `--lease-named`. */
@@ -50,27 +43,9 @@ export interface Missing {
 const SAMPLE_KEYS = 3;
 const LISTED_MIN = 4;
 
-/** The largest and the latest deletions, and all that the choice depends on, in order. */
-export function listChoice(
-  origin: Origin,
-  choice: NonNullable<Selection['choice']>,
-  show: number,
-): Listed[] {
-  const { deletions } = origin.source.found;
-  const count = Math.max(LISTED_MIN, Math.floor(show / 2));
-  const largest = deletions
-    .map((deletion) => ({ deletion, weight: weightOf(deletion.removals) }))
-    .sort((a, b) => a.weight - b.weight)
-    .slice(-count)
-    .map(({ deletion }) => deletion);
-  return [...new Set([choice.chosen, ...choice.rivals, ...largest, ...deletions.slice(-count)])]
-    .sort((a, b) => a.to - b.to)
-    .map((each) => ({ ...rowOf(origin, each, each.removals), since: each.from }));
-}
-
 /** Counts each key that is not back once, except locks and what a parent's end has created. */
 export function listMissing(
-  { meanwhile, origins, losses, unlisted, leaseNamed }: Records,
+  { meanwhile, origins, unlisted, leaseNamed }: Records,
   isBack: (id: string) => boolean,
   show: number,
 ): Missing {
@@ -82,11 +57,10 @@ export function listMissing(
     const isNamed = missing.some((id) => leaseNamed.has(id));
     rows.push(isNamed ? { ...row, flags: `${row.flags} --lease-named` } : row);
   };
-  const add = (remedy: Remedy): void => {
-    const missing = remedy.ids.filter(isNew);
-    if (missing.length > 0) push(listedOf({ ...remedy, ids: missing }), missing);
-  };
-  remediesOf(meanwhile).forEach(add);
+  for (const [revision, deleted] of byRevision(meanwhile)) {
+    const missing = deleted.filter(isNew);
+    if (missing.length > 0) push(revisionRow(revision, missing), missing);
+  }
   for (const origin of origins) {
     const { found, isMissing } = origin.source;
     for (const deletion of found.deletions) {
@@ -98,29 +72,25 @@ export function listMissing(
       if (missing.length > 0) push(rowOf(origin, deletion, missing), missingIds);
     }
   }
-  const exists = (id: string): boolean => origins.some(({ source }) => source.exists(id));
-  for (const loss of losses) add({ ...loss, ids: loss.ids.filter((id) => !exists(id)) });
   for (const id of unlisted) if (!isBack(id)) ids.add(id);
   rows.sort((a, b) => b.weight - a.weight || b.keys - a.keys || b.to - a.to);
   return { count: ids.size, deletions: rows.slice(0, Math.max(LISTED_MIN, show)) };
 }
 
-export function listedOf({ ids, weight, ...row }: Remedy): Listed {
-  const keys = ids.length;
-  return { ...row, keys, weight: Math.min(weight, keys), sample: ids.slice(0, SAMPLE_KEYS) };
+function byRevision(deletes: Records['meanwhile']): Map<number, string[]> {
+  const groups = new Map<number, string[]>();
+  for (const [id, revision] of deletes) {
+    const ids = groups.get(revision) ?? [];
+    ids.push(id);
+    groups.set(revision, ids);
+  }
+  return groups;
 }
 
-function remediesOf(deletes: Records['meanwhile']): Remedy[] {
-  const byRevision = new Map<number, string[]>();
-  for (const [id, revision] of deletes) {
-    const ids = byRevision.get(revision) ?? [];
-    ids.push(id);
-    byRevision.set(revision, ids);
-  }
-  return [...byRevision].map(([revision, ids]) => {
-    const span = { from: revision, to: revision };
-    return { ...span, flags: flagOf(span), ids, weight: ids.length };
-  });
+function revisionRow(revision: number, ids: readonly string[]): Listed {
+  const span = { from: revision, to: revision };
+  const keys = ids.length;
+  return { ...span, flags: flagOf(span), keys, weight: keys, sample: ids.slice(0, SAMPLE_KEYS) };
 }
 
 /** A coarse time is late, so the exact time of a later delete can be closer. */
@@ -131,7 +101,8 @@ function coarseTime({ source, known }: Origin, revision: number): string | undef
   return new Date(Math.min(timeMs, ...later)).toISOString();
 }
 
-function rowOf(origin: Origin, deletion: Deletion, removals: readonly Removal[]): Listed {
+/** The row of a deletion, which counts only `removals`. */
+export function rowOf(origin: Origin, deletion: Deletion, removals: readonly Removal[]): Listed {
   const { source, flags, known } = origin;
   const { from, to } = deletion;
   const sent = senderOf(known, source.past.scope, deletion);

@@ -5,7 +5,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { RAFT_DEFAULTS } from '../../raft';
-import type { Operation, WatchOptions } from '../../store';
+import { storeError, type Operation, type WatchOptions } from '../../store';
 import type { AuthChange } from '../../store/auth';
 import type { ReplicaConfig } from '../../store/replica';
 import { ReleaseJob } from '../../store/replica/maintenance/release-job';
@@ -14,7 +14,7 @@ import { ALL, at, put, remove } from '../../store/state/test-support';
 import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
 import { createKvClient, withLogin } from '../../store/wire';
 import { openRetained, type Retained } from './retained';
-import { revisionBefore, startOf, timeOf } from './times';
+import { revisionBefore, timeOf } from './times';
 
 const KEPT = { undeleteKeptMs: 60_000, historyKeptMs: 0 };
 
@@ -104,26 +104,22 @@ t.test('the member that reaches furthest is asked, and the next if it fails', as
   t.same(retained.absent, []);
   const rest = await open();
   t.equal(await valueBefore(rest, 'a', older), 'STORE_COMPACTED');
-  t.match(rest, { absent: { length: 1, 0: third!.address }, start: { isShort: true } });
+  t.match(rest, { absent: { length: 1, 0: third!.address } });
 });
 
-t.test('history is short by the set time, or by the default if a member is absent', async (t) => {
-  const isShortAfter = async (minutes: number, undeleteKeptMs: number, isAbsent: boolean) => {
-    const { cluster, run, open, lose } = await setUp(t, 3, { undeleteKeptMs });
-    await lose('a');
-    for (const { replica } of cluster.members) await run(replica!.kv.retained.erase());
-    if (isAbsent) cluster.kill(cluster.members[2]!);
-    await cluster.leader();
-    const { replica } = cluster.members[0]!;
-    const reach = await run(replica!.kv.retained.reach());
-    const later = { ...reach, nowMs: reach.nowMs! + minutes * 60_000 };
-    t.ok((await open()).start.revision);
-    return startOf([{ reach: later, aheadMs: 0 }], isAbsent, 0).isShort;
-  };
-  t.ok(await isShortAfter(90, 6 * 3_600_000, true));
-  t.notOk(await isShortAfter(361, 6 * 3_600_000, true));
-  t.ok(await isShortAfter(30, 0, true));
-  t.notOk(await isShortAfter(0, 0, false));
+t.test('without a member that gives its reach, it does not go on with less history', async (t) => {
+  const { cluster, open } = await setUp(t, 1);
+  const { kv } = cluster.members[0]!.replica!;
+  const reach = () => Promise.reject(storeError('STORE_TIMEOUT', 'late'));
+  Object.defineProperty(kv, 'retained', { value: { ...kv.retained, reach } });
+  await t.rejects(open(), { message: /No member responded with its history/ });
+});
+
+t.test('it waits for an election', async (t) => {
+  const { cluster, open, lose, valueBefore } = await setUp(t, 3);
+  const revision = await lose('a');
+  cluster.kill(await cluster.leader());
+  t.equal(await valueBefore(await open(), 'a', revision), 'value');
 });
 
 t.test('a member shows no time for what it applied after a crash or an absence', async (t) => {
@@ -179,12 +175,11 @@ t.test('a member shows no time for what it applies in a long catch-up', async (t
 
 t.test('a time leads to no later revision, whichever clock is ahead', (t) => {
   const periods = [10, 20, 30, 40].map((revision) => ({ revision, timeMs: revision * 1_000 }));
-  const reach = { retainedRevision: at(1), eventsRevision: at(1), periods };
+  const reach = { retainedRevision: at(1), eventsRevision: at(1), periods, nowMs: 50_000 };
   const before = (aheadMs: number, isOwnClock: boolean) =>
     revisionBefore([{ reach, aheadMs }], { timeMs: 30_000, isOwnClock });
   t.same([before(0, true), before(10_000, true), before(-10_000, true)], [20, 30, 10]);
   t.same([before(10_000, false), before(-10_000, false)], [20, 10]);
-  t.equal(revisionBefore([], { timeMs: 0, isOwnClock: true }), undefined);
   t.end();
 });
 
@@ -206,7 +201,6 @@ t.test('a time is not taken from a member whose clock was slow until its restart
   t.equal(before(late, right, right), 20, 'nor from one that is alone with later times');
   t.equal(before(member(-55_000), member(-45_000)), 30, 'a time may be some seconds late');
   t.equal(before(right, member(200_000, { untimed: [{ from: 1, to: 40 }] })), 20);
-  t.equal(before(right, member(200_000, { nowMs: undefined })), 20, '0.8.0 may be much too late');
   t.end();
 });
 

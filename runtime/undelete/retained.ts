@@ -1,6 +1,7 @@
 /** Reads the past from the member whose history reaches furthest below the compact revision. */
 import { keyAfter } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
+import { CommandError } from '../../base/failure';
 import type { Clock } from '../../base/ports/clock';
 import { clientAddressOf, isStoreError, storeError } from '../../store';
 import type { KeyRange, KvWatch, ListResult, Revision, WatchBatch } from '../../store';
@@ -8,26 +9,20 @@ import type { EventPosition, Reach } from '../../store/retained';
 import { Questions, type KvClient } from '../../store/wire';
 import type { StoreAccess } from '../client/store-access';
 import type { PastKv } from './history';
-import { grantByTimeToLive, type GrantOf } from './leases';
-import {
-  revisionBefore,
-  startOf,
-  timeOf,
-  type Dated,
-  type HistoryStart,
-  type Moment,
-} from './times';
+import type { GrantOf } from './leases';
+import { revisionBefore, timeOf, type Dated, type Moment } from './times';
 
 /** A cluster's past. The caller closes it. */
 export interface Retained {
   readonly clusterId: string;
   /** A `STORE_COMPACTED` error names the oldest retained revision as `compactRevision`. */
   readonly kv: PastKv;
-  readonly start: HistoryStart;
+  /** The oldest revision whose events a member has. */
+  readonly eventsRevision: number;
   /** The time by which a revision was written. It can be late by a sixtieth of its age, or 10 s. */
   readonly timeOf: (revision: number) => number | undefined;
-  /** The last revision that is known to be older; undefined if only 0.7.0 or older responded. */
-  readonly revisionBefore: (moment: Moment) => number | undefined;
+  /** The last revision that is known to be older. */
+  readonly revisionBefore: (moment: Moment) => number;
   readonly grantOf: GrantOf;
   /** The members that were not reached, or have no leader, each with its address. */
   readonly absent: readonly string[];
@@ -40,18 +35,18 @@ const REACH_TIMEOUT_MS = 5_000;
 /** A page may wait for the sweep of a large delete. */
 const PAGE_TIMEOUT_MS = 5 * 60_000;
 
-/** Without a member that offers retained history, it reads through `client`. */
+/** Asks every member how far it reaches. Throws if none responds. */
 export async function openRetained(
   { network, endpoints }: Access,
   client: KvClient,
   clock: Clock,
 ): Promise<Retained> {
   const { clusterId } = await client.status();
-  const answered = new Set<string>();
+  // The client waits for a leader, which a member needs to give its reach.
+  await client.currentRevision();
   const ask = async (address: string): Promise<Source[]> => {
     const member = new Member({ network, clock, address, expectedClusterId: clusterId });
     const reach = await member.reach();
-    if (reach !== undefined || member.isOlderRelease) answered.add(member.memberId);
     if (reach === undefined) return [];
     return [{ member, reach, aheadMs: (reach.nowMs ?? clock.wallMs()) - clock.wallMs() }];
   };
@@ -63,19 +58,26 @@ export async function openRetained(
     .filter((address) => address !== '' && !endpoints.includes(address));
   const sources = [...given, ...(await Promise.all(others.map(ask))).flat()];
   sources.sort((a, b) => a.reach.retainedRevision - b.reach.retainedRevision);
+  const [furthest] = sources;
+  if (furthest === undefined) {
+    throw new CommandError(
+      'No member responded with its history. Nothing was changed. Check the members with ' +
+        '`keelson status`, and repeat the command.',
+    );
+  }
   const members = sources.map(({ member }) => member);
+  const answered = new Set(members.map(({ memberId }) => memberId));
   const absent = listed
     .filter((each) => !answered.has(each.memberId) && clientAddressOf(each) !== '')
     .map((each) => `${each.name} at ${clientAddressOf(each)}`);
-  const newer = sources.filter(({ reach }) => reach.nowMs !== undefined).map((it) => it.member);
   return {
     clusterId,
     absent,
-    kv: members.length === 0 ? client : new RetainedKv(client, members),
-    start: startOf(sources, absent.length > 0, clock.wallMs()),
+    kv: new RetainedKv(client, members),
+    eventsRevision: furthest.reach.eventsRevision,
     timeOf: (revision) => timeOf(sources, revision),
     revisionBefore: (moment) => revisionBefore(sources, moment),
-    grantOf: newer.length === 0 ? grantByTimeToLive(client) : grantsFrom(newer),
+    grantOf: grantsFrom(members),
     close: () => members.forEach((member) => member.close()),
   };
 }
@@ -112,7 +114,6 @@ type MemberOptions = Pick<
 /** One request at a time to one member, on a new connection after each failure. */
 class Member {
   memberId = '';
-  isOlderRelease = false;
   readonly #options: MemberOptions;
   #questions: Questions | undefined;
   #last: Promise<unknown> = Promise.resolve();
@@ -121,7 +122,7 @@ class Member {
     this.#options = options;
   }
 
-  /** Undefined if the member is unreachable, has no leader, or runs an older release. */
+  /** Undefined if the member is unreachable, or has no leader. */
   reach(): Promise<Reach | undefined> {
     return this.ask((to) => to.ask({ kind: 'reach' }, 'reach')).catch((error: unknown) => {
       if (!isStoreError(error)) throw error;
@@ -145,10 +146,9 @@ class Member {
       ...this.#options,
       silenceMs: REACH_TIMEOUT_MS,
       subject: 'Reading the history',
-      objection: ({ memberId, hasRetained }) => {
+      objection: ({ memberId }) => {
         this.memberId = memberId;
-        this.isOlderRelease = !hasRetained;
-        return hasRetained ? undefined : 'it runs keelson 0.7.0 or older';
+        return undefined;
       },
     });
   }

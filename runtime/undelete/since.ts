@@ -13,10 +13,11 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import type { BackupVersions } from '../admin/backup-versions';
 import { BackupPast, spanOf } from './backup';
-import { listBackups, type DirectorySearch, type Head } from './backup-directory';
+import { listBackups, type Head, type OpenBackup } from './backup-directory';
 import type { Termination } from './deletions';
 import { kinshipOf, type Kinship, type Relative } from './kinship';
-import { isTerminating } from './kubernetes';
+import { isTerminating, type Scope } from './kubernetes';
+import type { LeaseObstacle } from './leases';
 import { compactedError, refuseEncrypted, type Source } from './selection';
 import { survey, type Survey } from './survey';
 import type { Moment } from './times';
@@ -29,8 +30,11 @@ export interface Start {
 }
 
 /** The backups that the user has named. */
-export interface Backups extends DirectorySearch, Pick<Relative, 'pastKv'> {
+export interface Backups extends Pick<Relative, 'pastKv' | 'found'> {
   readonly path: string;
+  readonly open: OpenBackup;
+  readonly scope: Scope;
+  readonly obstacleOf: LeaseObstacle;
   /** The running store's. */
   readonly clusterId: string;
 }
@@ -102,7 +106,7 @@ export class SinceSearch {
 
   async *#fromAll(backups: Backups): AsyncGenerator<Version> {
     const { past, found } = this.#store;
-    const { files, doubts } = await listBackups(backups.path, backups);
+    const { files, doubts } = await listBackups(backups.path, backups.open, found.to);
     this.doubts.push(...doubts);
     const isOlder = ({ timeMs, clusterId }: Head): boolean =>
       timeMs < (this.#moment?.timeMs ?? 0) && !isForeign(clusterId, backups);

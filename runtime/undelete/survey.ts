@@ -1,9 +1,8 @@
 /**
- * Reads a scope's whole past once, and keeps what the choice, the plan and the result need of it:
+ * Reads a scope's whole past once, and keeps what the list, the plan and the result need of it:
  * which keys were deleted when, and which exist. It keeps no values.
  */
-import { bytesId, utf8 } from '../../base/encoding/bytes';
-import { crc32 } from '../../base/encoding/crc32';
+import { bytesId } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { KeyValue } from '../../store';
@@ -60,26 +59,11 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
     const revision = writeOf(scope, pair);
     if (revision >= span.from) writes.add(revision);
   };
-  const noteReturn = (pair: KeyValue): void => {
-    const removal = last.get(bytesId(pair.key));
-    if (removal === undefined || pair.createRevision <= removal.revision) return;
-    removal.isUndone ||= removal.print === printOf(scope, pair);
-  };
   const noteRemoval = async (stored: Stored, revision: number, isHeld: boolean): Promise<void> => {
     const { key, createRevision, modRevision } = stored.keyValue;
     const role = await roleOf(scope, stored.keyValue, isHeld ? span.to : revision - 1, obstacleOf);
     const id = bytesId(key);
-    const print = printOf(scope, stored.keyValue);
-    const removal = {
-      id,
-      revision,
-      createRevision,
-      modRevision,
-      role,
-      isHeld,
-      print,
-      isUndone: false,
-    };
+    const removal = { id, revision, createRevision, modRevision, role, isHeld };
     removals.push(removal);
     last.set(id, removal);
     if (parentOf(scope) === undefined) return;
@@ -95,13 +79,10 @@ async function read(past: Past, span: Span, obstacleOf: LeaseObstacle): Promise<
   };
   for await (const change of past.changes(span, 'all')) {
     noteWrite(change.keyValue);
-    noteReturn(change.keyValue);
     if (change.kind === 'delete') await noteRemoval(change, change.revision, false);
   }
   for await (const stored of past.keysAt(span.to, 'objects')) {
     noteWrite(stored.keyValue);
-    // Other keys come without their values, and their puts were among the changes.
-    if (stored.keyValue.value.length > 0) noteReturn(stored.keyValue);
     const { markedAt } = await beforeTermination(scope, stored);
     if (markedAt !== undefined) await noteRemoval(stored, Math.max(markedAt, span.from), true);
     else present.set(bytesId(stored.keyValue.key), stored.keyValue.createRevision);
@@ -135,15 +116,8 @@ function writeOf(scope: Scope, pair: KeyValue): number {
   return isOwned || pair.leaseId !== NO_ID || isStandard(scope, pair.key) ? 0 : pair.createRevision;
 }
 
-/** An object returns in an earlier version than the one that was deleted, but with its uid. */
-function printOf(scope: Scope, pair: KeyValue): number {
-  const uid = metadataOf(scope, pair)?.uid ?? '';
-  // A small integer takes no heap of its own.
-  return crc32(uid === '' ? pair.value : utf8(uid)) >> 1;
-}
-
-/** How much a key's delete says about an accident. */
-export async function roleOf(
+/** Whether a key's delete is a matter of course. */
+async function roleOf(
   scope: Scope,
   pair: KeyValue,
   aliveAt: number,
@@ -152,7 +126,6 @@ export async function roleOf(
   if (isEvent(scope, pair.key)) return 'event';
   const obstacle = await obstacleOf(pair, aliveAt);
   if (obstacle === 'lock') return 'lock';
-  if (isReplaceable(scope, pair.key)) return 'routine';
-  if (obstacle === 'leaseGone') return obstacle;
-  return (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0 ? 'owned' : 'data';
+  if (obstacle === 'leaseGone' || isReplaceable(scope, pair.key)) return 'routine';
+  return (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0 ? 'routine' : 'data';
 }

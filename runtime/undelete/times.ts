@@ -4,7 +4,6 @@
  */
 import type { Reach } from '../../store/retained';
 import { appliedBy } from '../../store/timeline';
-import { UNDELETE_KEPT_MS } from '../replica/history';
 
 /** A member's reach, and by how much its clock is at least ahead of this machine's. */
 export interface Dated {
@@ -16,16 +15,6 @@ export interface Dated {
 export interface Moment {
   readonly timeMs: number;
   readonly isOwnClock: boolean;
-}
-
-/** Where the members' history begins. */
-export interface HistoryStart {
-  /** The oldest revision whose events a member has; undefined if only older releases responded. */
-  readonly revision?: number | undefined;
-  /** The time by which all earlier revisions were written. */
-  readonly timeMs?: number | undefined;
-  /** Whether a defrag, the quota or an absent member makes the history shorter than configured. */
-  readonly isShort: boolean;
 }
 
 /** A time that a member knows is late by at most the sum of these. */
@@ -41,11 +30,11 @@ export function timeOf(members: readonly Dated[], revision: number): number | un
 }
 
 /**
- * The last revision that is known to be older than a moment; undefined if no member has times.
+ * The last revision that is known to be older than a moment; 0 if there is none.
  * A member whose clock was set forward while it was down has times that are too early. So a
  * revision counts only if more members take it for older than for clearly younger.
  */
-export function revisionBefore(members: readonly Dated[], moment: Moment): number | undefined {
+export function revisionBefore(members: readonly Dated[], moment: Moment): number {
   const views = members.map((member) => {
     const { reach, aheadMs } = member;
     // A time that the user has typed may be by either clock.
@@ -57,29 +46,13 @@ export function revisionBefore(members: readonly Dated[], moment: Moment): numbe
     views.filter(({ last }) => revision <= last).length >
     views.filter(({ member, limitMs }) => earliestTimeOf(member, revision) >= limitMs).length;
   const revisions = views.map(({ last }) => last).filter(isOlder);
-  return revisions.length === 0 ? undefined : Math.max(...revisions);
+  return Math.max(0, ...revisions);
 }
 
-/** A time before which a revision was not written. 0.8.0 does not tell which times it knows. */
+/** A time before which a revision was not written. */
 function earliestTimeOf(member: Dated, revision: number): number {
   const { nowMs } = member.reach;
   const timeMs = timeOf([member], revision);
   if (timeMs === undefined || nowMs === undefined) return -Infinity;
   return timeMs - LATE.ms - Math.max(0, nowMs - timeMs) * LATE.ageShare;
-}
-
-/** `members` begins with the one that reaches furthest. An absent one may keep the default. */
-export function startOf(
-  members: readonly Dated[],
-  hasAbsent: boolean,
-  nowMs: number,
-): HistoryStart {
-  const [best] = members;
-  if (best === undefined) return { isShort: hasAbsent };
-  const { periods, retainedRevision, eventsRevision } = best.reach;
-  const timeMs = appliedBy(periods, retainedRevision);
-  const settings = members.map(({ reach }) => reach.keptMs ?? 0);
-  const keptMs = Math.max(hasAbsent ? UNDELETE_KEPT_MS : 0, ...settings);
-  const ageMs = (best.reach.nowMs ?? nowMs) - (timeMs ?? Infinity);
-  return { revision: eventsRevision, timeMs, isShort: keptMs > 0 && ageMs < keptMs };
 }

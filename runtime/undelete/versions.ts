@@ -16,7 +16,7 @@ export interface Version extends KeyValue {
   readonly newer?: 'reaction' | 'data';
   /** The version from before its parent began to terminate is compacted. */
   readonly isLate?: boolean;
-  /** In the same history or a newer backup, its key had another value after the chosen delete. */
+  /** In the same history, its key had another value after the chosen delete. */
   readonly wasRewritten?: boolean;
 }
 
@@ -40,6 +40,11 @@ export function versionsDeletedSince(
 ): AsyncGenerator<Version> {
   const span = { from, to: found.to };
   return versionsOf(past, found, span, wantedSince(found, from));
+}
+
+/** For each key of {@link versionsDeletedSince}, the removal that took its version. */
+export function removalsSince(found: Survey, from: number): (id: string) => Removal | undefined {
+  return wantedSince(found, from).wantedOf;
 }
 
 async function* versionsOf(
@@ -151,7 +156,7 @@ async function laterVersion(
 /** A deleted key before the deletion began: controllers rewrite what a parent's end touches. */
 export async function intactVersion(
   scope: Scope,
-  { terminations }: Pick<Survey, 'terminations'>,
+  { terminations }: Survey,
   stored: Stored,
   removedAt: number,
 ): Promise<KeyValue & Pick<Version, 'isLate'>> {

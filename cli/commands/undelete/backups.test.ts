@@ -1,5 +1,5 @@
-/** `keelson undelete --backup`: a backup's history, and the search of a directory. */
-import { writeFileSync } from 'node:fs';
+/** `keelson undelete --backup`: a file's last keys and history, and a directory's files. */
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { BackupVersions } from '../../../runtime/admin/backup-versions';
@@ -7,7 +7,8 @@ import { BackupPast, spanOf } from '../../../runtime/undelete/backup';
 import type { Revision } from '../../../store';
 import {
   APP,
-  known,
+  deletedBy,
+  EVER,
   NAMESPACE,
   object,
   openWithBackups,
@@ -16,26 +17,30 @@ import {
   terminating,
 } from './test-support';
 
-t.test('a backup from after the delete has the last values in its history', async (t) => {
+const YES = { ...APP, yes: true };
+
+t.test('a backup from after the delete gives its history only for a selection', async (t) => {
   const s = await openWithBackups(t);
   await s.fill(5, 'old').then(() => s.fill(5, 'last'));
   const at = await s.remove('/app/');
   const backup = await s.save('after');
   await s.put('/app/0', 'later');
-  const busy = { ...APP, yes: true, backup: await s.save('busy') };
+  const busy = { ...YES, backup: await s.save('busy') };
   await s.remove('/app/0').then(s.compact);
-  t.match(await s.run({ ...APP, backup }, null), {
-    deleted: { to: at },
-    plan: { create: { count: 5 } },
+  const row = { flags: `after.snapshot --deleted ${at}`, keys: 5 };
+  t.match(await s.run({ ...YES, backup }), {
+    missing: { deletions: [row] },
+    failure: 'No matching key was found. Pass the flags of a listed deletion.',
   });
-  const deleted = { from: at, to: at };
-  t.match(await s.run({ ...busy, deleted, yes: false }, null), {
+  t.equal(await s.count(), 1);
+  t.match(await s.run({ ...busy, ...deletedBy(at), yes: false }, null), {
     plan: { rewritten: { keys: ['/app/0'] } },
   });
-  t.match(await s.run(busy), { missing: { count: 4 }, failure: `add --deleted ${at}.` });
-  await s.run({ ...busy, deleted });
+  t.match(await s.run(busy), { result: { restored: { count: 1 } }, missing: { count: 4 } });
+  t.notOk((await s.run({ yes: true, backup }, null, '/app/1')).failure, 'a named key');
+  t.same([await s.read('/app/1'), await s.read('/app/4')], ['last', '-']);
+  await s.run({ ...busy, ...deletedBy(at) });
   t.same([await s.read('/app/0'), await s.read('/app/4')], ['later', 'last']);
-  t.notOk((await s.run(busy)).failure);
 });
 
 t.test("a row of the store's history says to leave out --backup", async (t) => {
@@ -44,180 +49,112 @@ t.test("a row of the store's history says to leave out --backup", async (t) => {
   await s.fill(2);
   await s.remove('/app/');
   const hasAdvised = () => s.lines.splice(0).some((line) => line.includes('leave out --backup'));
-  await t.rejects(s.run({ ...APP, backup }, null), /No matching key/);
+  t.match((await s.run({ ...APP, backup }, null)).failure, 'No matching key');
   t.ok(hasAdvised());
   await s.fill(1);
-  await s.remove('/app/');
-  t.match(await s.run(APP, null), { missing: { count: 1 } });
+  const last = deletedBy(await s.remove('/app/'));
+  t.match(await s.run({ ...APP, ...last }, null), { missing: { count: 1 } });
   t.notOk(hasAdvised(), 'not without the flag');
   const later = await s.save('later');
   await s.compact();
-  t.match(await s.run({ ...APP, backup: later }, null), { missing: { count: 1 } });
+  t.match(await s.run({ ...APP, ...last, backup: later }, null), { missing: { count: 1 } });
   t.notOk(hasAdvised(), 'nor for a row of the backup');
 });
 
-t.test('a backup from the middle of a loop of deletes does not pass for all of it', async (t) => {
+t.test('a backup from the middle of a loop of deletes names the keys that it lacks', async (t) => {
   const s = await openWithBackups(t);
   await s.fill(6);
   for (const key of ['/app/0', '/app/1']) await s.remove(key);
   const flags = { ...APP, yes: true, backup: await s.save('middle') };
   await s.remove('/app/').then(s.compact);
-  t.match(await s.run(flags), { missing: { count: 2 }, failure: 'Also restore --deleted 8-9' });
+  t.match(await s.run(flags), { missing: { count: 2, deletions: [{ flags: /--deleted 8-9$/ }] } });
 });
 
-t.test('nor does one from between batches, or between scattered deletes', async (t) => {
-  for (const steps of [['/app/1'], ['/app/10', '/app/11']]) {
-    const s = await openWithBackups(t);
-    await s.fill(12);
-    for (const prefix of steps) await s.remove(prefix).then(() => s.put('/app/9'));
-    const backup = await s.save('middle');
-    await s.remove('/app/').then(s.compact);
-    for (const run of ['first', 'repeat']) {
-      t.match((await s.run({ ...APP, yes: true, backup })).failure, 'during the deletion', run);
-    }
-  }
-});
-
-t.test('an older backup shows that a compacted one is from during the deletion', async (t) => {
+t.test('a directory needs --since', async (t) => {
   const s = await openWithBackups(t);
-  await s.fill(12).then(() => s.save('before'));
-  await s.remove('/app/1').then(s.compact);
-  await s.save('middle');
-  await s.remove('/app/').then(s.compact);
-  const report = await s.run({ ...APP, yes: true, backup: s.directory });
-  t.match(report, { warnings: [/lost earlier/], failure: /Several/ });
-});
-
-t.test(
-  "a routine deletion in a file's history fails neither a restore nor its repeat",
-  async (t) => {
-    const s = await openWithBackups(t);
-    await s.put('/app/kept').then(() => s.fill(20));
-    await s.remove('/app/1');
-    const flags = { ...APP, yes: true, backup: await s.save('1') };
-    t.match(
-      (await s.run(flags)).failure,
-      'More keys were deleted before',
-      'it brings nothing back',
-    );
-    t.notOk((await s.run({ ...flags, overwrite: true })).failure);
-    await s.remove('/app/kept');
-    for (const run of ['first', 'repeat']) {
-      const report = await s.run(flags);
-      t.same([report.failure, await s.read('/app/kept')], [undefined, 'secret'], run);
-      t.match(report['warnings'], [/More keys were deleted before/]);
-    }
-  },
-);
-
-t.test('a directory gives no value that a newer backup contradicts', async (t) => {
-  const s = await openWithBackups(t);
-  await s.fill(12).then(() => s.put('/app/x', 'v1'));
-  await s.save('1');
-  await s.remove('/app/').then(s.compact);
-  await s.put('/app/x', 'v2').then(() => s.save('2'));
-  await s.remove('/app/x').then(s.compact);
-  const flags = { ...APP, backup: s.directory };
-  const stale = { plan: { rewritten: { keys: ['/app/x'] } }, failure: /1 key did not return/ };
-  const later = { count: 1, deletions: [{ flags: /--file 2.snapshot$/ }] };
-  t.match(await s.run(flags), { warnings: [/lost later/], missing: later });
-  t.equal(await s.read('/app/x'), '-');
-
-  await s.put('/app/x', 'v3');
+  await s.fill(3).then(() => s.save('1'));
   const at = await s.remove('/app/');
-  await s.save('3').then(s.compact);
-  await s.put('/app/x', 'v4').then(() => s.save('4'));
-  await s.remove('/app/x').then(s.compact);
-  t.match(await s.run({ ...flags, deleted: { from: at, to: at } }), {
-    ...stale,
-    missing: { count: 1, deletions: [{ flags: /--file 4.snapshot$/ }] },
-  });
-  t.same([await s.count(), await s.read('/app/x')], [13, '-']);
+  const message = /is a directory. Pass --since/;
+  for (const other of [{}, deletedBy(at), { revision: at - 1 }]) {
+    await t.rejects(s.run({ ...YES, ...other, backup: s.directory }), { message });
+  }
+  await t.rejects(s.run({ yes: true, backup: s.directory }, null, '/app/0'), { message });
+  t.equal(await s.count(), 0);
 });
 
-t.test("a directory's choice is in doubt beside a later delete, or a foreign file", async (t) => {
+t.test('--yes writes nothing from a directory whose order is in doubt', async (t) => {
   const s = await openWithBackups(t);
-  const flags = { ...APP, backup: s.directory, yes: true };
+  const flags = { ...YES, ...EVER, backup: s.directory };
   await s.fill(3);
   const first = await s.save('1');
-  await s.remove('/app/').then(s.compact);
-  await s.save('2');
-  await s.put('/app/young').then(() => s.remove('/app/young'));
-  t.match(await s.run(flags), { warnings: [/later deletion in the store/], failure: /Several/ });
-  await s.put('/app/young');
-  const saved = s.backups.get(first)!;
-  s.backups.set(first, { ...saved, madeMs: 2 });
-  t.match(await s.run(flags), { warnings: [/2.snapshot is older/], failure: /Several/ });
-  s.backups.set(first, { ...saved, revision: 999 as Revision });
-  t.match(await s.run(flags), { warnings: [/higher revision/], failure: /Several/ });
-  t.equal(await s.count(), 2);
-});
-
-t.test('a directory gives the newest backup that has the keys, also on a repeat', async (t) => {
-  const s = await openWithBackups(t);
-  await s.put('/app/retired').then(() => s.fill(20, 'old'));
-  await s.save('z');
-  await s
-    .remove('/app/retired')
-    .then(() => s.fill(20, 'last'))
-    .then(s.compact);
-  for (let i = 0; i < 101; i++) await s.put('/other');
-  const right = await s.save('m');
-  await s
-    .remove('/app/')
-    .then(() => s.put('/app/job'))
-    .then(s.compact);
-  await s.save('a');
-  const flags = { ...APP, backup: s.directory, yes: true };
-  for (const run of ['first', 'repeat']) {
-    const report = await s.run(flags);
-    t.same([report['backup'], report.failure], [right, undefined], run);
-    t.same([await s.count(), await s.read('/app/7')], [22, 'last']);
-    t.match(report.missing, { count: 1, deletions: [{ flags: /--file z.snapshot$/ }] });
-  }
-  t.match(await s.run({ ...flags, revision: 5, yes: false }, null), { backup: /z.snapshot/ });
-  await t.rejects(s.run({ ...flags, revision: 999 }), { message: /has these revisions/ });
-  await t.rejects(s.run({ ...flags, prefix: '/none/' }), { message: /has such a deleted key/ });
-  s.parts.largeDeletes = () => Promise.resolve([known('/app/*', 25, 146)]);
-  t.match((await s.run(flags)).failure, 'lacks some of the 25 keys');
-  await s.remove('/app/job').then(() => s.put('/app/job'));
-  t.match(await s.run(flags), { warnings: [/in the store/, /lost later/], failure: /Several/ });
-});
-
-t.test('--yes does not choose from a directory whose answer is in doubt', async (t) => {
-  const s = await openWithBackups(t);
-  const flags = { ...APP, backup: s.directory, yes: true };
-  await t.rejects(s.run(flags), { message: /has no backup/ });
-  await s.fill(30).then(() => s.save('1'));
-  for (const count of [2, 5]) {
-    await s
-      .remove('/app/')
-      .then(() => s.fill(count))
-      .then(s.compact)
-      .then(() => s.save(`${count}`));
-    await s.remove('/app/').then(s.compact);
-    const reason = count === 2 ? /lost later/ : /lost earlier/;
-    t.match(await s.run(flags), { warnings: [reason], failure: /Several/ });
-  }
-  await s.save('foreign', '2');
-  writeFileSync(join(s.directory, 'damaged.snapshot'), '');
-  t.match(await s.run(flags), { warnings: [/left out.*damaged/, /several clusters/] });
+  await s.remove('/app/').then(() => s.save('2'));
+  await s.compact();
+  s.backups.set(first, { ...s.backups.get(first)!, madeMs: 2 });
+  t.match(await s.run(flags), { warnings: [/2.snapshot is older/], failure: /in doubt/ });
+  t.match(s.lines.at(-1), 'Name one file as --backup');
+  s.backups.set(first, { ...s.backups.get(first)!, madeMs: 0, clusterId: '2' });
+  t.match(await s.run(flags), { warnings: [/several clusters/], failure: /in doubt/ });
   t.equal(await s.count(), 1);
 });
 
-t.test("a directory's backup gives way to the later values in the store's history", async (t) => {
+t.test('a damaged file is not passed over, whatever its name', async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(3);
+  const path = join(s.directory, 'backup-1');
+  s.backups.set(path, s.backups.get(await s.save('1'))!);
+  writeFileSync(path, '');
+  await s.remove('/app/').then(s.compact);
+  const flags = { ...YES, ...EVER, backup: s.directory };
+  const damaged = { empty: '', zeroed: '\0\0\0rest', 'backup-2': 'Error: no leader\n' };
+  for (const [name, content] of Object.entries(damaged)) {
+    writeFileSync(join(s.directory, name), content);
+    t.match(await s.run(flags), {
+      warnings: [new RegExp(`left out.*${name}`)],
+      failure: /in doubt/,
+    });
+    rmSync(join(s.directory, name));
+  }
+  const others = { '.keep': '', '.index': '\0', 'backup-1.sha256': 'ab  backup-1\n' };
+  for (const [name, content] of Object.entries(others))
+    writeFileSync(join(s.directory, name), content);
+  t.same([(await s.run(flags)).failure, await s.count()], [undefined, 4]);
+});
+
+t.test("another cluster's backup gives a warning", async (t) => {
+  const s = await openWithBackups(t);
+  await s.fill(3);
+  const backup = await s.save('1', '2');
+  await s.remove('/app/').then(s.compact);
+  const { warnings, failure } = await s.run({ ...YES, backup });
+  t.match([warnings, failure ?? 'none', await s.count()], [[/of cluster 2/], 'none', 4]);
+});
+
+t.test("a key is not taken for an update of another cluster's", async (t) => {
+  const s = await openWithBackups(t);
+  const other = await openWithBackups(t);
+  await other.fill(2, 'wanted').then(() => s.fill(1, 'default'));
+  const backup = await other.save('1', '2');
+  s.parts.openBackup = other.parts.openBackup;
+  t.match((await s.run({ ...YES, backup })).failure, '1 key did not return');
+});
+
+t.test('a backup replaces an object that has been held since compacted history', async (t) => {
+  const s = await openWithBackups(t);
+  const key = '/registry/persistentvolumeclaims/shop/p';
+  const backup = await s.put(key, object('p')).then(() => s.save('1'));
+  await s.put(key, terminating('p')).then(s.compact);
+  await s.run({ backup, overwrite: true }, undefined, key);
+  t.equal(await s.read(key), object('p'));
+});
+
+t.test("a file's last keys return although the store has had later values", async (t) => {
   const s = await openWithBackups(t);
   await s.fill(3, 'old');
-  const file = await s.save('1');
+  const backup = await s.save('1');
   await s.put('/app/0', 'last').then(() => s.put('/app/young'));
-  const at = await s.remove('/app/');
-  await s.kv.compact(at);
-  t.match(await s.run({ ...APP, backup: s.directory, yes: true }), {
-    plan: { rewritten: { keys: ['/app/0'] }, create: { count: 2 } },
-    failure: `backup lacks: --deleted ${at}`,
-  });
-  const named = await s.run({ ...APP, backup: file, yes: true });
-  t.same([named.plan.older?.keys, named.missing.count, named.failure], [['/app/0'], 1, undefined]);
+  await s.kv.compact(await s.remove('/app/'));
+  const { plan, missing, failure } = await s.run({ ...YES, backup });
+  t.same([plan.older?.keys, missing.count, failure], [['/app/0'], 1, undefined]);
 });
 
 t.test("a backup's long history of one key is read in parts", async (t) => {
@@ -251,8 +188,9 @@ t.test('a backup counts although an earlier end of the namespace is cut off', as
   await s.remove(NAMESPACE);
   for (const value of [object('n'), terminating('n')]) await s.put(NAMESPACE, value);
   await s.remove(NAMESPACE);
-  await s.save('1').then(s.compact);
-  await s.run({ ...SHOP, backup: s.directory });
+  const backup = await s.save('1');
+  await s.compact();
+  await s.run({ ...SHOP, backup });
   t.equal(await s.read(NAMESPACE), object('n'));
 });
 
@@ -266,16 +204,15 @@ t.test('a namespace returns whole from a backup taken during or after its end', 
   const during = await s.save('during');
   await s.remove(keys[1]!).then(() => s.remove(NAMESPACE));
   const after = await s.save('after');
-  await s.compact().then(() => s.save('later'));
-  for (const [backup, file] of [
-    [before, before],
-    [during, during],
-    [s.directory, after],
-  ] as const) {
-    const report = await s.run({ ...SHOP, backup }, null);
-    t.same(
-      [report['backup'], report.plan.create?.keys.sort(), report['warnings']],
-      [file, keys.toSorted(), undefined],
-    );
+  await s.compact();
+  for (const backup of [before, during, after]) {
+    const { plan, warnings } = await s.run({ ...SHOP, backup }, null);
+    t.same([plan.create?.keys.sort(), warnings], [keys.toSorted(), undefined]);
   }
+  await s.put(NAMESPACE, 'k8s:enc:one');
+  const again = await s.run({ ...SHOP, backup: await s.save('again') }, null);
+  t.same(Object.keys(again.plan), ['same'], 'but not if the backup has a new one');
+  await s.remove(NAMESPACE);
+  const encrypted = s.run({ ...SHOP, backup: await s.save('encrypted') });
+  await t.rejects(encrypted, { message: /encrypted.*--revision/ });
 });

@@ -18,11 +18,11 @@ import type { AuthChange } from '../../../store/auth';
 import { SimReplicas } from '../../../store/test-support/sim-replicas';
 import { DEFAULT_TUNING } from '../../../store/tuning';
 import { createKvClient, withLogin } from '../../../store/wire';
+import type { ListReport } from './list';
 import type { UndeleteFlags } from './parts';
-import type { Row } from './report';
-import { undelete, type Report } from './restore';
+import { undelete } from './run';
 import type { Since } from './since-flag';
-import { APP, delayWatches, rangeOf } from './test-support';
+import { APP, asList, asRestore, delayWatches, rangeOf } from './test-support';
 import { scopeOf } from './undelete';
 
 interface Held {
@@ -115,16 +115,6 @@ class World {
     await random.pick([...common, restore, ...rare.map((each) => each.bind(this))])();
   }
 
-  /** Only an absent member has the accident, and the others have a routine delete 90 minutes on. */
-  async hideAccident(): Promise<Report | undefined> {
-    for (const key of KEYS) await this.run(this.#put(key, false));
-    await this.run(this.#remove('/app/').then(() => this.#put('/other', false)));
-    await this.#defrag(2).then(() => this.#restart(90 * MINUTE, 2));
-    for (const key of KEYS.slice(0, 2)) await this.run(this.#put(key, false));
-    await this.run(this.#remove('/app/'));
-    return this.run(this.#command('root', { yes: true }));
-  }
-
   get #user(): AuthChange[] {
     return [
       { kind: 'userAdd', user: 'app', passwordHash: 'secret' },
@@ -200,7 +190,8 @@ class World {
     await this.run(this.kv.compact((this.compacted = this.revision) as Revision));
   }
 
-  async #defrag(count = 1 + this.random.below(3)): Promise<void> {
+  async #defrag(): Promise<void> {
+    const count = 1 + this.random.below(3);
     await this.#compact();
     for (const { name, replica } of this.running.slice(0, count)) {
       await this.run(replica!.kv.currentRevision().then(() => replica!.kv.retained.erase()));
@@ -209,11 +200,10 @@ class World {
   }
 
   /** All members stop or crash, and after a while a majority or all are back. */
-  async #restart(
-    downMs = this.random.pick([0, 30_000, 90 * MINUTE]),
-    count = 2 + this.random.below(2),
-  ): Promise<void> {
+  async #restart(): Promise<void> {
     const { cluster, random } = this;
+    const downMs = random.pick([0, 30_000, 90 * MINUTE]);
+    const count = 2 + random.below(2);
     for (const member of this.running) {
       if (random.below(2) === 0) cluster.kill(member);
       else await cluster.stop(member);
@@ -248,12 +238,12 @@ class World {
       warn: say,
       tuning: TUNING,
       pastKv: readingBoth(kv, retained.kv),
-      largeDeletes: () => Promise.resolve(undefined),
+      largeDeletes: () => Promise.resolve([]),
       openBackup: () => assert.fail('no backup is named'),
     })
       .catch((error: unknown) => {
         if (!(error instanceof CommandError)) throw error;
-        assert.match(error.message, /compacted|No matching key|No deletion/);
+        assert.match(error.message, /compacted|No deletion/);
         say(error.message);
         return undefined;
       })
@@ -275,7 +265,6 @@ class World {
     const flags = { ...(since && { since }), yes: true, withoutLease: random.below(3) > 0 };
     const before = this.now;
     const earlier = [...deletes];
-    const isShort = this.#lacksRecentHistory();
     let raced: string | undefined;
     const race = async () => {
       await this.#record();
@@ -283,18 +272,18 @@ class World {
       if (raced !== undefined) await this.#put(raced, false).then(() => this.#remove(raced!));
     };
     this.lines.push(`--- ${user} ${JSON.stringify(flags)} for revision ${first.revision}`);
-    const report = await this.run(this.#command(user, flags, random.below(3) ? undefined : race));
+    const output = await this.run(this.#command(user, flags, random.below(3) ? undefined : race));
     await this.run(this.#record());
     this.#checkWrites(before, user);
-    const isSuccess = report !== undefined && report.failure === undefined;
-    seen.add(`${Object.keys(since ?? { choice: 0 })[0]} ${isSuccess ? 'succeeds' : 'fails'}`);
-    for (const name of Object.keys({ ...report?.plan, ...report?.result })) seen.add(name);
     if (since === undefined) {
-      if (report !== undefined) this.#checkTimes(report);
-      if (isShort && report !== undefined) seen.add('short history');
-      assert.ok(!(isSuccess && isShort), 'it is not sure of a history that lacks recent deletes');
+      assert.deepEqual(this.now, before, 'a list writes nothing');
+      if (output !== undefined) this.#checkTimes(asList(output));
       return;
     }
+    const report = output && asRestore(output);
+    const isSuccess = report !== undefined && report.failure === undefined;
+    seen.add(`${Object.keys(since)[0]} ${isSuccess ? 'succeeds' : 'fails'}`);
+    for (const name of Object.keys({ ...report?.plan, ...report?.result })) seen.add(name);
     const wanted = earlier.filter(
       ({ revision, key }) => revision >= first.revision && !before.has(key),
     );
@@ -308,12 +297,6 @@ class World {
 
   get #erasedByAll(): number {
     return Math.min(...this.running.map(({ name }) => this.erased.get(name) ?? 0));
-  }
-
-  /** Whether a delete within the set time is erased on every member that runs. */
-  #lacksRecentHistory(): boolean {
-    const isRecent = ({ timeMs }: Delete) => this.nowMs - timeMs < this.keptMs - 5_000;
-    return this.deletes.some((each) => each.revision < this.#erasedByAll && isRecent(each));
   }
 
   #mustHave({ revision, timeMs }: Delete, user: string): boolean {
@@ -336,8 +319,8 @@ class World {
     }
   }
 
-  #checkTimes(report: Report): void {
-    for (const { since, time } of report['deletions'] as Row[]) {
+  #checkTimes({ deletions }: ListReport): void {
+    for (const { from: since, time } of deletions) {
       seen.add(time === undefined ? 'no time' : 'time');
       if (time === undefined) continue;
       const { timeMs } = this.deletes.find(({ revision }) => revision === since)!;
@@ -349,12 +332,6 @@ class World {
 }
 
 t.setTimeout(280_000);
-
-t.test('--yes takes no routine delete for an accident within a long retention', async (t) => {
-  const world = new World(0);
-  await world.start();
-  t.match(await world.hideAccident(), { warnings: [/r3/, /shorter/], failure: /--since/ });
-});
 
 t.test('generated incidents', { timeout: 280_000 }, async (t) => {
   for (let seed = FIRST_SEED; seed < END_SEED; seed++) {
@@ -370,18 +347,11 @@ t.test('generated incidents', { timeout: 280_000 }, async (t) => {
       return;
     }
   }
-  const outcomes = ['revision', 'timeMs', 'ageMs', 'choice'].flatMap((form) => [
+  const outcomes = ['revision', 'timeMs', 'ageMs'].flatMap((form) => [
     `${form} succeeds`,
     `${form} fails`,
   ]);
-  const rare = [
-    'changed',
-    'leaseGone',
-    'short history',
-    'compacted, for a user',
-    'time',
-    'no time',
-  ];
+  const rare = ['changed', 'leaseGone', 'compacted, for a user', 'time', 'no time'];
   const expected = isLongRun ? [...outcomes, ...rare] : ['revision succeeds', 'time'];
   if (process.env['KEELSON_SEEDS'] !== undefined) return;
   t.same(

@@ -8,6 +8,11 @@ import type { UndeleteFlags } from './parts';
 import { parseSince } from './since-flag';
 import type * as Undelete from './undelete';
 
+const WITHOUT_SELECTION = `
+A named key gets its last value. For a prefix, a namespace or a CRD, select what
+to restore with --since, --deleted, --revision or --backup. Without one of them,
+the command lists the deletions and writes nothing, and --yes makes it fail.`;
+
 const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
 function span(text: string): Span {
@@ -23,11 +28,11 @@ export function registerUndelete(program: Command): void {
     'restore the keys deleted since a duration ago (10m), a time (14:05) or a revision',
   )
     .argParser((text) => parseSince(text, new RealClock().wallMs()))
-    .conflicts(['deleted', 'revision', 'file']);
+    .conflicts(['deleted', 'revision']);
   const deleted = new Option('--deleted <n[-m]>', 'restore the keys that these revisions deleted');
   const command = program
     .command('undelete [key]')
-    .description('Restore deleted keys from history or a backup.')
+    .description('List deletions, or restore deleted keys from history or a backup.')
     .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
     .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
     .option('--crd <name>', 'a CustomResourceDefinition and its objects')
@@ -37,17 +42,22 @@ export function registerUndelete(program: Command): void {
     .option('--revision <n>', 'restore the keys that existed at this revision', revision)
     .option(
       '--backup <path>',
-      'restore from this backup of keelson or etcd, or search this directory',
+      'restore from this backup of keelson or etcd; with --since, also a directory of them',
     )
-    .option('--file <name>', 'with a directory as --backup: the keys that this file has last')
     .option('--skip-hash-check', "with --backup: accept etcd's database without a checksum")
     .option('--overwrite', 'also replace existing keys, unless they change after the plan')
     .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
     .option('--lease-named', "restore keys named after their lease, if they are not an election's")
-    .option('-y, --yes', 'apply the plan without asking; without a selection, only if that is sure')
-    .option('--show <n>', 'keys to list in each group', wholeNumber(0, 10_000_000), 10)
+    .option('-y, --yes', 'apply the plan without asking')
+    .option(
+      '--show <n>',
+      'keys to list in each group, or newest and largest deletions',
+      wholeNumber(0, 10_000_000),
+      10,
+    )
     .option('--timeout <time>', 'wait for a full or unavailable store (default: 10m)', intervalMs)
     .option('--json', 'print JSON, and never ask')
+    .addHelpText('after', WITHOUT_SELECTION)
     .action((key: string | undefined, flags: UndeleteFlags) =>
       (require('./undelete') as typeof Undelete).runUndelete(key, flags),
     );

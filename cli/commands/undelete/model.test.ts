@@ -7,11 +7,12 @@ import t from 'tap';
 import { CommandError } from '../../../base/failure';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
+import type { DeletionRow } from '../../../runtime/undelete/deletion-list';
 import type { Span } from '../../../runtime/undelete/past';
 import type { Revision } from '../../../store';
 import type { UndeleteFlags } from './parts';
 import type { Report } from './restore';
-import { APP, known, open, rangeOf } from './test-support';
+import { APP, open, rangeOf } from './test-support';
 
 type State = ReadonlyMap<string, string>;
 type Store = Awaited<ReturnType<typeof open>>;
@@ -25,7 +26,7 @@ interface Delete {
 const KEYS = ['a', 'b', 'c'].flatMap((group) => [0, 1, 2, 3, 4].map((i) => `/app/${group}/${i}`));
 const [FIRST_SEED = 0, END_SEED = isLongRun ? 150 : 6] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
-const STEPS = 50;
+const STEPS = 60;
 const seen = new Set<string>();
 
 class World {
@@ -39,8 +40,6 @@ class World {
   constructor(s: Store, random: SeededRandom) {
     this.s = s;
     this.random = random;
-    s.parts.largeDeletes = () =>
-      Promise.resolve(this.sizes().map(([revision, keys]) => known('/app/*', keys, revision)));
   }
 
   get now(): State {
@@ -53,13 +52,6 @@ class World {
 
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)]!;
-  }
-
-  /** Each revision that deleted several keys, with their number. */
-  sizes(): [number, number][] {
-    const sizes = new Map<number, number>();
-    for (const { revision } of this.deletes) sizes.set(revision, (sizes.get(revision) ?? 0) + 1);
-    return [...sizes].filter(([, keys]) => keys > 1);
   }
 
   /** Reads the new revisions' states by plain lists, which undelete's search does not use. */
@@ -120,8 +112,6 @@ class World {
     const absent = kept.filter(({ key }) => !this.now.has(key));
     const at = absent[this.below(absent.length)]?.revision ?? from;
     const wishes = [
-      {},
-      {},
       { deleted: { from, to } },
       { deleted: { from: at, to: at } },
       { revision: to },
@@ -142,7 +132,9 @@ class World {
     const deletes = [...this.deletes];
     let asked = before;
     const answer = async () => {
-      if (this.below(2) === 0) await this.put().then(() => this.change());
+      // The plan is likely to have a key that is absent.
+      const key = this.pick(KEYS.filter((each) => !before.has(each)));
+      if (this.below(2) === 0) await this.put(key).then(() => this.change());
       asked = this.now;
     };
     const report = await this.s.run(flags, answer).catch((error: unknown) => {
@@ -153,16 +145,15 @@ class World {
     if (report === undefined) return undefined;
     for (const name of [...Object.keys(report.plan), ...Object.keys(report.result ?? {})])
       seen.add(name);
-    const wish = (flags.deleted ?? flags.revision) === undefined ? 'chosen' : 'named';
-    seen.add(`${report.failure?.split(' ')[0] ?? 'success'} ${wish}`);
-    const span = report['deleted'] as Span | undefined;
-    this.#checkWrites(flags, before, asked, span);
-    if (report.failure === undefined) this.#checkSuccess(flags, report, before, deletes);
+    seen.add(report.failure === undefined ? 'success' : 'failure');
+    this.#checkWrites(flags, before, asked);
+    if (report.failure === undefined) this.#checkSuccess(flags, before, deletes);
     if (report.result !== undefined && asked === before) this.#checkMissing(flags, report);
     return report;
   }
 
-  #checkWrites(flags: Flags, before: State, asked: State, span: Span | undefined): void {
+  #checkWrites(flags: Flags, before: State, asked: State): void {
+    const span = flags.deleted;
     for (const key of asked.keys()) assert.ok(this.now.has(key), `${key} was not deleted`);
     for (const [key, value] of this.now) {
       if (asked.get(key) === value) continue;
@@ -176,24 +167,13 @@ class World {
     }
   }
 
-  #checkSuccess(flags: Flags, report: Report, before: State, deletes: readonly Delete[]): void {
-    const span = report['deleted'] as Span | undefined;
+  #checkSuccess(flags: Flags, before: State, deletes: readonly Delete[]): void {
+    const span = flags.deleted;
     const wanted = span === undefined ? this.states[flags.revision!]! : lastIn(deletes, span);
     for (const [key, value] of wanted) {
       assert.ok(this.now.has(key), `${key} is back`);
       if (before.has(key)) continue;
       assert.equal(this.now.get(key), value, `${key} has the value that was asked for`);
-    }
-    if (span === undefined || flags.deleted !== undefined || flags.yes !== true) return;
-    const size = deletes.filter(
-      ({ revision }) => span.from <= revision && revision <= span.to,
-    ).length;
-    for (const { revision, key } of deletes) {
-      assert.ok(revision <= span.to, `${key} was not deleted later`);
-    }
-    for (const [revision, keys] of this.sizes()) {
-      assert.ok(revision <= span.to, 'no later deletion has several keys');
-      assert.ok(revision >= this.oldest || keys <= size, 'no compacted deletion is larger');
     }
   }
 
@@ -203,12 +183,42 @@ class World {
     assert.equal(report.missing.count, [...all].filter((key) => !this.now.has(key)).length);
   }
 
-  /** Does as the list of missing keys says, which must bring back every key that is kept. */
+  /** The rows of a list, which must write nothing. */
+  async #rows(flags: Flags): Promise<readonly DeletionRow[]> {
+    const hasDeletes = this.deletes.some(({ revision }) => revision >= this.oldest);
+    if (!hasDeletes) return [];
+    const { deletions } = await this.s.list({ ...flags, yes: true });
+    assert.equal(await this.s.kv.currentRevision(), this.states.length - 1, 'it wrote nothing');
+    return deletions;
+  }
+
+  /** Passes the `--since` of a listed deletion, which must do what its row says. */
+  async followRow(): Promise<void> {
+    const flags = { ...APP, show: 3, withoutLease: this.below(2) === 0 };
+    const rows = await this.#rows(flags);
+    if (rows.length === 0) return;
+    const row = this.pick(rows);
+    assert.ok('since' in row);
+    const before = this.now;
+    const deleted = lastIn(this.deletes, { from: row.since, to: Infinity });
+    const absent = [...deleted.keys()].filter((key) => !before.has(key));
+    const own = this.deletes.filter(({ revision }) => row.from <= revision && revision <= row.to);
+    assert.equal(row.keys, own.length);
+    assert.equal(row.restores + row.skips, absent.length);
+    const { failure } = await this.s.run({ ...flags, since: { revision: row.since } });
+    await this.record();
+    const written = [...this.now].filter(([key]) => !before.has(key));
+    assert.equal(written.length, row.restores);
+    for (const [key, value] of written) assert.equal(value, deleted.get(key));
+    assert.equal(failure !== undefined, row.skips > 0);
+    if (row.restores > 0) seen.add('row restores');
+    if (row.skips > 0) seen.add('row skips');
+  }
+
+  /** Passes each listed `--deleted`, which must bring back every key that is kept. */
   async restoreAll(): Promise<void> {
     const flags = { ...APP, withoutLease: true };
-    const report = await this.s.run(flags, null).catch(() => undefined);
-    const chosen = report?.['deleted'] as Span | undefined;
-    for (const { from, to } of chosen ? [chosen, ...report!.missing.deletions] : []) {
+    for (const { from, to } of await this.#rows(flags)) {
       await this.restore({ ...flags, deleted: { from, to }, yes: true });
     }
     for (const { key, revision } of this.deletes) {
@@ -232,9 +242,10 @@ t.test('generated histories', { timeout: 280_000 }, async (t) => {
     const world = new World(s, new SeededRandom(`undelete ${seed}`));
     const run = async () => {
       for (let step = 0; step < STEPS; step++) {
-        const dice = world.below(16);
+        const dice = world.below(18);
         if (dice === 0) await world.compact();
-        else if (dice < 6) await world.restore(world.flags());
+        else if (dice < 3) await world.followRow();
+        else if (dice < 8) await world.restore(world.flags());
         else await world.change();
       }
       await world.restoreAll();
@@ -252,10 +263,10 @@ t.test('generated histories', { timeout: 280_000 }, async (t) => {
     'changed',
     'overwrite',
     'older',
-    'success chosen',
-    'success named',
-    'Several chosen',
-    'The chosen',
+    'success',
+    'failure',
+    'row restores',
+    'row skips',
   ];
   if (process.env['KEELSON_SEEDS'] === undefined)
     t.same(

@@ -42,8 +42,9 @@ export class Outcome {
     const id = this.#add(this.plan, verdict, key, isLoss);
     const crd = crdWithoutObjects(this.#scope, key);
     if (crd !== undefined && verdict !== 'updated') this.crds.add(crd);
+    const isWanted = isLoss || verdict === 'leaseGone';
     if (['create', 'overwrite', 'same', 'exists', 'updated'].includes(verdict)) this.back.add(id);
-    else if (isLoss && !this.back.has(id) && !this.#existed(id)) this.absent.add(id);
+    else if (isWanted && !this.back.has(id) && !this.#existed(id)) this.absent.add(id);
   }
 
   applied(result: Result, key: Uint8Array): void {
@@ -51,7 +52,10 @@ export class Outcome {
     if (result === 'changed' && !isReplaced && !this.lost.has(bytesId(key))) {
       this.changed.push(this.#idOf(key));
     }
-    const id = this.#add(this.result, result, key, result !== 'restored' && !isReplaced);
+    // An Event that has expired meanwhile would be gone without the accident too.
+    const hasExpired = result === 'leaseGone' && isEvent(this.#scope, key);
+    const isLoss = result !== 'restored' && !isReplaced && !hasExpired;
+    const id = this.#add(this.result, result, key, isLoss);
     if (result === 'overtaken') this.overtaken.push(id);
     const isRefused = ['leaseGone', 'tooLarge', 'forbidden'].includes(result);
     if (isRefused && !this.#existed(id)) this.#markAbsent(id);
@@ -90,8 +94,7 @@ export class Outcome {
     const id = this.#idOf(key);
     const group = (groups[name] ??= { count: 0, keys: [] });
     if (group.count++ < this.#keysMax) group.keys.push(id);
-    // An Event that has expired meanwhile would be gone without the accident too.
-    if (isLoss && !(name === 'leaseGone' && isEvent(this.#scope, key))) this.lost.add(id);
+    if (isLoss) this.lost.add(id);
     return id;
   }
 }

@@ -19,7 +19,6 @@ export interface UndeleteFlags extends StoreOptions {
   readonly deleted?: Span;
   readonly revision?: number;
   readonly backup?: string;
-  readonly file?: string;
   readonly skipHashCheck?: boolean;
   readonly overwrite?: boolean;
   readonly withoutLease?: boolean;
@@ -36,8 +35,8 @@ export interface Parts extends Omit<Retained, 'kv' | 'close'> {
   readonly pastKv: PastKv;
   /** When the user entered the command, in milliseconds since 1970. */
   readonly enteredMs: number;
-  /** Resolves with undefined if no member gives its list. */
-  readonly largeDeletes: () => Promise<readonly KnownDelete[] | undefined>;
+  /** Empty if no member gives its list. */
+  readonly largeDeletes: () => Promise<readonly KnownDelete[]>;
   readonly openBackup: OpenBackup;
   readonly clock: Clock;
   readonly tuning?: StoreTuning | undefined;

@@ -1,9 +1,9 @@
 /** `keelson undelete` beside other clients that write or delete keys, or reuse a lease's ID. */
 import t from 'tap';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { APP, object, open } from './test-support';
+import { APP, EVER, object, open } from './test-support';
 
-const YES = { ...APP, yes: true };
+const YES = { ...APP, ...EVER, yes: true };
 
 t.test('a key that is written and deleted between two batches gets no older value', async (t) => {
   const s = await open(t);
@@ -30,7 +30,7 @@ t.test('one that is written and deleted while its batch is on the way is reporte
   const { result, failure } = await s.run(YES);
   t.same([result?.restored?.keys, result?.overtaken?.keys], [['/app/0'], ['/app/1']]);
   t.match(failure, `--deleted ${at} --overwrite`);
-  t.notOk((await s.run({ ...YES, deleted: { from: at, to: at }, overwrite: true })).failure);
+  t.notOk((await s.run({ ...APP, deleted: { from: at, to: at }, overwrite: true })).failure);
   t.equal(await s.read('/app/1'), 'new');
 });
 
@@ -46,7 +46,9 @@ t.test('a key does not attach to a later lease with the same ID', async (t) => {
     };
     await reuse('before the plan');
     s.onTxn((send) => reuse('in flight').then(send));
-    const { plan, result, failure } = await s.run(APP, () => reuse('at the question'));
+    const { plan, result, failure } = await s.run({ ...APP, ...EVER }, () =>
+      reuse('at the question'),
+    );
     t.match(failure, '1 key did not return', moment);
     if (moment === 'in flight') {
       t.same(result?.leaseReplaced?.keys, ['/app/a']);

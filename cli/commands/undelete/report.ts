@@ -11,9 +11,6 @@ export type Group = Verdict | Result | 'deletedAgain';
 /** The size and the first keys of each group. Here, a key is an id with a character per byte. */
 export type Groups = Partial<Record<Group, { count: number; readonly keys: string[] }>>;
 
-/** A row to choose from: a deletion, or a backup's last keys. */
-export type Row = Pick<Listed, 'flags' | 'since' | 'keys' | 'time' | 'sender' | 'sample'>;
-
 /** What may not be counted as missing, because it happened before the store's oldest revision. */
 export interface Beyond {
   readonly oldestRevision: number;
@@ -63,23 +60,28 @@ export function groupLines(groups: Groups): string[] {
   });
 }
 
-/** Marks the row whose flags are `chosen`. */
-export function rowLines(rows: readonly Row[], chosen?: string): string[] {
-  const cells = rows.map(({ flags, since, keys, time, sender, sample }) => [
-    since === undefined ? flags : `--since ${since}  ${flags}`,
-    `${keyCount(keys)}${flags === chosen ? '  <- chosen' : ''}`,
-    time?.replace(/\.\d+Z$/, 'Z') ?? 'time unknown',
-    sender === undefined ? '' : `by ${sender}`,
-    [...sample.map((id) => showBytes(bytesOf(id))), ...(keys > sample.length ? ['...'] : [])].join(
-      ' ',
-    ),
+function rowLines(rows: readonly Listed[]): string[] {
+  if (rows.length === 0) return [];
+  const cells = rows.map((row) => [
+    row.flags,
+    keyCount(row.keys),
+    timeText(row),
+    row.sender === undefined ? '' : `by ${row.sender}`,
+    sampleText(row),
   ]);
-  return rows.length === 0
-    ? []
-    : renderTable(cells)
-        .trimEnd()
-        .split('\n')
-        .map((it) => `  ${it}`);
+  const lines = renderTable(cells).trimEnd().split('\n');
+  return lines.map((line) => `  ${line}`);
+}
+
+/** A row's time, in whole seconds. */
+export function timeText({ time }: Listed): string {
+  return time?.replace(/\.\d+Z$/, 'Z') ?? 'time unknown';
+}
+
+/** A row's first keys. */
+export function sampleText({ sample, keys }: Listed): string {
+  const shown = sample.map((id) => showBytes(bytesOf(id))).join(' ');
+  return keys > sample.length ? `${shown} ...` : shown;
 }
 
 export function missingLines(title: string, missing: Missing, beyond: Beyond): string[] {
@@ -108,7 +110,7 @@ export function plainGroups(groups: Groups): Groups {
 }
 
 /** The rows for JSON, with their keys as text. */
-export function plainRows<T extends Row>(rows: readonly T[]): T[] {
+export function plainRows<T extends Listed>(rows: readonly T[]): T[] {
   return rows.map((row) => ({ ...row, sample: row.sample.map(plainId) }));
 }
 

@@ -2,7 +2,16 @@
 import t, { type Test } from 'tap';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { parseSince } from './since-flag';
-import { APP, NAMESPACE, object, open, openWithBackups, SHOP, terminating } from './test-support';
+import {
+  APP,
+  deletedBy,
+  NAMESPACE,
+  object,
+  open,
+  openWithBackups,
+  SHOP,
+  terminating,
+} from './test-support';
 
 const since = (revision: number) => ({ since: { revision }, yes: true });
 const CRD = '/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com';
@@ -31,7 +40,6 @@ t.test('a time becomes a revision, which the plan names for a repeat', async (t)
   const s = await open(t);
   await s.fill(2).then(() => s.remove('/app/0'));
   const at = await s.remove('/app/1');
-  await t.rejects(s.run({ ...APP, since: { ageMs: 5 } }), { message: /0.7.0 or older/ });
   const asked: unknown[] = [];
   s.parts.revisionBefore = (moment) => asked.push(moment) && at - 1;
   for (const given of [{ ageMs: 5 }, { timeMs: 7 }]) await s.run({ ...APP, since: given }, null);
@@ -52,7 +60,7 @@ t.test('it writes nothing unless the history reaches back that far', async (t) =
   await t.rejects(s.run({ ...APP, ...since(oldest + 1) }), { message: /future/ });
   t.equal(await s.count(), 0);
   t.notOk((await s.run({ ...APP, ...since(oldest) })).failure);
-  await t.rejects(s.run({ ...APP, ...since(oldest + 1) }), { message: /No matching key/ });
+  t.match((await s.run({ ...APP, ...since(oldest + 1) })).failure, 'No matching key');
 });
 
 t.test('it fails while the deletion goes on', async (t) => {
@@ -102,11 +110,8 @@ t.test('a CRD returns with its objects, and not in silence without them', async 
   };
   for (const hasSince of [true, false]) {
     const marked = await deleteCrd();
-    const { result, failure } = await s.run({
-      ...WIDGETS,
-      yes: true,
-      ...(hasSince && since(marked)),
-    });
+    const selection = hasSince ? since(marked) : deletedBy(marked, marked + 2);
+    const { result, failure } = await s.run({ ...WIDGETS, ...selection, yes: true });
     t.same([result?.restored?.keys, failure], [own, undefined]);
     t.equal(await s.read(CRD), object(CRD));
   }
@@ -161,7 +166,6 @@ t.test("a backup's time says where to start if the members no longer know", asyn
   await s.save('1');
   const at = await s.remove('/app/1');
   await s.compact();
-  s.parts.revisionBefore = () => 0;
   const fromTime = (timeMs: number) =>
     s.run({ ...APP, since: { timeMs }, backup: s.directory }, null);
   t.match(await fromTime(2), { since: at, plan: { create: { count: 1 } } });
@@ -230,7 +234,6 @@ t.test("a backup is checked against the deletes at the history's start", async (
 t.test("only the time of the store's own backup says where to start", async (t) => {
   const fromTime = async (saved: string, own: string) => {
     const s = await twoLives(t, saved, own);
-    s.parts.revisionBefore = () => 0;
     return s.run({ ...APP, since: { timeMs: 2 }, backup: s.backup, yes: true });
   };
   const lost = 'app/a=1 app/a compact app/b=1 app/b';

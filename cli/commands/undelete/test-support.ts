@@ -1,4 +1,5 @@
 /** Runs `keelson undelete` on a store in this process. */
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
@@ -17,13 +18,18 @@ import { isInRange } from '../../../store/key-range';
 import { openLocalStore } from '../../../store/replica';
 import type { StoredVersion } from '../../../store/version-size';
 import { textOf } from '../kv/kv-list';
+import type { ListReport } from './list';
 import type { Parts, UndeleteFlags } from './parts';
-import { undelete } from './restore';
+import type { Report } from './restore';
+import { undelete } from './run';
 import { scopeOf } from './undelete';
 
 const DEFAULTS = { dataDir: '', etcdPrefix: '/registry', show: 1000 };
 export const APP = { prefix: '/app/' };
 export const SHOP = { namespace: 'shop' };
+/** Selects every deletion of a history that is not compacted. */
+export const EVER = { since: { revision: 1 } };
+export const deletedBy = (from: number, to = from) => ({ deleted: { from, to } });
 export const NAMESPACE = '/registry/namespaces/shop';
 export const rangeOf = (prefix: string): KeyRange =>
   scopeOf(undefined, { ...DEFAULTS, prefix }).range;
@@ -94,12 +100,27 @@ export async function open(t: Pick<Test, 'teardown'>) {
   } = {
     pastKv: kv,
     absent: [],
-    start: { isShort: false },
-    revisionBefore: () => undefined,
+    eventsRevision: 1,
+    revisionBefore: () => 0,
     grantOf: async (leaseId) => (await local.kv.retained.leaseGrants([leaseId])).find(Boolean),
     timeOf: () => undefined,
     largeDeletes: () => Promise.resolve([]),
     openBackup: (path, use) => withBackupVersions(path, {}, use),
+  };
+  const command = (given: Partial<UndeleteFlags>, answer: (() => unknown) | null, key?: string) => {
+    const flags = { ...DEFAULTS, ...given };
+    const confirm = answer === null ? undefined : async () => (await answer()) !== false;
+    const parts = {
+      ...replaceable,
+      kv,
+      clusterId: '1',
+      enteredMs: 0,
+      clock: new HastyClock(),
+      say,
+      warn: say,
+      confirm,
+    };
+    return undelete(scopeOf(key, flags), flags, parts);
   };
   return {
     parts: replaceable,
@@ -121,22 +142,25 @@ export async function open(t: Pick<Test, 'teardown'>) {
     },
     delayWatches: () => delayWatches(kv),
     /** `answer` runs at the question, and confirms unless it returns false. Null: no terminal. */
-    run(given: Partial<UndeleteFlags>, answer: (() => unknown) | null = () => true, key?: string) {
-      const flags = { ...DEFAULTS, ...given };
-      const confirm = answer === null ? undefined : async () => (await answer()) !== false;
-      const parts = {
-        ...replaceable,
-        kv,
-        clusterId: '1',
-        enteredMs: 0,
-        clock: new HastyClock(),
-        say,
-        warn: say,
-        confirm,
-      };
-      return undelete(scopeOf(key, flags), flags, parts);
-    },
+    run: (
+      given: Partial<UndeleteFlags>,
+      answer: (() => unknown) | null = () => true,
+      key?: string,
+    ) => command(given, answer, key).then(asRestore),
+    /** Runs it without a selection, on a terminal where it must not ask. */
+    list: (given: Partial<UndeleteFlags>) =>
+      command(given, () => assert.fail('a list asks nothing')).then(asList),
   };
+}
+
+export function asRestore(report: Report | ListReport): Report {
+  assert.ok('plan' in report, 'the flags select something');
+  return report;
+}
+
+export function asList(report: Report | ListReport): ListReport {
+  assert.ok(!('plan' in report), 'the flags select nothing');
+  return report;
 }
 
 /** A row of a member's list of large deletes. */

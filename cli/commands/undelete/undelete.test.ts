@@ -1,43 +1,52 @@
-/** `keelson undelete` on a store in this process: its choice, plan, order and races. */
+/** `keelson undelete` on a store in this process: its plan, order and races. */
 import t from 'tap';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { STORE_LIMITS, storeError } from '../../../store';
-import { APP, NAMESPACE, object, open, SHOP, terminating } from './test-support';
+import { APP, deletedBy, EVER, NAMESPACE, object, open, SHOP, terminating } from './test-support';
 
-t.test('the default undoes the accident, and not the routine deletes around it', async (t) => {
+const ALL = { ...APP, ...EVER };
+const ALL_OF_SHOP = { ...SHOP, ...EVER };
+
+t.test('a plan shows no value, and is applied only once it is confirmed', async (t) => {
   const s = await open(t);
-  await s.fill(30);
-  await s.put('/app/\u001b[2J');
+  await s.put('/app/\u001b[2J').then(() => s.fill(30));
   await s.remove('/app/7');
-  const accident = await s.remove('/app/');
+  const accident = { ...APP, ...deletedBy(await s.remove('/app/')) };
   await s.put('/app/job');
   const last = await s.remove('/app/job');
-  t.equal((await s.run(APP, () => false)).failure, 'Not confirmed.');
-  t.notOk((await s.run(APP, null)).failure, 'without a terminal, only the plan was asked for');
+  t.equal((await s.run(accident, () => false)).failure, 'Not confirmed.');
+  t.notOk((await s.run(accident, null)).failure, 'without a terminal, only the plan was asked for');
   t.equal(await s.kv.currentRevision(), last, 'a declined plan changes nothing');
-  t.match(s.lines.at(-1), 'add the flags of what you mean');
-  t.match(s.lines.join('\n'), /1 key .*\n.* 30 keys {2}<- chosen .*\n.* 1 key [^]*app\/\\x1b/);
-  const report = await s.run(APP);
-  t.match(report['deleted'], { to: accident });
+  t.match(s.lines.at(-1), 'add: --yes');
+  t.match(s.lines.join('\n'), /To create: 30 keys\n {2}\/app\/\\x1b/);
+  const report = await s.run(accident);
   t.same([await s.count(), await s.read('/app/7'), await s.read('/app/8')], [30, '-', 'secret']);
   t.match(await s.get('/app/8'), { createRevision: last + 1, version: 1 });
-  t.same(report['warnings'], [`A later deletion exists (--since ${last}).`]);
+  t.match(report.missing, { count: 2 });
   t.notMatch(JSON.stringify([report, s.lines]), 'secret');
-  await s.run({}, undefined, '/app/7');
-  t.equal(await s.count(), 31);
 });
 
-t.test('a loop of deletes is one deletion, and --yes does not guess between two', async (t) => {
+t.test('a named key gets its last value, however often it was deleted', async (t) => {
+  const s = await open(t);
+  for (const value of ['v1', 'v2', 'v3']) {
+    await s.put('/app/config', value).then(() => s.remove('/app/config'));
+    if (value === 'v2') continue;
+    const { failure } = await s.run({ yes: true }, null, '/app/config');
+    t.same([failure, await s.read('/app/config')], [undefined, value]);
+  }
+  const at = await s.remove('/app/config');
+  await s.run({}, null, '/app/config');
+  t.match(s.lines.at(-1), `add: --deleted ${at} --yes`);
+  await t.rejects(s.run({}, null, '/app/never'), { message: /No deletion/ });
+});
+
+t.test('--deleted writes a key once, with its last value in these revisions', async (t) => {
   const s = await open(t);
   await s.fill(5);
-  const first = await s.remove('/app/0');
+  const first = await s.remove('/app/1');
   await s.put('/app/1', 'new');
-  for (const key of ['/app/1', '/app/2']) await s.remove(key).then(() => s.put('/other'));
-  t.match((await s.run({ ...APP, yes: true })).failure, 'Several deletions');
-  t.same((await s.run(APP)).result?.restored?.keys, ['/app/1', '/app/2']);
-  const deleted = { from: first, to: await s.remove('/app/') };
-  const { plan } = await s.run({ ...APP, deleted, yes: true });
-  t.same([Object.keys(plan), plan.create?.count], [['create'], 5], 'no key is written twice');
+  const { plan } = await s.run({ ...APP, ...deletedBy(first, await s.remove('/app/')), yes: true });
+  t.same([Object.keys(plan), plan.create?.count], [['create'], 5]);
   t.equal(await s.read('/app/1'), 'new');
 });
 
@@ -46,13 +55,13 @@ t.test('the confirmed plan outlasts a compaction, and loses every race', async (
   await s.fill(300);
   const revision = (await s.remove('/app/')) - 1;
   await s.put('/app/5', 'before the plan');
-  const { plan, result } = await s.run(APP, async () => {
+  const { plan, result } = await s.run(ALL, async () => {
     await s.remove('/app/5');
     await s.kv.compact(await s.put('/app/200', 'racer'));
   });
   t.same([plan.exists?.keys, result?.changed?.keys], [['/app/5'], ['/app/200']]);
   t.same([await s.count(), await s.read('/app/5'), await s.read('/app/200')], [299, '-', 'racer']);
-  for (const source of [{}, { revision }, { deleted: { from: revision, to: revision + 4 } }]) {
+  for (const source of [EVER, { revision }, { deleted: { from: revision, to: revision + 4 } }]) {
     await t.rejects(s.run({ ...APP, ...source }), { message: /compacted.*--backup/ });
   }
   await t.rejects(s.run({ ...APP, deleted: { from: 1, to: 9999 } }), { message: /future/ });
@@ -64,7 +73,7 @@ t.test('a concurrent write wins at every position of a batch', async (t) => {
     await s.fill(3);
     await s.remove('/app/');
     const key = `/app/${position}`;
-    const { result } = await s.run(APP, () => s.put(key, 'concurrent'));
+    const { result } = await s.run(ALL, () => s.put(key, 'concurrent'));
     t.same([await s.read(key), await s.count(), result?.changed?.keys], ['concurrent', 3, [key]]);
   }
 });
@@ -82,11 +91,11 @@ t.test('it waits for a full store, and a repeat finishes the same job', async (t
   const s = await open(t);
   await s.fill(400);
   const at = await s.remove('/app/');
-  await s.run(APP, null);
-  t.match(s.lines.at(-1), `add: --deleted ${at} --yes`);
+  await s.run({ ...APP, since: { revision: at } }, null);
+  t.match(s.lines.at(-1), `add: --since ${at} --yes`);
   const full = storeError('STORE_NO_SPACE', 'full');
   s.onTxn((send, call) => (call === 3 ? send() : Promise.reject(full)));
-  await t.rejects(s.run({ ...APP, timeout: 5000 }), full);
+  await t.rejects(s.run({ ...ALL, timeout: 5000 }), full);
   t.same(s.lines.slice(-2), ['Keeping the plan, and retrying: full', 'Restored: 128 keys']);
   await s.put('/app/job').then(() => s.remove('/app/job'));
   const lost = () => Promise.reject(storeError('STORE_CONNECTION_LOST', 'lost'));
@@ -104,7 +113,7 @@ t.test("the largest values, and a member's lower limits", async (t) => {
   await s.remove('/app/');
   const tooMany = storeError('STORE_TOO_MANY_OPERATIONS', 'too many');
   s.onTxn((send, _call, { success }) => (success.length > 4 ? Promise.reject(tooMany) : send()));
-  t.equal((await s.run(APP)).result?.restored?.count, 40);
+  t.equal((await s.run(ALL)).result?.restored?.count, 40);
   t.ok((await s.read('/app/10')) === large);
 });
 
@@ -114,13 +123,14 @@ t.test('leases are kept or reported, and expiries and locks are not undone', asy
   const leases = { kept: await grant(), gone: await grant(), late: await grant() };
   for (const [name, id] of Object.entries(leases)) await s.put(`/app/${name}`, 'v', id);
   await s.put(`/app/lock/${leases.kept}`, '', leases.kept);
-  await s.remove('/app/');
+  const accident = { ...APP, ...deletedBy(await s.remove('/app/')) };
   for (let i = 0; i < 50; i++) await s.put(`/app/session/${i}`, 'v', leases.gone);
   await s.kv.revokeLease(leases.gone);
-  const { plan, result } = await s.run(APP, () => s.kv.revokeLease(leases.late));
+  const { plan, result } = await s.run(accident, () => s.kv.revokeLease(leases.late));
   t.same([plan.leaseGone?.keys, result?.leaseGone?.keys], [['/app/gone'], ['/app/late']]);
+  t.same(plan.leased?.keys, ['/app/kept', '/app/late']);
   t.equal((await s.get('/app/kept'))?.leaseId, leases.kept);
-  await s.run({ ...APP, withoutLease: true });
+  await s.run({ ...accident, withoutLease: true });
   t.same([await s.count(), (await s.get('/app/gone'))?.leaseId], [3, NO_ID]);
 });
 
@@ -145,10 +155,12 @@ t.test('a namespace returns as it was before it terminated, owners first', async
   const marked = await s.put(NAMESPACE, terminating('n'));
   await s.put('/registry/pods/shop/p', terminating('p'));
   await s.put('/registry/secrets/shop/e', 'k8s:enc:aescbc:v1:one:terminating');
-  await t.rejects(s.run(SHOP), { message: /still terminating/ });
+  await t.rejects(s.run(ALL_OF_SHOP), { message: /still terminating/ });
   for (const path of foreign) await s.remove(`/registry/${path}`);
   for (const [key] of inOrder) await s.remove(key);
-  const { plan, result } = await s.run(SHOP, () => s.kv.compact(marked));
+  const { plan, result } = await s.run({ ...SHOP, since: { revision: marked } }, () =>
+    s.kv.compact(marked),
+  );
   const written = result?.restored?.keys.map((key) => key.split('/').at(-1));
   t.same(written, ['w', '30080', 's', 'p', 'cycle', 'e', 'of-secret', 'shop', 'of-shop']);
   const [owner, dependent] = await Promise.all(inOrder.slice(1, 3).map(([key]) => s.get(key)));
@@ -168,21 +180,7 @@ t.test('one object returns without its deletionTimestamp, if that can be seen', 
   await s.run({}, undefined, key);
   t.equal(await s.read(key), object('p'));
   await s.put(NAMESPACE, 'k8s:enc:kms:v2:one:').then(() => s.remove(NAMESPACE));
-  await t.rejects(s.run(SHOP), { message: /encrypted.*--revision/ });
-});
-
-t.test('a deletion whose start may be compacted gets a warning', async (t) => {
-  const s = await open(t);
-  await s.fill(4);
-  for (let i = 0; i < 4; i++) await s.remove(`/app/${i}`);
-  t.notOk((await s.run(APP, () => false))['warnings']);
-  await s.kv.compact(await s.kv.currentRevision());
-  t.match(await s.run(APP), {
-    warnings: [/compacted/],
-    result: { restored: { count: 1 } },
-    failure: /incomplete/,
-  });
-  t.match(s.lines.join('\n'), /Warning: This deletion[^]*Writing/);
+  await t.rejects(s.run(ALL_OF_SHOP), { message: /encrypted.*--revision/ });
 });
 
 t.test("a start within a namespace's termination gets a warning", async (t) => {
@@ -196,7 +194,7 @@ t.test("a start within a namespace's termination gets a warning", async (t) => {
   const to = await s.remove(NAMESPACE);
   const warningsOf = async (flags: object) =>
     String((await s.run({ ...SHOP, ...flags }, () => false))['warnings']);
-  t.equal(await warningsOf({}), 'undefined');
+  t.equal(await warningsOf(deletedBy(marked, to)), 'undefined');
   t.match(await warningsOf({ revision: from }), 'terminate earlier');
   t.match(await warningsOf({ deleted: { from, to } }), 'terminate earlier');
   await s.put(NAMESPACE, object('recreated'));
@@ -208,7 +206,7 @@ t.test("a namespace's plan outlasts the loss of the leader at the question", asy
   const s = await open(t);
   await s.put('/namespaces/shop', object('n'));
   await s.remove('/');
-  await s.run({ ...SHOP, etcdPrefix: '/' }, () => {
+  await s.run({ ...ALL_OF_SHOP, etcdPrefix: '/' }, () => {
     const failing = t.capture(s.kv, 'get', () => {
       failing.restore();
       return Promise.reject(storeError('RAFT_NO_LEADER', 'no leader'));
@@ -233,9 +231,9 @@ t.test(
       return watch;
     };
     failures.push(storeError('STORE_AUTH_REFUSED', 'refused'));
-    await t.rejects(s.run(APP), { code: 'STORE_AUTH_REFUSED' });
+    await t.rejects(s.run(ALL), { code: 'STORE_AUTH_REFUSED' });
     failures.push(storeError('STORE_TIMEOUT', 'late'));
-    await s.run(APP);
+    await s.run(ALL);
     t.equal(await s.count(), 3);
   },
 );
@@ -245,6 +243,6 @@ t.test('bad input', async (t) => {
   for (const flags of [{}, { ...APP, ...SHOP }, { namespace: '' }, { prefix: true as const }]) {
     t.throws(() => s.run(flags), { message: /Specify one of/ });
   }
-  await t.rejects(s.run(APP), { message: /No deletion/ });
-  await t.rejects(s.run({ ...APP, revision: 1 }), { message: /No matching key/ });
+  await t.rejects(s.list(APP), { message: /No deletion/ });
+  t.equal((await s.run({ ...APP, revision: 1 }, null)).failure, 'No matching key was found.');
 });

@@ -15,7 +15,7 @@ import { print, printJson } from '../../output/print';
 import { exitOnSignal } from '../exit-on-signal';
 import { withStoreClient } from '../store-client';
 import type { Parts, UndeleteFlags } from './parts';
-import { undelete } from './restore';
+import { undelete } from './run';
 
 export async function runUndelete(key: string | undefined, flags: UndeleteFlags): Promise<void> {
   const scope = scopeOf(key, flags);
@@ -65,7 +65,7 @@ async function largeDeletes(access: StoreAccess): ReturnType<Parts['largeDeletes
     if (error instanceof CommandError) return undefined;
     throw error;
   });
-  return load?.members.some(({ state }) => state === 'ok') ? load.deletes : undefined;
+  return load?.deletes ?? [];
 }
 
 async function ask(question: string): Promise<boolean> {

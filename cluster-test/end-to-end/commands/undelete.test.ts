@@ -41,14 +41,21 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
     const keys = Array.from({ length: 1000 }, (_, i) => `/app/${at + i}`);
     await Promise.all(keys.map((key) => store.put(key, key.padEnd(1000))));
   }
-  await store.delete(APP);
+  const { revision } = await store.delete(APP);
   await store.compact((await store.put('/later', '')).revision);
+  t.match(await keelson([...undelete, '--prefix=/app/']), {
+    exitCode: 1,
+    stdout: new RegExp(`--since ${revision} +${KEYS} keys`),
+    stderr: '--yes needs a selection',
+  });
+  t.equal((await store.count(APP)).count, 0);
 
+  const selection = ['--prefix=/app/', `--since=${revision}`];
   /** Resolves at the command's first write. Its heap is smaller than the full size's values. */
   const start = async () => {
     const watch = store.watch(APP, { noDeletes: true });
     await watch.requestProgress();
-    const args = ['--max-old-space-size=64', KEELSON, ...undelete, '--prefix=/app/'];
+    const args = ['--max-old-space-size=64', KEELSON, ...undelete, ...selection];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] });
     const exit = once(child, 'exit');
     for await (const batch of watch) if (batch.kind === 'events') break;
@@ -68,6 +75,7 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
   }
   t.equal(intact, KEYS, 'each key was written once');
 
+  const { revision: afterRestore } = await store.put('/later', '');
   for (const key of ['/own/a', '/read/a', '/hidden/a']) {
     await store.put(key, 'v').then(() => store.delete(key));
   }
@@ -83,7 +91,8 @@ t.test('three members of keelson etcd', { skip, timeout: 280_000 }, async (t) =>
   ]) {
     etcdctl(url, line);
   }
-  const asAnn = (prefix: string) => keelson([...undelete, '--user=ann:a', '--prefix', prefix]);
+  const asAnn = (prefix: string) =>
+    keelson([...undelete, '--user=ann:a', '--prefix', prefix, `--since=${afterRestore}`]);
   t.match(await asAnn('/own/'), { exitCode: 0, stdout: 'Restored: 1 key' });
   t.match(await asAnn('/read/'), { exitCode: 1, stderr: /permission denied/i });
   t.match(await asAnn('/'), { exitCode: 1, stdout: /^$/, stderr: /permission denied/i });
@@ -145,11 +154,15 @@ t.test("backups of etcd and keelson, into a library's open store", { skip }, asy
     mkdirSync(backups);
     copyFileSync(own, join(backups, 'older'));
     await store.put('/app/a', '9');
-    await store.delete(APP);
+    const since = `--since=${(await store.delete(APP)).revision}`;
     await keelson(['snapshot', 'save', own, `--data-dir=${directory}`]);
     writeFileSync(join(backups, 'newer'), gzipSync(readFileSync(own)));
     await store.compact((await store.put('other', '')).revision);
-    t.match(await undelete('--backup', backups, '--yes'), { exitCode: 0, stdout: /From .*newer/ });
+    t.match(await undelete('--backup', backups, '--yes'), { exitCode: 1, stderr: 'Pass --since' });
+    t.match(await undelete('--backup', backups, since, '--yes'), {
+      exitCode: 0,
+      stdout: /from .*newer/,
+    });
     t.equal(await state(), '9,2,5', 'the history of the gzipped backup has the last values');
     writeFileSync(own, gzipSync(readFileSync(own)).subarray(0, -9));
     t.match(await undelete('--backup', own), { exitCode: 1, stderr: /Cannot unpack .*own/ });

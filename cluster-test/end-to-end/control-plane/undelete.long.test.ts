@@ -62,11 +62,11 @@ async function deleteAndRestore(t: Test, client: Kubectl, store: string): Promis
   await kubectl('wait namespace/shop --for=delete --timeout=55s');
   await kubectl('create namespace later');
   t.match((await keelson(['kv', 'compact', store])).stdout, 'compacted');
-  const plan = await keelson([...undelete, '--show=30']);
-  t.match(plan.stderr, '1 more missing', 'the retired Secret was deleted just before');
-  const flags = /(--deleted \S+).*<- chosen/.exec(plan.stdout)?.[1]?.split(' ') ?? [];
-  const applied = await keelson([...undelete, ...flags, '--yes']);
-  t.comment(plan.stdout, applied.stdout);
+  const listed = await keelson(undelete);
+  const [, since = '', keys] = /--since (\d+) +(\d+) keys/.exec(listed.stdout) ?? [];
+  const applied = await keelson([...undelete, '--since', since, '--yes']);
+  t.comment(listed.stdout, applied.stdout);
+  t.match(applied.stdout, `To create: ${keys} keys`, 'as the newest row says');
   t.match(applied, { exitCode: 0, stdout: 'Restored: ', stderr: 'node ports' }, applied.stderr);
 
   // Once the collector has removed a later object, it has had its turn at the restored ones.
