@@ -16,8 +16,6 @@ export const RAFT_LIMITS = {
   pendingReadsMax: 65_536,
   /** Command of one entry; the largest request of the store with its header is below it. */
   entryBytesMax: 12 * 1024 * 1024,
-  /** The limit on one entry's command in members of releases up to 0.5.0. */
-  oldEntryBytesMax: 2 * 1024 * 1024,
   /** One frame between peers (`maxPayload`). */
   frameBytesMax: 16 * 1024 * 1024,
   /** Messages of one frame. */

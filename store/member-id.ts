@@ -1,7 +1,7 @@
 /**
  * The IDs of members that are added through etcd's API. Every member starts as a learner (R58), and
  * the last digits of its ID record whether a voter was requested. The request thus reaches the new
- * member without a field in the log, which older releases would reject.
+ * member without a field in the log.
  */
 import { randomHexId } from '../base/encoding/hex-id';
 import type { Random } from '../base/ports/random';

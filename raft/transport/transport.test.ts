@@ -231,7 +231,7 @@ t.test(
     const marks = new Set<string>();
     const before = observeMarks((name) => marks.add(name));
     net.network.clog(A, B);
-    const data = new Uint8Array(RAFT_LIMITS.oldEntryBytesMax);
+    const data = new Uint8Array(2 * 1024 * 1024);
     const append = (n: number): Message => ({
       kind: 'appendEntries',
       from: A,

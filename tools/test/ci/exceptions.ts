@@ -50,7 +50,6 @@ export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
     'cluster-test/end-to-end/commands/backups.test.ts',
     'cluster-test/end-to-end/commands/envtest.test.ts',
     'cluster-test/end-to-end/commands/run.test.ts',
-    'cluster-test/upgrade/rolling.long.test.ts',
   ].map((path) => ({ path, says: LONG_RUN_ONLY, why: 'Each starts further servers.' })),
   {
     path: 'cluster-test/end-to-end/kubectl/helm.long.test.ts',

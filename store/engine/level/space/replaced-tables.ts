@@ -4,7 +4,7 @@
  *
  *   replaced/<number>.ldb   a hard link, from the table's merge until after LevelDB has deleted it
  *
- * A start removes the folder. LevelDB and earlier releases ignore it.
+ * A start removes the folder. LevelDB ignores it.
  */
 import { codeOf, fileName, type LevelFiles } from '../level-files';
 import type { LevelTable } from '../formats/manifest';

@@ -5,7 +5,7 @@
  *   unverified/starts         how many starts in a row have ended before all had passed
  *
  * A merge gives corrupt data valid checksums and deletes its inputs. Their links survive that, and
- * a crash too. LevelDB and earlier releases ignore the folder.
+ * a crash too. LevelDB ignores the folder.
  */
 import { join } from 'node:path';
 import { bytesId, utf8 } from '../../../../base/encoding/bytes';
