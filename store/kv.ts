@@ -179,7 +179,7 @@ export interface LeaseGrant {
 
 export interface OptimisticPutOptions {
   readonly leaseId?: string;
-  /** Ignored for a create, by etcd, and by replicas up to 0.3.0. */
+  /** Ignored for a create, and by etcd. */
   readonly quotaExemption?: QuotaExemption | undefined;
 }
 
@@ -325,11 +325,11 @@ export interface MemberStatus {
   readonly alarms: Alarms;
   /** When its state was last rebuilt, in milliseconds since 1970; 0 for never. */
   readonly rebuiltMs: number;
-  /** Absent for etcd, for releases up to 0.3.0, and during a rebuild. */
+  /** Absent for etcd, and during a rebuild. */
   readonly format?: MemberFormat;
   /** @internal Since when the member has every change; 0 for all. Absent where `founding` is. */
   readonly undeleteFromMs?: number;
-  /** @internal Absent for etcd, for releases up to 0.7.0, and during a rebuild. */
+  /** @internal Absent for etcd, and during a rebuild. */
   readonly founding?: MemberFounding;
   /** @internal Absent while authentication is off, and wherever `founding` is. */
   readonly authentication?: MemberAuthentication;

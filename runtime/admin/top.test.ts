@@ -89,20 +89,6 @@ t.test('a live table outlasts its only endpoint', async (t) => {
   t.same((await top()).members.map(({ state }) => state).sort(), ['ok', 'ok', 'unreachable']);
 });
 
-t.test('a member that has no load is shown as old, and leads to the others', async (t) => {
-  const { cluster, follower, access, run, top } = await started();
-  const { kv: store, health } = follower.replica!;
-  const ids = { clusterId: '00000000000000c1', memberId: follower.memberId };
-  const old = new KvServer({ store, health, ...ids, logger: nullLogger });
-  const network = cluster.network.of(cluster.simulator.process('old'));
-  await run(network.listen('old:1', (link) => old.accept(link)));
-  const { members } = await top({ ...access, endpoints: ['old:1'] });
-  t.same(
-    members.map(({ state }) => state),
-    cluster.members.map((each) => (each === follower ? 'old' : 'ok')),
-  );
-});
-
 t.test('another cluster at an advertised address does not get the password', async (t) => {
   const { cluster, leader, follower, access, top, run } = await started();
   const third = cluster.members.find((each) => each !== leader && each !== follower)!;

@@ -6,12 +6,11 @@ import type { Clock } from '../../base/ports/clock';
 import { isStoreError } from '../../store/errors';
 import { mergeLoad, type ClusterLoad, type MemberLoad } from '../../store/load/cluster-load';
 import type { LoadReport } from '../../store/load/load-monitor';
-import { clientAddressOf, type MemberAddress } from '../../store/membership';
-import { askMembers, Questions } from '../../store/wire';
+import type { MemberAddress } from '../../store/membership';
+import { Questions } from '../../store/wire';
 import type { StoreAccess } from '../client/store-access';
 
 const TIMEOUT_MS = 3_000;
-const TOO_OLD = 'its release of keelson does not report load';
 
 interface Response {
   /** Empty if nothing has responded. */
@@ -61,32 +60,28 @@ export async function clusterLoad(
 }
 
 async function ask({ network }: StoreAccess, clock: Clock, address: string): Promise<Response> {
-  const hello = { memberId: '', hasLoad: true };
   const questions = new Questions({
     network,
     clock,
     address,
     silenceMs: TIMEOUT_MS,
     subject: 'Reading the load',
-    objection: ({ memberId, hasLoad }) =>
-      Object.assign(hello, { memberId, hasLoad }).hasLoad ? undefined : TOO_OLD,
   });
   try {
     const { members, ...report } = await questions.ask({ kind: 'load' }, 'load');
-    return { ...hello, members, load: { ...report, name: '', address, state: 'ok' } };
+    return {
+      memberId: questions.memberId,
+      members,
+      load: { ...report, name: '', address, state: 'ok' },
+    };
   } catch (error) {
     if (!isStoreError(error)) throw error;
-    const list = hello.hasLoad
-      ? undefined
-      : await askMembers({ network, clock }, address, TIMEOUT_MS);
-    const members =
-      list?.members.map((each) => ({ ...each, address: clientAddressOf(each) })) ?? [];
-    const failed = error.code === 'STORE_AUTH_REFUSED' ? 'denied' : 'unreachable';
+    const state = error.code === 'STORE_AUTH_REFUSED' ? 'denied' : 'unreachable';
     const reason = error.message.replace(/^Reading the load .*? failed: /, '');
     return {
-      ...hello,
-      members,
-      load: { name: '', address, state: hello.hasLoad ? failed : 'old', reason },
+      memberId: questions.memberId,
+      members: [],
+      load: { name: '', address, state, reason },
     };
   } finally {
     questions.close('done');

@@ -20,10 +20,10 @@ export interface LoadRates {
   readonly lastRejection: string;
 }
 
-/** A member, with its total load if it has reported one. `old`: its release has no accounting. */
+/** A member, with its total load if it has reported one. */
 export type MemberLoad<Load = LoadRates> = { readonly name: string; readonly address: string } & (
   | ({ readonly state: 'ok' } & Load)
-  | { readonly state: 'unreachable' | 'old' | 'denied'; readonly reason: string }
+  | { readonly state: 'unreachable' | 'denied'; readonly reason: string }
 );
 
 /** All text is free of control characters. Rows are sorted, the heaviest or latest first. */

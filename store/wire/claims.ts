@@ -1,7 +1,6 @@
 /**
  * How a member tells the others of a claim. The log entry puts the keys under a compare that never
- * holds. So it checks the permission to write and makes no revision, and every release can replay
- * it, which a new command would prevent. Release 0.7.0 takes it for a claim on its first key.
+ * holds. So it checks the permission to write, and makes no revision.
  */
 import { bytesId, equalBytes, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -34,19 +33,17 @@ export function modesOf({ keys, readKeys = [] }: ClaimedKeys): KeyModes {
 /** Makes or renews a claim on some keys, or ends it. */
 export interface ClaimEntry extends ClaimedKeys {
   readonly isHeld: boolean;
-  /**
-   * The log index of the claim's first entry, which itself has 0. The lower rank goes first.
-   * Undefined if a client has written the entry, as in release 0.7.0.
-   */
-  readonly rank?: number | undefined;
+  /** The log index of the claim's first entry, which itself has 0. The lower rank goes first. */
+  readonly rank: number;
 }
 
 /** Encodes an entry, which has at least one key. */
 export function claimTxn({ keys, readKeys = [], isHeld, rank }: ClaimEntry): Txn {
   const range = { key: (keys[0] ?? readKeys[0]) as Uint8Array };
-  const compare: Compare[] = [{ range, target: 'version', operator: 'less', number: 0 }];
-  if (rank !== undefined)
-    compare.push({ range, target: 'version', operator: 'less', number: rank });
+  const compare: Compare[] = [
+    { range, target: 'version', operator: 'less', number: 0 },
+    { range, target: 'version', operator: 'less', number: rank },
+  ];
   const success = [
     ...keys.map((key) => putOf(key, isHeld ? HELD : RELEASED)),
     ...readKeys.map((key) => putOf(key, isHeld ? SHARED : RELEASED)),
@@ -69,6 +66,7 @@ export function claimOf({ compare: [, ranking], success }: Txn): ClaimEntry | un
   for (const each of success) {
     if (each.kind === 'put') (equalBytes(each.value, SHARED) ? readKeys : keys).push(each.key);
   }
-  const rank = ranking?.target === 'version' ? ranking.number : undefined;
+  // A stored entry of 0.7.0 has no rank. It counts as a claim's first, and lapses.
+  const rank = ranking?.target === 'version' ? ranking.number : 0;
   return { keys, readKeys, isHeld, rank };
 }

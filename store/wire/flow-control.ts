@@ -15,10 +15,7 @@ export const WIRE_LIMITS = {
   heldBytesMax: 256 * 1024 * 1024,
   /** The client rejects a larger request. The store's own limit is below. */
   requestBytesMax: 12 * 1024 * 1024,
-  /**
-   * A larger response is rejected, because clients up to 0.5.0 take frames of 16 MiB. A full page
-   * of a list and the largest value fit.
-   */
+  /** A larger response is rejected. A full page of a list and the largest value fit. */
   answerBytesMax: 15 * 1024 * 1024,
   /** Requests in progress per connection. Beyond it, reading from the link pauses. */
   requestsPerConnectionMax: 8192,

@@ -35,9 +35,8 @@ export type {
   WatchSink,
   WatchSource,
 } from './server/watch-source';
-export { claimTxn, HOLD_MS_MAX, LAPSE_MS, RENEWAL_MS } from './claims';
+export { HOLD_MS_MAX, LAPSE_MS } from './claims';
 export type { MemberTurn } from './client/client-connection';
-export type { ClaimRequest, TurnGrant } from './messages';
 export type { MemberTurns } from './server/member-turns';
 export { Turns } from './turns';
 export type { Gap, StateGate } from './server/state-gate';

@@ -1,6 +1,6 @@
 /** Requests about leases, on both ends of the wire. */
 import { assertNever } from '../../base/assert';
-import { compareBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
+import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../kv';
 import { listedBytes } from '../lease';
 import { STORE_LIMITS } from '../limits';
@@ -94,8 +94,7 @@ export class WireLeases implements LeaseClocks {
       const keysFrom = page.nextKey;
       page = await this.#ask({ ...body, keysFrom }, body.kind);
       if (page.lease.remainingSeconds < 0) return page.lease;
-      // After a failover, a member of 0.4.0 sends all keys.
-      keys = keys.concat(page.lease.keys.filter((key) => compareBytes(key, keysFrom) >= 0));
+      keys = keys.concat(page.lease.keys);
     }
     return { ...first.lease, keys };
   }

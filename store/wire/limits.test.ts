@@ -314,6 +314,7 @@ async function connected(store: Partial<ServedStore>) {
     onGone: nothing,
     onIdle: nothing,
     onMalformed: nothing,
+    onIncompatible: nothing,
     onAnswer: nothing,
   });
   await turn();

@@ -124,24 +124,19 @@ export type ClientBody =
       readonly atLeader: boolean;
     }
   | { readonly kind: 'leaseList'; readonly atLeader: boolean }
-  /** Only to a replica whose hello has `hasSessions`. */
   | { readonly kind: 'openSession' }
   /** Only as the first message, to a replica whose hello has `takesLogin`. */
   | ({ readonly kind: 'logIn' } & Login)
   /** Only to a replica whose hello has `hasTurns`. */
   | ({ readonly kind: 'takeTurn'; readonly givesWay?: boolean } & TurnKeys)
   | { readonly kind: 'endTurn' }
-  /** Only to a replica whose hello has `hasClaims`. It has the id of its turn. */
+  /** A claim has the id of its turn. */
   | ({ readonly kind: 'claim' } & ClaimRequest)
-  /** Only to a replica whose hello has `hasSizes`. */
   | ({ readonly kind: 'sizes' } & SizesRequest)
-  /** This call and the next two go only to a replica whose hello has `hasRetained`. */
   | { readonly kind: 'reach' }
   | ({ readonly kind: 'retainedList' } & RetainedListRequest)
   | ({ readonly kind: 'retainedEvents' } & RetainedEventsRequest)
-  /** Only to a replica whose reach has `nowMs`. */
   | { readonly kind: 'leaseGrants'; readonly leaseIds: readonly string[] }
-  /** Only to a replica whose hello has `hasLoad`. */
   | { readonly kind: 'load' }
   | { readonly kind: 'status' }
   | { readonly kind: 'ping' }
@@ -177,6 +172,8 @@ export type ClientBody =
 export interface ClientMessage extends WriteAttempt {
   readonly id: number;
   readonly body: ClientBody;
+  /** The client's release number, on its first message. */
+  readonly release?: number | undefined;
 }
 
 /** A serialized error, which the receiver rebuilds from its code and details. */
@@ -200,7 +197,9 @@ export type ServerBody =
       readonly clusterId: string;
       readonly memberId: string;
       readonly hasLeader: boolean;
-      /** Older releases send none of these. */
+      /** The replica's release number. */
+      readonly release?: number;
+      /** What it serves on this port. Clients of the last release check all of these. */
       readonly hasSessions?: boolean;
       readonly takesLogin?: boolean;
       readonly hasTurns?: boolean;

@@ -64,15 +64,26 @@ t.test('a turn with too many keys, or too large ones, is not granted', async (t)
 
 t.test('a turn that has ended does not wait for a claim', async (t) => {
   const { world, kv, client } = await setUp(t);
-  await world.run(client.txn(claimTxn({ keys: [key], isHeld: true })));
+  await world.run(client.txn(claimTxn({ keys: [key], isHeld: true, rank: 0 })));
   const request = { id: 'key', keys: modesOf({ keys: [key] }) };
   const released = new Promise<void>((resolve) => kv.turns.take(request, resolve)());
   await t.resolves(world.run(released, LAPSE_MS / 2));
 });
 
+t.test('a stored claim without a rank writes nothing, and lapses', async (t) => {
+  const { world, kv } = await setUp(t);
+  const before = kv.localRevision();
+  const txn = claimTxn({ keys: [key], isHeld: true, rank: 0 });
+  await world.run(kv.txn({ ...txn, compare: txn.compare.slice(0, 1) }));
+  t.ok(kv.turns.isContended(key));
+  await world.simulator.runFor(LAPSE_MS + 1);
+  t.notOk(kv.turns.isContended(key));
+  t.equal(kv.localRevision(), before);
+});
+
 t.test('a client waits for no turn at a member that has said goodbye', async (t) => {
   const { world, server, client } = await setUp(t);
-  await world.run(client.txn(claimTxn({ keys: [key], isHeld: true })));
+  await world.run(client.txn(claimTxn({ keys: [key], isHeld: true, rank: 0 })));
   const turn = client.takeTurn({ key, otherKeys: [] })!;
   void server.drain(Promise.resolve());
   t.equal(await world.run(turn.isGranted), false);

@@ -3,7 +3,6 @@ import type { FindingPage } from '../../../apiserver/control';
 import { CLIENT_KINDS } from '../../../apiserver/control/findings/finding';
 import {
   ControlClient,
-  ControlError,
   type CallOptions,
   type ControlTarget,
 } from '../../../runtime/client/control/client';
@@ -39,15 +38,9 @@ export async function fetchFindings(
 ): Promise<FindingPage> {
   const client = new ControlClient(target);
   try {
-    const read = (more: object): Promise<FindingPage> =>
-      client.call<FindingPage>('GET', 'findings', {
-        query: { acrossResets, finalizerMs: finalizerTimeout, ...more },
-        idleTimeoutMs,
-      });
-    return await read({ workloads: true, deleted }).catch((error: unknown) => {
-      // An older server rejects the parameter.
-      if (error instanceof ControlError && error.status === 400) return read({});
-      throw error;
+    return await client.call<FindingPage>('GET', 'findings', {
+      query: { acrossResets, finalizerMs: finalizerTimeout, workloads: true, deleted },
+      idleTimeoutMs,
     });
   } finally {
     client.close();

@@ -12,11 +12,9 @@ interface RuleList {
 export async function runRuleAdd(action: string, flags: ControlFlags): Promise<void> {
   const match = pick(flags, ['image', 'namespace', 'name', 'container', 'labels']);
   const body = { action, match, ...pick(flags, ['exitCode', 'ms', 'times', 'logs', 'message']) };
-  // An older server does not count the Pods.
-  type Added = PodRuleStatus & Partial<AddedPodRule>;
-  const rule = await connect(flags).call<Added>('POST', 'pod-rules', { body });
+  const rule = await connect(flags).call<AddedPodRule>('POST', 'pod-rules', { body });
   report(flags, rule, rule.id);
-  if (flags.output === 'json' || rule.matchedPods === undefined) return;
+  if (flags.output === 'json') return;
   // Scripts read the ID from standard output.
   const pods = rule.matchedPods === 0 ? 'no Pod' : plural(rule.matchedPods, 'Pod');
   process.stderr.write(`Rule ${rule.id} matches ${pods} now. It also applies to later ones.\n`);

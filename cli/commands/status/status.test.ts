@@ -93,7 +93,7 @@ t.test('members with the same format share a line (S60)', (t) => {
     { name: 'r1', format },
     { name: 'r2', format: { ...format, isHeld: false } },
     { name: 'r3', format },
-    { name: 'old', format: null },
+    { name: 'rebuilding', format: null },
   ];
   t.strictSame(formatLines(rows), [
     'Format of r1, r3: 2, held; opens with keelson 0.3.0 or newer',
@@ -126,7 +126,7 @@ t.test('members of different clusters or foundings are conflicts (S69)', (t) => 
   };
   const beside = (other: EndpointStatus) => foundingConflicts([member('a', ['a=1', 'b=1']), other]);
   t.strictSame(beside(member('b', ['b=1'])), []);
-  t.strictSame(beside(answer('b', 'b', [])), [], 'an older release');
+  t.strictSame(beside(answer('b', 'b', [])), [], 'a member that reports no founding');
   t.strictSame(beside(member('b', ['b=2'], { role: 'empty' })), [], 'a member that heals');
   t.strictSame(beside(member('b', ['b=2'], { revision: 9 })), [
     'a and b belong to different foundings of this cluster: a is at revision 1 with 2 keys, and ' +

@@ -33,11 +33,11 @@ export interface StatusRow {
   readonly alarms: Alarms;
   /** When its damaged state was last replaced by another member's; ISO 8601, null for never. */
   readonly rebuilt: string | null;
-  /** Null for etcd, for releases up to 0.3.0, and during a rebuild. */
+  /** Null for etcd, and during a rebuild. */
   readonly format: MemberFormat | null;
   /**
    * The time since which `keelson undelete` can read every change on it, in ISO 8601, or `all`.
-   * Null for etcd, for releases up to 0.7.0, and during a rebuild.
+   * Null for etcd, and during a rebuild.
    */
   readonly undeleteFrom: string | null;
   /** The scheduled backups of its `keelson up` or `keelson serve`; null without any. */

@@ -83,17 +83,17 @@ t.test('survives the death of its member, and needs no quorum', async (t) => {
   await t.rejects(du({ signal: AbortSignal.abort() }), { name: 'AbortError' });
 });
 
-t.test('passes over a member that lacks the call', async (t) => {
+t.test('passes over a member that rebuilds its state', async (t) => {
   const { cluster, kv, run, du } = await setUp(t, 1);
-  const status = { ...(await run(kv.status())), name: 'old', appliedIndex: 99 };
-  const process = cluster.simulator.process('old');
+  const status = { ...(await run(kv.status())), name: 'empty', appliedIndex: 99 };
+  const process = cluster.simulator.process('empty');
   await run(
     cluster.network
       .of(process)
-      .listen('old:1', (link) => serveStatusOnly(link, process.clock, status, () => false)),
+      .listen('empty:1', (link) => serveStatusOnly(link, process.clock, status, () => false)),
   );
-  await t.rejects(du({}, ['old:1']), /0\.6\.0 or older/);
-  t.equal((await du({}, ['old:1', 'r1:1'])).member?.name, 'r1');
+  await t.rejects(du({}, ['empty:1']), /is unavailable while it rebuilds/);
+  t.equal((await du({}, ['empty:1', 'r1:1'])).member?.name, 'r1');
 });
 
 t.test('no cursor leads out of the range, on which the permission is checked', async (t) => {

@@ -60,8 +60,6 @@ export async function storeUsage(
       address,
       silenceMs: PAGE_TIMEOUT_MS,
       subject: 'reading',
-      objection: ({ hasSizes }) =>
-        hasSizes ? undefined : 'it runs keelson 0.6.0 or older, is rebuilding, or is a peer port',
     });
     try {
       return await scanMember(questions, named, options);

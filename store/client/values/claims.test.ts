@@ -6,7 +6,8 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import { delay } from '../../../base/ports/clock';
 import type { Txn } from '../../kv';
 import { SimReplicas } from '../../test-support/sim-replicas';
-import { claimTxn, HOLD_MS_MAX, LAPSE_MS, type AbortableKvClient } from '../../wire';
+import { HOLD_MS_MAX, LAPSE_MS, type AbortableKvClient } from '../../wire';
+import { claimTxn } from '../../wire/claims';
 import type { StoreClient } from '../store-client';
 import { increment, startCluster } from './test-support';
 
@@ -21,18 +22,8 @@ async function claim(kv: AbortableKvClient, holdMs: number, keys = [KEY]) {
   await kv.get(KEY);
   const turn = kv.takeTurn({ key: KEY, otherKeys: [] })!;
   await turn.isGranted;
-  await turn.claim!({ keys, holdMs });
+  await turn.claim({ keys, holdMs });
   return turn;
-}
-
-/** Makes a client's member look like one of release 0.7.0. */
-function withoutClaims(kv: AbortableKvClient): void {
-  const takeTurn = kv.takeTurn.bind(kv);
-  kv.takeTurn = (keys) => {
-    const turn = takeTurn(keys);
-    return turn && { ...turn, claim: undefined };
-  };
-  kv.txnInTurn = (txn) => kv.txn(txn);
 }
 
 t.test('a slow transaction commits against fast updates on every member', async (t) => {
@@ -89,7 +80,7 @@ t.test('a turn or a claim needs the permission to write', async (t) => {
     leader.replica!.kv.changeAuth({ kind: 'roleGrantPermission', role: 'eve', permission }),
   );
   const { kv } = connect('eve');
-  await t.rejects(run(kv.txn(claimTxn({ keys: [key], isHeld: true }))), {
+  await t.rejects(run(kv.txn(claimTxn({ keys: [key], isHeld: true, rank: 0 }))), {
     code: 'STORE_AUTH_REFUSED',
   });
   t.equal(await run(kv.takeTurn({ key, otherKeys: [] })!.isGranted), false);
@@ -133,7 +124,7 @@ t.test('a claim lasts for its time without its client, and at most a minute', as
   await simulator.runFor(300);
   t.match(await run(kv.txnInTurn(CREATION, 0)), { succeeded: true });
   cluster.network.heal();
-  await run(turn.claim!({ keys: [KEY], holdMs: 10 * HOLD_MS_MAX }));
+  await run(turn.claim({ keys: [KEY], holdMs: 10 * HOLD_MS_MAX }));
   await simulator.runFor(HOLD_MS_MAX + 100);
   t.notOk((await run(kv.get(KEY))).isContended);
 });
@@ -209,18 +200,19 @@ t.test('a claim keeps its place through runs that it loses to an older one', asy
   const losing = increment(slow, async () => {
     await delay(slow.process.clock, 200);
     if (++runs > 5) return;
-    await older.claim!({ keys: [...own, KEY], holdMs: HOLD_MS_MAX });
+    await older.claim({ keys: [...own, KEY], holdMs: HOLD_MS_MAX });
     await other.put('/own/n', '0');
-    await older.claim!({ keys: own, holdMs: HOLD_MS_MAX });
+    await older.claim({ keys: own, holdMs: HOLD_MS_MAX });
   });
   await run(losing);
   t.strictSame([runs, turns.calls.length], [6, 1]);
 });
 
 t.test('a transaction that loses under its claim lets others pass after three runs', async (t) => {
-  const { run, connect } = await startCluster(t);
-  const slow = connect('eve');
-  const other = connect('eve');
+  const { follower, run, connect } = await startCluster(t);
+  // In one member's queue. From another member, the commit would race with the next claim.
+  const slow = connect('eve', [follower.address]);
+  const other = connect('eve', [follower.address]);
   let runs = 0;
   let passing: Promise<void> | undefined;
   let passedInRun = 0;
@@ -282,57 +274,35 @@ t.test('a run that adds a key to its claim still reads one state', async (t) => 
   ]);
 });
 
-for (const trouble of ['the leader dies', 'its member is of release 0.7.0'] as const) {
-  t.test(`a slow transaction over six busy keys commits if ${trouble}`, async (t) => {
-    const { cluster, leader, follower, run, connect } = await startCluster(t);
-    const slow = connect('eve', trouble === 'the leader dies' ? undefined : [follower.address]);
-    if (trouble !== 'the leader dies') withoutClaims(slow.kv);
-    const { clock } = slow.process;
-    const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
-    let updates = 0;
-    let isDone = false;
-    const write = async (store: StoreClient, key: string) => {
-      for (; !isDone; updates++) {
-        await store.values<number>('/own/').update(key, (n = 0) => n + 1);
-        await delay(clock, 200);
-      }
-    };
-    const fast = connect('eve');
-    const writing = keys.map((key) => write(fast, key));
-    const view = slow.values<number>('/own/');
-    let runs = 0;
-    const adding = slow.transaction(async (tx) => {
-      if (++runs > 5) throw new Error('It starves');
-      for (const key of keys) tx.set(view, key, ((await tx.get(view, key)) ?? 0) + 1);
-      if (runs === 2 && trouble === 'the leader dies') cluster.kill(leader);
-      await delay(clock, 1_500);
-    });
-    await run(Promise.all([adding.finally(() => (isDone = true)), ...writing]));
-    const counts = await run(view.getMany(keys));
-    t.equal(
-      counts.reduce((sum = 0, n = 0) => sum + n),
-      updates + keys.length,
-    );
+t.test('a slow transaction over six busy keys commits if the leader dies', async (t) => {
+  const { cluster, leader, run, connect } = await startCluster(t);
+  const slow = connect('eve');
+  const { clock } = slow.process;
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+  let updates = 0;
+  let isDone = false;
+  const write = async (store: StoreClient, key: string) => {
+    for (; !isDone; updates++) {
+      await store.values<number>('/own/').update(key, (n = 0) => n + 1);
+      await delay(clock, 200);
+    }
+  };
+  const fast = connect('eve');
+  const writing = keys.map((key) => write(fast, key));
+  const view = slow.values<number>('/own/');
+  let runs = 0;
+  const adding = slow.transaction(async (tx) => {
+    if (++runs > 5) throw new Error('It starves');
+    for (const key of keys) tx.set(view, key, ((await tx.get(view, key)) ?? 0) + 1);
+    if (runs === 2) cluster.kill(leader);
+    await delay(clock, 1_500);
   });
-}
-
-t.test('a closed client stops renewing the claim that it writes itself', async (t) => {
-  const { simulator, run, connect } = await startCluster(t);
-  const holder = connect('eve');
-  withoutClaims(holder.kv);
-  const other = connect('eve');
-  const stuck = deferred();
-  let attempts = 0;
-  void increment(holder, async () => {
-    if (++attempts === 1) return delay(other.process.clock, 1_000).then(() => increment(other));
-    stuck.resolve();
-    return deferred().promise;
-  });
-  await run(stuck.promise);
-  holder.close();
-  const claims = t.capture(holder.kv, 'txn', holder.kv.txn.bind(holder.kv));
-  await simulator.runFor(1_000);
-  t.equal(claims.calls.length, 1);
+  await run(Promise.all([adding.finally(() => (isDone = true)), ...writing]));
+  const counts = await run(view.getMany(keys));
+  t.equal(
+    counts.reduce((sum = 0, n = 0) => sum + n),
+    updates + keys.length,
+  );
 });
 
 t.test('a claim counts as overtaken for as long as an older one reads its key', async (t) => {
@@ -342,7 +312,7 @@ t.test('a claim counts as overtaken for as long as an older one reads its key', 
   const request = { keys: [], readKeys: [KEY], holdMs: HOLD_MS_MAX };
   const younger = await run(claim(kv, HOLD_MS_MAX, [utf8('/own/b')]));
   const wasOvertaken = async (turn = younger) =>
-    (await run(turn.claim!(request))).wasOvertaken === true;
+    (await run(turn.claim(request))).wasOvertaken === true;
   const seen = [await wasOvertaken(), await wasOvertaken(older), await wasOvertaken()];
   older.end();
   await run(delay(connect('eve').process.clock, 100));

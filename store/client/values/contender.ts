@@ -17,7 +17,6 @@ import {
   type MemberTurn,
   type Turns,
 } from '../../wire';
-import { WrittenClaim } from './written-claim';
 
 const BACKOFF_MS = { first: 1, max: 100 };
 /** A turn in the client ends after this time, since its function may wait for one behind it. */
@@ -46,7 +45,7 @@ export interface Loss {
 /** A turn that was granted. */
 interface Turn {
   readonly id: number;
-  readonly claim: NonNullable<MemberTurn['claim']>;
+  readonly claim: MemberTurn['claim'];
   /** The keys of its claim, once it has one. */
   paths?: Set<string> | undefined;
   /** The claimed keys that the lost run has written. */
@@ -135,17 +134,11 @@ export class Contender {
     if (!isGranted) return;
     this.#turn = {
       id: turn.id,
-      claim: turn.claim ?? this.#writtenClaim(),
+      claim: turn.claim,
       changed: Promise.resolve(),
       runsLeft: RUNS_PER_CLAIM,
       wasOvertaken: false,
     };
-  }
-
-  #writtenClaim(): Turn['claim'] {
-    const claim = new WrittenClaim(this.#host.kv, this.#host.clock);
-    this.#ends.push(() => claim.end());
-    return (request) => claim.change(request);
   }
 
   /** Claims the keys of the lost run. Resolves with whether the next run may use the claim. */

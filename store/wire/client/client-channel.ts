@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
-import type { StoreError } from '../../errors';
+import { storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { Session } from '../../write-id';
@@ -96,6 +96,7 @@ export class ClientChannel {
       timeoutMs,
       sessions: new WriteSessions({
         clock,
+        onRejected: (error) => this.requests.rejectWaiting(error, (each) => each.needsSession),
         open: () => this.#openSession(),
         onOpened: () => this.requests.sendWaiting(),
       }),
@@ -136,6 +137,11 @@ export class ClientChannel {
           this.requests.lost(connection, reason);
         },
         onAbandoned: (connection) => this.requests.reclaim(connection),
+        onIncompatible: (reason) => {
+          const error = storeError('STORE_INVALID', `Cannot use the store at ${reason}`);
+          this.requests.rejectWaiting(error);
+          this.watches.fail(error);
+        },
         onPing: () => this.#stalls.start(),
         isWaiting: () => this.requests.isWaiting || this.watches.size > 0,
         isUsing: (connection) => this.requests.isUsing(connection),

@@ -1,4 +1,4 @@
-/** One link from a client to a replica. It is usable once the replica has sent its hello. */
+/** One link from a client to a replica. It is usable once the replica's release is known. */
 import {
   describeClose,
   type CloseReason,
@@ -6,6 +6,7 @@ import {
   type LinkHandler,
   type Network,
 } from '../../../base/ports/network';
+import { RELEASE_NUMBER } from '../../../base/releases';
 import type { WriteAttempt } from '../../write-id';
 import { writeClientMessage } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
@@ -15,10 +16,12 @@ import {
   type ClaimRequest,
   type ClientBody,
   type LeaderView,
+  type ServerBody,
   type ServerMessage,
   type TurnGrant,
   type TurnKeys,
 } from '../messages';
+import { PROBE_FAILED, RELEASE_PROBE, whyReplicaIsIncompatible } from '../releases';
 import { readServerFrame } from '../codec/server-codec';
 import { whyForeign, type Hello } from './foreign-replica';
 import { ListParts } from './list-parts';
@@ -45,12 +48,14 @@ export interface MemberTurn {
   readonly id: number;
   /** Resolves when the caller may proceed, with false if it has to do so without a turn. */
   readonly isGranted: Promise<boolean>;
-  /** Makes or changes its claim, one call at a time. Undefined at a member of release 0.7.0. */
-  readonly claim: ((request: ClaimRequest) => Promise<TurnGrant>) | undefined;
+  /** Makes or changes its claim, one call at a time. */
+  readonly claim: (request: ClaimRequest) => Promise<TurnGrant>;
   readonly end: () => void;
 }
 
 const NOT_GRANTED: TurnGrant = { isGranted: false };
+/** The close code after a malformed frame. */
+const PROTOCOL_ERROR = 1002;
 
 /** A connection from dialling to its end. */
 export class ClientConnection implements LinkHandler {
@@ -62,7 +67,9 @@ export class ClientConnection implements LinkHandler {
   /** Unlike requests, turns have no deadline, and do not move to another replica. */
   readonly #turns = new Map<number, (grant: TurnGrant) => void>();
   #hasSaidGoodbye = false;
-  #state: 'dialling' | 'ready' | 'gone' = 'dialling';
+  #state: 'dialling' | 'probing' | 'ready' | 'gone' = 'dialling';
+  #isIncompatible = false;
+  #hasNamedRelease = false;
   #hello: Hello | undefined;
   #hasLeader = false;
   #leaderView: LeaderView | undefined;
@@ -104,24 +111,12 @@ export class ClientConnection implements LinkHandler {
     return this.#hello?.memberId ?? '';
   }
 
-  /** Whether the replica understands write ids. The cluster may still have no sessions. */
-  get hasSessions(): boolean {
-    return this.#hello?.hasSessions === true;
+  /** Whether it has ended because the replica's release does not work with this one. */
+  get isIncompatible(): boolean {
+    return this.#isIncompatible;
   }
 
-  get hasLoad(): boolean {
-    return this.#hello?.hasLoad === true;
-  }
-
-  get hasRetained(): boolean {
-    return this.#hello?.hasRetained === true;
-  }
-
-  get hasSizes(): boolean {
-    return this.#hello?.hasSizes === true;
-  }
-
-  /** Undefined for an older release, like `leaderView`. */
+  /** Undefined for a store without elections, like `leaderView`. */
   get electionTimeoutMs(): number | undefined {
     return this.#hello?.electionTimeoutMs;
   }
@@ -158,11 +153,13 @@ export class ClientConnection implements LinkHandler {
     const { writer } = this.#cork;
     const before = writer.length;
     const sentBody = body.kind === 'list' ? { ...body, acceptsParts: true } : body;
-    writeClientMessage(writer, id, sentBody, attempt);
+    const fields = this.#hasNamedRelease ? attempt : { ...attempt, release: RELEASE_NUMBER };
+    writeClientMessage(writer, id, sentBody, fields);
     if (writer.length - before > WIRE_LIMITS.requestBytesMax) {
       writer.rewind(before);
       return false;
     }
+    this.#hasNamedRelease = true;
     if (sent !== undefined) this.#inFrame.push(sent);
     this.#cork.touch();
     return true;
@@ -182,7 +179,7 @@ export class ClientConnection implements LinkHandler {
       if (this.#turns.delete(id) && this.isReady) this.write(id, { kind: 'endTurn' });
     };
     const isGranted = granting.then((grant) => grant.isGranted);
-    return { id, isGranted, claim: this.#hello.hasClaims === true ? claim : undefined, end };
+    return { id, isGranted, claim, end };
   }
 
   /** Schedules a flush, so that the owner's `beforeFlush` runs in this turn. */
@@ -218,7 +215,8 @@ export class ClientConnection implements LinkHandler {
   }
 
   onClose(reason: CloseReason): void {
-    this.#end(describeClose(reason));
+    this.#isIncompatible ||= this.#state === 'probing' && reason.code === PROTOCOL_ERROR;
+    this.#end(this.#isIncompatible ? PROBE_FAILED : describeClose(reason));
   }
 
   #receive(message: ServerMessage): void {
@@ -226,10 +224,10 @@ export class ClientConnection implements LinkHandler {
     if (this.#state === 'gone') return;
     const { body } = message;
     if (body.kind === 'hello') this.#greet(body);
+    else if (this.#state === 'probing') this.#awaitPong(body);
     else if (this.#state !== 'ready') this.close('the replica sent no handshake');
     else if (body.kind === 'health') {
-      this.#hasLeader = body.hasLeader;
-      this.#leaderView = body.leaderView;
+      this.#noteHealth(body);
       // In an outage, the waiting calls would time out one after another.
       if (!body.hasLeader) this.#giveUpTurns();
       this.#owner.onHealth(this);
@@ -270,10 +268,39 @@ export class ClientConnection implements LinkHandler {
       this.close(objection);
       return;
     }
-    this.#leaderView = hello.leaderView;
-    this.#hasLeader = hello.hasLeader;
+    this.#noteHealth(hello);
+    if (hello.release === undefined) this.#probe();
+    else this.#checkRelease(hello.release);
+  }
+
+  #checkRelease(release: number): void {
+    const reason = whyReplicaIsIncompatible(release);
+    this.#isIncompatible = reason !== undefined;
+    if (reason === undefined) this.#becomeReady();
+    else this.close(reason);
+  }
+
+  /** The pong shows that the frame was understood. The probe's own response may need a leader. */
+  #probe(): void {
+    this.#state = 'probing';
+    this.write(0, RELEASE_PROBE);
+    this.write(0, { kind: 'ping' });
+  }
+
+  #awaitPong(body: ServerBody): void {
+    if (body.kind === 'pong') this.#becomeReady();
+    else if (body.kind === 'health') this.#noteHealth(body);
+    else if (body.kind === 'goodbye') this.close('the replica is shutting down');
+  }
+
+  #becomeReady(): void {
     this.#state = 'ready';
     this.#owner.onReady(this);
+  }
+
+  #noteHealth({ hasLeader, leaderView }: { hasLeader: boolean; leaderView?: LeaderView }): void {
+    this.#hasLeader = hasLeader;
+    this.#leaderView = leaderView;
   }
 
   #afterFlush(isSent: boolean): void {

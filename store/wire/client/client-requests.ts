@@ -147,6 +147,15 @@ export class ClientRequests {
     for (const pending of waiting) this.#send(pending);
   }
 
+  /** Ends the requests that wait for a connection or a session, or the chosen ones among them. */
+  rejectWaiting(error: StoreError, isChosen = (_: PendingRequest): boolean => true): void {
+    for (const pending of [...this.#waiting].filter(isChosen)) {
+      this.#waiting.delete(pending);
+      pending.giveUp(error);
+      this.#served(pending);
+    }
+  }
+
   /** A watch has started: sends the writes that waited for it, and for no later one. */
   sendHeld(): void {
     for (const pending of this.#held) {
@@ -257,14 +266,9 @@ export class ClientRequests {
 
   #send(pending: PendingRequest): void {
     const connection = this.#host.current();
-    if (connection === undefined || !this.#prepare(pending, connection)) {
+    if (connection === undefined || !this.#prepare(pending)) {
       this.#waiting.add(pending);
       this.#host.want();
-      return;
-    }
-    if (pending.start.body.kind === 'openSession' && !connection.hasSessions) {
-      // It was meant for another replica. An older one would close the connection.
-      pending.resolve({ kind: 'session', session: undefined });
       return;
     }
     const id = this.#host.nextId();
@@ -279,14 +283,7 @@ export class ClientRequests {
   }
 
   /** Gives a write its id. False if it has to wait. */
-  #prepare(pending: PendingRequest, connection: ClientConnection): boolean {
-    if (pending.start.kind !== 'write') return true;
-    if (!connection.hasSessions) {
-      // An older replica would ignore the id, and apply a repeat again.
-      if (pending.isInDoubt) return false;
-      pending.release();
-      return true;
-    }
+  #prepare(pending: PendingRequest): boolean {
     if (!pending.needsSession) return true;
     const session = this.#host.sessions.take();
     if (session === 'unsupported') return true;

@@ -139,6 +139,11 @@ export class WatchTable implements WatchClient {
     if (this.#watches.size > 0) this.#host.want();
   }
 
+  /** Ends all watches with an error. The table stays open. */
+  fail(error: StoreError): void {
+    for (const watch of [...this.#watches]) watch.fail(error);
+  }
+
   /** A message for a watch, or for several. */
   receive(connection: ClientConnection, id: number, body: WatchBody): void {
     if (connection !== this.#connection) return;

@@ -4,6 +4,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import type { LinkHandler, Network } from '../../../base/ports/network';
 import { MessageBuffer } from '../../../base/protobuf';
+import { RELEASE_NUMBER } from '../../../base/releases';
 import { SeededRandom } from '../../../base/ports/random';
 import { Simulator } from '../../../base/test-support/simulator';
 import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
@@ -129,7 +130,8 @@ t.test('an established connection outlives its dial timeout', async (t) => {
   const hello = (number: number, hasLeader: boolean): void => {
     const writer = new MessageBuffer();
     const names = { clusterId: '00000000000000c1', memberId: '0000000000000001' };
-    writeServerMessage(writer, 0, { kind: 'hello', protocolVersion: 1, ...names, hasLeader });
+    const versions = { protocolVersion: 1, release: RELEASE_NUMBER };
+    writeServerMessage(writer, 0, { kind: 'hello', ...versions, ...names, hasLeader });
     dials[number]?.handler.onFrame(writer.take());
   };
   const nothing = (): void => undefined;
@@ -148,6 +150,7 @@ t.test('an established connection outlives its dial timeout', async (t) => {
       onLost: nothing,
       onAbandoned: nothing,
       onPing: nothing,
+      onIncompatible: nothing,
       isWaiting: () => true,
       isUsing: () => true,
     },

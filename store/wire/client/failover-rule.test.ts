@@ -6,7 +6,7 @@ function view(memberId: string, term: number, leaderId?: string, silentChecks = 
   return { memberId, hasLeader: true, leaderView: { term, leaderId }, silentChecks };
 }
 
-const old = (replica: ReplicaView): ReplicaView => ({ ...replica, leaderView: undefined });
+const viewless = (replica: ReplicaView): ReplicaView => ({ ...replica, leaderView: undefined });
 
 t.test('a client moves for a newer leader at once, and for silence later (S58)', (t) => {
   const rows: [string, ReplicaView, ReplicaView, number, string | undefined][] = [
@@ -20,11 +20,17 @@ t.test('a client moves for a newer leader at once, and for silence later (S58)',
     ['the same after a move', view('a', 1, 'c', 7), view('b', 1, 'c'), 2, undefined],
     ['a slow leader', view('a', 1, 'a', 9), view('b', 1, 'a'), 1, undefined],
     ['an unreachable leader', view('a', 1, 'a', 10), view('b', 1, 'a'), 1, 'silent'],
-    ['older releases', old(view('a', 1, 'a', 4)), old(view('b', 1, 'a')), 1, 'silent'],
+    [
+      'stores without elections',
+      viewless(view('a', 1, 'a', 4)),
+      viewless(view('b', 1, 'a')),
+      1,
+      'silent',
+    ],
     [
       'long without a leader',
-      { ...old(view('a', 1)), hasLeader: false },
-      old(view('b', 1)),
+      { ...viewless(view('a', 1)), hasLeader: false },
+      viewless(view('b', 1)),
       1,
       'stale',
     ],

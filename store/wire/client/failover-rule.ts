@@ -6,7 +6,7 @@ export interface ReplicaView {
   readonly memberId: string;
   /** False after three election timeouts without a leader (S53). */
   readonly hasLeader: boolean;
-  /** As of its last message. Older releases do not send it. */
+  /** As of its last message. A store without elections, or without state, has none. */
   readonly leaderView: LeaderView | undefined;
   /** Stall checks, two per election timeout, since it last sent anything. */
   readonly silentChecks: number;

@@ -18,7 +18,7 @@ interface QuestionsOptions {
   /** Begins the message of `STORE_UNREACHABLE`. */
   readonly subject: string;
   /** Why the member must not be asked, judging by its hello. */
-  readonly objection: (connection: ClientConnection) => string | undefined;
+  readonly objection?: (connection: ClientConnection) => string | undefined;
 }
 
 interface Question {
@@ -45,7 +45,7 @@ export class Questions {
     this.#connection = new ClientConnection(network, address, {
       expectedClusterId: options.expectedClusterId,
       onReady: (connection) => {
-        const objection = options.objection(connection);
+        const objection = options.objection?.(connection);
         if (objection === undefined) this.#send();
         else this.close(objection);
       },
@@ -56,6 +56,11 @@ export class Questions {
       onGone: (_gone, reason) =>
         this.#fail(storeError('STORE_UNREACHABLE', `${subject} from ${address} failed: ${reason}`)),
     });
+  }
+
+  /** Empty until the member has sent its hello. */
+  get memberId(): string {
+    return this.#connection.memberId;
   }
 
   /** Resolves with the response, which must be of `kind`. */

@@ -59,6 +59,8 @@ export interface SelectorOwner {
   onAbandoned(connection: ClientConnection): void;
   /** An idle connection was pinged, and the response is awaited like any other. */
   onPing(): void;
+  /** Every endpoint has a release that does not work with this one, so waiting is of no use. */
+  onIncompatible(reason: string): void;
   /** Whether something waits for a connection. */
   isWaiting(): boolean;
   /** Whether a response is awaited on this connection. */
@@ -85,6 +87,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
   #clusterId: string | undefined;
   /** Why each endpoint failed at its last attempt. */
   readonly #reasons = new Map<string, string>();
+  /** The endpoints whose last attempt has failed because of their release. */
+  readonly #incompatible = new Set<string>();
   #cancelDial: Cancel | undefined;
   #cancelPing: Cancel | undefined;
   #isClosed = false;
@@ -224,6 +228,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
       this.#reasons.set(connection.address, reason);
       this.#endDial();
       this.#failures += 1;
+      this.#noteRelease(connection);
       this.#dialAgain();
       return;
     }
@@ -242,6 +247,16 @@ export class ReplicaSelector implements ClientConnectionOwner {
       this.#owner.onLost(connection, reason);
       if (this.#owner.isWaiting()) this.want();
     }
+  }
+
+  #noteRelease({ address, isIncompatible }: ClientConnection): void {
+    if (isIncompatible) this.#incompatible.add(address);
+    else this.#incompatible.delete(address);
+    const isHopeless = this.#endpoints.every((each) => this.#incompatible.has(each));
+    if (!isHopeless || this.#current !== undefined) return;
+    // Later requests try all endpoints again, since they may have been upgraded.
+    this.#incompatible.clear();
+    this.#owner.onIncompatible(`${address}: ${this.#reasons.get(address)}`);
   }
 
   #addEndpoints(addresses: readonly string[]): void {
@@ -322,6 +337,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
 
   #switchTo(connection: ClientConnection): void {
     this.#reasons.clear();
+    this.#incompatible.clear();
     const before = this.#current;
     this.#current = connection;
     if (before !== undefined) this.#draining.add(before);

@@ -48,6 +48,7 @@ function selectorOf({ simulator, network }: World | SimReplicas, endpoints: stri
       onLost: nothing,
       onAbandoned: nothing,
       onPing: nothing,
+      onIncompatible: nothing,
       isWaiting: () => true,
       isUsing: () => false,
     },

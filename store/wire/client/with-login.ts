@@ -21,7 +21,7 @@ interface SharedLogin {
  * whose hello a connection accepts. A link to any other looks to its owner like a failed dial.
  *
  * The login leaves with the owner's first frame, so a replica that the owner rejects never gets it.
- * Nor does an older replica, which would close the connection, or a member without data.
+ * Nor does a store that checks no passwords, or a member without data.
  */
 export function withLogin(network: Network, given: Partial<Login>, clusterId?: string): Network {
   const shared = { login: { user: '', password: '', isMember: false, ...given }, clusterId };

@@ -3,16 +3,14 @@
  * write, and numbers the writes.
  *
  *   none --a write--> opening --> open --expired--> none
+ *                             --> rejected (so are the writes that wait) --> none
  *                             --> unsupported (for a while; writes go without an id) --> none
  */
 import type { Clock } from '../../../base/ports/clock';
-import { isStoreError } from '../../errors';
+import { isStoreError, type StoreError } from '../../errors';
 import type { Session, WriteId } from '../../write-id';
 
-/**
- * The client asks again this often while a member is not known to support sessions. In a new
- * cluster that only lasts until the last member has connected.
- */
+/** The client asks again this often while the cluster's storage format has no sessions. */
 const RETRY_MS = 100;
 
 /** The writes of one session that have not ended. */
@@ -54,6 +52,8 @@ export interface WriteSessionsHost {
   open(): Promise<Session | undefined>;
   /** Writes that waited for a session may proceed. */
   onOpened(): void;
+  /** The cluster has refused a session, so the writes that wait for one fail. */
+  onRejected(error: StoreError): void;
 }
 
 /** The session that new writes use. */
@@ -82,18 +82,18 @@ export class WriteSessions {
 
   async #open(): Promise<void> {
     this.#isOpening = true;
-    let isUnsupported: boolean;
+    let rejection: StoreError | undefined;
     try {
       const session = await this.#host.open();
       if (session !== undefined) this.#current = new OpenSession(session);
-      isUnsupported = session === undefined;
+      else this.#unsupportedUntilMs = this.#host.clock.monotonicMs() + RETRY_MS;
     } catch (error) {
       if (!isStoreError(error)) throw error;
-      // After an outage the next write asks again. A rejection is for the writes to report.
-      isUnsupported = !error.retriable || error.code === 'STORE_OVERLOADED';
+      // After an outage the next write asks again.
+      if (!error.retriable || error.code === 'STORE_OVERLOADED') rejection = error;
     }
-    if (isUnsupported) this.#unsupportedUntilMs = this.#host.clock.monotonicMs() + RETRY_MS;
     this.#isOpening = false;
+    if (rejection !== undefined) this.#host.onRejected(rejection);
     this.#host.onOpened();
   }
 }

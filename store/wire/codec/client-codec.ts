@@ -2,7 +2,6 @@
 import { copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { DecodeOptions, Given, MessageBuffer } from '../../../base/protobuf';
 import type { KeyRange, Revision } from '../../kv';
-import type { WriteAttempt } from '../../write-id';
 import type { ClientBody, ClientMessage, WireRead } from '../messages';
 import * as proto from './generated/kv-wire';
 import { optionalId } from './member-codec';
@@ -25,11 +24,11 @@ export function writeClientMessage(
   frame: MessageBuffer,
   id: number,
   body: ClientBody,
-  attempt?: WriteAttempt,
+  fields?: Omit<ClientMessage, 'id' | 'body'>,
 ): void {
-  const { writeId, isRepeat, timeoutMs } = attempt ?? {};
+  const { writeId, isRepeat, timeoutMs, release } = fields ?? {};
   proto.ClientFrame.write(frame, {
-    messages: [{ id, body: bodyToProto(body), writeId, isRepeat, timeoutMs }],
+    messages: [{ id, body: bodyToProto(body), writeId, isRepeat, timeoutMs, release }],
   });
 }
 

@@ -38,7 +38,7 @@ export function optionalId(id: string): string | undefined {
   return id === NO_ID ? undefined : id;
 }
 
-/** Roles are sent as numbers. Clients of every release dial what is sent as the address. */
+/** Roles are sent as numbers. Clients dial what is sent as the address. */
 export function memberListToProto(list: MemberList): Given<proto.MembersResult> {
   const members = list.members.map((each) => ({
     ...each,

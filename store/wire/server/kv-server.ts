@@ -2,6 +2,7 @@
 import type { Credentials } from '../../../base/ports/credentials';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
+import { RELEASE_NUMBER } from '../../../base/releases';
 import { ANONYMOUS } from '../../auth';
 import type { LogMarks } from '../../founding';
 import type { LoadMonitor } from '../../load/load-monitor';
@@ -112,6 +113,8 @@ export class KvServer {
           remoteAddress,
           error: error.message,
         }),
+      onIncompatible: ({ remoteAddress }, reason) =>
+        logger.warn('rejected a client of another release', { remoteAddress, reason }),
     });
     this.#connections.add(connection);
     return connection;
@@ -159,6 +162,7 @@ export class KvServer {
     return {
       kind: 'hello',
       protocolVersion: PROTOCOL_VERSION,
+      release: RELEASE_NUMBER,
       clusterId,
       memberId,
       hasSessions: true,

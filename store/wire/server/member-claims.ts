@@ -10,9 +10,6 @@ import type { Command, CommandResult } from '../../command';
 import type { TxnResult } from '../../kv';
 import { claimOf, LAPSE_MS, modesOf, type KeyModes, type Mode } from '../claims';
 
-/** The rank of a claim, or the session of a client that writes its own. */
-type Owner = number | string;
-
 /** One key of one claim. */
 interface Hold {
   readonly rank: number;
@@ -23,7 +20,8 @@ interface Hold {
 }
 
 interface HeldKey {
-  readonly holds: Map<Owner, Hold>;
+  /** By rank. */
+  readonly holds: Map<number, Hold>;
   /** The rank of the one claim that has not shared the key with an older one, if there is one. */
   first: number | undefined;
 }
@@ -90,13 +88,12 @@ export class MemberClaims {
     if (command.kind !== 'txn' || result.kind !== 'txn' || result.result.succeeded) return;
     const entry = claimOf(command.txn);
     if (entry === undefined) return;
-    const rank = entry.rank === undefined || entry.rank === 0 ? index : entry.rank;
-    const owner = entry.rank === undefined ? `session ${command.writeId?.sessionId}` : rank;
+    const rank = entry.rank === 0 ? index : entry.rank;
     this.#ranks.set(result.result, rank);
     this.#nextRank = index + 1;
     for (const [id, mode] of modesOf(entry)) {
-      if (entry.isHeld) this.#hold(id, owner, rank, mode);
-      else this.#release(id, owner);
+      if (entry.isHeld) this.#hold(id, rank, mode);
+      else this.#release(id, rank);
     }
   }
 
@@ -123,25 +120,25 @@ export class MemberClaims {
     return last;
   }
 
-  #hold(id: string, owner: Owner, rank: number, mode: Mode): void {
-    const key = this.#keys.get(id) ?? { holds: new Map<Owner, Hold>(), first: rank };
+  #hold(id: string, rank: number, mode: Mode): void {
+    const key = this.#keys.get(id) ?? { holds: new Map<number, Hold>(), first: rank };
     this.#keys.set(id, key);
     if (key.first !== undefined && rank < key.first) key.first = rank;
-    let hold = key.holds.get(owner);
+    let hold = key.holds.get(rank);
     hold?.cancelLapse?.();
     if (hold?.mode !== mode) {
       hold?.ended.abort(ABORTED);
       hold = { rank, mode, ended: new AbortController() };
-      key.holds.set(owner, hold);
+      key.holds.set(rank, hold);
     }
-    hold.cancelLapse = this.#clock.after(LAPSE_MS, () => this.#release(id, owner));
+    hold.cancelLapse = this.#clock.after(LAPSE_MS, () => this.#release(id, rank));
   }
 
-  #release(id: string, owner: Owner): void {
+  #release(id: string, rank: number): void {
     const key = this.#keys.get(id);
-    const hold = key?.holds.get(owner);
+    const hold = key?.holds.get(rank);
     if (key === undefined || hold === undefined) return;
-    key.holds.delete(owner);
+    key.holds.delete(rank);
     if (key.first === hold.rank) key.first = undefined;
     if (key.holds.size === 0) this.#keys.delete(id);
     hold.cancelLapse?.();

@@ -19,7 +19,6 @@ const FULL_CONNECTIONS = 4;
 interface TurnRequest {
   readonly id: string;
   readonly keys: KeyModes;
-  readonly givesWay?: boolean | undefined;
 }
 
 /** The queues and claims that one member knows. */
@@ -51,13 +50,12 @@ export class MemberTurns {
   }
 
   /** Queues, and then waits for the claims on all the keys. Returns what ends the turn. */
-  take({ id, keys, givesWay }: TurnRequest, onStart: () => void): Cancel {
+  take({ id, keys }: TurnRequest, onStart: () => void): Cancel {
     const { started, ended } = this.#queues.join(id);
-    // If later claims counted, each turn of a queue could wait for new ones. But nothing else
-    // keeps a client of release 0.7.0 from overtaking them.
-    const rank = givesWay === true ? this.claims.nextRank : undefined;
+    // If later claims counted, each turn of a queue could wait for new ones.
+    const rank = this.claims.nextRank;
     void started.promise.then(async () => {
-      await this.claims.outlast(keys, rank ?? this.claims.nextRank, ended.promise);
+      await this.claims.outlast(keys, rank, ended.promise);
       onStart();
       await ended.promise.then(this.clock.after(LAPSE_MS, ended.resolve));
     });

@@ -27,14 +27,13 @@ export function callRead(
       });
     case 'list': {
       const { limit, keysOnly, withCount, selection } = body;
-      const streaming = body.acceptsParts === true && onPart && { onPart };
       const options = {
         ...read,
         limit,
         keysOnly,
         withCount,
         ...(selection && { selection }),
-        ...streaming,
+        ...(onPart && { onPart }),
       };
       return store.list(body.range, options).then((result) => ({ kind: 'list', ...result }));
     }

@@ -8,7 +8,7 @@ import type { Txn, TxnResult } from '../../kv';
 import type { WriteAttempt } from '../../write-id';
 import { modesOf } from '../claims';
 import { WIRE_LIMITS } from '../flow-control';
-import type { ClaimRequest, ClientBody, TurnGrant } from '../messages';
+import type { ClaimRequest, ClientBody, TurnGrant, TurnKeys } from '../messages';
 import { BYTES_PER_KEY, KeyBudget, weightOf } from './key-budget';
 import { ServedClaim } from './served-claim';
 import type { ServerContext } from './server-context';
@@ -36,8 +36,7 @@ export class ServedTurns {
     this.#respond = respond;
   }
 
-  take(id: number, request: Extract<ClientBody, { readonly kind: 'takeTurn' }>): void {
-    const { key, otherKeys, givesWay } = request;
+  take(id: number, { key, otherKeys }: TurnKeys): void {
     const hasRoom = this.#turns.size < WIRE_LIMITS.requestsPerConnectionMax && !this.#turns.has(id);
     const all = [key, ...otherKeys];
     const isValid = this.#fits(otherKeys, key.length) && all.every((each) => this.#mayWrite(each));
@@ -46,7 +45,7 @@ export class ServedTurns {
       this.#respond(id, { isGranted: false });
       return;
     }
-    const end = this.#context.store.turns.take({ id: bytesId(key), keys, givesWay }, () => {
+    const end = this.#context.store.turns.take({ id: bytesId(key), keys }, () => {
       turn.hasStarted = true;
       this.#respond(id, { isGranted: true });
     });

@@ -17,7 +17,8 @@ import type { ClientBody, ClientMessage, ServerBody } from '../messages';
 import { isCertainlyTooLarge, writeServerMessage } from '../codec/server-codec';
 import type { RequestStore } from './connection-access';
 import { HeldResponses } from './held-responses';
-import { forScheme, isPeerCall } from './link-origin';
+import { forScheme } from './link-origin';
+import { MessageScreen } from './message-screen';
 import { callMembership, type MemberBody } from './member-calls';
 import { callRead, callRetained, type RetainedBody } from './read-calls';
 import { ServedSnapshot } from './served-snapshot';
@@ -42,6 +43,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #outbox: WatchOutbox;
   readonly #held: HeldResponses;
   readonly #turns: ServedTurns;
+  readonly #screen: MessageScreen;
   #requests = 0;
   #isFirstMessage = true;
   #isPaused = false;
@@ -50,6 +52,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
+    this.#screen = new MessageScreen(link, context);
     this.#held = new HeldResponses(link);
     this.#cork = new FrameCork(link, {
       waitsForInput: true,
@@ -159,10 +162,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     const { id, body } = message;
     const isFirst = this.#isFirstMessage;
     this.#isFirstMessage = false;
-    if (!this.#context.origin.mayBeClient && !isPeerCall(body)) {
-      const error = storeError('STORE_INVALID', 'This is a peer port: connect to a client port');
-      const kind = body.kind === 'watch' ? 'watchEnded' : 'failure';
-      this.write(id, { kind, failure: toWireFailure(error) });
+    const rejection = this.#screen.rejectionOf(message);
+    if (rejection !== undefined) {
+      this.write(id, rejection);
       return;
     }
     switch (body.kind) {

@@ -25,4 +25,6 @@ export interface ServerContext {
   onIdle(): void;
   /** A frame was malformed. */
   onMalformed(link: Link, error: RangeError): void;
+  /** The client's release does not work with this one. Called once for a connection. */
+  onIncompatible(link: Link, reason: string): void;
 }

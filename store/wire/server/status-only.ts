@@ -5,6 +5,7 @@
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
+import { RELEASE_NUMBER } from '../../../base/releases';
 import { storeError } from '../../errors';
 import type { MemberStatus } from '../../kv';
 import { readClientFrame } from '../codec/client-codec';
@@ -45,12 +46,13 @@ export function serveStatusOnly(
   write(0, {
     kind: 'hello',
     protocolVersion,
+    release: RELEASE_NUMBER,
     clusterId,
     memberId,
     hasLeader: false,
     hasSessions: true,
     takesLogin: true,
-    // It rejects that call too, but must not pass for an older release.
+    // It rejects that call too, which gives the client the reason.
     hasLoad: true,
   });
   let isForeign = false;

@@ -97,7 +97,7 @@ export interface RenewalOptions {
 export interface LeaseKeysOptions {
   /**
    * Asks the leader, without catching up, only for a key outside these ranges that is or may get
-   * attached. A leader of 0.4.0 sends all keys.
+   * attached.
    */
   readonly firstOutside?: Pick<KeySet, 'ranges'> | undefined;
   readonly withKeys?: boolean;

@@ -9,7 +9,7 @@ import { rejectDenied } from '../../../admin/status';
 import { memberOf } from '../../../apiserver/store-members';
 import type { StoreAccess } from '../../store-access';
 
-const ASKING = { silenceMs: 3000, subject: 'Status', objection: () => undefined };
+const ASKING = { silenceMs: 3000, subject: 'Status' };
 
 /** Finds the other members through the endpoints, and remembers them while those are down. */
 export class MemberPoller implements MemberSource {

@@ -2,16 +2,16 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { reserveAddress } from '../../base/test-support/free-ports';
-import { explore, startCluster, startKeelson } from '../../testing';
+import { reserveAddress } from '../base/test-support/free-ports';
+import { explore, startCluster, startKeelson } from './index';
 import {
   createApiServer,
   openMemoryStore,
   ServiceAccountTokens,
   standardPlugins,
-} from '../api-entry';
-import { createNetwork, startRaftNode } from '../raft-entry';
-import { connectStore, NO_ID, openStore, restoreStore, storeError } from '../store-entry';
+} from '../runtime/api-entry';
+import { createNetwork, startRaftNode } from '../runtime/raft-entry';
+import { connectStore, NO_ID, openStore, restoreStore, storeError } from '../runtime/store-entry';
 
 /** The name of one option, and a call that is valid apart from the options that it is given. */
 type Row = readonly [option: string, call: (options: never) => unknown];
