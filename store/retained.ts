@@ -16,8 +16,8 @@ export interface Reach {
   readonly eventsRevision: Revision;
   /** When it applied its revisions, oldest first. */
   readonly periods: readonly Pick<Period, 'revision' | 'timeMs'>[];
-  /** The member's clock. 0.8.0 sends neither this nor the following fields. */
-  readonly nowMs?: number | undefined;
+  /** The member's clock. */
+  readonly nowMs: number;
   /** The revisions that may have been written long before their period's time. */
   readonly untimed?: readonly RevisionSpan[] | undefined;
   /** How long it is set to keep compacted history. */

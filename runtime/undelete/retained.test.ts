@@ -147,7 +147,7 @@ t.test('a member shows no time for what it applied after a crash or an absence',
     const known = await write(put('c', ''));
     const retained = await open();
     t.same([retained.timeOf(unnoted), typeof retained.timeOf(known)], [undefined, 'number'], start);
-    t.ok(retained.revisionBefore({ timeMs: missedMs + 30_000, isOwnClock: true })! < unnoted);
+    t.ok(retained.revisionBefore({ timeMs: missedMs + 30_000, isOwnClock: true }) < unnoted);
     for (const member of cluster.members) await cluster.stop(member);
   }
 });

@@ -42,13 +42,11 @@ export async function openRetained(
   clock: Clock,
 ): Promise<Retained> {
   const { clusterId } = await client.status();
-  // The client waits for a leader, which a member needs to give its reach.
-  await client.currentRevision();
   const ask = async (address: string): Promise<Source[]> => {
     const member = new Member({ network, clock, address, expectedClusterId: clusterId });
     const reach = await member.reach();
     if (reach === undefined) return [];
-    return [{ member, reach, aheadMs: (reach.nowMs ?? clock.wallMs()) - clock.wallMs() }];
+    return [{ member, reach, aheadMs: reach.nowMs - clock.wallMs() }];
   };
   const given = (await Promise.all(endpoints.map(ask))).flat();
   const { members: listed } = await client.memberList();

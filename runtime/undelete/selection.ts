@@ -60,7 +60,7 @@ export function selectFromBackup(source: Source, wish: Wish): Selection {
   const hasParent = found.present.has(parentOf(past.scope)?.key ?? '');
   if (end === undefined || hasParent) return atRevision(source, found.to);
   refuseEncrypted([end]);
-  const hasStart = !end.isCutOff && end.from > found.from;
+  const hasStart = end.from > found.from;
   return atRevision(source, hasStart ? end.from - 1 : found.to);
 }
 

@@ -53,6 +53,6 @@ export function revisionBefore(members: readonly Dated[], moment: Moment): numbe
 function earliestTimeOf(member: Dated, revision: number): number {
   const { nowMs } = member.reach;
   const timeMs = timeOf([member], revision);
-  if (timeMs === undefined || nowMs === undefined) return -Infinity;
+  if (timeMs === undefined) return -Infinity;
   return timeMs - LATE.ms - Math.max(0, nowMs - timeMs) * LATE.ageShare;
 }

@@ -328,6 +328,7 @@ export const serverBody = fc.oneof(
     retainedRevision: revision,
     eventsRevision: revision,
     periods: fc.array(fc.record({ revision: number, timeMs: number })),
+    nowMs: number,
   }),
   fc.record({
     kind: kind('retainedEvents'),

@@ -209,10 +209,24 @@ t.test('a namespace returns whole from a backup taken during or after its end', 
     const { plan, warnings } = await s.run({ ...SHOP, backup }, null);
     t.same([plan.create?.keys.sort(), warnings], [keys.toSorted(), undefined]);
   }
-  await s.put(NAMESPACE, 'k8s:enc:one');
-  const again = await s.run({ ...SHOP, backup: await s.save('again') }, null);
-  t.same(Object.keys(again.plan), ['same'], 'but not if the backup has a new one');
-  await s.remove(NAMESPACE);
+});
+
+t.test("a backup's earlier namespace is selected only if it has no later one", async (t) => {
+  const s = await openWithBackups(t);
+  await s.put(NAMESPACE, object('old')).then(() => s.remove(NAMESPACE));
+  await s.put(NAMESPACE, object('new'));
+  const backup = await s.save('1');
+  await s.remove(NAMESPACE).then(() => s.run({ ...SHOP, backup }));
+  t.equal(await s.read(NAMESPACE), object('new'));
+});
+
+t.test("a backup that lacks the start of a namespace's end does not restore it", async (t) => {
+  const s = await openWithBackups(t);
+  await s.put(NAMESPACE, 'k8s:enc:one').then(() => s.remove(NAMESPACE));
   const encrypted = s.run({ ...SHOP, backup: await s.save('encrypted') });
   await t.rejects(encrypted, { message: /encrypted.*--revision/ });
+  await s.put(NAMESPACE, terminating('n')).then(s.compact);
+  await s.remove(NAMESPACE);
+  const compacted = s.run({ ...SHOP, backup: await s.save('compacted') });
+  await t.rejects(compacted, { message: /no version from before its deletion/ });
 });

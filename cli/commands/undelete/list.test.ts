@@ -36,7 +36,7 @@ t.test('among routine deletes, it shows the largest and counts the rest', async 
   const accident = await s.remove('/app/');
   const cache = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `/app/cache/${name}`);
   for (const key of cache) await s.put(key);
-  await s.remove('/app/cache/');
+  const refilled = await s.remove('/app/cache/');
   for (const key of cache) await s.put(key);
   let job = 0;
   for (let i = 0; i < 40; i++) job = await churn(`/app/job/${i}`);
@@ -46,6 +46,8 @@ t.test('among routine deletes, it shows the largest and counts the rest', async 
   t.same(omitted, { deletions: 40, keys: 45 });
   t.same(locksAndEvents, { deletions: 3, keys: 3 });
   t.match(s.lines.join('\n'), /Not listed: 40 deletions of 45 keys.*--show.*\n.*3 keys.*locks/);
+  const longer = await s.list({ ...APP, show: 2 });
+  t.match(longer.deletions[2], { since: refilled }, 'a single key is never among the largest');
   t.same((await s.list({ ...APP, show: 0 })).deletions, []);
 });
 

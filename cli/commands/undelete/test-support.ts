@@ -42,6 +42,8 @@ export const terminating = (uid: string): string => object(uid, undefined, '2027
 type Replaceable =
   Exclude<keyof Retained, 'kv' | 'close' | 'clusterId'> | 'pastKv' | 'largeDeletes' | 'openBackup';
 
+type LocalKv = Awaited<ReturnType<typeof openLocalStore>>['kv'];
+
 /** Lets every wait pass at once. */
 class HastyClock extends RealClock {
   #nowMs = 0;
@@ -78,6 +80,20 @@ export function delayWatches(kv: Pick<TxnKv, 'watch'>): void {
   };
 }
 
+/** The parts that a test may replace, for a store without times or further members. */
+function defaultParts(kv: LocalKv): { -readonly [Name in Replaceable]: Parts[Name] } {
+  return {
+    pastKv: kv,
+    absent: [],
+    eventsRevision: 1,
+    revisionBefore: () => 0,
+    grantOf: async (leaseId) => (await kv.retained.leaseGrants([leaseId])).find(Boolean),
+    timeOf: () => undefined,
+    largeDeletes: () => Promise.resolve([]),
+    openBackup: (path, use) => withBackupVersions(path, {}, use),
+  };
+}
+
 /** A store, and the ways to change it and to run the command. */
 export async function open(t: Pick<Test, 'teardown'>) {
   const random = new SeededRandom('undelete');
@@ -95,18 +111,7 @@ export async function open(t: Pick<Test, 'teardown'>) {
     change({ kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: false });
   const lines: string[] = [];
   const say = (line: string): number => lines.push(line);
-  const replaceable: {
-    -readonly [Name in Replaceable]: Parts[Name];
-  } = {
-    pastKv: kv,
-    absent: [],
-    eventsRevision: 1,
-    revisionBefore: () => 0,
-    grantOf: async (leaseId) => (await local.kv.retained.leaseGrants([leaseId])).find(Boolean),
-    timeOf: () => undefined,
-    largeDeletes: () => Promise.resolve([]),
-    openBackup: (path, use) => withBackupVersions(path, {}, use),
-  };
+  const replaceable = defaultParts(local.kv);
   const command = (given: Partial<UndeleteFlags>, answer: (() => unknown) | null, key?: string) => {
     const flags = { ...DEFAULTS, ...given };
     const confirm = answer === null ? undefined : async () => (await answer()) !== false;
