@@ -13,11 +13,7 @@ export interface Group {
 export const GROUPS: readonly Group[] = [
   {
     name: 'upgrades',
-    paths: [
-      'cluster-test/upgrade/',
-      'cluster-test/end-to-end/raft-library/sharing',
-      'cluster-test/end-to-end/raft-library/upgrade',
-    ],
+    paths: ['cluster-test/upgrade/', 'cluster-test/end-to-end/raft-library/upgrade'],
     areas: ['raft', 'store', 'etcd', 'library', 'commands', 'docs'],
   },
   {
