@@ -1,6 +1,6 @@
 /** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
 import t from 'tap';
-import { objectsAt, textsAt } from './machinery/fields';
+import { objectsAt, textAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
 import { startTestApi, type TestApi } from './test-support/test-api';
 import { verdicts } from './test-support/verdicts';
@@ -115,6 +115,19 @@ verdicts(
     await api.until(async () => (await api.get(WIDGETS)).status === 404);
     await define(api);
     return (await api.get(WIDGETS)).json.items.length;
+  },
+);
+
+verdicts(
+  'the kinds that the failed preconditions of a DELETE and a deletecollection name',
+  { kubernetes: ['customresourcedefinitions', 'CustomResourceDefinition'] },
+  async (api) => {
+    await api.post(DEFINITIONS, widgets());
+    const kindIn = async (path: string) => {
+      const { text } = await api.delete(path, { preconditions: { resourceVersion: '1' } });
+      return textAt(JSON.parse(text) as Json, 'details', 'kind');
+    };
+    return [await kindIn(DEFINITION), await kindIn(DEFINITIONS)];
   },
 );
 

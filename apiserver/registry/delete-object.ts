@@ -153,7 +153,7 @@ function decider(
   let admittedVersion: string | undefined;
   return async (current) => {
     const { object, resourceVersion } = current;
-    checkDeletion(parts, name, request.preconditions, current);
+    checkDeletion(parts, context, name, request.preconditions, current);
     const decided = decideDeletion(parts.definition, object, {
       requestedSeconds: request.gracePeriodSeconds,
       propagationPolicy: request.propagationPolicy,

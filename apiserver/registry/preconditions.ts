@@ -74,6 +74,7 @@ export function checkVersion(
 /** The preconditions of a DELETE. Its conflicts name the stored Kind (K39). */
 export function checkDeletion(
   { definition }: StoreParts,
+  { verb }: Pick<WriteContext, 'verb'>,
   name: string,
   { uid, resourceVersion }: Preconditions,
   current: StoredObject,
@@ -81,8 +82,8 @@ export function checkDeletion(
   const { group, storageGroup = group, kind, strategy } = definition;
   const check = (field: Field, precondition: string | undefined, stored: string): void => {
     if (precondition === undefined || precondition === stored) return;
-    // Kubernetes deletes a resource that has a cleanup with code of its own.
-    if (strategy.cleanup !== undefined) {
+    // Kubernetes deletes a single object that has a cleanup with code of its own.
+    if (strategy.cleanup !== undefined && verb !== 'deletecollection') {
       throw conflict(definition, name, failedPrecondition(field, precondition, stored));
     }
     const conflictOf = field === 'UID' ? uidConflict : resourceVersionConflict;

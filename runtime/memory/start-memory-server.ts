@@ -120,6 +120,15 @@ const CACHE_LIMITS = {
   continueExpiresMs: 5 * 60_000,
 };
 
+/** The options in which a server for tests differs from a durable one. */
+const FOR_TESTS = {
+  // A test's client need not retry a 429.
+  withoutDefaultRequestLimits: true,
+  cacheLimits: CACHE_LIMITS,
+  // kube-apiserver starts the cache of a custom resource late, and has no earlier events.
+  withoutCustomResourceHistory: true,
+};
+
 /** The data ends with the server, so there is nothing to hand over and little to wait for. */
 const LIMITS = { shutdownWatchSpreadMs: 0, shutdownGraceMs: 100 };
 
@@ -173,10 +182,7 @@ async function assemble(
     wrapAdmission: (plugins) => fence.around(plugins),
     overrides: {
       limits: { ...LIMITS, ...options.limits },
-      withoutDefaultRequestLimits: true,
-      cacheLimits: CACHE_LIMITS,
-      // kube-apiserver starts the cache of a custom resource late, and has no earlier events.
-      withoutCustomResourceHistory: true,
+      ...FOR_TESTS,
       clusterClock,
       leadership: leader,
       whenPopulated: store.whenPopulated,

@@ -7,9 +7,9 @@ const ABSENT = /^\(absent\)$/;
 const ALLOWED: readonly AllowedDifference[] = [
   {
     reason: 'the default audience is the issuer, and `keelson up` has its own',
-    caseName: /token$/,
+    caseName: /token$|^tokenreview/,
     aspects: ['body', 'calls'],
-    at: /\.spec\.audiences\[0\]/,
+    at: /\.(spec|status)\.audiences\[0\]/,
     keelson: /^"https:\/\/kubernetes\.default\.svc\.cluster\.local"$/,
     reference: /^"https:\/\/kubernetes\.default\.svc"$/,
   },

@@ -175,6 +175,17 @@ function checkCounts(
   }
 }
 
+/** What keelson serves: kube-apiserver's version and gates, or another version at its defaults. */
+function featuresOf(
+  version: string,
+  gates: readonly string[],
+  otherVersion: string | undefined,
+): FeatureSettings {
+  if (otherVersion !== undefined) return { kubernetesVersion: otherVersion };
+  const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
+  return { kubernetesVersion: version, featureGates };
+}
+
 async function main(): Promise<number> {
   const { values: options } = parseArgs({ options: OPTIONS });
   if (options.help) {
@@ -207,11 +218,7 @@ async function main(): Promise<number> {
     });
   }
   const gates = options.enable?.split(',') ?? [];
-  const featureGates = Object.fromEntries(gates.map((gate) => [gate, true]));
-  const features =
-    options.as === undefined
-      ? { kubernetesVersion: version, featureGates }
-      : { kubernetesVersion: options.as };
+  const features = featuresOf(version, gates, options.as);
   if (options.cel !== undefined) {
     const { seed, wording: hasWording, durable: isDurable } = options;
     return compareCel(binary, gates, features, {

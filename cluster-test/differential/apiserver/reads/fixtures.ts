@@ -138,14 +138,6 @@ export function liveWrites(turn: number): readonly Write[] {
   ];
 }
 
-/** Every value that a label of a main kind's object ever has. */
-export function labelValues(): readonly string[] {
-  const values = [...historyWrites(), ...liveWrites(0)].flatMap(({ body }) =>
-    Object.values(objectAt(body, 'metadata', 'labels')),
-  );
-  return [...new Set(values)].filter((value) => typeof value === 'string');
-}
-
 /** The addresses of each Pod that has any. */
 export function podAddresses(): readonly (readonly string[])[] {
   return Object.values(OBJECTS.collections)

@@ -15,7 +15,50 @@ const NULL_BYTES = [
   String.raw`apply from name.* (binaryData|data)\.\S+ dropped`,
 ].join('|');
 
+const STALE_SCALE = {
+  reason: "keelson does not scale a custom resource for a patch with another object's uid",
+  caseName: /^(widget|crate|barrel): (merge|json|apply) \/scale.*stale uid/,
+} as const;
+
+const ALREADY_INVALID = {
+  reason: 'keelson excuses an error that the stored object has, so that it stays writable',
+  caseName: /^(service(?!account|cidr)|namespace)/,
+  history: /(\/status.*metadata\.annotations.* 200|deletionTimestamp.* 201) stored\n(.*\n)*.* 422$/,
+} as const;
+
+/** The defects of Kubernetes that keelson does not copy; see docs/kubernetes/compatibility.md. */
+const PROTECTING_DATA: readonly SequenceAllowance[] = [
+  {
+    reason: "keelson follows the policy of a CRD's first DELETE, so that no orphan is deleted",
+    caseName: /crd: delete,.*(propagationPolicy|orphanDependents)=/,
+    history: / 200 stored$/,
+    aspects: ['body', 'events', 'audit'],
+    // The finalizer of the policy may be the only one that holds the CRD.
+    at: /\.metadata\.finalizers(\[\d\])?$|^\[0\]\.object$/,
+  },
+  {
+    reason: 'keelson deletes the objects of the CRDs that a deletecollection selects',
+    caseName: /crd: deletecollection/,
+    history: / 200 stored$/,
+    aspects: ['events'],
+    at: /\.metadata\.(generation|deletionGracePeriodSeconds)$|\.status\.conditions\[\d\]$/,
+  },
+  {
+    ...STALE_SCALE,
+    aspects: ['code', 'message'],
+    keelson: /\/scale\S* \S+ Precondition failed: UID in precondition/,
+  },
+  { ...STALE_SCALE, aspects: ['events'], at: /^\[0\]$/, keelson: /^\(absent\)$/ },
+  {
+    ...ALREADY_INVALID,
+    aspects: ['code'],
+    at: /^200 for 422 (metadata\.annotations|status\.Phase)/,
+  },
+  { ...ALREADY_INVALID, aspects: ['events'], at: /^\[0\]$/, reference: /^\(absent\)$/ },
+];
+
 export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
+  ...PROTECTING_DATA,
   {
     reason: 'kube-apiserver panics, and keelson rejects the request',
     caseName: /./,
