@@ -113,8 +113,7 @@ export interface ServedLeases extends LeaseClocks {
 /** What a replica offers to its server. A write with an id is applied at most once (S54). */
 export interface ServedStore
   extends Omit<TxnKv, keyof LeaseClocks>, ServedLeases, WatchSource, SnapshotSource {
-  /** Resolves with undefined while some member is not known to support sessions (S57). */
-  openSession(): Promise<Session | undefined>;
+  openSession(): Promise<Session>;
   get(key: Uint8Array, options?: ReadOptions & Traced): Promise<GetResult>;
   count(range: KeyRange, options?: ReadOptions & Traced): Promise<CountResult>;
   optimisticPut(
