@@ -9,7 +9,7 @@ const EXEMPTION = 'apiserver/storage/quota-exemption.ts';
 const KILLERS = {
   [RELEASE]: 'raft/transport/peer-release',
   [WRITES]: 'store/replica/proposals/client-writes',
-  [BATCH]: 'store/state/sweep/sweep',
+  [BATCH]: 'store/state/sweep/stored-position',
   [EXEMPTION]: 'apiserver/full-store',
 } as const;
 

@@ -13,13 +13,11 @@ import type { CommandBody } from '../../command';
 import { MemoryEngine, readAll } from '../../engine';
 import type { Operation, Revision, WatchEvent } from '../../kv';
 import { decodeMetaCounter, META_KEYS, NAMESPACE, SENTINEL_KEYS } from '../../mvcc';
-import { putMetaCounter, putSweeping, RecordWriter } from '../../mvcc';
 import { tuningWith } from '../../tuning';
 import type { StateEntry } from '../apply/batch-result';
-import { openState } from '../open';
 import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, CONF, LEASE, put, remove } from '../test-support';
+import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
 import { Commands, expectSame, exported, keyOf, KEYS, LEASES } from './test-support';
 
 const SEEDS = isLongRun ? 400 : 15;
@@ -266,27 +264,6 @@ t.test('a crash during that sweep is followed by its rest, before any read (S9)'
   const { store } = await Bench.open(doomed.engine.fork());
   t.equal((await store.ranges.count(ALL)).count, 50);
   await t.resolves(store.checks.scrub(() => Promise.resolve()));
-});
-
-t.test('a state keeps its layout until it applies a batch, even amid a sweep (S60)', async (t) => {
-  const { bench } = await filled();
-  await bench.apply(DELETE_ALL);
-  // As stored by releases up to 0.9.0: layout 3 during a sweep, and layout 1 after it.
-  const engine = bench.engine.fork();
-  const { sweeps } = await openState(engine, CLUSTER, []);
-  const batch = engine.batch();
-  putMetaCounter(new RecordWriter(), batch, META_KEYS.schema, 3);
-  putSweeping(new RecordWriter(), batch, sweeps, 1);
-  await batch.write({ sync: true });
-  const reopened = await Bench.open(engine);
-  await reopened.store.sweeper.finish();
-  t.equal(schemaOf(engine), 3);
-  t.equal(reopened.store.hashes.newest().length, 1);
-  await reopened.apply(put('a', '1'));
-  t.equal(schemaOf(engine), 4);
-  await bench.store.sweeper.finish();
-  await bench.apply(put('a', '1'));
-  t.equal(reopened.store.stateHash(), bench.store.stateHash());
 });
 
 t.test('hashes, compaction and scrubs advance although a sweep is always due (S9)', async (t) => {

@@ -152,7 +152,7 @@ export class UserStore {
   }
 
   /** Opens a session for any user. It is proposed without one: apply would admit only root. */
-  async openSession(): Promise<Session> {
+  async openSession(): Promise<Session | undefined> {
     await this.auth(anyUser);
     return this.#store.openSession();
   }

@@ -113,7 +113,8 @@ export interface ServedLeases extends LeaseClocks {
 /** What a replica offers to its server. A write with an id is applied at most once (S54). */
 export interface ServedStore
   extends Omit<TxnKv, keyof LeaseClocks>, ServedLeases, WatchSource, SnapshotSource {
-  openSession(): Promise<Session>;
+  /** The protocol lets a server decline with undefined. A replica never does (S57). */
+  openSession(): Promise<Session | undefined>;
   get(key: Uint8Array, options?: ReadOptions & Traced): Promise<GetResult>;
   count(range: KeyRange, options?: ReadOptions & Traced): Promise<CountResult>;
   optimisticPut(
