@@ -1,7 +1,7 @@
 /** Aborting the client's requests, and the types of a transaction's results. */
 import t, { type Test } from 'tap';
 import type { KeyValue, OperationResult, Txn, TxnResult } from '../kv';
-import { World } from '../test-support/wire-world';
+import { double, World } from '../test-support/wire-world';
 import { hasDeleted } from './lock';
 import { StoreClient } from './store-client';
 import type { OperationInput, TxnInput } from './txn';
@@ -76,6 +76,20 @@ withStore('an aborted write is dropped if it waits, and unknown once sent', asyn
   await t.rejects(removal, { code: 'STORE_TIMEOUT', outcome: 'unknown' });
   await store.put('later', '');
   t.equal((await store.get('before the connection')).keyValue, undefined);
+});
+
+t.test('the quota exemption of an optimistic put reaches the replica', async (t) => {
+  const world = new World('exemption');
+  const { kv } = await world.store();
+  const exemptions: unknown[] = [];
+  const optimisticPut: typeof kv.optimisticPut = (key, value, expected, options) => {
+    exemptions.push(options?.quotaExemption);
+    return kv.optimisticPut(key, value, expected, options);
+  };
+  await world.serve('a', double(kv, { optimisticPut }));
+  const store = new StoreClient(world.client(['a']), world.simulator.process('user').clock);
+  await world.run(store.optimisticPut('key', '', 0, { quotaExemption: 'deletion' }));
+  t.strictSame(exemptions, ['deletion']);
 });
 
 withStore('the results of a transaction are typed by its operations', async (t, store) => {
