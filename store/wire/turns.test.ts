@@ -26,7 +26,7 @@ async function setUp(t: Test) {
     await world.run(by.get(key));
     const turn = by.takeTurn({ key: utf8(`turn ${++turns}`), otherKeys: [] })!;
     await world.run(turn.isGranted);
-    const ask = (keys: Uint8Array[]) => turn.claim!({ keys, holdMs: HOLD_MS_MAX });
+    const ask = (keys: Uint8Array[]) => turn.claim({ keys, holdMs: HOLD_MS_MAX });
     const claim = async (keys: Uint8Array[]) => (await world.run(ask(keys))).isGranted;
     return { ask, claim, end: turn.end };
   };
@@ -93,7 +93,7 @@ t.test('a turn that has not started gets no claim', async (t) => {
   const { world, client } = await setUp(t);
   client.takeTurn({ key, otherKeys: [] });
   const queued = client.takeTurn({ key, otherKeys: [] })!;
-  t.notOk((await world.run(queued.claim!({ keys: [key], holdMs: 1 }))).isGranted);
+  t.notOk((await world.run(queued.claim({ keys: [key], holdMs: 1 }))).isGranted);
 });
 
 t.test('the turns of a connection have a bounded number of distinct keys', async (t) => {
@@ -183,7 +183,7 @@ t.test('a claim may have as many keys as a transaction of its member', async (t)
     const readKeys = keysOf('a prefix of over 26 bytes', 4_999 + excess);
     const turn = client.takeTurn({ key, otherKeys: [] })!;
     await run(turn.isGranted);
-    const grant = await run(turn.claim!({ keys: [key], readKeys, holdMs: 1 }));
+    const grant = await run(turn.claim({ keys: [key], readKeys, holdMs: 1 }));
     t.equal(grant.isGranted, excess === 0);
     turn.end();
   }

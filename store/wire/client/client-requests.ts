@@ -148,7 +148,7 @@ export class ClientRequests {
   }
 
   /** Ends the requests that wait for a connection or a session, or the chosen ones among them. */
-  rejectWaiting(error: StoreError, isChosen = (_: PendingRequest): boolean => true): void {
+  rejectWaiting(error: StoreError, isChosen: (each: PendingRequest) => boolean = () => true): void {
     for (const pending of [...this.#waiting].filter(isChosen)) {
       this.#waiting.delete(pending);
       pending.giveUp(error);
