@@ -212,7 +212,7 @@ export type ServerBody =
       readonly leaderView?: LeaderView;
     }
   | { readonly kind: 'health'; readonly hasLeader: boolean; readonly leaderView?: LeaderView }
-  /** Without a session while some member is not known to support them (S57). */
+  /** Without a session from a replica of the last release whose cluster is still in format 1. */
   | { readonly kind: 'session'; readonly session: Session | undefined }
   | { readonly kind: 'failure'; readonly failure: WireFailure }
   | {
