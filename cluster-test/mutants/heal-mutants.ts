@@ -13,9 +13,9 @@ function mutant(name: string, file: string, old: string, next: string, killer: K
   return { name: `self-heal: ${name}`, rule, patches, killers: [killer] };
 }
 
-/** A behaviour of 0.7.0, which the administrator's seeds must notice. */
-function former(name: string, rule: string, ...patches: readonly Patch[]): Mutant {
-  return { name: `self-heal, as in 0.7.0: ${name}`, rule, patches, killers: [ADMIN] };
+/** A mutant that the administrator's seeds must notice. */
+function adminMutant(name: string, rule: string, ...patches: readonly Patch[]): Mutant {
+  return { name: `self-heal: ${name}`, rule, patches, killers: [ADMIN] };
 }
 
 /** `--only=self-heal` selects them. */
@@ -83,25 +83,25 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
     `this.#options.table().removed.has(memberId)`,
     FOUNDINGS,
   ),
-  former('a member joins any cluster at a listed address', 'S68', {
+  adminMutant('a member joins any cluster at a listed address', 'S68', {
     file: 'store/replica/first-start/own-cluster.ts',
     old: `status.clusterId === (own.knownClusterId ?? own.clusterId)`,
     new: `true`,
   }),
   {
-    ...former('members found a cluster beside its backups', 'S68', {
+    ...adminMutant('members found a cluster beside its backups', 'S68', {
       file: 'store/replica/first-start/first-start.ts',
       old: `new BackupSearch(ports.findBackup)`,
       new: `new BackupSearch(undefined)`,
     }),
     killers: [test('runtime/etcd/member/empty-start'), ADMIN],
   },
-  former('a healing goes on after a volume has appeared', 'S68', {
+  adminMutant('a healing goes on after a volume has appeared', 'S68', {
     file: 'store/replica/first-start/first-start.ts',
     old: `const { disk, random, logger, faults, requireEmpty } = this.#ports;`,
     new: `const { disk, random, logger, faults } = this.#ports; const requireEmpty = () => {};`,
   }),
-  former(
+  adminMutant(
     'founders do not agree on their logs',
     'S68',
     {
@@ -115,17 +115,17 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
       new: `await this.#storeFounder([]);`,
     },
   ),
-  former('backups are pruned by their revisions alone', 'S69', {
+  adminMutant('backups are pruned by their revisions alone', 'S69', {
     file: 'runtime/cluster/backups/own-backups.ts',
     old: `ofFounding(newest.logs, older)`,
     new: `older`,
   }),
-  former('a member of another founding passes for a wiped one', 'S69', {
+  adminMutant('a member of another founding passes for a wiped one', 'S69', {
     file: 'store/replica/membership/founding-check.ts',
     old: `if (founding === undefined) return undefined;`,
     new: `return undefined;`,
   }),
-  former('the status passes with two foundings', 'S69', {
+  adminMutant('the status passes with two foundings', 'S69', {
     file: 'runtime/admin/status.ts',
     old: `each.reachable && each.status.role !== 'empty' ? each.status : []`,
     new: `[]`,
