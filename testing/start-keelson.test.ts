@@ -141,7 +141,7 @@ t.test('the Kubernetes version can be chosen, but not as a number', async (t) =>
 t.test('a bad option is named', async (t) => {
   const cases: [unknown, RegExp][] = [
     ['config/crd', /expected an object of options/],
-    [{ manifest: [] }, /unknown option "manifest". Available: manifests, /],
+    [{ manifest: [] }, /unknown option "manifest". Did you mean "manifests"\? Available: /],
     [{ manifests: 'config' }, /"manifests" must be an array/],
     [{ webhooks: { port: '1' } }, /"port" must be a port number, but is '1'/],
     [{ controllers: ['gc'] }, /Controller "gc" is unknown/],

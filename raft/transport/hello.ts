@@ -67,8 +67,6 @@ export interface KnownPeer {
   readonly name: string;
   logId: string | undefined;
   incarnation: number;
-  /** From its last accepted hello. */
-  storeSchemaMax?: number;
   /** Called with the log id when it is first seen, and after each restart of the peer (R66). */
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
@@ -255,7 +253,6 @@ export function checkHello(
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
-  peer.storeSchemaMax = hello.storeSchemaMax ?? hello.storeSchema;
   own.runs?.onAccepted(hello);
   own.admission?.onAccepted(hello);
   own.formerClusters?.learn(hello.formerClusterIds ?? []);
@@ -265,7 +262,7 @@ export function checkHello(
   return undefined;
 }
 
-/** Rejects a sender of another cluster or founding, or a distant release, whichever member it is. */
+/** Rejects any sender of another cluster or founding, or of a distant release. */
 function checkCluster(hello: Hello, own: OwnSide): Refusal | undefined {
   if (hello.versionMin > PROTOCOL_VERSIONS.max || hello.versionMax < PROTOCOL_VERSIONS.min) {
     const range = `${String(hello.versionMin)}..${String(hello.versionMax)}`;

@@ -87,7 +87,7 @@ async function setUp(changes: Partial<PeerTransportOptions> = {}) {
   return { simulator, peer, logged, contacts, greet };
 }
 
-t.test('a peer that dials is admitted only from a neighbouring release', async (t) => {
+t.test('a peer that dials is admitted only from a neighbouring release (N13)', async (t) => {
   for (const protocol of ['raft', 'snapshot'] as const) {
     const { greet, contacts } = await setUp();
     t.strictSame(await greet(HELLO_OF['0.8.0'], protocol), rejectionOf('0.8 or older'));

@@ -11,9 +11,9 @@ import type { Hello } from './codec';
 const UNNUMBERED_RELEASE = 9;
 
 /**
- * Why the sender is rejected, or undefined. Both ends log the text, so it reads the same for either,
- * and it fits a close frame. `expectsRun` is false for a program's own transport, which sends no
- * `run` in any release.
+ * Why the sender is rejected, or undefined. Both ends log the text, so it reads the same for
+ * either, and it fits a close frame. `expectsRun` is false for a program's own transport, which
+ * sends no `run` in any release.
  */
 export function releaseObjection(
   { release, run }: Pick<Hello, 'release' | 'run'>,

@@ -197,11 +197,6 @@ export class PeerTransport implements Transport {
     return this.#peers.get(id)?.address;
   }
 
-  /** The newest store version that a peer supports; undefined until its first handshake. */
-  storeSchemaMaxOf(id: MemberId): number | undefined {
-    return this.#peers.get(id)?.known.storeSchemaMax;
-  }
-
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

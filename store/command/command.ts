@@ -50,7 +50,7 @@ export type CommandBody =
       readonly txn: Txn;
       /** Passes the `noSpace` alarm (S59). */
       readonly isQuotaExempt?: true;
-      /** It is beyond the default limits. No verdict depends on this mark (S25). */
+      /** Marks a transaction beyond the default limits. No verdict depends on it (S25). */
       readonly isLarge?: true;
     }
   /** Only sets the compact revision. The compactor removes the records later. */

@@ -158,7 +158,7 @@ t.test('a replica rejects a client from the first request that shows its age', a
   t.match(get, failure(UPGRADE_CLIENT));
 });
 
-t.test('a replica serves only the neighbours of its release', async (t) => {
+t.test('a replica serves only the neighbours of its release (S80)', async (t) => {
   t.match(await responsesTo([getOf(RELEASE_NUMBER - 2)]), [failure(UPGRADE_CLIENT)]);
   t.match(await responsesTo([getOf(RELEASE_NUMBER + 2)]), [failure(UPGRADE_CLUSTER)]);
   t.match(await responsesTo([getOf(RELEASE_NUMBER + 1)]), [{ kind: 'get' }]);

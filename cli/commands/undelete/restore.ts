@@ -125,7 +125,7 @@ function sourceLines({ backup, search, revision, deleted }: Proposal): string[] 
   return lines;
 }
 
-/** The flags that apply the same plan later: a duration moves on, and so can a key's last delete. */
+/** The flags that apply the same plan later, when a duration or a key's last delete has moved. */
 function repeatFlags({ flags, proposal: { search, deleted } }: Run): string {
   if (search !== undefined) return `--since ${search.from} --yes`;
   return deleted === undefined || flags.deleted !== undefined

@@ -1,4 +1,4 @@
-/** A process with one member of `startRaftNode`, of this or another build. Its parent calls it over IPC. */
+/** A process with one member of `startRaftNode`, of any build. Its parent calls it over IPC. */
 import { createRequire } from 'node:module';
 import { inspect } from 'node:util';
 import type * as Library from '../../../runtime/raft-entry';

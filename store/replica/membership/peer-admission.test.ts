@@ -74,7 +74,7 @@ t.test('a founder needs no proof at its own address', (t) => {
   t.end();
 });
 
-t.test('a peer without a proof opens the door for nobody', (t) => {
+t.test('a peer without a proof makes no other peer exempt', (t) => {
   const { admission } = member('a', 'secret');
   admission.onAccepted(withoutProof('b'));
   t.equal(admission.judge(withoutProof('new'), false), 'unproven');

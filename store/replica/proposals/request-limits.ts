@@ -11,7 +11,7 @@ import type { WriteAttempt } from '../../write-id';
 /** Upper bounds on what the log's encoding adds to keys and values. */
 const OPERATION_BYTES = 48;
 const HEADER_BYTES = 64 * 1024;
-/** The largest entry of a change of users or roles, or of a transaction that is not marked large. */
+/** The largest entry of a change of users or roles, or of a transaction without `isLarge`. */
 const ORDINARY_ENTRY_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Fills in the defaults, and lowers a limit to the highest that the log and apply support. */
@@ -50,8 +50,9 @@ export function checkMemberBytes(
 }
 
 /**
- * Whether it is beyond the default limits, and gets the mark `isLarge`. A member of the last release
- * learns from that mark that its state may have large values, which its size checks must expect.
+ * Whether it is beyond the default limits, and gets the mark `isLarge`. A member of the last
+ * release learns from that mark that its state may have large values, which its size checks must
+ * expect.
  */
 export function isLargeTxn(txn: Txn): boolean {
   const { inAll, compares, onLongestPath } = countOperations(txn);

@@ -64,7 +64,7 @@ t.test('files have their places, and every listed path has a test', (t) => {
     'simulator/sim': 'always',
     'fault-injection/run/pressure.long': 'always',
     'differential/etcd/etcd': 'always',
-    'upgrade/frozen/up.long': 'always',
+    'upgrade/frozen/etcd.long': 'always',
     'upgrade/rolling.long': GROUPS[0],
     'end-to-end/raft-library/upgrade.long': GROUPS[0],
     'end-to-end/control-plane/explore.long': GROUPS[1],

@@ -37,7 +37,8 @@ export const IN_EVERY_RUN: readonly string[] = [
   'cluster-test/differential/etcd/',
   // Stored data, and the last release's programs.
   'cluster-test/upgrade/formats/',
-  'cluster-test/upgrade/frozen/',
+  'cluster-test/upgrade/frozen/etcd',
+  'cluster-test/upgrade/frozen/verdicts',
   'cluster-test/upgrade/samples-programs.long',
 ];
 

@@ -1,4 +1,4 @@
-/** The directories of `openStore` and `startRaftNode`, which a program of its own writes and reads. */
+/** The directories of `openStore` and `startRaftNode`, which a separate program uses. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { builtPath } from '../../../../base/node/package-info';

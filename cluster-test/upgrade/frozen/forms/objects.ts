@@ -23,7 +23,7 @@ export function readObjects(cluster: ProcessCluster, folder: string): Promise<st
   return cluster.kubectl().ok(['get', '-f', manifestsIn(folder), output]);
 }
 
-/** Creates the cluster with the objects of `valid.yaml`, and those that only this release accepts. */
+/** Creates the cluster with the valid objects, and those that only this release accepts. */
 export async function storeObjects({ release, build, folder }: Run): Promise<void> {
   for (const name of ['valid.yaml', `invalid-${release}.yaml`]) {
     const source = join(__dirname, 'manifests', name);

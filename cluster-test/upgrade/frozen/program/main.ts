@@ -1,4 +1,4 @@
-/** A user's program on any build's libraries. It has a process of its own, so that it can be killed. */
+/** A user's program on any build's libraries. It is a process, so that it can be killed. */
 import type { Job } from './job';
 import { listRaft, writeRaft } from './raft';
 import { listStore, writeStore } from './store';

@@ -10,7 +10,7 @@ import { BULK_PREFIX } from '../writes';
 const CURRENT_COLUMN = '\x10';
 const SWEEPS = '\x40';
 
-/** Whether a member's state still has keys of the delete and, with sweeps, has begun to remove them. */
+/** Whether a member's state still has keys of the delete, and a sweep if the release has those. */
 export async function hasUnfinishedDelete({ folder, release }: Run): Promise<boolean> {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   for (const file of files.filter((each) => basename(each) === 'CURRENT')) {
