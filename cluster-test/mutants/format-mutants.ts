@@ -27,9 +27,10 @@ export const FORMAT_MUTANTS: readonly Mutant[] = [
   mutant('any release number passes', 'N13', [RELEASE, 'isCompatibleRelease(number)', 'true']),
   mutant('a batch leaves the layout as it is', 'S60', [
     BATCH,
-    'schema: LATEST_SCHEMA_VERSION',
-    'schema: base.schema',
+    'Math.max(base.schema, needed)',
+    'base.schema',
   ]),
+  mutant('a batch lowers the layout', 'S60', [BATCH, 'Math.max(base.schema, needed)', 'needed']),
   mutant('the exemption is logged without an alarm', 'S59', [WRITES, ' && this.#isFull()', '']),
   mutant('a large request gets no mark', 'S25', [WRITES, 'isLargeTxn(body.txn)', 'false']),
   mutant('a step of a deletion may add any amount', 'S59', [EXEMPTION, '= 4 * 1024', '= Infinity']),

@@ -143,7 +143,7 @@ t.test(
     const limits = ['--max-request-bytes=8000000', '--max-txn-ops=2000'];
     const upgraded = await start(CURRENT, first, { flags: [...held.flags, ...limits] });
     await expectSameState(t, members);
-    t.strictSame([await formatOf(first), await formatOf(second)], [4, 1]);
+    t.strictSame([await formatOf(first), await formatOf(second)], [3, 1]);
 
     // This member misses the writes, and applies them to a state of format 1 when it returns.
     await running[2]!.kill('SIGKILL');

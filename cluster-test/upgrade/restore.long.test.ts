@@ -6,9 +6,10 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
-import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { EMPTY_BYTES, equalBytes } from '../../base/encoding/bytes';
 import { withStoppedMember } from '../../runtime/admin/offline-member';
 import { chunksOf, type EngineEntry } from '../../store/engine';
+import { META_KEYS } from '../../store/mvcc';
 import { startEtcd } from '../launch/etcd-process';
 import { KEELSON } from '../launch/process-cluster';
 import { missingPrograms } from '../launch/programs';
@@ -44,13 +45,15 @@ async function saveBackup(file: string): Promise<void> {
   }
 }
 
-/** The records of a member's engine. */
+/** The records of a member's engine, but for its layout, in which members may differ (S60). */
 function recordsOf(directory: string): Promise<readonly string[]> {
   return withStoppedMember(directory, 'read', async ({ engines }) => {
     const all = (await engines.open()).iterate({ start: EMPTY_BYTES });
     const records: EngineEntry[] = [];
     for await (const chunk of chunksOf(all)) records.push(...chunk);
-    return records.map(({ key, value }) => Buffer.concat([key, value]).toString('hex'));
+    return records
+      .filter(({ key }) => !equalBytes(key, META_KEYS.schema))
+      .map(({ key, value }) => Buffer.concat([key, value]).toString('hex'));
   });
 }
 

@@ -12,7 +12,7 @@ import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
-import { LATEST_SCHEMA_VERSION } from '../../store/mvcc';
+import { USUAL_SCHEMA_VERSION } from '../../store/mvcc';
 import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../launch/process-cluster';
@@ -126,7 +126,7 @@ async function undoUpgrade(t: Test): Promise<void> {
       format?.version,
       format?.isHeld,
     ]);
-    t.strictSame(formats, Array(3).fill([LATEST_SCHEMA_VERSION, true]));
+    t.strictSame(formats, Array(3).fill([USUAL_SCHEMA_VERSION, true]));
   };
 
   await replaceAll({ holdFormat: true });

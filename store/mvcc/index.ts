@@ -81,6 +81,7 @@ export {
   putInstalled,
   putMetaCounter,
   SCHEMA_VERSION,
+  USUAL_SCHEMA_VERSION,
   type AppliedRecord,
   type Configuration,
   type FlushedRecord,

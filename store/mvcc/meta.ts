@@ -36,6 +36,9 @@ export const SCHEMA_VERSION = 1;
  * The layout that a state has from its first applied batch on (S60). Each layout only adds kinds of
  * records to the one before, so no record is converted, and no verdict or hash depends on it.
  */
+export const USUAL_SCHEMA_VERSION = 3;
+
+/** The layout of a state that may hold values above the default limit of a request. */
 export const LATEST_SCHEMA_VERSION = 4;
 
 /** Whether this version reads the layout. */

@@ -106,7 +106,7 @@ t.test('a follower catches up by one snapshot, also if that is slow to begin (S9
   t.strictSame(cluster.failures, []);
 });
 
-t.test('a backup finishes, in the layout that every release reads (S9)', async (t) => {
+t.test('a backup finishes, in the layout of a backup (S9)', async (t) => {
   const { kv, deleteUntil } = await setUp(t, 1);
   let saved: unknown;
   const saving = kv.openSnapshot({ serializable: false }).then(async (reading) => {

@@ -35,7 +35,7 @@ export interface ServedState {
 /** For a reader that waits between its reads: each goes to the state that is current then. */
 export function following(
   state: ServedState,
-): Pick<StateStore, 'ranges' | 'events' | 'revision' | 'compactRevision'> {
+): Pick<StateStore, 'ranges' | 'events' | 'revision' | 'compactRevision' | 'schema'> {
   return {
     get ranges() {
       return state.current.ranges;
@@ -45,6 +45,7 @@ export function following(
     },
     revision: () => state.current.revision(),
     compactRevision: () => state.current.compactRevision(),
+    schema: () => state.current.schema(),
   };
 }
 

@@ -36,6 +36,7 @@ import {
   RecordWriter,
   SessionTable,
   SweepQueue,
+  USUAL_SCHEMA_VERSION,
   type AppliedRecord,
   type FlushedRecord,
   type LeaseRecord,
@@ -141,7 +142,7 @@ async function create(
   const flushed = { index, term, revision, logCrc, link };
   const writer = new RecordWriter();
   const batch = engine.batch();
-  putMetaCounter(writer, batch, META_KEYS.schema, LATEST_SCHEMA_VERSION);
+  putMetaCounter(writer, batch, META_KEYS.schema, USUAL_SCHEMA_VERSION);
   putClusterId(writer, batch, clusterId);
   putApplied(writer, batch, applied);
   putFlushed(writer, batch, flushed);
@@ -151,7 +152,7 @@ async function create(
   const leases = new Map<string, LeaseRecord>();
   const sessions = new SessionTable();
   return {
-    schema: LATEST_SCHEMA_VERSION,
+    schema: USUAL_SCHEMA_VERSION,
     sweeps: SweepQueue.EMPTY,
     applied,
     flushed,

@@ -183,7 +183,7 @@ t.test('a backup has no sessions, and the first layout (S57)', async (t) => {
   await bench.apply(put('a', '1'));
   const keysHash = bench.store.stateHash();
   await bench.one(write(await open(bench), 1));
-  t.equal(schemaOf(await copy(bench, 'whole', asMember)), 4);
+  t.equal(schemaOf(await copy(bench, 'whole', asMember)), 3);
   const backup = await copy(bench, 'backup', asMember);
   t.same([schemaOf(backup), backup.store.stateHash()], [1, keysHash]);
   await t.rejects(copy(bench, 'whole', asNewCluster), { code: 'STORE_INVALID' });

@@ -12,6 +12,7 @@ import type { Revision, Txn } from '../../kv';
 import { HIGHEST_LIMITS } from '../../limits';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { ClientWrites, type ClientWritesOptions } from './client-writes';
+import { isAlwaysBounded } from './txn-size';
 
 const ACCEPTED = 'accepted';
 
@@ -133,4 +134,16 @@ t.test('a change of a role has a fixed size limit (S25)', async (t) => {
   await run(a.replica!.kv.changeAuth({ kind: 'roleAdd', role: 'r' }));
   await t.resolves(grant(100));
   await t.rejects(grant(2 * 1024 * 1024), { code: 'STORE_TOO_LARGE' });
+});
+
+t.test('a small transaction is measured first only if values may be large', async (t) => {
+  const { a, run, restart, send } = await setUp(t, 'measured');
+  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9 });
+  const isBounded = async () => {
+    const { format } = await run(a.replica!.status());
+    return isAlwaysBounded(puts(20), { schema: () => format!.version });
+  };
+  t.equal(await isBounded(), true);
+  t.equal(await send(a, puts(1_025)), ACCEPTED);
+  t.equal(await isBounded(), false);
 });

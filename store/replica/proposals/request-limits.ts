@@ -50,9 +50,8 @@ export function checkMemberBytes(
 }
 
 /**
- * Whether it is beyond the default limits, and gets the mark `isLarge`. A member of the last
- * release learns from that mark that its state may have large values, which its size checks must
- * expect.
+ * Whether it is beyond the default limits, and gets the mark `isLarge`. Members learn from that
+ * mark that their states may have large values, which their size checks must expect.
  */
 export function isLargeTxn(txn: Txn): boolean {
   const { inAll, compares, onLongestPath } = countOperations(txn);

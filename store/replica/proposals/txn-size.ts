@@ -9,7 +9,7 @@ import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
 import { HIGHEST_LIMITS, STORE_LIMITS } from '../../limits';
-import { joinRanges, needsOfTxn, type TxnSource } from '../../mvcc';
+import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn, type TxnSource } from '../../mvcc';
 import { TurnBudget, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import { following, type ServedState } from '../replica-state';
@@ -17,21 +17,24 @@ import { following, type ServedState } from '../replica-state';
 /** The local state, which need not be current. */
 export interface MeasuredState extends HistoricalState {
   revision(): Revision;
+  schema(): number;
 }
 
 const ADVICE =
   'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
 
-/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
-const MEASURED_PAIRS_MIN = Math.floor(
-  STORE_LIMITS.heldBytesPerTxnMax / HIGHEST_LIMITS.requestBytesMax,
-);
-
 /** Whether a transaction is within the limits in any state, as it names only a few single keys. */
-export function isAlwaysBounded(txn: Txn): boolean {
+export function isAlwaysBounded(txn: Txn, state: Pick<MeasuredState, 'schema'>): boolean {
   let ranges = 0;
   needsOfTxn(txn, () => (ranges += 1));
-  return ranges === 0 && operationCount(txn) < MEASURED_PAIRS_MIN;
+  return ranges === 0 && operationCount(txn) < measuredPairsMin(state);
+}
+
+/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
+function measuredPairsMin(state: Pick<MeasuredState, 'schema'>): number {
+  const { requestBytesMax } =
+    state.schema() >= LATEST_SCHEMA_VERSION ? HIGHEST_LIMITS : STORE_LIMITS;
+  return Math.floor(STORE_LIMITS.heldBytesPerTxnMax / requestBytesMax);
 }
 
 /** Rejects a transaction that would read or hold too much. */
@@ -53,7 +56,7 @@ export async function requireBoundedTxn(
   // Each range may cover all of the keys, and return them again.
   let pairs = operationCount(reads);
   needsOfTxn(reads, () => (pairs += keys));
-  if (pairs < MEASURED_PAIRS_MIN) return;
+  if (pairs < measuredPairsMin(state)) return;
   const excess = await excessOf(txn, state).catch((error: unknown) => {
     if (hasCode(error, 'STORE_COMPACTED')) return undefined;
     throw error;

@@ -7,7 +7,7 @@ import type { Steps } from '../../../base/async/steps';
 import { mark } from '../../../base/mark';
 import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
 import type { EngineBatch } from '../../engine';
-import { LATEST_SCHEMA_VERSION, StagedState } from '../../mvcc';
+import { LATEST_SCHEMA_VERSION, StagedState, USUAL_SCHEMA_VERSION } from '../../mvcc';
 import type { Configuration, Encoders } from '../../mvcc';
 import type { WriteId } from '../../write-id';
 import type { StateHashes } from '../integrity/state-hashes';
@@ -83,7 +83,8 @@ export function* stageBatch(
     last.term,
     isAll ? configuration : base.applied.configuration,
   );
-  const position = { applied, schema: LATEST_SCHEMA_VERSION, sweeps: staged.sweeps };
+  const needed = entries.some(isLarge) ? LATEST_SCHEMA_VERSION : USUAL_SCHEMA_VERSION;
+  const position = { applied, schema: Math.max(base.schema, needed), sweeps: staged.sweeps };
   putPosition(encoders.writer, records, base, position);
   const outcome = {
     entries: isAll ? entries : entries.slice(0, results.length),
@@ -116,4 +117,8 @@ function earlierResult(
   }
   mark('repeated write not applied again');
   return { kind: 'repeat', outcome: known };
+}
+
+function isLarge({ command }: StateEntry): boolean {
+  return command?.kind === 'txn' && command.isLarge === true;
 }

@@ -174,3 +174,15 @@ for (const [what, changes] of Object.entries<readonly AuthChange[]>({
     t.equal(bench.store.stateHash(), source.store.stateHash());
   });
 }
+
+t.test('a restored state has layout 4 only with a value above the default limit', async (t) => {
+  for (const [bytes, layout] of [
+    [1_500_000, 3],
+    [1_600_000, 4],
+  ] as const) {
+    const source = await Bench.open();
+    await source.apply(put('a', 'v'.repeat(bytes)));
+    const { bench } = await restoreOf(source, BASE, 4 * 1024 * 1024);
+    t.equal(bench.store.schema(), layout);
+  }
+});

@@ -10,7 +10,7 @@ import { equalBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
-import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../../limits';
+import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS, STORE_LIMITS } from '../../limits';
 import {
   beginJournal,
   CountsBuilder,
@@ -29,6 +29,7 @@ import {
   putMetaCounter,
   RecordWriter,
   SCHEMA_VERSION,
+  USUAL_SCHEMA_VERSION,
   type AppliedRecord,
   type PeerAddress,
 } from '../../mvcc';
@@ -65,6 +66,7 @@ export class StateRestore {
   readonly #writer: BulkWriter;
   readonly #counts: CountsBuilder;
   readonly #keepsHistory: boolean;
+  #schema = USUAL_SCHEMA_VERSION;
 
   constructor(options: StateRestoreOptions) {
     this.#options = options;
@@ -87,6 +89,7 @@ export class StateRestore {
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
       if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
+      if (value.length > STORE_LIMITS.requestBytesMax) this.#schema = LATEST_SCHEMA_VERSION;
       this.#counts.add(key);
       if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
       else this.#writer.put(key, value);
@@ -128,7 +131,7 @@ export class StateRestore {
     };
     await this.#writer.finish((batch) => {
       const writer = new RecordWriter();
-      putMetaCounter(writer, batch, META_KEYS.schema, LATEST_SCHEMA_VERSION);
+      putMetaCounter(writer, batch, META_KEYS.schema, this.#schema);
       putClusterId(writer, batch, clusterId);
       if (!this.#keepsHistory) {
         for (const key of HISTORY_META) putMetaCounter(writer, batch, key, revision);

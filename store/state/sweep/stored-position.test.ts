@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { CommandBody } from '../../command';
 import type { MemoryEngine } from '../../engine';
+import type { Operation } from '../../kv';
 import {
   decodeMetaCounter,
   META_KEYS,
@@ -37,9 +38,26 @@ t.test('a state keeps its layout until it applies a batch, even amid a sweep', a
   t.equal(schemaOf(engine), 3);
   t.equal(reopened.store.hashes.newest().length, 1);
   await reopened.apply(put('a', '1'));
-  t.equal(schemaOf(engine), 4);
+  t.equal(schemaOf(engine), 3);
 
   await bench.store.sweeper.finish();
   await bench.apply(put('a', '1'));
   t.equal(reopened.store.stateHash(), bench.store.stateHash());
+});
+
+t.test('a batch raises the layout to 3, and a large transaction to 4 for good', async (t) => {
+  const { engine } = await Bench.open();
+  const batch = engine.batch();
+  putMetaCounter(new RecordWriter(), batch, META_KEYS.schema, 1);
+  await batch.write({ sync: true });
+  const bench = await Bench.open(engine);
+  t.equal(schemaOf(engine), 1);
+
+  await bench.apply(put('a', '1'));
+  t.equal(schemaOf(engine), 3);
+  const txn = { compare: [], success: [put('a', '2') as Operation], failure: [] };
+  await bench.apply({ kind: 'txn', txn, isLarge: true });
+  t.equal(schemaOf(engine), 4);
+  await bench.apply(put('a', '3'));
+  t.equal(schemaOf(engine), 4);
 });

@@ -20,7 +20,7 @@ interface SharedLogin {
  * Logs in on each dialled link. A password goes to one cluster: `clusterId`, or else the first
  * whose hello a connection accepts. A link to any other looks to its owner like a failed dial.
  *
- * The login leaves with the owner's first frame, so a replica that the owner rejects never gets it.
+ * The login leaves with the owner's first frame, so a replica of another cluster never gets it.
  * Nor does a store that checks no passwords, or a member without data.
  */
 export function withLogin(network: Network, given: Partial<Login>, clusterId?: string): Network {
