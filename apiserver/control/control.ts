@@ -41,7 +41,7 @@ export interface ControlOptions {
   readonly faults?: boolean | undefined;
   /** Absent if the store runs in this process. */
   readonly members?: MemberSource;
-  /** Absent without simulated workloads. */
+  /** @internal The server sets it, if it has simulated workloads. */
   readonly workloads?: WorkloadJudge;
   readonly routes?: (parts: ControlParts) => readonly ControlRoute[];
   /** Called with the signal of each write, before it is queued and its body is read. */

@@ -41,7 +41,7 @@ export function openStoreAccess(
     options.endpoints === undefined
       ? accessByDirectory(options, certificates)
       : accessByUrls(options, options.endpoints, certificates);
-  // Without TLS, an empty login tells the replica that this client is not one of its peers.
+  // Without TLS, only `withLogin` keeps the client from another cluster at the same address.
   if (login === undefined && access.tls !== undefined) return access;
   const { clusterId = options.clusterId } = access;
   return { ...access, network: withLogin(access.network, login ?? {}, clusterId) };
