@@ -131,6 +131,7 @@ t.test('keys are counted as members would read them: at each revision', async (t
     ranges: { count, walk },
     revision: () => 8,
     compactRevision: () => 2,
+    schema: () => 3,
   };
   const check = (txn: Txn) => requireBoundedTxn(txn, state as never);
   const at = (revision: number): Operation => ({
@@ -250,6 +251,7 @@ function storeOf(count: number, bytes = 0): ReplicatedStore {
         alarms: () => [],
         revision: () => 1,
         compactRevision: () => 0,
+        schema: () => 3,
         counter: { isBuilt: true },
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),
