@@ -1,6 +1,6 @@
 /** Verdicts on CRDs and their objects that depend on earlier writes. Each is kube-apiserver's. */
 import t from 'tap';
-import { objectsAt, textAt, textsAt } from './machinery/fields';
+import { objectAt, objectsAt, textAt, textsAt } from './machinery/fields';
 import type { Json } from './machinery/object';
 import { startTestApi, type TestApi } from './test-support/test-api';
 import { verdicts } from './test-support/verdicts';
@@ -10,6 +10,7 @@ const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const DEFINITION = `${DEFINITIONS}/widgets.example.com`;
 const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
 const WIDGET = `${WIDGETS}/a`;
+const CLEANUP = 'customresourcecleanup.apiextensions.k8s.io';
 const HOLD = { finalizers: ['example.com/hold'] };
 const options = { controllers: ['definition-names', 'definition-removal'] } as const;
 
@@ -82,16 +83,40 @@ verdicts(
 );
 
 verdicts(
-  "a CRD's /status writes labels, and whether its first DELETE takes a policy",
-  {
-    kubernetes: [{ a: 'b' }, ['customresourcecleanup.apiextensions.k8s.io']],
-    keelson: [{ a: 'b' }, ['customresourcecleanup.apiextensions.k8s.io', 'orphan']],
-  },
+  "whether a CRD's first DELETE takes a policy",
+  { kubernetes: [CLEANUP], keelson: [CLEANUP, 'orphan'] },
   async (api) => {
     await api.post(DEFINITIONS, widgets());
-    await api.patch(`${DEFINITION}/status`, 'merge', { metadata: { labels: { a: 'b' } } });
-    const { metadata } = (await api.delete(DEFINITION, { propagationPolicy: 'Orphan' })).json;
-    return [metadata.labels, metadata.finalizers];
+    return (await api.delete(DEFINITION, { propagationPolicy: 'Orphan' })).json.metadata.finalizers;
+  },
+);
+
+verdicts(
+  'the metadata of a terminating CRD after a PUT to its /status that has none',
+  {
+    kubernetes: [undefined, undefined, undefined],
+    keelson: [{ a: 'b' }, { c: 'd' }, [CLEANUP]],
+  },
+  async (api) => {
+    const name = 'widgets.example.com';
+    const metadata = { name, labels: { a: 'b' }, annotations: { c: 'd' } };
+    await api.post(DEFINITIONS, { ...widgets(), metadata });
+    const { json } = await api.delete(DEFINITION);
+    const bare = { ...json, metadata: { name, resourceVersion: json.metadata.resourceVersion } };
+    const { text } = await api.put(`${DEFINITION}/status`, bare);
+    const { labels, annotations, finalizers } = objectAt(JSON.parse(text) as Json, 'metadata');
+    return [labels, annotations, finalizers];
+  },
+);
+
+verdicts(
+  "whether a manager can remove its finalizer after a CRD's /status has left it out, in 1.36",
+  { kubernetes: undefined, options: { kubernetesVersion: '1.36' } },
+  async (api) => {
+    const name = 'widgets.example.com';
+    await api.apply(DEFINITION, 'm', { ...widgets(), metadata: { name, ...HOLD } });
+    await api.patch(`${DEFINITION}/status`, 'merge', { metadata: { finalizers: null } });
+    return (await api.apply(DEFINITION, 'm', widgets())).json.metadata.finalizers;
   },
 );
 
@@ -255,17 +280,14 @@ verdicts(
 );
 
 verdicts(
-  'a CRD that a grace period keeps reports the end of the deletion of its objects',
-  { kubernetes: 200, options },
+  'a deleted CRD that an apply has created with a grace period',
+  { kubernetes: 200, keelson: 404, options },
   async (api) => {
     const metadata = { name: 'widgets.example.com', deletionGracePeriodSeconds: 5 };
     await api.apply(DEFINITION, 'm', { ...widgets(), metadata });
     await api.until(async () => (await api.get(WIDGETS)).status === 200);
     await api.delete(DEFINITION);
-    await api.until(async () => {
-      const { status, text } = await api.get(DEFINITION);
-      return status === 404 || text.includes('InstanceDeletionCompleted');
-    });
+    await api.untilGone(DEFINITION);
     return (await api.get(DEFINITION)).status;
   },
 );

@@ -7,6 +7,7 @@ import { allPlugins } from './test-support/guarded-api';
 import {
   INVALID_DEFINITION,
   INVALID_OBJECTS,
+  UNALLOCATED_SERVICE,
   UNFIT_WIDGET,
   WIDGET_DEFINITION,
   type InvalidObject,
@@ -109,7 +110,7 @@ for (const object of INVALID_OBJECTS) {
       label: (url: string) => api.patch(url, 'merge', { metadata: { labels } }),
       patch: (url: string) => api.patch(url, 'json', addition),
       update: (url: string) => update(url, {}),
-      ...(object !== UNFIT_WIDGET && { apply: (url: string) => api.apply(url, 'm', labelled) }),
+      apply: (url: string) => api.apply(url, 'm', labelled),
       ...(status && {
         'status patch': (url: string) => api.patch(`${url}/status`, 'merge', { status }),
         'status update': (url: string) => update(`${url}/status`, { status }),
@@ -162,13 +163,28 @@ for (const object of INVALID_OBJECTS) {
   });
 }
 
-t.test(`${UNFIT_WIDGET.name} can be applied after any other write`, async (t) => {
+t.test(`${UNFIT_WIDGET.name} keeps its managers`, async (t) => {
   const api = await start(t);
+  const { manifest } = UNFIT_WIDGET;
   const url = await store(api, UNFIT_WIDGET);
-  const apply = () => api.apply(url, 'm', UNFIT_WIDGET.manifest);
-  t.match((await apply()).json, { code: 500, message: 'field not declared in schema' });
-  await api.patch(url, 'merge', { metadata: { labels: { a: 'b' } } });
-  t.equal((await apply()).status, 200);
+  await api.apply(url, 'operator', { ...manifest, metadata: { ...manifest.metadata, ...HOLD } });
+  const { json, headers } = await api.patch(url, 'merge', { metadata: { labels: { a: 'b' } } });
+  t.ok(json.metadata.managedFields?.some(({ manager }) => manager === 'old'));
+  t.match(String(headers['warning']), /managedFields in example.com\/v2.* Kubernetes would fail/);
+  await api.delete(url);
+  await api.apply(url, 'operator', manifest);
+  t.equal((await api.get(url)).status, 404, 'the operator has removed its finalizer');
+});
+
+t.test(`${UNALLOCATED_SERVICE.name} claims the one that it gets`, async (t) => {
+  const api = await start(t);
+  const url = await store(api, UNALLOCATED_SERVICE);
+  const spec = { clusterIP: '10.96.0.9', ports: [{ port: 80 }] };
+  const create = (name: string) =>
+    api.post(collectionOf(UNALLOCATED_SERVICE), { metadata: { name }, spec });
+  t.equal((await create('b')).status, 201);
+  t.equal((await api.patch(url, 'merge', { spec })).status, 422, 'the address is taken');
+  t.match((await api.patch(url, 'merge', {})).json.spec['clusterIP'], /^10\./);
 });
 
 t.test('an invalid CRD serves its objects, and takes them with it', async (t) => {

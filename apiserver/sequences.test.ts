@@ -24,7 +24,7 @@ const deployment = named(
     },
   },
 );
-const scale = (spec: object) => named({}, { apiVersion: 'autoscaling/v1', kind: 'Scale', spec });
+const scale = (spec?: object) => named({}, { apiVersion: 'autoscaling/v1', kind: 'Scale', spec });
 
 const storageError = (resource: string, key: string, why: string) =>
   `Operation cannot be fulfilled on ${resource} "a": StorageError: invalid object, Code: 4, ` +
@@ -101,11 +101,27 @@ verdicts(
 );
 
 verdicts(
-  'an apply creates an object with its deletionTimestamp',
-  { kubernetes: '2015-01-01T00:00:00Z' },
+  'whether an object that an apply or a PUT creates with a deletionTimestamp survives a patch',
+  { kubernetes: [404, 404], keelson: [200, 200] },
   async (api) => {
-    const marked = map({ ...HOLD, deletionTimestamp: '2015-01-01T00:00:00Z' });
-    return (await api.apply(`${MAPS}/a`, 'm', marked)).json.metadata.deletionTimestamp ?? 'none';
+    const marked = { deletionTimestamp: '2015-01-01T00:00:00Z' };
+    const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/a';
+    await api.apply(`${MAPS}/a`, 'm', map(marked));
+    await api.put(lease, named(marked));
+    const afterPatch = async (url: string) => {
+      await api.patch(url, 'merge', { metadata: { labels: { a: 'b' } } });
+      return (await api.get(url)).status;
+    };
+    return [await afterPatch(`${MAPS}/a`), await afterPatch(lease)];
+  },
+);
+
+verdicts(
+  'a DELETE with an empty orphanDependents',
+  { kubernetes: 200, keelson: 400 },
+  async (api) => {
+    await api.post(MAPS, map());
+    return (await api.delete(`${MAPS}/a?orphanDependents=`)).status;
   },
 );
 
@@ -203,15 +219,47 @@ verdicts(
   },
 );
 
-verdicts('a forced apply of null replicas', { kubernetes: 0 }, async (api) => {
+verdicts('a forced apply of null replicas', { kubernetes: 0, keelson: 2 }, async (api) => {
   await api.apply(DEPLOYMENT, 'b', deployment);
   await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale({ replicas: null }));
   return (await api.get(DEPLOYMENT)).json.spec['replicas'];
 });
 
+verdicts('an apply of null replicas', { kubernetes: 409, keelson: 200 }, async (api) => {
+  await api.apply(DEPLOYMENT, 'b', deployment);
+  return (await api.apply(`${DEPLOYMENT}/scale`, 'a', scale({ replicas: null }))).status;
+});
+
+verdicts(
+  'the only manager of the replicas applies a Scale without them, and then zero',
+  { kubernetes: [0, 0], keelson: [3, 0] },
+  async (api) => {
+    const replicasAfter = async (spec?: object) => {
+      await api.apply(`${DEPLOYMENT}/scale`, 'a&force=true', scale(spec));
+      return (await api.get(DEPLOYMENT)).json.spec['replicas'];
+    };
+    await api.apply(DEPLOYMENT, 'b', deployment);
+    await replicasAfter({ replicas: 3 });
+    return [await replicasAfter(), await replicasAfter({ replicas: 0 })];
+  },
+);
+
+verdicts(
+  'the managers after a write to /status with a malformed list in the spec',
+  { kubernetes: undefined, keelson: ['m'] },
+  async (api) => {
+    await api.apply(DEPLOYMENT, 'm', deployment);
+    const spec = {
+      template: { spec: { containers: [{ ...podSpec.containers[0], ports: [{}] }] } },
+    };
+    const { json } = await api.patch(`${DEPLOYMENT}/status`, 'merge', { spec });
+    return json.metadata.managedFields?.map(({ manager }) => manager);
+  },
+);
+
 verdicts(
   'whether a part keeps a generateName that is not sent, and leaves the manager of an image',
-  { kubernetes: [false, 409] },
+  { kubernetes: [false, 409], keelson: [false, 200] },
   async (api) => {
     const pod = (image: string, metadata = {}) =>
       named(metadata, {

@@ -1,5 +1,5 @@
 /** Verdicts on Services that depend on earlier writes. Each is kube-apiserver's. */
-import { objectAt, objectsAt } from './machinery/fields';
+import { objectsAt } from './machinery/fields';
 import type { JsonObject } from './machinery/object';
 import { allPlugins } from './test-support/guarded-api';
 import { named, verdicts } from './test-support/verdicts';
@@ -21,13 +21,15 @@ verdicts('a Service that is created twice with one address', { kubernetes: 422 }
 });
 
 verdicts(
-  'the status of a deleted Service, with its uid, with its address, and with neither',
-  { kubernetes: [409, 422, 201] },
-  async (api) => [
-    (await api.put(`${SERVICES}/a/status`, service({ uid: 'old' }))).status,
-    (await api.put(`${SERVICES}/a/status`, service())).status,
-    (await api.put(`${SERVICES}/a/status`, named({}, { spec: { ports: [{ port: 80 }] } }))).status,
-  ],
+  'a PUT and an apply to the status of a missing Service',
+  { kubernetes: [201, 201], keelson: [404, 404] },
+  async (api) => {
+    const body = { apiVersion: 'v1', kind: 'Service', spec: { ports: [{ port: 80 }] } };
+    return [
+      (await api.put(`${SERVICES}/a/status`, named({}, body))).status,
+      (await api.apply(`${SERVICES}/b/status`, 'm', named({ name: 'b' }, body))).status,
+    ];
+  },
 );
 
 verdicts(
@@ -83,39 +85,6 @@ verdicts('a repeated node port that is out of range', { kubernetes: 422 }, async
 });
 
 verdicts(
-  'a load balancer that /status would create gets no port for its health check',
-  { kubernetes: [422, 201] },
-  async (api) => {
-    const spec = { type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port: 80 }] };
-    const create = async (more: object) =>
-      (await api.put(`${SERVICES}/a/status`, named({}, { spec: { ...spec, ...more } }))).status;
-    return [await create({}), await create({ healthCheckNodePort: 30_001 })];
-  },
-);
-
-verdicts(
-  'a Service that /status would create is rejected with all its errors',
-  {
-    kubernetes: ['metadata.labels', 'spec.ports', 'spec.sessionAffinity', 'spec.clusterIPs'],
-  },
-  async (api) => {
-    const spec = { clusterIP: 'None', sessionAffinity: 'Other' };
-    return causesOf(await api.put(`${SERVICES}/a/status`, named({ labels: { a: '-' } }, { spec })));
-  },
-);
-
-verdicts(
-  'an update gives no address to a Service that /status has created',
-  { kubernetes: [undefined, ['IPv4']] },
-  async (api) => {
-    await api.put(`${SERVICES}/a/status`, named({}, { spec: { ports: [{ port: 80 }] } }));
-    const updated = await api.patch(`${SERVICES}/a`, 'merge', { metadata: HOLD });
-    const { clusterIP, ipFamilies } = objectAt(bodyOf(updated), 'spec');
-    return [clusterIP, ipFamilies];
-  },
-);
-
-verdicts(
   'a node port that is taken or out of range hides the other errors of a Service',
   {
     kubernetes: [['spec.ports[0].nodePort'], ['spec.ports[0].nodePort']],
@@ -161,18 +130,6 @@ verdicts(
 );
 
 verdicts(
-  'a Service that /status has created holds its address',
-  { kubernetes: 422 },
-  async (api) => {
-    const spec = { clusterIP: '10.96.0.9', clusterIPs: ['10.96.0.9'], ports: [{ port: 80 }] };
-    // The first allocation claims what the existing Services hold.
-    await api.post(SERVICES, named({ name: 'first' }, { spec: { ports: [{ port: 80 }] } }));
-    await api.put(`${SERVICES}/a/status`, named({}, { spec }));
-    return (await api.post(SERVICES, service({ name: 'b' }))).status;
-  },
-);
-
-verdicts(
   'a create with a resourceVersion releases its address',
   { kubernetes: [500, 201] },
   async (api) => [
@@ -192,15 +149,6 @@ verdicts(
       (await api.patch(`${SERVICES}/a`, 'merge', { spec: checked })).status,
       (await api.post(SERVICES, named({ name: 'b' }, { spec }))).status,
     ];
-  },
-);
-
-verdicts(
-  'an external name that /status creates with a malformed address',
-  { kubernetes: 201 },
-  async (api) => {
-    const spec = { type: 'ExternalName', externalName: 'a.example.com', clusterIP: 'a.b' };
-    return (await api.put(`${SERVICES}/a/status`, named({}, { spec }))).status;
   },
 );
 

@@ -281,6 +281,13 @@ t.test('a generated name that is taken does not take the values of its Service',
   t.equal((await api.post(path, { metadata: { generateName: 'a-' }, spec })).status, 422);
   t.equal(fixed, 0, 'the name was the taken one');
   t.strictSame(await claimed(api), ['a-bbbbb']);
+
+  fixed = 5;
+  const free = { ...spec, clusterIP: '10.96.0.10' };
+  const { status, json } = await api.post(path, { metadata: { generateName: 'a-' }, spec: free });
+  t.equal(status, 201);
+  t.ok(fixed < 0, 'a second name was tried');
+  t.strictSame(await claimed(api), [json.metadata.name, 'a-bbbbb']);
 });
 
 t.test('the count of a write that crashed expires after a minute', async (t) => {

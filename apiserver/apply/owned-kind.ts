@@ -26,8 +26,6 @@ export interface OwnedKind extends Pruning {
   writes(field: string): boolean;
   /** Further fields that the request never owns, one or two levels deep: `metadata.labels`. */
   readonly unowned?: readonly string[] | undefined;
-  /** Whether a write loses the managers if a part that it cannot write has a malformed list. */
-  readonly readsIgnoredFields?: boolean | undefined;
 }
 
 /** Metadata fields that the server manages or that identify the object (K54). */

@@ -2,8 +2,7 @@
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { objectsAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
-import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
-import { compareObjects } from './compare';
+import type { Json, KubernetesObject } from '../machinery/object';
 import {
   isReset,
   isSameButForTimes,
@@ -11,7 +10,6 @@ import {
   writeManagedFields,
   type ManagedEntry,
 } from './managed-fields';
-import { hasUnnamedItem } from './list-items';
 import { trackUpdate, type OwnedWrite } from './ownership';
 
 /** An update, before its previous entries are known. */
@@ -26,22 +24,8 @@ export function withOwners(
   const entries = ownersBefore(write, old, object);
   // k8s: an untracked object stays untracked until its first apply.
   if (old !== undefined && entries.length === 0) return withManagedFields(object, undefined);
-  if (ignoresUnnamedItem(write, old, object)) return withManagedFields(object, undefined);
   const owners = trackUpdate({ entries, ...write }, { old: old ?? { metadata: {} }, now: object });
   return andThen(owners, (after) => withManagedFields(object, writeManagedFields(after)));
-}
-
-/** Kubernetes cannot track an object with a list item that lacks its key, in any of its parts. */
-function ignoresUnnamedItem(
-  { kind, owner }: PlainWrite,
-  old: KubernetesObject | undefined,
-  object: KubernetesObject,
-): boolean {
-  const form = kind.readsIgnoredFields === true ? kind.version(owner.apiVersion) : undefined;
-  if (form === undefined) return false;
-  const ignored = (each: JsonObject = {}): JsonObject =>
-    Object.fromEntries(Object.entries(each).filter(([field]) => !kind.writes(field)));
-  return hasUnnamedItem(compareObjects(form.type, ignored(old), ignored(object)).set);
 }
 
 /**

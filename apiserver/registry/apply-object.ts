@@ -1,6 +1,6 @@
 /** Server-side apply (K55): an update computed from field ownership, or a create if none exists. */
 import { configurationProblem, serverSideApply, type ApplyRequest } from '../apply';
-import { objectAt, textAt, withoutFields } from '../machinery/fields';
+import { numberAt, objectAt, textAt, withoutFields } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
 import {
   apiVersionOf,
@@ -15,7 +15,7 @@ import { ownedKind, ownerOf, plainKind, versionForm } from './ownership';
 import type { Proposal } from './proposal';
 import { SCALE_KIND } from './scale';
 import { nowText, type StoreParts, type WriteContext } from './store-parts';
-import { createsThroughStatus, updateObject, type UpdateResult } from './update-object';
+import { updateObject, type UpdateResult } from './update-object';
 import { fromHub, toDefaultedHub } from './versions';
 
 /** A server-side apply request. */
@@ -73,7 +73,8 @@ export async function applyObject(
     };
   };
   const mayCreate =
-    context.subresource === '' || createsThroughStatus(parts, context.subresource, 'apply');
+    context.subresource === '' ||
+    (context.subresource === 'status' && definition.strategy.allowCreateOnStatusApply);
   return updateObject(
     parts,
     name,
@@ -114,14 +115,26 @@ function checkScaleIsTracked(
   throw failure(`failed to create manager for existing fields: ${unconverted('live', {})}`);
 }
 
+/** Null or absent replicas leave the number as it is, where Kubernetes may scale to zero. */
+async function applyToBuiltinScale(
+  request: ApplyRequest,
+  live: KubernetesObject,
+): Promise<JsonObject> {
+  const { configuration: sent } = request;
+  if (numberAt(sent, 'spec', 'replicas') !== undefined) return serverSideApply(request, live);
+  const configuration = 'spec' in sent ? { ...sent, spec: {} } : sent;
+  const merged = await serverSideApply({ ...request, configuration }, live);
+  return { ...merged, spec: live['spec'] };
+}
+
 /** Kubernetes cannot convert the Scale of a custom resource, so only an idle apply succeeds. */
 async function applyToScale(
   { definition }: StoreParts,
   request: ApplyRequest,
   live: KubernetesObject,
 ): Promise<JsonObject> {
+  if (definition.custom === undefined) return applyToBuiltinScale(request, live);
   const merged = await serverSideApply(request, live);
-  if (definition.custom === undefined) return merged;
   const content = ({ metadata, ...rest }: JsonObject): JsonObject => ({
     ...rest,
     metadata: withoutFields(objectAt(metadata), 'managedFields'),

@@ -24,7 +24,6 @@ import {
   type StoreParts,
   type WriteContext,
 } from './store-parts';
-import { validateMetadata } from './validate-metadata';
 import { createErrors, invalidObject, rejectInvalid } from './validate-object';
 
 /** Creates an object. If a generated name is taken, it retries a few times with another. */
@@ -145,13 +144,6 @@ export function prepareNew(
     gates: parts.types.gates,
     warn: context.warn,
   });
-  const { validateUnallocated } = definition.strategy;
-  if (validateUnallocated !== undefined && context.subresource !== '') {
-    const metadataErrors = validateMetadata(definition, valid);
-    rejectInvalid(parts, name, [...metadataErrors, ...validateUnallocated(object)]);
-    definition.strategy.warnings(valid).forEach(context.warn);
-    return valid;
-  }
   const errors = createErrors(definition, valid);
   if (errors.length > 0) {
     // k8s allocates before it validates, which decides the causes.

@@ -16,9 +16,10 @@ import {
   type KubernetesObject,
 } from '../machinery/object';
 import { KindCodec, type BuiltinTypes } from '../schema';
+import type { UpdateTarget } from './before-update';
 import { withMetadata } from './object-meta';
 import type { ResourceDefinition } from './resource';
-import { nowText, type StoreParts, type WriteContext } from './store-parts';
+import { nowText, strategyContext, type StoreParts, type WriteContext } from './store-parts';
 import { findVersion } from './versions';
 
 /** One version of the resource, with its conversion from and to the hub. */
@@ -40,12 +41,9 @@ export function versionForm(
   // The empty object that a create is compared with is the same in every version.
   const convertTo = (to: ResourceDefinition) => (object: JsonObject) =>
     'kind' in object ? versions.convert(object as KubernetesObject, to, context.signal) : object;
-  // k8s does not prune what it converts for a manager, and then rejects what the schema lacks.
   const checked = (object: JsonObject): JsonObject => {
-    const problem = configurationProblem(type, object);
-    if (problem === undefined) return object;
-    context.annotate(MANAGED_IN_UNFIT, apiVersionOf(version));
-    throw new ConversionError(problem);
+    if (configurationProblem(type, object) !== undefined) onUnfitVersion(context, version);
+    return object;
   };
   return {
     type,
@@ -70,7 +68,6 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
       return version && versionForm(parts, context, version);
     },
     convertsForAllManagers: definition.custom !== undefined,
-    readsIgnoredFields: hasStatus && definition.conversion === undefined,
     keepsEmptied,
     dropsHollowItems: !keepsEmptied,
     unowned: unownedFields[subresource],
@@ -92,6 +89,17 @@ function onRemovedVersion(
   context.warn(
     `dropped the managedFields in ${apiVersion}, which the CRD no longer has. Kubernetes would ` +
       'reject an apply: delete such entries before you remove a version.',
+  );
+}
+
+/** Reports that the schema of a manager's version does not allow one of the object's fields. */
+function onUnfitVersion(context: WriteContext, version: ResourceDefinition): void {
+  const apiVersion = apiVersionOf(version);
+  context.annotate(MANAGED_IN_UNFIT, apiVersion);
+  context.warn(
+    `the object has managedFields in ${apiVersion}, whose schema does not allow one of its ` +
+      'fields. Kubernetes would fail an apply with 500, and drop all managers at any other ' +
+      'write: change the apiVersion of those entries.',
   );
 }
 
@@ -140,6 +148,24 @@ export function trackOwners(
   } catch (error) {
     return untracked(error);
   }
+}
+
+/**
+ * {@link trackOwners} for an update. The fields that a part ignores keep their managers. Kubernetes
+ * takes them away, after which an apply can no longer remove those fields.
+ */
+export async function trackUpdateOwners(
+  parts: StoreParts,
+  context: WriteContext,
+  target: UpdateTarget,
+  change: Change & { readonly old: KubernetesObject },
+): Promise<KubernetesObject> {
+  if (typeof target !== 'object') return trackOwners(parts, context, change);
+  const { old, object } = change;
+  const written = target.prepare(object, old, strategyContext(parts, context));
+  const { metadata } = await trackOwners(parts, context, { old, object: written });
+  // Admission sees the ignored fields as they were sent.
+  return withMetadata(object, { managedFields: metadata['managedFields'] });
 }
 
 /** A kind that has one version and whose writes own every field, such as a Scale or a review. */

@@ -22,7 +22,7 @@ import { deleteObject, type DeletionRequest, type DeletionResult } from './delet
 import type { ObjectChange } from './proposal';
 import type { ResourceDefinition } from './resource';
 import { nowText, objectPath, type StoreParts, type WriteContext } from './store-parts';
-import { createsThroughStatus, updateObject, type UpdateResult } from './update-object';
+import { updateObject, type UpdateResult } from './update-object';
 import { builtinConversion, fromHub, toDefaultedHub } from './versions';
 
 /** The read and write operations of one resource in one served version. */
@@ -74,10 +74,9 @@ export class RegistryStore {
     return this.definition.conversion ? created.then((stored) => this.#served(stored)) : created;
   }
 
-  /** Whether a PUT to the resource, or to one of its subresources, creates an absent object. */
+  /** Whether a PUT creates an absent object. One to a subresource never does. */
   createsOnUpdate(subresource: string): boolean {
-    if (subresource === '') return this.definition.strategy.allowCreateOnUpdate;
-    return createsThroughStatus(this.#parts, subresource, 'update');
+    return subresource === '' && this.definition.strategy.allowCreateOnUpdate;
   }
 
   async update(name: string, change: ObjectChange, context: WriteContext): Promise<UpdateResult> {

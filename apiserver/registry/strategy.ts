@@ -82,7 +82,7 @@ export interface Strategy {
   readonly unownedFields: Readonly<Record<string, readonly string[]>>;
   /** The top-level fields in which an empty list or map differs from an absent one. */
   readonly exactFields: readonly string[];
-  /** An apply to /status creates an absent object, as a PUT does with `allowCreateOnUpdate`. */
+  /** An apply to /status creates an absent object. */
   readonly allowCreateOnStatusApply: boolean;
   /** By subresource; `status` and `scale`, which many resources have, are not among them. */
   readonly parts: Readonly<Record<string, ObjectPart>>;
@@ -120,8 +120,6 @@ export interface Strategy {
   validateUpdate(object: KubernetesObject, old: KubernetesObject): readonly FieldError[];
   /** Validates the JSON that was sent, where Kubernetes tells an empty field from an absent one. */
   validateDocument(document: JsonObject, old: KubernetesObject): readonly FieldError[];
-  /** Replaces `validate` where /status creates an object, and so nothing is allocated for it. */
-  readonly validateUnallocated: ((sent: KubernetesObject) => readonly FieldError[]) | undefined;
   /** Whether Kubernetes stores this new object without a default that it gets when it is read. */
   isStoredWithoutDefault(sent: KubernetesObject): boolean;
   /** Warnings for the client about an object that is accepted. */
@@ -173,7 +171,6 @@ const commonStrategy: Strategy = {
   validate: () => [],
   validateUpdate: () => [],
   validateDocument: () => [],
-  validateUnallocated: undefined,
   isStoredWithoutDefault: () => false,
   validateStatusUpdate: () => [],
   warnings: () => [],

@@ -21,7 +21,7 @@ import {
 } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
-import { trackOwners } from './ownership';
+import { trackOwners, trackUpdateOwners } from './ownership';
 import { checkUid, checkVersion } from './preconditions';
 import { hiddenChange, storesEmptyFields, type ObjectChange, type Proposal } from './proposal';
 import { normalized } from './resource';
@@ -117,16 +117,6 @@ async function update(
   }
 }
 
-/** Whether a write to this subresource creates an absent object, as two of Kubernetes' do. */
-export function createsThroughStatus(
-  { definition: { strategy } }: StoreParts,
-  subresource: string,
-  verb: 'update' | 'apply',
-): boolean {
-  if (subresource !== 'status') return false;
-  return strategy.allowCreateOnUpdate || (verb === 'apply' && strategy.allowCreateOnStatusApply);
-}
-
 /** Handles an update of an absent object: creates it if that is allowed, otherwise 404. */
 async function createInstead(
   parts: StoreParts,
@@ -150,10 +140,7 @@ async function createInstead(
   const admitted = await admitNew(parts, tracked, context);
   // Kubernetes would store an object that admission renamed under the key of its former name.
   checkName(admitted, name);
-  const prepared = await prepareNew(parts, { object: admitted, name }, context);
-  // Only a POST clears these in Kubernetes.
-  const { deletionTimestamp, deletionGracePeriodSeconds } = admitted.metadata;
-  const object = withMetadata(prepared, { deletionTimestamp, deletionGracePeriodSeconds });
+  const object = await prepareNew(parts, { object: admitted, name }, context);
   await admitValidating(parts, context, { name, object });
   const { definition } = parts;
   const isChangedByReading =
@@ -197,7 +184,11 @@ async function admittedProposal(
   const owned =
     change.hasOwners === true
       ? sent
-      : await trackOwners(parts, context, { ...proposed, old: stored, object: sent });
+      : await trackUpdateOwners(parts, context, change.target, {
+          ...proposed,
+          old: stored,
+          object: sent,
+        });
   const object = await admitMutating(parts, context, { name, object: owned, old });
   return { object, old, document: proposed.document };
 }

@@ -102,10 +102,21 @@ export const WIDGET_DEFINITION = widgets([
   },
 ]);
 
-/** Kubernetes rejects an apply to this object until another write has dropped its managers. */
+/** Kubernetes rejects an apply to this object and drops its managers at any other write. */
 export const UNFIT_WIDGET: InvalidObject = {
   ...widget("a custom resource with a field that its manager's version lacks"),
   storedMetadata: managedIn('v2'),
+  isCreatable: true,
+};
+
+/** A Service for which nothing was allocated. */
+export const UNALLOCATED_SERVICE: InvalidObject = {
+  ...service('a Service without a cluster IP', {
+    clusterIP: undefined,
+    clusterIPs: undefined,
+    ipFamilies: undefined,
+    ipFamilyPolicy: undefined,
+  }),
   isCreatable: true,
 };
 
@@ -192,6 +203,7 @@ export const INVALID_OBJECTS: readonly InvalidObject[] = [
     storedMetadata: managedIn('v0'),
     isCreatable: true,
   },
+  UNALLOCATED_SERVICE,
   UNFIT_WIDGET,
   INVALID_DEFINITION,
 ];

@@ -80,7 +80,7 @@ t.test('a manager that was left behind is a finding', async (t) => {
   t.match(await findings(), [{ name: 'a', field: 'metadata.managedFields', remedy: /delete its/ }]);
 });
 
-t.test("a field that a manager's version lacks fails an apply, and is a finding", async (t) => {
+t.test("a field that a manager's version lacks is a warning, and a finding", async (t) => {
   const { api, patch, apply, findings } = await start(t);
   const [v2, v1] = versionsOf('v2', 'v1');
   const properties = { spec: { type: 'string' }, added: { type: 'string' } };
@@ -89,8 +89,9 @@ t.test("a field that a manager's version lacks fails an apply, and is a finding"
   const tried = () => patch(`${WIDGET}?dryRun=All`, { added: 'b' });
   await api.until(async () => 'added' in (await tried()).json);
   t.same(await findings(), [], 'an update succeeds');
-  const { status } = await apply('v2', { added: 'b' });
-  t.equal(status, 500);
+  const { status, headers } = await apply('v2', { added: 'b' });
+  t.equal(status, 200);
+  t.match(String(headers['warning']), /in example.com\/v1, .* Kubernetes would fail an apply/);
   const expected = [/has managedFields in example.com\/v1, whose schema.* change apiVersion/];
   const found = (await findings()).map(({ message, remedy }) => `${message} ${remedy ?? ''}`);
   t.equal(found.length, 1);

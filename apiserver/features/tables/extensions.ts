@@ -42,8 +42,6 @@ export const EXTENSION_CHANGES = {
   CrdNumberFormats: '1.36',
   /** A failed rule shows the value, and not its type. */
   CrdRuleErrorsShowValues: '1.35',
-  /** A write through /status of a CRD owns the metadata that it sends. */
-  CrdStatusOwnsMetadata: '1.36',
   /** A create under a CRD that is being deleted is 403, and not 405. */
   TerminatingCrdForbidsCreate: '1.34',
   /** A decoded custom resource has no `creationTimestamp: null` in its audit event. */

@@ -123,10 +123,18 @@ function fromQuery(query: URLSearchParams): JsonObject {
   return {
     gracePeriodSeconds: integerParameter(query, 'gracePeriodSeconds'),
     propagationPolicy: query.get('propagationPolicy'),
-    orphanDependents: booleanParameter(query, 'orphanDependents'),
+    orphanDependents: orphanParameter(query),
     preconditions: preconditions.length === 0 ? undefined : Object.fromEntries(preconditions),
     dryRun: query.getAll('dryRun'),
   };
+}
+
+/** Kubernetes takes an empty value, as from an unset variable, for true. */
+function orphanParameter(query: URLSearchParams): boolean | undefined {
+  if (query.get('orphanDependents') === '') {
+    throw badRequest('orphanDependents is empty: set it to true or false, or leave it out');
+  }
+  return booleanParameter(query, 'orphanDependents');
 }
 
 function graceOf(value: Json | undefined): number | undefined {

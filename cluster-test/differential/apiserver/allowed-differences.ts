@@ -35,6 +35,27 @@ const ALLOWED: readonly AllowedDifference[] = [
     reference: ABSENT,
   },
   {
+    reason: "keelson applies a field that a manager's version lacks, so the object stays writable",
+    caseName: /^new version: /,
+    aspects: ['code'],
+    at: /^200 for 500/,
+    reference: /: (field not declared in schema|expected numeric)/,
+  },
+  {
+    reason: "keelson warns of a field that a manager's version lacks",
+    caseName: /^new version: /,
+    aspects: ['warnings'],
+    at: /\/v1, whose schema does not allow/,
+    reference: ABSENT,
+  },
+  {
+    reason: "keelson keeps the managers if one's version lacks a field; kube-apiserver drops all",
+    caseName: /^new version: an update adds a field$/,
+    aspects: ['body'],
+    at: /^\.metadata\.managedFields$/,
+    reference: ABSENT,
+  },
+  {
     reason: 'keelson reads an empty list of items as absent, which warns of an overlap before 1.34',
     caseName: /^pod-files: .*projected\.sources\..*items empty$/,
     aspects: ['warnings'],

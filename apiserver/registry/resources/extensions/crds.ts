@@ -11,6 +11,7 @@ import {
 import { isTrueAt, objectAt, objectsAt, textAt, textsAt } from '../../../machinery/fields';
 import type { KubernetesObject } from '../../../machinery/object';
 import type { TablePrinter } from '../../../machinery/table';
+import { withIdentityOf } from '../../object-meta';
 import type { Cleanup } from '../../strategy';
 import type { GatedKind } from '../builtin-kind';
 import type { Fill } from '../defaults/fill';
@@ -134,14 +135,10 @@ export const crdKind: GatedKind = (gates) => ({
   prepare: recordStoredVersion,
   validateStatusUpdate: always(fields({ status: fields({ acceptedNames: nameErrors }) })),
   warnings: (crd, old) => definitionWarnings(gates, crd, old),
-  unownedFields: gates.isEnabled('CrdStatusOwnsMetadata') ? {} : { status: ['metadata'] },
+  unownedFields: { status: ['metadata'] },
+  // Kubernetes stores the metadata as it is sent, and so can lose the finalizer of the cleanup.
   prepareForStatusUpdate: (crd, old) =>
-    withFirstStoredVersion({
-      ...old,
-      // Kubernetes means to keep the metadata, and does not.
-      metadata: crd.metadata,
-      status: crd['status'],
-    }),
+    withFirstStoredVersion({ ...withIdentityOf(old, crd), status: crd['status'] }),
   validate: (crd, old) => [
     ...definitionErrors(gates, crd, old),
     ...selectableLayoutErrors(crd),

@@ -1,10 +1,15 @@
-/** A CRD that gains v2, with fields that v1 lacks, while objects have managers in v1. */
+/**
+ * A CRD that gains v2, with fields that v1 lacks, while objects have managers in v1. Kubernetes
+ * fails or drops the managers, and keelson warns. Those writes are dry runs, so both keep the same
+ * objects.
+ */
 import type { JsonObject } from '../../../../apiserver/machinery/object';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
 import { casesOf, patch, post, thing, things } from './steps';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const OK = /^200/;
+const UNFIT = /^200 .*has managedFields in \S+\/v1, whose schema does not allow/s;
 const TEXT = { type: 'string' };
 
 const objectOf = (properties: JsonObject): JsonObject => ({ type: 'object', properties });
@@ -39,9 +44,6 @@ function apply(
   return { ...patch(path, body, ...expect), headers: PATCH_HEADERS.apply };
 }
 
-const undeclared = (prefix: string, field: string): RegExp =>
-  new RegExp(`^500 .*"message":"${prefix}\\.${field}: field not declared in schema"`);
-
 export const NEW_VERSION_SUITE: Suite = {
   name: 'new version',
   setup: [
@@ -59,44 +61,20 @@ export const NEW_VERSION_SUITE: Suite = {
   cases: casesOf('new version', {
     'the same manager adds a field': [
       apply('v1', 'same', 'old', { port: 'a' }),
-      apply(
-        'v2',
-        'same',
-        'old&dryRun=All',
-        { port: 'a', added: 'b' },
-        undeclared('failed to prune fields: .*last applied version: ', 'spec.added'),
-      ),
+      apply('v2', 'same', 'old&dryRun=All', { port: 'a', added: 'b' }, UNFIT),
       apply('v2', 'same', 'old', { port: 'b' }, OK),
       apply('v2', 'same', 'old', { port: 'b', added: 'b' }, OK),
     ],
     'another manager adds a field': [
       apply('v1', 'other', 'old', { port: 'a' }),
-      apply(
-        'v2',
-        'other',
-        'new&force=true',
-        { added: 'b' },
-        undeclared('failed to convert new object: ', 'spec.added'),
-      ),
-      apply(
-        'v2',
-        'other/status',
-        'new',
-        { added: 'b' },
-        undeclared('failed to convert new object: ', 'status.added'),
-      ),
+      apply('v2', 'other', 'new&force=true&dryRun=All', { added: 'b' }, UNFIT),
+      apply('v2', 'other/status', 'new&dryRun=All', { added: 'b' }, UNFIT),
       apply('v2', 'other', 'new', { port: 'a' }, OK),
-      apply(
-        'v2',
-        'other',
-        'new',
-        { added: 'b' },
-        undeclared('failed to prune fields: failed add back .*/v1: ', 'spec.added'),
-      ),
+      apply('v2', 'other', 'new&dryRun=All', { added: 'b' }, UNFIT),
     ],
     'a default adds a field': [
       apply('v1', 'default', 'old', { part: { name: 'a' } }),
-      apply('v2', 'default', 'old', { part: { name: 'a' } }, undeclared('', 'spec.part.policy')),
+      apply('v2', 'default', 'old&dryRun=All', { part: { name: 'a' } }, UNFIT),
       apply('v1', 'default', 'old', { part: { name: 'a' }, port: 'a' }, OK),
       {
         ...patch(
@@ -116,17 +94,21 @@ export const NEW_VERSION_SUITE: Suite = {
     ],
     'a field changes its type': [
       apply('v1', 'type', 'old', { port: 'a' }),
-      apply('v2', 'type', 'new', { size: 'large' }, /^500 .*spec.size: expected numeric/),
+      apply('v2', 'type', 'new&dryRun=All', { size: 'large' }, UNFIT),
     ],
     'an update adds a field': [
       apply('v1', 'update', 'old', { port: 'a' }),
-      patch(`${things('v2')}/update`, { spec: { added: 'b' } }, OK),
-      apply('v2', 'update', 'old', { port: 'a', added: 'b' }, OK),
+      patch(
+        `${things('v2')}/update?dryRun=All`,
+        { spec: { added: 'b' } },
+        UNFIT,
+        /"manager":"old"/,
+      ),
     ],
     'the old version applies to a new object': [
       apply('v2', 'back', 'new', { added: 'b' }),
       apply('v1', 'back', 'old', { port: 'a' }, OK),
-      apply('v2', 'back', 'new', { added: 'b' }, /^500/),
+      apply('v2', 'back', 'new&dryRun=All', { added: 'b' }, UNFIT),
     ],
   }),
 };

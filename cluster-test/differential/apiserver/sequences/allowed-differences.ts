@@ -20,41 +20,127 @@ const STALE_SCALE = {
   caseName: /^(widget|crate|barrel): (merge|json|apply) \/scale.*stale uid/,
 } as const;
 
+const ABSENT = /^\(absent\)$/;
+const WRITE = '(update|merge|strategic|json|apply)';
+
 const ALREADY_INVALID = {
   reason: 'keelson excuses an error that the stored object has, so that it stays writable',
-  caseName: /^(service(?!account|cidr)|namespace)/,
-  history: /(\/status.*metadata\.annotations.* 200|deletionTimestamp.* 201) stored\n(.*\n)*.* 422$/,
+  caseName: /^service(?!account|cidr)/,
+  history:
+    /\/status.*annotations\.\S+topology-\S+ (changed|empty|null).* 200 stored\n(.*\n)*.* 422$/,
+} as const;
+
+const FIRST_CRD_DELETE = {
+  reason: "keelson follows the policy of a CRD's first DELETE, so that no orphan is deleted",
+  caseName: /crd: delete,.*propagationPolicy="(Orphan|Foreground)"/,
+  history: / 201 stored\n((?!delete.* stored\n).*\n)*delete,.* 200 stored$/,
+  aspects: ['body', 'events', 'audit'],
+} as const;
+
+const CRD_COLLECTION = {
+  reason: 'keelson deletes the objects of the CRDs that a deletecollection selects',
+  caseName: /crd: deletecollection/,
+  history: / 200 stored$/,
+  aspects: ['events'],
+} as const;
+
+const CRD_STATUS = {
+  reason: "keelson keeps a CRD's metadata at a write to its status, so that no finalizer is lost",
+  caseName: new RegExp(`crd: ${WRITE} /status`),
+} as const;
+
+const MISSING_SERVICE = {
+  reason: 'keelson creates no Service through /status, because it would have no allocation',
+  caseName: /^service(?!account|cidr).*: (update|apply) \/status/,
+} as const;
+
+const CREATED_AS_DELETED = {
+  reason: 'keelson creates no object that is being deleted, which the next write would remove',
+  caseName:
+    /: (update|apply) from .*metadata\.deletion(Timestamp "|GracePeriodSeconds 5)|: (update|apply) from seen/,
+  history: / 201 stored$/,
+  aspects: ['body', 'events', 'audit'],
+} as const;
+
+const NO_REPLICAS = {
+  reason: 'keelson keeps the replicas if an applied Scale has none',
+  caseName: /: apply \/scale (from name|.*spec(\.replicas (null|dropped)| \{\}| null))/,
 } as const;
 
 /** The defects of Kubernetes that keelson does not copy; see docs/kubernetes/compatibility.md. */
 const PROTECTING_DATA: readonly SequenceAllowance[] = [
   {
-    reason: "keelson follows the policy of a CRD's first DELETE, so that no orphan is deleted",
-    caseName: /crd: delete,.*(propagationPolicy|orphanDependents)=/,
-    history: / 200 stored$/,
-    aspects: ['body', 'events', 'audit'],
-    // The finalizer of the policy may be the only one that holds the CRD.
-    at: /\.metadata\.finalizers(\[\d\])?$|^\[0\]\.object$/,
+    ...FIRST_CRD_DELETE,
+    at: /\.metadata\.finalizers(\[\d\])?$/,
+    keelson: /^\[?"(orphan|foregroundDeletion)"\]?$/,
+    reference: ABSENT,
   },
   {
-    reason: 'keelson deletes the objects of the CRDs that a deletecollection selects',
-    caseName: /crd: deletecollection/,
-    history: / 200 stored$/,
+    ...FIRST_CRD_DELETE,
+    // The finalizer of the policy may be the only one that holds the CRD.
+    at: /^\[0\]\.object$/,
+    keelson: /"finalizers":\["(orphan|foregroundDeletion)"\]/,
+    reference: /^null$/,
+  },
+  { ...CRD_COLLECTION, at: /\.metadata\.generation$/, keelson: /^1$/, reference: /^2$/ },
+  {
+    ...CRD_COLLECTION,
+    at: /\.metadata\.deletionGracePeriodSeconds$/,
+    keelson: ABSENT,
+    reference: /^0$/,
+  },
+  {
+    ...CRD_COLLECTION,
+    at: /\.status\.conditions\[\d\]$/,
+    keelson: /"type":"Terminating"/,
+    reference: ABSENT,
+  },
+  {
+    ...CRD_STATUS,
+    aspects: ['body', 'events', 'audit'],
+    at: /\.metadata\.(labels|annotations|finalizers|ownerReferences|resourceVersion$)/,
+  },
+  { ...CRD_STATUS, aspects: ['events'], at: /^\[0\]$/, keelson: ABSENT },
+  { ...CRD_STATUS, aspects: ['events'], at: /^\[0\]\.object$/, reference: /^null$/ },
+  {
+    ...CRD_STATUS,
+    aspects: ['code'],
+    at: /^200 for 422 metadata\.(deletionTimestamp|finalizers)/,
+  },
+  { ...MISSING_SERVICE, aspects: ['code'], keelson: /^services "\S+" not found$/ },
+  {
+    ...MISSING_SERVICE,
+    history: / 201 stored$/,
     aspects: ['events'],
-    at: /\.metadata\.(generation|deletionGracePeriodSeconds)$|\.status\.conditions\[\d\]$/,
+    at: /^\[0\]$/,
+    keelson: ABSENT,
+  },
+  {
+    ...CREATED_AS_DELETED,
+    at: /\.metadata\.deletion(Timestamp|GracePeriodSeconds)$/,
+    keelson: ABSENT,
+  },
+  {
+    ...NO_REPLICAS,
+    aspects: ['body', 'events', 'audit'],
+    at: /\.spec\.replicas$/,
+    reference: /^(0|\(absent\))$/,
   },
   {
     ...STALE_SCALE,
     aspects: ['code', 'message'],
     keelson: /\/scale\S* \S+ Precondition failed: UID in precondition/,
   },
-  { ...STALE_SCALE, aspects: ['events'], at: /^\[0\]$/, keelson: /^\(absent\)$/ },
+  { ...STALE_SCALE, aspects: ['events'], at: /^\[0\]$/, keelson: ABSENT },
   {
     ...ALREADY_INVALID,
     aspects: ['code'],
-    at: /^200 for 422 (metadata\.annotations|status\.Phase)/,
+    at: /^200 for 422 metadata\.annotations\[\S+topology-mode\] Invalid$/,
+    // A list of several errors begins with a bracket.
+    reference:
+      /is invalid: metadata\S+ Invalid value: "\w*": must match \S+ when both are specified$/,
   },
-  { ...ALREADY_INVALID, aspects: ['events'], at: /^\[0\]$/, reference: /^\(absent\)$/ },
+  { ...ALREADY_INVALID, aspects: ['events'], at: /^\[0\]$/, reference: ABSENT },
 ];
 
 export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
@@ -100,14 +186,6 @@ export const ALLOWED_IN_SEQUENCES: readonly SequenceAllowance[] = [
     history: /caBundle empty.* stored/,
     aspects: ['body', 'events', 'audit'],
     at: /\.metadata\.(generation|resourceVersion)$|^\[0\]$/,
-  },
-  {
-    reason:
-      'kube-apiserver takes minutes to claim the node ports of a Service that /status created',
-    caseName: /^service(?!account|cidr).*: create/,
-    history: /^(update|apply) \/status.* 201 stored\n(.*\n)*create.*\n/m,
-    aspects: ['code', 'causes'],
-    keelson: /provided port is already allocated/,
   },
   {
     reason: "kube-apiserver puts a namespace's finalizers in any order when it adds one",

@@ -15,6 +15,11 @@ export const ALLOWED_ON_THE_WIRE: readonly AllowedDifference[] = [
     reference: /RequestWatchProgress is disabled/,
   },
   {
+    ...inCode,
+    reason: 'keelson rejects an empty orphanDependents, for which kube-apiserver orphans',
+    keelson: /^orphanDependents is empty/,
+  },
+  {
     reason: PREFERS_JSON,
     caseName: /^wire-.*accept: [^\]]*(json|\*)/,
     aspects: ['encoding'],

@@ -12,7 +12,7 @@ import type { Storage } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { withoutExisting } from '../../../validate-object';
-import { claimName, heldBy, isAddressClaim } from './claim-store';
+import { claimName, heldBy } from './claim-store';
 import { Claimant, type ClaimantParts } from './claimant';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
@@ -70,23 +70,8 @@ export class ServiceClaims implements Claims {
     if (stored === undefined && old !== undefined) await this.#deleteEndpoints(old);
     const kept = new Set(heldBy(stored));
     const owner = stored ?? old;
-    if (stored !== undefined) await this.#adopt(stored, old);
     for (const name of new Set([...this.#claimant.names(), ...heldBy(old)])) {
       await this.#claimant.settle(name, owner, kept.has(name));
-    }
-  }
-
-  /** Claims the addresses that a Service got without an allocation, as k8s' repair does at once. */
-  async #adopt(stored: KubernetesObject, old: KubernetesObject | undefined): Promise<void> {
-    if (textAt(stored, 'spec', 'type') === 'ExternalName') return;
-    const claimed = new Set([...this.#claimant.names(), ...heldBy(old)]);
-    for (const name of new Set(heldBy(stored))) {
-      if (claimed.has(name) || !isAddressClaim(name)) continue;
-      if (!this.#parts.clusterIpRanges.some((range) => range.contains(name))) continue;
-      await this.#claimant.draw(name, stored).catch((error: unknown) => {
-        // The write itself is finished, so it must not fail.
-        if (!isApiError(error)) throw error;
-      });
     }
   }
 
@@ -109,9 +94,9 @@ export class ServiceClaims implements Claims {
     old: KubernetesObject | undefined,
   ): Promise<readonly string[]> {
     const { clusterIpRanges: ranges, gates } = this.#parts;
-    // k8s allocates a primary address only once, even if /status created the Service without one.
-    const isPrimaryFixed = old !== undefined && textAt(old, 'spec', 'type') !== 'ExternalName';
-    if (given[0] === 'None' || (isPrimaryFixed && given.length === 0)) return given;
+    if (given[0] === 'None') return given;
+    // Validation rejects a change of the primary address.
+    const isPrimaryFixed = listAt(old, 'spec', 'clusterIPs').length > 0;
     const kept = new Set(heldBy(old));
     // k8s does not look for the IPAddress in a dry run.
     const isUnchecked = this.#write.isDryRun && gates.isEnabled('MultiCIDRServiceAllocator');

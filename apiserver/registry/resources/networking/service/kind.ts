@@ -21,7 +21,7 @@ import { ingressPoint, ingressPoints, loadBalancerWarnings } from '../load-balan
 import { serviceDefaults } from './defaults';
 import { servicePrinter } from './printer';
 import { updatedService } from './update';
-import { serviceValidation, unallocatedValidation } from './validation';
+import { serviceValidation } from './validation';
 import { serviceWarnings } from './warnings';
 
 const hasIp = ({ ip }: JsonObject): boolean => !isUnset(ip);
@@ -75,7 +75,6 @@ export const serviceKind: GatedKind = (gates) => ({
   validateStatusUpdate: withLegacyAddresses(gates, statusErrors),
   warnings: (service) => serviceWarnings(service, gates),
   validate: serviceValidation(gates),
-  validateUnallocated: unallocatedValidation(gates),
   statusWarnings: (service) => loadBalancerWarnings(service, gates),
   selectableFields: [pathField('spec.clusterIP'), pathField('spec.type')],
   printer: servicePrinter,

@@ -303,38 +303,19 @@ function changeErrors(spec: JsonObject, before: JsonObject): FieldErrors {
   return errors;
 }
 
-function otherValidation(gates: FeatureGates): Validation {
-  const newer = gates.isEnabled('PreferSameTrafficDistribution')
-    ? ['PreferSameZone', 'PreferSameNode']
-    : [];
-  return withLegacyAddresses(gates, otherFields(oneOf('PreferClose', ...newer)));
-}
-
 /** k8s checks the IP fields before it allocates, and reports their errors alone. */
 export function serviceValidation(gates: FeatureGates): Validation {
   const ipErrors = ipFieldValidation(gates);
-  const otherErrors = otherValidation(gates);
+  const newer = gates.isEnabled('PreferSameTrafficDistribution')
+    ? ['PreferSameZone', 'PreferSameNode']
+    : [];
+  const otherErrors = withLegacyAddresses(gates, otherFields(oneOf('PreferClose', ...newer)));
   return (service, old) => {
     const errors = ipErrors(service, old);
     if (errors.length > 0) return errors;
     return [
       ...changeErrors(objectAt(service, 'spec'), objectAt(old, 'spec')),
       ...otherErrors(service, old),
-    ];
-  };
-}
-
-/** All errors of a Service that gets nothing allocated, so that it must bring what it needs. */
-export function unallocatedValidation(gates: FeatureGates): Validation {
-  const ipErrors = ipFieldValidation(gates);
-  const otherErrors = otherValidation(gates);
-  return (service) => {
-    const spec = objectAt(service, 'spec');
-    const lacksPort = hasHealthCheck(spec) && (spec['healthCheckNodePort'] ?? 0) === 0;
-    return [
-      ...otherErrors(service),
-      ...ipErrors(service),
-      ...(lacksPort ? [requiredField('spec.healthCheckNodePort', '')] : []),
     ];
   };
 }
