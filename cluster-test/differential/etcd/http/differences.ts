@@ -29,27 +29,31 @@ const isCheck = ({ path }: Exchange): boolean => /^\/(livez|readyz)/.test(path);
 const isCall = ({ port, path }: Exchange): boolean => port === 'client' && /^\/v3/.test(path);
 const isHttp2 = ({ style }: Exchange): boolean => (STYLES[style] as Style).version === '2';
 
-const RELEASED: readonly KnownDifference[] = [
+const DELIBERATE: readonly KnownDifference[] = [
   {
-    reason: 'Released: `AuthStatus` needs no login, and an empty transaction needs one.',
+    reason:
+      'Any error shows that authentication is on, so `AuthStatus` needs no login. Every transaction does.',
     applies: ({ setup, path, keelson }) =>
       setup === 'authentication' &&
       ((path === '/v3/auth/status' && keelson.status === 200) ||
         (path === '/v3/kv/txn' && lacksLogin(keelson))),
   },
   {
-    reason: 'Released: a missing login has one code. etcd loses it in elections and hashes.',
+    reason:
+      'A missing login has one code, so that clients can log in. etcd loses it in elections and hashes.',
     applies: ({ keelson, etcd }) => lacksLogin(keelson) && lacksLogin(etcd) && etcd.status === 500,
   },
   {
-    reason: 'Released: the list of leases needs a leader, and that of alarms does not.',
+    reason:
+      'The list of leases must not be stale, and an operator needs that of alarms without a leader.',
     applies: ({ setup, path, keelson }) =>
       setup === 'no leader' &&
       ((path.endsWith('/lease/leases') && keelson.status === 503) ||
         (path === '/v3/maintenance/alarm' && keelson.status === 200)),
   },
   {
-    reason: 'Released: a transaction without operations is linearizable, so it needs a leader.',
+    reason:
+      'A transaction without operations needs a leader, or its compares and revision could be stale.',
     applies: ({ setup, path, keelson }) =>
       setup === 'no leader' && path === '/v3/kv/txn' && keelson.status === 503,
   },
@@ -63,23 +67,24 @@ const RELEASED: readonly KnownDifference[] = [
     applies: (it) => isCall(it) && it.style === 'websocket',
   },
   {
-    reason: 'Released: `/health` has the media type of JSON.',
+    reason: 'The body of `/health` is JSON, so it has that media type.',
     parts: ['type', 'headers'],
     applies: (it) => isHealth(it) && it.keelson.type === 'application/json',
   },
   {
-    reason: "Released: `/livez` and `/readyz` have Kubernetes' text, and keelson's checks.",
+    reason: "`/livez` and `/readyz` list keelson's checks, in the same text as an API server.",
     parts: ['body', 'headers'],
     applies: (it) => isCheck(it) && [200, 503].includes(it.keelson.status),
   },
   {
-    reason: 'Released: `/healthz`, and `/version` on a metrics port.',
+    reason: 'One probe fits members and API servers: `/healthz`, and `/version` on a metrics port.',
     applies: ({ port, path, etcd }) =>
       etcd.status === 404 &&
       ((port !== 'peer' && path === '/healthz') || (port === 'metrics' && path === '/version')),
   },
   {
-    reason: 'Released: a client port takes HEAD wherever it takes GET.',
+    reason:
+      'A client port takes HEAD wherever it takes GET, as HTTP requires and some probes expect.',
     applies: ({ port, method, keelson, etcd }) =>
       port === 'client' &&
       method === 'HEAD' &&
@@ -87,7 +92,8 @@ const RELEASED: readonly KnownDifference[] = [
       [200, 503].includes(keelson.status),
   },
   {
-    reason: 'Released: a client port without TLS serves pages over HTTP/2, and not only gRPC.',
+    reason:
+      'A proxy that speaks plaintext HTTP/2 for gRPC can also reach the pages of a client port.',
     applies: (it) =>
       isHttp2(it) && it.port === 'client' && it.setup !== 'tls' && it.keelson.status > 0,
   },
@@ -208,7 +214,7 @@ const OLD_ETCD: readonly KnownDifference[] = [
 ].map((each) => ({ ...each, versions: /^3\.4\./ }));
 
 /** The differences that do not fail a run. */
-const KNOWN_DIFFERENCES = [...RELEASED, ...NOT_SERVED, ...INCIDENTAL, ...OLD_ETCD];
+const KNOWN_DIFFERENCES = [...DELIBERATE, ...NOT_SERVED, ...INCIDENTAL, ...OLD_ETCD];
 
 /** The parts of the responses that differ without a known reason. */
 export function unexplainedParts(exchange: Exchange, version: string): readonly (keyof Shown)[] {
