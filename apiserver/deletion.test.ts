@@ -334,7 +334,7 @@ const MARKED = { deletionTimestamp: '2015-01-01T00:00:00Z' };
 
 verdicts(
   'the status of a namespace that was created with a deletionTimestamp',
-  { kubernetes: [422, 200], keelson: [200, 200] },
+  { kubernetes: [422, 200], keelson: [200, 422] },
   async (api) => {
     const path = '/api/v1/namespaces/a';
     await api.apply(path, 'm', named(MARKED, { apiVersion: 'v1', kind: 'Namespace' }));

@@ -138,9 +138,9 @@ t.test('/scale sees only the replicas and their managers (K46, K55)', async (t) 
     { manager: 'a&force=true', spec: {}, status: 200, replicas: 3 },
     { manager: 'a&force=true', spec: { replicas: 4 }, status: 200, replicas: 4 },
     { manager: 'a', spec: { replica: 5 }, status: 500, replicas: 4 },
-    { manager: 'a', spec: {}, status: 200, replicas: 0 },
+    { manager: 'a', spec: {}, status: 200, replicas: 4 },
     // As in Kubernetes, `a` keeps the replicas while it owns any field of the Scale.
-    { manager: 'b', spec: { replicas: 2 }, status: 409, replicas: 0 },
+    { manager: 'b', spec: { replicas: 2 }, status: 409, replicas: 4 },
     { manager: 'b&force=true', spec: { replicas: 2 }, status: 200, replicas: 2 },
   ];
   for (const { manager, spec, status, replicas } of steps) {

@@ -67,6 +67,28 @@ const NO_REPLICAS = {
   caseName: /: apply \/scale (from name|.*spec(\.replicas (null|dropped)| \{\}| null))/,
 } as const;
 
+const IGNORED_BY_PART = {
+  reason: 'keelson leaves the managers of the fields that a subresource ignores',
+  caseName: /: (update|merge|strategic|json) \/(resize|ephemeralcontainers|approval)/,
+} as const;
+
+const IGNORED_LIST = {
+  reason: 'keelson keeps the managers if a part that the write ignores has an item without a key',
+  caseName:
+    /: (update|merge|strategic|json)( \/status.* spec|(?! \/).* status)\.\S*\d\S* (null|dropped|empty)/,
+} as const;
+
+/** The signs of a write that only kube-apiserver stores. */
+function storedOnlyThere(
+  step: Pick<SequenceAllowance, 'reason' | 'caseName'>,
+): readonly SequenceAllowance[] {
+  const stored = { ...step, history: / stored$/ };
+  return [
+    { ...stored, aspects: ['body', 'audit'], at: /\.metadata\.resourceVersion$/ },
+    { ...stored, aspects: ['events'], at: /^\[0\]$/, keelson: ABSENT },
+  ];
+}
+
 /** The defects of Kubernetes that keelson does not copy; see docs/kubernetes/compatibility.md. */
 const PROTECTING_DATA: readonly SequenceAllowance[] = [
   {
@@ -98,9 +120,9 @@ const PROTECTING_DATA: readonly SequenceAllowance[] = [
   {
     ...CRD_STATUS,
     aspects: ['body', 'events', 'audit'],
-    at: /\.metadata\.(labels|annotations|finalizers|ownerReferences|resourceVersion$)/,
+    at: /\.metadata\.(labels|annotations|finalizers|ownerReferences)/,
   },
-  { ...CRD_STATUS, aspects: ['events'], at: /^\[0\]$/, keelson: ABSENT },
+  ...storedOnlyThere(CRD_STATUS),
   { ...CRD_STATUS, aspects: ['events'], at: /^\[0\]\.object$/, reference: /^null$/ },
   {
     ...CRD_STATUS,
@@ -126,6 +148,22 @@ const PROTECTING_DATA: readonly SequenceAllowance[] = [
     at: /\.spec\.replicas$/,
     reference: /^(0|\(absent\))$/,
   },
+  {
+    ...NO_REPLICAS,
+    aspects: ['body', 'events', 'audit'],
+    at: /\.metadata\.(generation$|managedFields)/,
+  },
+  { ...NO_REPLICAS, aspects: ['code'], at: /^200 for 409 \.spec\.replicas/ },
+  ...storedOnlyThere(NO_REPLICAS),
+  { ...IGNORED_BY_PART, aspects: ['body', 'events', 'audit'], at: /\.metadata\.managedFields/ },
+  ...storedOnlyThere(IGNORED_BY_PART),
+  {
+    ...IGNORED_LIST,
+    aspects: ['body', 'events', 'audit'],
+    at: /\.metadata\.managedFields$/,
+    reference: ABSENT,
+  },
+  ...storedOnlyThere(IGNORED_LIST),
   {
     ...STALE_SCALE,
     aspects: ['code', 'message'],
