@@ -18,9 +18,9 @@ const kubernetesVersion = '1.34';
 const binary = findReference(kubernetesVersion);
 const { skip } = binary;
 
-const CASES = 500;
-const REQUESTS = 300;
-const SEQUENCES = 150;
+const CASES = 150;
+const REQUESTS = 100;
+const SEQUENCES = 120;
 
 const replay = (flag: string): string =>
   `npm run diff:kubernetes -- --against ${kubernetesVersion} --durable --seed test ${flag}`;

@@ -163,6 +163,8 @@ const PROTECTING_DATA: readonly SequenceAllowance[] = [
     at: /\.metadata\.managedFields$/,
     reference: ABSENT,
   },
+  // An audit policy may omit the managers, which only keelson's response has.
+  { ...IGNORED_LIST, aspects: ['audit'], at: /responseObject$/, reference: /as in the response/ },
   ...storedOnlyThere(IGNORED_LIST),
   {
     ...STALE_SCALE,
