@@ -9,7 +9,7 @@ import { RELEASE_NUMBER } from '../../base/releases';
 import { SimNetwork, Simulator } from '../../base/test-support/simulator';
 import type { MemberId } from '../core';
 import { decodeHello, encodeHello } from './codec';
-import { CLOSE_CODES } from './hello';
+import { CLOSE_CODES, UNDIALLED } from './hello';
 import { PeerRuns, type PeerRunsOptions } from './peer-runs';
 import { PeerTransport, type PeerTransportOptions } from './peer-transport';
 import type { SnapshotReceiver } from './snapshot-types';
@@ -117,6 +117,17 @@ t.test('a peer that is dialled is rejected too, and that is logged once a minute
   t.strictSame(contacts, []);
   t.strictSame(logged, [rejection.message]);
   t.ok(rejection.message.length <= 120, 'a close frame carries it whole');
+});
+
+t.test('the rejection is logged also after the peer has asked for a credential', async (t) => {
+  const { simulator, peer, logged, greet } = await setUp();
+  await peer.listen('b:1', (link) => ({
+    onFrame: () => link.close(CLOSE_CODES.unknownMember, UNDIALLED),
+    onClose: () => undefined,
+  }));
+  await simulator.runFor(5_000);
+  await greet(HELLO_OF['0.8.0']);
+  t.strictSame(logged, [UNDIALLED, rejectionOf('0.8 or older').message]);
 });
 
 t.test('a member logs why a later release rejects it', async (t) => {

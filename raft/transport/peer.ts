@@ -35,8 +35,8 @@ import {
   encodeHello,
 } from './codec';
 import { reportDial } from './dial-outcome';
-import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';
-import type { Refusal } from './hello';
+import { checkHello, CLOSE_CODES, helloTo, UNDIALLED } from './hello';
+import type { KnownPeer, OwnSide, Refusal } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
 import type { PeerStatus, TransportReceiver } from './transport';
 
@@ -103,7 +103,7 @@ export class Peer {
   #dropped = 0;
   #isReportDue = false;
   #isClosed = false;
-  #loggedMs = -LOG_EVERY_MS;
+  readonly #loggedMs = new Map<boolean, number>();
 
   constructor(context: PeerContext) {
     this.#context = context;
@@ -250,8 +250,10 @@ export class Peer {
   logRefusal(message: string): void {
     const { clock, logger, id } = this.#context;
     const now = clock.monotonicMs();
-    if (now - this.#loggedMs < LOG_EVERY_MS) return;
-    this.#loggedMs = now;
+    // This refusal begins a handshake, and must not hide the one that ends it.
+    const isUndialled = message.startsWith(UNDIALLED);
+    if (now - (this.#loggedMs.get(isUndialled) ?? -Infinity) < LOG_EVERY_MS) return;
+    this.#loggedMs.set(isUndialled, now);
     logger.warn('peer connection failed', { peer: id, address: this.address, reason: message });
   }
 

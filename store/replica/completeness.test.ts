@@ -157,7 +157,11 @@ for (const peers of ['running', 'slow to dial back', 'down', 'silent']) {
     await cluster.start(late);
     const { clock } = late.process!;
     const startMs = clock.monotonicMs();
-    clock.after(3_000, () => (isReachable = true));
+    if (peers === 'slow to dial back') {
+      await simulator.runFor(60_000);
+      t.notOk(late.replica!.mayServe, 'it waits while its peers ask for a credential');
+      clock.after(3_000, () => (isReachable = true));
+    }
     const read = cluster.client([late.address]).kv.get(key, { serializable: true });
     if (peers === 'down' || peers === 'silent') {
       t.ok((await run(read)).keyValue);

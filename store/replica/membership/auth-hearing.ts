@@ -13,8 +13,6 @@ import type { Link, LinkHandler } from '../../../base/ports/network';
 const STEP_MS = 100;
 /** For a peer that neither responds nor refuses the connection. */
 const SILENT_MS = 2_000;
-/** For a peer that asks for a credential. Its last dial of this member can hang for 15 s. */
-const REFUSING_MS = 20_000;
 
 /** WebSocket's close code. */
 const GOING_AWAY = 1001;
@@ -44,9 +42,9 @@ export class AuthHearing {
     if (this.#limitsMs.delete(peerId) && this.#limitsMs.size === 0) this.end();
   }
 
-  /** The peer runs, and refuses this member for want of a credential. */
+  /** The peer asks for a credential, so authentication is on. No time ends the wait for it. */
   onRefused(peerId: string): void {
-    if (this.#limitsMs.has(peerId)) this.#limitsMs.set(peerId, REFUSING_MS);
+    if (this.#limitsMs.has(peerId)) this.#limitsMs.set(peerId, Infinity);
   }
 
   end(): void {
