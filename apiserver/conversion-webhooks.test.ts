@@ -174,7 +174,8 @@ t.test('managers of different versions own the same fields', async (t) => {
   respond(BROKEN_CONVERTERS['failure']![0]);
   t.equal((await api.apply(`${v1}/a`, 'one', widget('v1', 'a', { size: 5 }))).status, 500);
   const patched = await api.patch(`${v1}/a`, 'merge', { spec: { size: 5 } });
-  t.same([patched.status, patched.json.metadata.managedFields], [200, undefined]);
+  t.equal(patched.status, 200);
+  t.strictSame(patched.json.metadata.managedFields, dropped.json.metadata.managedFields);
 });
 
 t.test('a list converts each revision once, in batches, and selects afterwards', async (t) => {

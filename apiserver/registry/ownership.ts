@@ -122,8 +122,9 @@ interface Change {
 }
 
 /**
- * Updates managedFields for a write other than an apply. As in Kubernetes, they are dropped if they
- * need a conversion that fails, so the storage version stays writable without its webhook.
+ * Updates managedFields for a write other than an apply. If they need a conversion that fails, they
+ * stay as they are stored, so the storage version stays writable without its webhook. Kubernetes
+ * drops them, after which no apply can remove what its manager has set.
  */
 export function trackOwners(
   parts: StoreParts,
@@ -140,7 +141,7 @@ export function trackOwners(
   };
   const untracked = (error: unknown): KubernetesObject => {
     if (!(error instanceof ConversionError) || context.signal.aborted) throw error;
-    return withMetadata(object, { managedFields: undefined });
+    return withMetadata(object, { managedFields: old?.metadata['managedFields'] });
   };
   try {
     const owned = withOwners(write, old, object);
