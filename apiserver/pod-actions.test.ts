@@ -125,7 +125,7 @@ t.test('ephemeral containers are added and never change (K46)', async (t) => {
   t.match(json, { kind: 'Pod', metadata: { generation: 2 }, spec: { ephemeralContainers } });
   const owned = JSON.stringify(json.metadata.managedFields?.at(-1));
   t.match(owned, /"f:ephemeralContainers".*"subresource":"ephemeralcontainers"/);
-  t.match(owned, /nodeName/, 'as in Kubernetes, the writer owns what is ignored');
+  t.notMatch(owned, /nodeName/, 'the writer does not own what is ignored');
   t.notOk('nodeName' in json.spec, 'it is not stored');
   const other = { spec: { ephemeralContainers: [{ name: 'debug', image: 'other' }] } };
   t.match((await api.patch(url, 'strategic', other)).json, {

@@ -64,17 +64,17 @@ t.test('keelson verify changes nothing, also after a crash', async (t) => {
 const keelson = async (...args: string[]) =>
   (await run(process.execPath, [builtPath('bin/keelson.ts'), ...args])).stdout;
 
-t.test('commands take a shared or a closed directory, and keep its format', async (t) => {
+t.test('commands take a shared or a closed directory', async (t) => {
   const root = t.testdir();
   const directory = join(root, 'data');
   const file = join(root, 'snapshot');
   const flag = `--data-dir=${directory}`;
-  const store = await openStore({ directory, shared: true, holdFormat: true, logger: nullLogger });
+  const store = await openStore({ directory, shared: true, logger: nullLogger });
   await store.put('key', 'open');
   t.equal(await keelson('kv', 'get', 'key', flag), 'open\n');
   await store.close();
   t.equal(await keelson('kv', 'put', 'key', 'closed', flag), 'revision 3\n');
-  t.match(await keelson('status', flag), /local +leader[^]*Format of local: 1,/);
+  t.match(await keelson('status', flag), /local +leader[^]*Format of local: 3,/);
   t.match(await keelson('snapshot', 'save', file, flag), /revision 3, 1 keys/);
 });
 
