@@ -17,7 +17,9 @@ export class Volume {
   #target: string | undefined;
 
   constructor(original: string) {
-    const filter = (path: string): boolean => !fs.lstatSync(path).isSocket();
+    // A running member renames `spare.new` at any moment.
+    const filter = (path: string): boolean =>
+      !path.endsWith('spare.new') && !fs.lstatSync(path).isSocket();
     fs.cpSync(original, this.#path, { recursive: true, filter });
     this.#before = this.#describe();
   }
