@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { restoreStore } from '../../../runtime/store-entry';
+import { isAtLeast } from './forms/form';
 import { LIBRARIES } from './forms/libraries';
 import { backupsIn, expectListing, recordedListing, testForm } from './test-form';
 
@@ -11,7 +12,10 @@ const ALONE = LIBRARIES.find(({ name }) => name === 'store')!;
 
 for (const form of LIBRARIES) {
   testForm(t, form, async (t, opening) => {
-    for (const file of backupsIn(opening.folder)) {
+    const backups = backupsIn(opening.folder);
+    const canSave = form.name !== 'raft' && isAtLeast(opening.release, '0.7.0');
+    t.equal(backups.length, canSave && opening.ending === 'stopped' ? 1 : 0);
+    for (const file of backups) {
       const folder = join(opening.folder, 'restored');
       await restoreStore(file, { directory: join(folder, 'data') }, { bumpRevision: 0 });
       expectListing(t, await ALONE.list({ ...opening, folder }), recordedListing(opening.folder));

@@ -36,8 +36,11 @@ export function expectListing(t: Test, listings: readonly unknown[], recorded: u
 }
 
 /** Restores each backup as a member of `keelson etcd`, whose API also shows the users. */
-export async function checkBackupsWithUsers(t: Test, { build, folder }: Opening): Promise<void> {
-  for (const [index, file] of backupsIn(folder).entries()) {
+export async function checkBackupsWithUsers(t: Test, opening: Opening): Promise<void> {
+  const { build, folder, ending } = opening;
+  const backups = backupsIn(folder);
+  t.equal(backups.length, ending === 'stopped' ? 2 : 0, 'the backups are there');
+  for (const [index, file] of backups.entries()) {
     const [hosts = '', peerUrl = ''] = (await freePorts(2)).map((at) => `http://127.0.0.1:${at}`);
     const target = { build, folder: join(folder, `restored-${index}`) };
     const listings = await listBackup(file, target, { name: 'restored', hosts, peerUrl });

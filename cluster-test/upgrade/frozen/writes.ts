@@ -28,10 +28,22 @@ const TTL_SECONDS = 100 * 365 * 24 * 3600;
 const BULK_TRANSACTIONS = 20;
 const TRANSACTION_KEYS = 125;
 
+/** Enough for a flush, and for the release of the WAL's first segment. */
+const FILLER_MEGABYTES = 40;
+
+/**
+ * Whether the WAL has lost its start, so that a member must read its state and cannot replay the
+ * log instead. After `killed`, it is the reverse: the log has what the state lacks.
+ */
+export function needsState(ending: Ending): boolean {
+  return ending !== 'killed';
+}
+
 /** Writes keys of every shape, compacted and live history, and leases. */
-export async function fill(writer: Writer): Promise<void> {
-  await writer.put('/compacted', 'gone');
+export async function fill(writer: Writer, ending: Ending): Promise<void> {
   await writer.put('/changed', 'first');
+  const fillers = needsState(ending) ? FILLER_MEGABYTES : 1;
+  for (let i = 0; i < fillers; i++) await writer.put('/compacted', 'x'.repeat(1_000_000));
   await writer.deletePrefix('/compacted');
   await writer.compact(await writer.put('/changed', 'second'));
 

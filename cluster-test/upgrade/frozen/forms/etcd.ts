@@ -51,7 +51,7 @@ function write(run: Run): Promise<void> {
     const { hosts } = first as Member;
     await withClient({ hosts }, undefined, (client) => client.enableAuthentication());
     await withClient({ hosts }, ROOT, async (client) => {
-      await fill(client);
+      await fill(client, run.ending);
       if (run.ending === 'stopped') {
         const endpoints = `--endpoints=${new URL(hosts).host}`;
         await saveBackups(run, {

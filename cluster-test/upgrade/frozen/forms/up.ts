@@ -46,7 +46,7 @@ async function write(run: Run): Promise<void> {
     await withClient(access, undefined, (client) => client.enableAuthentication());
     await withClient(access, ROOT, async (client) => {
       await revokeShortLeases(client);
-      await fill(client);
+      await fill(client, run.ending);
       if (run.ending === 'stopped') {
         const keelson = [`--data-dir=${cluster.dataDir}`];
         await saveBackups(run, { keelson, etcdctl: etcdctlFlags(cluster) });

@@ -20,7 +20,7 @@ const TYPED = { name: 'Ada', visits: 1, tags: ['grüße', null] };
 export async function writeStore(form: LibraryForm, run: Run): Promise<void> {
   const stores = await openAll(form, run, true);
   const store = stores.at(-1) as OpenedStore;
-  await fill(writerOf(store));
+  await fill(writerOf(store), run.ending);
   if (isAtLeast(run.release, '0.6.0')) await store.values('/typed/').set('ada', TYPED);
   if (run.ending !== 'stopped') {
     if (form === 'shared-store') await holdWebLock(store);

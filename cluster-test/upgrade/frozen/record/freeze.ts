@@ -1,6 +1,6 @@
 /** Has a release write its directories, and records what that release itself reads from them. */
 import { deepStrictEqual } from 'node:assert';
-import { cpSync, lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { assert } from '../../../../base/assert';
@@ -8,7 +8,7 @@ import { releaseFolder, type Release } from '../../release';
 import { pack } from '../archive';
 import type { Form, Run } from '../forms/form';
 import type { Listing } from '../listing';
-import { BULK_PREFIX, LAST_KEY } from '../writes';
+import { BULK_PREFIX, LAST_KEY, needsState } from '../writes';
 import { hasUnfinishedDelete } from './unfinished-delete';
 
 /** Directories store their own path, so it says nothing about this machine. */
@@ -26,7 +26,7 @@ export async function freeze(release: Release, form: Form): Promise<void> {
     for (const killDelayMs of KILL_DELAYS_MS) {
       isRecorded ||= await tryRun(form, { ...base, killDelayMs }, join(frozen, ending));
     }
-    assert(isRecorded, 'some kill hits the delete');
+    assert(isRecorded, 'some run leaves what the ending needs');
   }
   await pack(frozen, `${release}-${form.name}`);
   rmSync(WORK, { recursive: true });
@@ -39,12 +39,18 @@ function copyData(from: string, to: string): void {
   cpSync(from, to, { recursive: true, filter });
 }
 
-/** Resolves with false if the kill came before or after the delete. */
+function hasWholeLog(folder: string): boolean {
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return files.some((file) => /^0+1-0+1\.wal$/.test(basename(file)));
+}
+
+/** Resolves with false if the run has not left what its ending needs. */
 async function tryRun(form: Form, run: Run, target: string): Promise<boolean> {
   for (const folder of [run.folder, target]) rmSync(folder, { recursive: true, force: true });
   mkdirSync(run.folder, { recursive: true });
   await form.write(run);
   if (run.ending === 'killed-in-delete' && !(await hasUnfinishedDelete(run))) return false;
+  if (form.name !== 'raft' && needsState(run.ending) && hasWholeLog(run.folder)) return false;
   copyData(run.folder, target);
 
   const [listing, ...others] = await form.list(run);
