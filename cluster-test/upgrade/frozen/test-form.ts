@@ -48,9 +48,9 @@ export async function checkBackupsWithUsers(t: Test, opening: Opening): Promise<
   }
 }
 
-/** Adds a test to `root` for each release that has the form. */
-export function testForm(root: Test, form: Form, check?: Check): void {
-  for (const release of ALL_RELEASES.filter((each) => isAtLeast(each, form.since))) {
+/** Adds a test to `root` for each of the releases that has the form. */
+export function testForm(root: Test, form: Form, check: Check, releases = ALL_RELEASES): void {
+  for (const release of releases.filter((each) => isAtLeast(each, form.since))) {
     void root.test(`what ${form.name} of ${release} stored opens whole`, async (t) => {
       const archive = mkdtempSync(join(tmpdir(), 'keelson-frozen-'));
       t.teardown(() => rmSync(archive, { recursive: true, force: true }));
@@ -59,7 +59,7 @@ export function testForm(root: Test, form: Form, check?: Check): void {
         await t.test(ending, async (t) => {
           const opening = { release, ending, build: packageRoot(), folder: join(archive, ending) };
           expectListing(t, await form.list(opening), recordedListing(opening.folder));
-          await check?.(t, opening);
+          await check(t, opening);
         });
       }
     });

@@ -1,44 +1,10 @@
-/**
- * The frozen directories and backups of `keelson up`. Their Kubernetes objects, also those that are
- * invalid today, must be served, updated and deleted, in the directory and after a restore.
- */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import t, { type Test } from 'tap';
-import { KEELSON, ProcessCluster } from '../../launch/process-cluster';
-import { outputOf } from '../command';
-import { manifestsIn, readObjects, recordedObjectsIn } from './forms/objects';
+/** The frozen directories and backups of `keelson up`, from the sixth release on. */
+import t from 'tap';
+import { ALL_RELEASES } from '../release';
+import { checkUp } from './check-up';
 import { UP } from './forms/up';
-import { checkBackupsWithUsers, testForm } from './test-form';
+import { testForm } from './test-form';
 
 t.setTimeout(20 * 60_000);
 
-async function checkObjects(t: Test, folder: string, dataDir: string): Promise<void> {
-  const cluster = await ProcessCluster.start([], { dataDir });
-  try {
-    const kubectl = cluster.kubectl();
-    const files = ['-f', manifestsIn(folder)];
-    const recorded = readFileSync(recordedObjectsIn(folder), 'utf8');
-    t.equal(await readObjects(cluster, folder), recorded, 'the objects are served');
-    t.equal(await kubectl.ok(['get', 'widget/w', '-ojsonpath={.size}']), '3');
-    await kubectl.ok(['label', ...files, 'upgraded=true']);
-    t.equal(await readObjects(cluster, folder), recorded, 'a label changes no generation');
-    await kubectl.ok(['delete', ...files]);
-    t.equal(await kubectl.ok(['get', ...files, '--ignore-not-found']), '', 'they can be deleted');
-  } finally {
-    await cluster.stop();
-  }
-}
-
-testForm(t, UP, async (t, opening) => {
-  const { folder, ending } = opening;
-  await t.resolves(outputOf(KEELSON, 'verify', join(folder, 'data')), 'the members verify');
-  if (ending !== 'stopped') return;
-  await checkObjects(t, folder, join(folder, 'data'));
-  await checkBackupsWithUsers(t, opening);
-
-  const restored = join(folder, 'restored');
-  const backup = join(folder, 'backups', 'keelson');
-  await outputOf(KEELSON, 'snapshot', 'restore', backup, `--data-dir=${restored}`, '--replicas=1');
-  await checkObjects(t, folder, restored);
-});
+testForm(t, UP, checkUp, ALL_RELEASES.slice(5));

@@ -1,0 +1,43 @@
+/**
+ * Further checks of `keelson up`. Its Kubernetes objects, also those that are invalid today, must
+ * be served, updated and deleted, in the directory and after a restore.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Test } from 'tap';
+import { KEELSON, ProcessCluster } from '../../launch/process-cluster';
+import { outputOf } from '../command';
+import type { Opening } from './forms/form';
+import { manifestsIn, readObjects, recordedObjectsIn } from './forms/objects';
+import { checkBackupsWithUsers } from './test-form';
+
+async function checkObjects(t: Test, folder: string, dataDir: string): Promise<void> {
+  const cluster = await ProcessCluster.start([], { dataDir });
+  try {
+    const kubectl = cluster.kubectl();
+    const files = ['-f', manifestsIn(folder)];
+    const recorded = readFileSync(recordedObjectsIn(folder), 'utf8');
+    t.equal(await readObjects(cluster, folder), recorded, 'the objects are served');
+    t.equal(await kubectl.ok(['get', 'widget/w', '-ojsonpath={.size}']), '3');
+    await kubectl.ok(['label', ...files, 'upgraded=true']);
+    t.equal(await readObjects(cluster, folder), recorded, 'a label changes no generation');
+    await kubectl.ok(['delete', ...files]);
+    t.equal(await kubectl.ok(['get', ...files, '--ignore-not-found']), '', 'they can be deleted');
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Verifies the members, and checks the objects and backups of a cluster that was stopped. */
+export async function checkUp(t: Test, opening: Opening): Promise<void> {
+  const { folder, ending } = opening;
+  await t.resolves(outputOf(KEELSON, 'verify', join(folder, 'data')), 'the members verify');
+  if (ending !== 'stopped') return;
+  await checkObjects(t, folder, join(folder, 'data'));
+  await checkBackupsWithUsers(t, opening);
+
+  const restored = join(folder, 'restored');
+  const backup = join(folder, 'backups', 'keelson');
+  await outputOf(KEELSON, 'snapshot', 'restore', backup, `--data-dir=${restored}`, '--replicas=1');
+  await checkObjects(t, folder, restored);
+}
