@@ -32,7 +32,7 @@ export function registerUndelete(program: Command): void {
   const deleted = new Option('--deleted <n[-m]>', 'restore the keys that these revisions deleted');
   const command = program
     .command('undelete [key]')
-    .description('List deletions, or restore deleted keys from history or a backup.')
+    .description('Restore deleted keys, or list the deletions.')
     .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
     .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
     .option('--crd <name>', 'a CustomResourceDefinition and its objects')
