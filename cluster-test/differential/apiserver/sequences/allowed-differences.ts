@@ -56,8 +56,7 @@ const MISSING_SERVICE = {
 
 const CREATED_AS_DELETED = {
   reason: 'keelson creates no object that is being deleted, which the next write would remove',
-  caseName:
-    /: (update|apply) from .*metadata\.deletion(Timestamp "|GracePeriodSeconds 5)|: (update|apply) from seen/,
+  caseName: /: (update|apply) from (.*metadata\.deletion(Timestamp "|GracePeriodSeconds 5)|seen)/,
   history: / 201 stored$/,
   aspects: ['body', 'events', 'audit'],
 } as const;
@@ -74,8 +73,10 @@ const IGNORED_BY_PART = {
 
 const IGNORED_LIST = {
   reason: 'keelson keeps the managers if a part that the write ignores has an item without a key',
-  caseName:
-    /: (update|merge|strategic|json)( \/status.* spec|(?! \/).* status)\.\S*\d\S* (null|dropped|empty)/,
+  caseName: new RegExp(
+    String.raw`: (update|merge|strategic|json)( /status.* spec|(?! /).* status)` +
+      String.raw`\.\S*\d\S* (null|dropped|empty)`,
+  ),
 } as const;
 
 /** The signs of a write that only kube-apiserver stores. */
