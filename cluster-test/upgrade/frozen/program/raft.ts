@@ -82,7 +82,7 @@ function startAll(opening: Opening, bootstrap: boolean): Promise<Member[]> {
         directory: join(opening.folder, 'data', id),
         ...founding,
         snapshotEveryEntries: SNAPSHOT_EVERY_ENTRIES,
-        apply: (command) => void apply(state, command),
+        apply: (command) => apply(state, command),
         snapshot: () => state,
         restore: (saved) => void (state = saved),
       });
@@ -91,7 +91,7 @@ function startAll(opening: Opening, bootstrap: boolean): Promise<Member[]> {
   );
 }
 
-function apply(state: State, command: Command): void {
+function apply(state: State, command: Command): undefined {
   if (command instanceof Uint8Array) {
     state.applied.push(Buffer.from(command).toString('hex'));
     return;

@@ -24,7 +24,7 @@ export function writerOf(store: StoreClient): Writer {
       await store.revokeLease(leaseId);
     },
     async compact(revision) {
-      await store.compact(revision as Revision);
+      await store.compact(revision);
     },
   };
 }
