@@ -3,6 +3,7 @@
 const tseslint = require('typescript-eslint');
 const noBlockingFileCall = require('./tools/lint/no-blocking-file-call');
 const noEmptyPattern = require('./tools/lint/no-empty-pattern');
+const noRawOutput = require('./tools/lint/no-raw-output');
 
 const restrictedGlobals = [
   'Date',
@@ -50,7 +51,11 @@ module.exports = tseslint.config(
     },
     plugins: {
       keelson: {
-        rules: { 'no-blocking-file-call': noBlockingFileCall, 'no-empty-pattern': noEmptyPattern },
+        rules: {
+          'no-blocking-file-call': noBlockingFileCall,
+          'no-empty-pattern': noEmptyPattern,
+          'no-raw-output': noRawOutput,
+        },
       },
     },
     linterOptions: { reportUnusedDisableDirectives: 'error' },
@@ -211,6 +216,17 @@ module.exports = tseslint.config(
         },
       ],
     },
+  },
+  {
+    files: ['cli/**'],
+    ignores: [
+      '**/*.test.ts',
+      '**/test-support{.ts,/**}',
+      'cli/output/{print,progress-line,server-output}.ts',
+      // It only listens for the streams' errors.
+      'cli/early-end.ts',
+    ],
+    rules: { 'keelson/no-raw-output': 'error' },
   },
   {
     files: ['ui/**'],

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { RealClock } from '../base/node';
 import { packageVersion } from '../base/node/package-info';
 import type { StoreOptions } from '../runtime/options';
+import { escapeLines } from '../base/encoding/escape-controls';
 import { registerApiServer } from './commands/apiserver/command';
 import { registerCerts } from './commands/certs/command';
 import { registerClock } from './commands/clock/command';
@@ -97,7 +98,7 @@ export function buildProgram(): Command {
     .version(packageVersion(), '-V, --version', 'print the version')
     .configureHelp(HELP_LAYOUT)
     .configureOutput({
-      outputError: (text, write) => write(text.replace(/^error: /, 'keelson: ')),
+      outputError: (text, write) => write(escapeLines(text.replace(/^error: /, 'keelson: '))),
     })
     .hook('preAction', (_program, command) => checkStoreIsRunning(command))
     .showHelpAfterError('(run with --help for usage)')

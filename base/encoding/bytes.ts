@@ -1,6 +1,6 @@
 /** Byte strings: keys are compared bytewise, kept bytes are copied out of pooled buffers (R94). */
 
-const UTF8_DECODER = new TextDecoder('utf-8', { fatal: true });
+const UTF8_DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const UTF8_ENCODER = new TextEncoder();
 const { latin1Slice } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
@@ -77,7 +77,7 @@ export function utf8(text: string): Uint8Array {
   return UTF8_ENCODER.encode(text);
 }
 
-/** The string of UTF-8 bytes; throws a `TypeError` for bytes that are not UTF-8. */
+/** The string of UTF-8 bytes, with any byte order mark. Other bytes throw a `TypeError`. */
 export function fromUtf8(bytes: Uint8Array): string {
   return UTF8_DECODER.decode(bytes);
 }

@@ -8,7 +8,7 @@ export function escapeControls(line: string): string {
   );
 }
 
-/** Like {@link escapeControls}, but keeps newlines. JSON text keeps its value. */
+/** Like {@link escapeControls}, but keeps newlines and tabs. JSON text keeps its value. */
 export function escapeLines(text: string): string {
-  return text.split('\n').map(escapeControls).join('\n');
+  return text.replace(/[^\t\n]+/g, escapeControls);
 }

@@ -1,4 +1,6 @@
 /** Bytes as text that can be typed back: `\xNN` stands for a byte that would not be legible. */
+import { isUtf8 } from 'node:buffer';
+import { escapeLines } from './escape-controls';
 
 const ESCAPE = /\\x([\da-fA-F]{2})/;
 const ILLEGIBLE = /(?! )[\p{C}\p{Z}]|\\(?=x[\da-fA-F]{2})/gu;
@@ -11,6 +13,11 @@ export function showBytes(bytes: Uint8Array): string {
     Buffer.from(text, encoding).toString('hex').replace(/../g, '\\x$&');
   const text = Buffer.from(bytes).toString(encoding);
   return text.replace(encoding === 'utf8' ? ILLEGIBLE : NOT_ASCII, escape);
+}
+
+/** A value for a person to read: text keeps its lines, and other bytes are escaped as in a key. */
+export function showValue(bytes: Uint8Array): string {
+  return isUtf8(bytes) ? escapeLines(Buffer.from(bytes).toString()) : showBytes(bytes);
 }
 
 /** The inverse of {@link showBytes}. */
@@ -32,9 +39,4 @@ function isBinaryOrItsText(bytes: Uint8Array): boolean {
     if (!ESCAPE.test(rest.toString())) return false;
   }
   return true;
-}
-
-/** Decoding replaces an invalid sequence, so only UTF-8 survives it. */
-function isUtf8(bytes: Uint8Array): boolean {
-  return Buffer.from(Buffer.from(bytes).toString()).equals(bytes);
 }

@@ -1,8 +1,19 @@
 /** Quotes and splits the words of commands as a POSIX shell does. */
+import { escapeControls } from './escape-controls';
 
-/** Quotes a word for a POSIX shell, if it needs it. */
+/**
+ * Quotes a word for a POSIX shell, if it needs it. A word with control characters becomes `$'...'`,
+ * so that the command can be shown on a terminal and still names the same bytes.
+ */
 export function quoteForShell(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
+  if (escapeControls(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`;
+  return `$'${word.replace(/[^ -~]|['\\]/gu, octalEscapes)}'`;
+}
+
+/** Three digits end an octal escape in every shell, unlike two in a hexadecimal one. */
+function octalEscapes(text: string): string {
+  return [...Buffer.from(text)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
 }
 
 const QUOTED = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)/gs;

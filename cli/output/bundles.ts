@@ -13,7 +13,8 @@ export function serveCommand(dataDir: string, name: string): string {
 /** Prints each machine's addresses and command, and where the kubeconfig is. */
 export function printBundles(dataDir: string, { members }: ClusterFile, usesKubectl = true): void {
   const { root, kubeconfig } = dataPaths(dataDir);
-  print('Copy each bundle to its machine and run it there, or install its keelson.service:\n');
+  print('Copy each bundle to its machine and run it there, or install its keelson.service:');
+  print('');
   printTable(
     ['name', 'replica', 'api', 'command'],
     members.map((member) => ({
@@ -23,8 +24,9 @@ export function printBundles(dataDir: string, { members }: ClusterFile, usesKube
       command: serveCommand(dataDir, member.name),
     })),
   );
+  print('');
   print(
-    `\nThe cluster serves while ${Math.floor(members.length / 2) + 1} of ${members.length} members run.`,
+    `The cluster serves while ${Math.floor(members.length / 2) + 1} of ${members.length} members run.`,
   );
   print(
     `Back up all of ${root} and keep it private: it has the CA keys.${usesKubectl ? ' For kubectl:' : ''}`,

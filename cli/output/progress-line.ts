@@ -3,6 +3,8 @@ import { RealClock } from '../../base/node';
 import { withExtendedTimeout } from '../../runtime/etcd/member/systemd';
 import { collectBuffersYoung } from '../../runtime/process-tuning';
 import { describeProgress, loggedProgress, type OnProgress } from '../../store/backup/progress';
+import { escapeControls } from '../../base/encoding/escape-controls';
+import { printError } from './print';
 
 /** A line on stderr that is updated in place. Prints nothing unless stderr is a terminal. */
 export class ProgressLine {
@@ -23,7 +25,7 @@ export class ProgressLine {
   #write(text: string): void {
     if (!process.stderr.isTTY || text === this.#shown) return;
     this.#shown = text;
-    process.stderr.write(`\r\u001b[K${text}`);
+    process.stderr.write(`\r\u001b[K${escapeControls(text)}`);
   }
 }
 
@@ -40,7 +42,7 @@ export function withProgress<T>(
   const clock = new RealClock();
   const onProgress: OnProgress = process.stderr.isTTY
     ? (step, bytes) => line.showBytes(step, bytes)
-    : loggedProgress(clock, (text) => process.stderr.write(`${text}\n`));
+    : loggedProgress(clock, printError);
   const clear = (): void => line.clear();
   process.stderr.off('error', ignoreLostProgress).on('error', ignoreLostProgress);
   return withExtendedTimeout(clock, () => run(onProgress, clear)).finally(clear);

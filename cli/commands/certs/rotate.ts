@@ -9,7 +9,7 @@ import {
   readRotationState,
   type RotationStep,
 } from '../../../runtime/pki/rotation-state';
-import { print, printJson, printTable } from '../../output/print';
+import { print, printJson, printLines, printTable } from '../../output/print';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { printCopies, type CertsFlags } from './certs';
 
@@ -39,7 +39,7 @@ export async function runCertsRotate(step: RotationStep, flags: RotateOptions): 
   const { done, clients, next } = STEPS[step];
   print(done);
   printCopies(flags.dataDir, cluster);
-  print(clients);
+  printLines(clients);
   print(`Then run: keelson certs ${next} --data-dir ${quoteForShell(flags.dataDir)}`);
 }
 

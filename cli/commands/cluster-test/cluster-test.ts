@@ -15,6 +15,7 @@ import { SCENES } from '../../../cluster-test/fault-injection/power/scenes';
 import { SUBJECTS } from '../../../cluster-test/fault-injection/power/subjects';
 import { runClusterTest } from '../../../cluster-test/fault-injection/run/cluster-test';
 import { reportFailure } from '../../output/failure';
+import { printLines } from '../../output/print';
 
 export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 'profile'> {
   readonly minutes: number;
@@ -47,6 +48,7 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
     faults,
     apiServers: apiservers,
     directory: resolve(directory),
+    // eslint-disable-next-line keelson/no-raw-output -- it redraws, and shows only its own data
     out: process.stdout,
     signal: interruption(),
   });
@@ -81,6 +83,7 @@ export async function runPowerCutsCommand(
     trials,
     build,
     directory,
+    // eslint-disable-next-line keelson/no-raw-output -- it redraws, and shows only its own data
     out: process.stdout,
     signal: interruption(),
   });
@@ -136,7 +139,7 @@ function interruption(): AbortSignal {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       if (stop.signal.aborted) process.exit(130);
-      process.stdout.write('\nstopping: healing faults, then checking the history so far\n');
+      printLines('\nstopping: healing faults, then checking the history so far');
       stop.abort();
     });
   }

@@ -1,5 +1,4 @@
 /** `keelson du`: scans a store or a backup, and prints what fills it. */
-import { escapeControls } from '../../../base/encoding/escape-controls';
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
 import { withBackupVersions } from '../../../runtime/admin/backup-versions';
@@ -7,7 +6,7 @@ import type { UsageQuery } from '../../../runtime/admin/usage/tally';
 import { backupUsage, storeUsage } from '../../../runtime/admin/usage/usage';
 import { withStoreAccess } from '../../../runtime/client/command-access';
 import type { StoreOptions } from '../../../runtime/options';
-import { print, printJson } from '../../output/print';
+import { printError, printJson, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { exitOnSignal } from '../exit-on-signal';
 import { formatUsage } from './format';
@@ -28,7 +27,7 @@ export async function runDu(flags: DuFlags): Promise<void> {
       return withStoreAccess(flags, 'read', (access) => storeUsage(access, options));
     return withBackupVersions(flags.backup, options, (backup) => {
       clear();
-      for (const text of backup.warnings) process.stderr.write(`${escapeControls(text)}\n`);
+      for (const text of backup.warnings) printError(text);
       return backupUsage(backup, flags);
     });
   }).catch((error: unknown) => {
@@ -36,5 +35,5 @@ export async function runDu(flags: DuFlags): Promise<void> {
     throw new CommandError(`${error.message}. Name a prefix that --user may read.`);
   });
   if (flags.json === true) printJson(report);
-  else print(formatUsage(report));
+  else printLines(formatUsage(report));
 }

@@ -8,7 +8,7 @@ import {
 import { checkApiFeatures, checkVersion } from '../../../runtime/apiserver/check-options';
 import { writeAssets } from '../../../testing/envtest/assets';
 import { API_SETTINGS } from '../../../runtime/settings';
-import { print } from '../../output/print';
+import { printValue } from '../../output/print';
 
 /** The flags of `keelson envtest`. All but `dir` are written into the executables. */
 export interface EnvtestFlags extends GivenOptions<OfferedBy<typeof API_SETTINGS, 'envtest'>> {
@@ -26,5 +26,5 @@ export function runEnvtest(flags: EnvtestFlags): void {
     ...argumentsOf(offeredBy(API_SETTINGS, 'envtest'), flags),
     ...(flags.persistent === true ? ['--persistent'] : []),
   ];
-  print(writeAssets({ directory: flags.dir, args, env: process.env }));
+  printValue(writeAssets({ directory: flags.dir, args, env: process.env }));
 }

@@ -1,7 +1,7 @@
 /** The command-line behaviour that both stand-ins share. */
 import { CommandError } from '../../../base/failure';
 import { packageVersion } from '../../../base/node/package-info';
-import { print } from '../../output/print';
+import { printError, printErrorLines, printLines } from '../../output/print';
 import { helpText, type FlagTable } from '../../flags/go/flag-table';
 import { GoFlags, UsageError } from '../../flags/go/go-flags';
 
@@ -13,15 +13,15 @@ export function readFlags(
 ): GoFlags | undefined {
   const flags = parseOrReport(table, args);
   if (flags === undefined) return undefined;
-  if (flags.bool('help') === true) print(helpText(table));
-  else if (flags.bool('version') === true) print(version());
+  if (flags.bool('help') === true) printLines(helpText(table));
+  else if (flags.bool('version') === true) printLines(version());
   else return checked(table, flags);
   return undefined;
 }
 
 /** Writes a warning to stderr. */
 export function warn(message: string): void {
-  process.stderr.write(`keelson: warning: ${message}\n`);
+  printError(`keelson: warning: ${message}`);
 }
 
 function parseOrReport(table: FlagTable, args: readonly string[]): GoFlags | undefined {
@@ -30,7 +30,7 @@ function parseOrReport(table: FlagTable, args: readonly string[]): GoFlags | und
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     const isPflag = table.syntax === 'pflag';
-    process.stderr.write(`${isPflag ? 'Error: ' : ''}${error.message}\n`);
+    printErrorLines(`${isPflag ? 'Error: ' : ''}${error.message}`);
     process.exitCode = isPflag ? 1 : 2;
     return undefined;
   }

@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { escapeControls } from '../../../base/encoding/escape-controls';
 import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { checkMove } from '../../../runtime/etcd/check/check-move';
@@ -21,9 +20,7 @@ export async function runCheck(backup: string, read: () => GivenSettings): Promi
   const report = (topic: string, findings: readonly Finding[]): void => {
     for (const { level, text } of findings) {
       levels.add(level);
-      print(
-        `${(level === 'ok' ? level : level.toUpperCase()).padEnd(5)} ${topic}: ${escapeControls(text)}`,
-      );
+      print(`${(level === 'ok' ? level : level.toUpperCase()).padEnd(5)} ${topic}: ${text}`);
     }
   };
   function* checkSettings(): Generator<Finding> {

@@ -5,7 +5,7 @@ import { startEtcdMember } from '../../../runtime/etcd/member/start-member';
 import { withExtendedTimeout } from '../../../runtime/etcd/member/systemd';
 import { helpText } from '../../flags/go/flag-table';
 import { UsageError } from '../../flags/go/go-flags';
-import { print } from '../../output/print';
+import { print, printLines } from '../../output/print';
 import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
 import { ETCD_DESCRIPTIONS } from './descriptions';
@@ -42,7 +42,7 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
     throw new CommandError('The backup comes first: keelson etcd check BACKUP [flags].');
   }
   const settings = readOrFail(first === 'check' ? ['--help'] : args);
-  if (settings.flags.bool('help') === true) print(ETCD_HELP);
+  if (settings.flags.bool('help') === true) printLines(ETCD_HELP);
   else if (settings.flags.bool('version') === true) print(packageVersion());
   else await runMember(settings);
 }

@@ -2,7 +2,6 @@
 import { writeFileSync } from 'node:fs';
 import { valuesOf, type GivenOptions } from '../../../base/arguments/settings';
 import { whenAborted } from '../../../base/async/abortable';
-import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { VERSION_SETTINGS } from '../../../runtime/settings';
@@ -13,7 +12,7 @@ import { formatJunit, formatJunitError } from '../../../testing/explore/report/j
 import type { ExploreReport } from '../../../testing/explore/report/report';
 import { formatReport } from '../../../testing/explore/report/text';
 import { reportFailure } from '../../output/failure';
-import { print, printJson } from '../../output/print';
+import { printError, printErrorLines, printJson, printLines } from '../../output/print';
 
 export interface ExploreFlags extends GivenOptions<typeof VERSION_SETTINGS> {
   readonly plan?: readonly string[];
@@ -41,6 +40,7 @@ export async function runExplore(
   const hooks: ExploreHooks = {
     signal,
     onProgress: showProgress,
+    // eslint-disable-next-line keelson/no-raw-output -- the user's own program, with its colours
     onOutput: flags.verbose === true ? (text) => process.stderr.write(text) : undefined,
     hold: flags.hold === true ? (report, file) => hold(report, file, flags, signal) : undefined,
   };
@@ -74,33 +74,32 @@ function fail(scenario: string, error: unknown, flags: ExploreFlags): void {
 }
 
 function showProgress(progress: Progress): void {
-  const show = (line: string): void => void process.stderr.write(`${escapeControls(line)}\n`);
   if (progress.kind === 'recording') {
-    show(
+    printError(
       `Recording ${progress.total} clean runs. Side effects outside the API repeat on every run.`,
     );
     return;
   }
   if (progress.kind === 'step') {
-    show(`  clean run ${progress.run}: ${progress.step}`);
+    printError(`  clean run ${progress.run}: ${progress.step}`);
     return;
   }
   if (progress.kind === 'replaying') {
     const limit = `${progress.patienceMs / 1000} s`;
-    show(
+    printError(
       `Replaying ${progress.id}. A wrong state gets ${limit} (patience + retryDelay) to recover.`,
     );
     return;
   }
   const { done, total, plan } = progress;
   const count = `${String(done).padStart(String(total).length)}/${total}`;
-  show(`${count} ${plan.status.padEnd(11)} ${plan.id.padEnd(15)} ${plan.trigger}`);
-  if (done === total) show('');
+  printError(`${count} ${plan.status.padEnd(11)} ${plan.id.padEnd(15)} ${plan.trigger}`);
+  if (done === total) printError('');
 }
 
 function deliver(report: ExploreReport, flags: ExploreFlags): void {
   if (flags.output === 'json') printJson(report);
-  else print(formatReport(report));
+  else printLines(formatReport(report));
   writeJunit(flags, formatJunit(report));
   const problem = whyInconclusive(report);
   if (problem !== undefined) reportFailure(new CommandError(problem));
@@ -124,9 +123,9 @@ async function hold(
   deliver(report, flags);
   signal.throwIfAborted();
   const file = quoteForShell(kubeconfig);
-  process.stderr.write(
+  printErrorLines(
     '\nThe operator is stopped, and the state is held until you press Ctrl-C. To inspect it:\n' +
-      `  keelson ui --kubeconfig ${file}\n  export KUBECONFIG=${file}\n`,
+      `  keelson ui --kubeconfig ${file}\n  export KUBECONFIG=${file}`,
   );
   await whenAborted(signal);
 }

@@ -9,7 +9,7 @@ import {
 import { formatFindings } from '../../../runtime/client/control/format-findings';
 import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
 import type { FindingFlags } from '../../flags/finding-flags';
-import { print, printJson } from '../../output/print';
+import { printError, printJson, printLines } from '../../output/print';
 
 export interface FindingsFlags extends TargetOptions, FindingFlags {
   readonly acrossResets?: boolean;
@@ -22,7 +22,7 @@ export async function runFindings(flags: FindingsFlags): Promise<void> {
   const page = await fetchFindings(target, flags);
   await warnIfUnfindable(target, flags);
   if (flags.output === 'json') printJson(page);
-  else print(formatFindings(page) || 'No findings.');
+  else printLines(formatFindings(page) || 'No findings.');
   if (isFailure(page, flags)) process.exitCode = 1;
 }
 
@@ -64,8 +64,8 @@ export async function warnIfUnfindable(
   try {
     const { routes } = await client.call<{ routes: readonly string[] }>('GET', '');
     if (routes.some((route) => route.endsWith('/pod-rules'))) return;
-    process.stderr.write(
-      `keelson: warning: --fail-on-findings=${kinds.join()} needs a server with --workloads.\n`,
+    printError(
+      `keelson: warning: --fail-on-findings=${kinds.join()} needs a server with --workloads.`,
     );
   } finally {
     client.close();

@@ -1,12 +1,12 @@
 /** An object's history as text for a terminal. */
-import { styleText } from 'node:util';
 import type { Change, ObjectHistory } from '../../../apiserver/control';
-import { escapeControls } from '../../../base/encoding/escape-controls';
+import type { StyledLine } from '../../output/print';
 
-type Style = 'bold' | 'yellow' | 'green' | 'red' | 'cyan';
-type Line = readonly [text: string, style?: Style | undefined];
-
-const DIFF_STYLES: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', '@': 'cyan' };
+const DIFF_STYLES: Readonly<Record<string, StyledLine[1]>> = {
+  '+': 'green',
+  '-': 'red',
+  '@': 'cyan',
+};
 
 const VERBS: Readonly<Record<Change['type'], string>> = {
   ADDED: 'created',
@@ -15,9 +15,12 @@ const VERBS: Readonly<Record<Change['type'], string>> = {
   BASELINE: 'oldest retained state',
 };
 
-/** Oldest first. Control characters from the cluster are escaped. */
-export function formatHistory({ items, compactRevision }: ObjectHistory, color: boolean): string {
-  const sections = items.map((change): Line[] => [[heading(change), 'bold'], ...body(change)]);
+/** Oldest first. */
+export function formatHistory({ items, compactRevision }: ObjectHistory): readonly StyledLine[] {
+  const sections = items.map((change): StyledLine[] => [
+    [heading(change), 'bold'],
+    ...body(change),
+  ]);
   if (compactRevision > 0) {
     const cut = `--- history up to revision ${compactRevision} was compacted ---`;
     sections.unshift([[cut, 'yellow']]);
@@ -25,9 +28,7 @@ export function formatHistory({ items, compactRevision }: ObjectHistory, color: 
   if (items.some(({ masked }) => masked)) {
     sections.push([['Secret values are masked. Add --reveal to show them.']]);
   }
-  const render = ([text, style]: Line): string =>
-    color && style !== undefined ? styleText(style, escapeControls(text)) : escapeControls(text);
-  return sections.map((lines) => lines.map(render).join('\n')).join('\n\n');
+  return sections.flatMap((lines, i): StyledLine[] => (i === 0 ? lines : [[''], ...lines]));
 }
 
 function heading(change: Change): string {
@@ -48,7 +49,7 @@ function writerOf({ manager, author }: Change): string | undefined {
   return describe(author.userAgent.split('/')[0] || 'unknown', author.verb, author.subresource);
 }
 
-function body({ type, diff = '', problem }: Change): readonly Line[] {
+function body({ type, diff = '', problem }: Change): readonly StyledLine[] {
   if (problem !== undefined) return [[problem, 'yellow']];
   // The previous entry already shows the state that was deleted.
   if (type === 'DELETED') return [];

@@ -3,12 +3,11 @@ import type { ObjectHistory, ObjectQuery, TreeNode, TreePage } from '../../../ap
 import { parseTrustedJson, stringifyJson } from '../../../apiserver/machinery/json';
 import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';
-import { escapeLines } from '../../../base/encoding/escape-controls';
 import { CommandError } from '../../../base/failure';
 import { ControlClient } from '../../../runtime/client/control/client';
 import { fetchHistory } from '../../../runtime/client/control/history';
 import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
-import { print } from '../../output/print';
+import { printLines, printStyled } from '../../output/print';
 import { formatHistory } from './format';
 
 export interface HistoryFlags extends TargetOptions {
@@ -34,8 +33,8 @@ export async function runHistory(words: readonly string[], flags: HistoryFlags):
     parse: (text) => parseTrustedJson(utf8(text)),
   });
   if (history.items.length === 0) throw new CommandError(notFound(history));
-  if (flags.output === 'json') print(escapeLines(stringifyJson(history as unknown as Json, 2)));
-  else print(formatHistory(history, process.stdout.isTTY && process.stdout.hasColors()));
+  if (flags.output === 'json') printLines(stringifyJson(history as unknown as Json, 2));
+  else printStyled(formatHistory(history));
 }
 
 /** The only object with this name, of any kind. The error lists the alternatives. */

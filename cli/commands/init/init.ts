@@ -1,7 +1,7 @@
 /** `keelson init`. */
 import { initCluster, type InitOptions } from '../../../runtime/cluster/machines/init';
 import { printBundles } from '../../output/bundles';
-import { print } from '../../output/print';
+import { print, printError } from '../../output/print';
 
 /** Creates the cluster's files and prints how to start it. */
 export async function runInit(flags: InitOptions): Promise<void> {
@@ -11,8 +11,8 @@ export async function runInit(flags: InitOptions): Promise<void> {
   // Not an error, because the store alone still runs.
   for (const { name, apiPort = 0 } of cluster.members) {
     if (apiPort <= 65_535) continue;
-    process.stderr.write(
-      `keelson: warning: port ${apiPort} of ${name} is out of range: choose a lower --api-port.\n`,
+    printError(
+      `keelson: warning: port ${apiPort} of ${name} is out of range: choose a lower --api-port.`,
     );
   }
 }

@@ -4,7 +4,7 @@ import type { ApiFeatureOptions, ImageOptions } from '../../../runtime/options';
 import { writeStandIns } from '../../../testing/command/stand-ins';
 import { goScript } from '../../../testing/kind/go-stand-in';
 import type { FindingFlags } from '../../flags/finding-flags';
-import { print } from '../../output/print';
+import { printValue } from '../../output/print';
 
 /** The settings that are written into the `kind` executable, as JSON. */
 export interface KindSettings extends ApiFeatureOptions, ImageOptions, FindingFlags {
@@ -24,5 +24,5 @@ export function runKind({ dir, go, ...flags }: KindFlags): void {
   const hasPaths = (flags.images ?? flags.imageArchives) !== undefined;
   const args = [JSON.stringify({ ...flags, ...(hasPaths && { cwd: process.cwd() }) })];
   const extras = go === true ? { go: goScript } : undefined;
-  print(writeStandIns('kind', ['kind'], { directory: dir, args, env: process.env, extras }));
+  printValue(writeStandIns('kind', ['kind'], { directory: dir, args, env: process.env, extras }));
 }

@@ -16,6 +16,7 @@ import type { FindingFlags } from '../../flags/finding-flags';
 import { withPullVariable } from '../../flags/pull-variable';
 import { fetchFindings, isFailure } from '../findings/findings';
 import { startDetached } from '../up/detach';
+import { printError, printErrorLines } from '../../output/print';
 import { exportKubeconfig, type Call } from './call';
 import { loadFromTool } from './load';
 
@@ -31,7 +32,7 @@ export async function createCluster(call: Call): Promise<void> {
     const cluster = new KindCluster(record.name);
     if ((await cluster.state()) === 'ended') {
       // Not through `say`: `--quiet` must not hide that findings were lost.
-      process.stderr.write(`keelson: warning: The previous cluster "${cluster.name}" ${LOST}\n`);
+      printError(`keelson: warning: The previous cluster "${cluster.name}" ${LOST}`);
     }
     await cluster.create(record, () => start({ ...call, cluster }));
   } catch (cause) {
@@ -100,7 +101,7 @@ async function remove({ cluster, kubeconfig, settings, say }: Call): Promise<boo
   const nodes = await cluster.nodeNames();
   const { text = '', hasFailed = false } = await findingsOf(cluster, settings);
   // `--quiet` must not hide why the run fails.
-  if (hasFailed) process.stderr.write(`keelson: findings\n\n${text}\n\n`);
+  if (hasFailed) printErrorLines(`keelson: findings\n\n${text}\n`);
   else if (text !== '') say(`keelson: findings\n\n${text}\n`);
   for (const note of await cluster.delete()) say(`keelson: ${note}`);
   if (nodes.length > 0) say(`Deleted nodes: ${goList(nodes)}`);

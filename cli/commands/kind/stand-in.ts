@@ -2,14 +2,13 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { escapeLines } from '../../../base/encoding/escape-controls';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
 import { KindCluster } from '../../../testing/kind/cluster';
 import { exportPodLogs, exportServerLog } from '../../../testing/kind/export-logs';
 import { UserKubeconfig } from '../../../testing/kind/kubeconfig';
-import { print } from '../../output/print';
+import { print, printErrorLines, printLines, printValue } from '../../output/print';
 import { checked, exportKubeconfig, kubeconfigOf, type Call } from './call';
 import { parseCommandLine, USAGE } from './command-line';
 import type { KindSettings } from './kind';
@@ -27,17 +26,16 @@ const COMMANDS: Readonly<Record<Call['command'], (call: Call) => Promise<void> |
   'export kubeconfig': async (call) => exportKubeconfig(await checked(call)),
   'export logs': writeLogs,
   'get clusters': printClusters,
-  'get kubeconfig': async (call) => print(kubeconfigOf(await checked(call))),
+  'get kubeconfig': async (call) => printValue(kubeconfigOf(await checked(call))),
   'get nodes': printNodes,
   'load docker-image': load,
   'load image-archive': load,
-  help: () => print(USAGE),
+  help: () => printLines(USAGE),
   version: printVersion,
 };
 
 /** Sets the exit code. `settings` is what `keelson kind` wrote into the executable. */
 export async function runStandIn(settings: string, args: readonly string[]): Promise<void> {
-  const say = (text: string): void => void process.stderr.write(`${escapeLines(text)}\n`);
   try {
     const line = parseCommandLine(args);
     const name = line.flags.name ?? (process.env['KIND_CLUSTER_NAME'] || undefined);
@@ -47,10 +45,10 @@ export async function runStandIn(settings: string, args: readonly string[]): Pro
       settings: JSON.parse(settings) as KindSettings,
       cluster: new KindCluster(name ?? 'kind'),
       kubeconfig: new UserKubeconfig(line.flags.kubeconfig, process.env, new RealClock()),
-      say: line.flags.quiet ? () => undefined : say,
+      say: line.flags.quiet ? () => undefined : printErrorLines,
     });
   } catch (error) {
-    say(`ERROR: ${describeFailure(error)}`);
+    printErrorLines(`ERROR: ${describeFailure(error)}`);
     process.exitCode = 1;
   }
 }
@@ -65,7 +63,7 @@ function skipBuild({ operands: [source = ''], say }: Call): void {
 async function printClusters({ say }: Call): Promise<void> {
   const names = [];
   for (const each of KindCluster.list()) if (await each.isRunning()) names.push(each.name);
-  if (names.length > 0) print(names.join('\n'));
+  if (names.length > 0) names.forEach(print);
   else say('No kind clusters found.');
 }
 
@@ -73,7 +71,7 @@ async function printNodes({ cluster, flags, say }: Call): Promise<void> {
   const names = [];
   for (const each of flags.all ? KindCluster.list() : [cluster])
     names.push(...(await each.nodeNames()));
-  if (names.length > 0) print(names.join('\n'));
+  if (names.length > 0) names.forEach(print);
   else if (flags.all) say('No kind nodes for any cluster.');
   else say(`No kind nodes found for cluster "${cluster.name}".`);
 }
@@ -83,7 +81,7 @@ async function writeLogs({ cluster, operands, say }: Call): Promise<void> {
   if (state === 'absent') throw new CommandError(`unknown cluster "${cluster.name}"`);
   const directory = operands[0] ?? mkdtempSync(join(tmpdir(), 'kind-logs-'));
   say(`Exporting logs for cluster "${cluster.name}" to:`);
-  print(directory);
+  printValue(directory);
   exportServerLog(cluster, directory);
   if (state === 'running') await exportPodLogs(cluster, directory);
   else say("keelson: warning: The cluster's server has died, so only its own log is left.");

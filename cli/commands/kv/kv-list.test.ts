@@ -26,11 +26,12 @@ t.test('kv list sorts, counts, limits and reads the past', async (t) => {
   await put('a', utf8('2'), 2);
   const printed = async (flags: Partial<ListFlags>): Promise<string> => {
     const lines: string[] = [];
-    await printList(kv, ALL, { output: 'text', ...flags }, (line) => lines.push(line));
+    const print = (line: Uint8Array | string) => lines.push(Buffer.from(line).toString());
+    await printList(kv, ALL, { output: 'text', ...flags }, { print, printValue: print });
     return lines.join(' ');
   };
   const keysOnly = true;
-  t.equal(await printed({}), 'a\n2 b\n3 c\n1');
+  t.equal(await printed({}), 'a 2 b 3 c 1');
   t.equal(await printed({ keysOnly, sortBy: 'value' }), 'c a b');
   t.equal(await printed({ keysOnly, sortBy: 'modRevision', order: 'descending' }), 'a c b');
   t.equal(await printed({ keysOnly, order: 'descending', limit: 2 }), 'c b');

@@ -2,6 +2,7 @@
  * What `keelson kv list` prints: keys and values of one revision, in key order or sorted, or only
  * their number; and how keys and values are shown by all `keelson kv` commands.
  */
+import { isUtf8 } from 'node:buffer';
 import { fromUtf8, keyAfter } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KeyRange, KeyValue, Kv, ListResult, Revision, Selection } from '../../../store';
@@ -23,6 +24,12 @@ export interface ListFlags {
 /** The calls of the store that a list needs. */
 type Source = Pick<Kv, 'list' | 'count'>;
 
+/** Takes the lines, as the functions of `print.ts` do. */
+interface Output {
+  readonly print: (line: string) => void;
+  readonly printValue: (value: Uint8Array | string) => void;
+}
+
 const PAGE = 1_000;
 
 /** Prints a range, a line at a time. */
@@ -30,7 +37,7 @@ export async function printList(
   source: Source,
   range: KeyRange,
   flags: ListFlags,
-  print: (line: string) => void,
+  { print, printValue }: Output,
 ): Promise<void> {
   const isJson = flags.output === 'json';
   if (flags.countOnly === true) {
@@ -41,11 +48,12 @@ export async function printList(
   const keysOnly = flags.keysOnly === true;
   const shown: unknown[] = [];
   const take = (keyValue: KeyValue): void => {
-    if (isJson) shown.push(jsonOf(keyValue, keysOnly));
-    else
-      print(
-        keysOnly ? keyText(keyValue.key) : `${keyText(keyValue.key)}\n${textOf(keyValue.value)}`,
-      );
+    if (isJson) {
+      shown.push(jsonOf(keyValue, keysOnly));
+      return;
+    }
+    printValue(keyText(keyValue.key));
+    if (!keysOnly) printValue(keyValue.value);
   };
   const isSorted = flags.sortBy !== undefined || flags.order !== undefined;
   const read = isSorted ? readSorted : readPages;
@@ -125,15 +133,7 @@ export function jsonOf(keyValue: KeyValue, keysOnly: boolean): Readonly<Record<s
 
 /** A JSON field: `name` if the bytes are UTF-8, otherwise `nameBase64`. */
 function bytesField(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
-  try {
-    return { [name]: fromUtf8(bytes) };
-  } catch {
-    // Not UTF-8.
-    return { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
-  }
-}
-
-/** Decodes a value as UTF-8 for display, with replacement characters for invalid sequences. */
-export function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('utf8');
+  return isUtf8(bytes)
+    ? { [name]: fromUtf8(bytes) }
+    : { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
 }

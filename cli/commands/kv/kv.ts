@@ -2,14 +2,14 @@
  * `keelson kv`: the store itself, below Kubernetes. Speaks to the replicas over their wire like an
  * API server does. Text output is for people and `grep`; `-o json` says everything.
  */
-import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { concatBytes, keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import type { StoreOptions } from '../../../runtime/options';
 import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
-import { keyText, print } from '../../output/print';
+import { keyText, print, printValue } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';
-import { jsonOf, printList, readOptions, textOf, type ListFlags } from './kv-list';
+import { jsonOf, printList, readOptions, type ListFlags } from './kv-list';
 
 /** Flags of every `keelson kv` command; each uses those that mean something to it. */
 export interface KvFlags extends StoreOptions, ListFlags {
@@ -38,7 +38,7 @@ export async function runKvGet(key: string | undefined, flags: KvFlags): Promise
       const shown = keyValue === undefined ? null : jsonOf(keyValue, flags.keysOnly === true);
       print(JSON.stringify({ revision, keyValue: shown }));
     } else if (keyValue !== undefined) {
-      print(flags.keysOnly === true ? keyText(keyValue.key) : textOf(keyValue.value));
+      printValue(flags.keysOnly === true ? keyText(keyValue.key) : keyValue.value);
     }
     if (keyValue === undefined) {
       throw new CommandError(
@@ -86,7 +86,9 @@ export async function runKvDelete(key: string | undefined, flags: KvFlags): Prom
 /** Prints keys and values, all of one revision, or how many there are. */
 export async function runKvList(key: string | undefined, flags: KvFlags): Promise<void> {
   const { range } = rangeOf(key, flags);
-  await withStoreClient(flags, 'read', (client) => printList(client, range, flags, print));
+  await withStoreClient(flags, 'read', (client) =>
+    printList(client, range, flags, { print, printValue }),
+  );
 }
 
 /** Prints each change from `--revision` on, that revision included, until it is stopped. */
@@ -109,7 +111,8 @@ export async function runKvWatch(key: string | undefined, flags: KvFlags): Promi
     for await (const batch of client.watch(range, options)) {
       if (batch.kind === 'progress') continue;
       for (const event of batch.events) {
-        print(flags.output === 'json' ? eventJson(event, flags) : eventText(event, flags));
+        if (flags.output === 'json') print(eventJson(event, flags));
+        else printEvent(event, flags);
         left -= 1;
         if (left === 0) return;
       }
@@ -144,13 +147,11 @@ function rangeOf(
   return { kind: 'range', range: { start, end: prefixRangeEnd(start) } };
 }
 
-function eventText({ kind, keyValue, previous }: WatchEvent, flags: KvFlags): string {
-  const keysOnly = flags.keysOnly === true;
-  return [
-    `${kind} ${keyText(keyValue.key)}`,
-    ...(kind === 'delete' || keysOnly ? [] : [textOf(keyValue.value)]),
-    ...(previous === undefined || keysOnly ? [] : [`was ${textOf(previous.value)}`]),
-  ].join('\n');
+function printEvent({ kind, keyValue, previous }: WatchEvent, flags: KvFlags): void {
+  printValue(`${kind} ${keyText(keyValue.key)}`);
+  if (flags.keysOnly === true) return;
+  if (kind !== 'delete') printValue(keyValue.value);
+  if (previous !== undefined) printValue(concatBytes(utf8('was '), previous.value));
 }
 
 function eventJson({ kind, keyValue, previous }: WatchEvent, flags: KvFlags): string {

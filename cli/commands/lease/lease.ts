@@ -7,7 +7,7 @@ import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import type { StoreOptions } from '../../../runtime/options';
-import { keyText, print } from '../../output/print';
+import { keyText, print, printValue } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';
 
 export interface LeaseFlags extends StoreOptions {
@@ -71,7 +71,7 @@ export async function runLeaseTimeToLive(
     if (lease.remainingSeconds < 0) throw noLease(leaseId);
     const keys = lease.keys.map(flags.output === 'json' ? plainKey : keyText);
     if (flags.output === 'json') print(JSON.stringify({ ...lease, keys }));
-    else [`${lease.remainingSeconds} s of ${lease.ttlSeconds} s`, ...keys].forEach(print);
+    else [`${lease.remainingSeconds} s of ${lease.ttlSeconds} s`, ...keys].forEach(printValue);
   });
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../../../runtime/admin/members';
 import type { StoreOptions } from '../../../runtime/options';
 import type { MemberInfo, MemberList } from '../../../store';
-import { print, printJson, printTable } from '../../output/print';
+import { print, printError, printJson, printTable } from '../../output/print';
 import { joinInstructions } from './join-instructions';
 import { removalNotice } from './removal-notice';
 
@@ -51,7 +51,7 @@ export async function runMemberPromote(
   const list = await promoteMember(name, flags, (reason) => {
     retries += 1;
     if (retries % RETRIES_PER_NOTICE !== 0) return;
-    process.stderr.write(`Still waiting; check that ${name} is running and reachable. ${reason}\n`);
+    printError(`Still waiting; check that ${name} is running and reachable. ${reason}`);
   });
   printResult(flags, list, `Promoted ${name} to voter (${votersOf(list).length} in total)`);
 }
@@ -62,7 +62,7 @@ export async function runMemberRemove(name: string, flags: MemberFlags): Promise
   const count = votersOf(list).length;
   printResult(flags, list, `Removed ${name}: ${count} voter${count === 1 ? '' : 's'} left`);
   for (const line of removalNotice(name, flags)) {
-    if (flags.output === 'json') process.stderr.write(`${line}\n`);
+    if (flags.output === 'json') printError(line);
     else print(line);
   }
 }

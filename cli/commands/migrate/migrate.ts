@@ -12,6 +12,7 @@ import { migrate } from '../../../store/migrate/migration';
 import { createKvClient } from '../../../store/wire';
 import { etcdUrls } from '../../flags/parsers';
 import { ProgressLine } from '../../output/progress-line';
+import { print } from '../../output/print';
 
 export interface MigrateFlags extends Omit<EtcdServers, 'etcdServers'> {
   readonly from: string;
@@ -34,9 +35,9 @@ export async function runMigrate({ from, to, ...flags }: MigrateFlags): Promise<
       onStep: (step) => progress.show(step),
     });
     progress.clear();
-    process.stdout.write(
+    print(
       `Copied and verified ${keys} keys (source revision ${sourceRevision}, target revision ` +
-        `${targetRevision}). Start API servers on the target only.\n`,
+        `${targetRevision}). Start API servers on the target only.`,
     );
   } finally {
     progress.clear();

@@ -3,7 +3,7 @@ import type { AddedPodRule, PodRuleStatus } from '../../../workloads';
 import { ControlClient } from '../../../runtime/client/control/client';
 import { findControlTarget } from '../../../runtime/client/control/target';
 import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
-import { printTable } from '../../output/print';
+import { printError, printTable } from '../../output/print';
 
 interface RuleList {
   readonly items: readonly PodRuleStatus[];
@@ -17,7 +17,7 @@ export async function runRuleAdd(action: string, flags: ControlFlags): Promise<v
   if (flags.output === 'json') return;
   // Scripts read the ID from standard output.
   const pods = rule.matchedPods === 0 ? 'no Pod' : plural(rule.matchedPods, 'Pod');
-  process.stderr.write(`Rule ${rule.id} matches ${pods} now. It also applies to later ones.\n`);
+  printError(`Rule ${rule.id} matches ${pods} now. It also applies to later ones.`);
 }
 
 export async function runRuleList(flags: ControlFlags): Promise<void> {

@@ -23,6 +23,7 @@ import { reportFailure } from '../../output/failure';
 import { fetchFindings, isFailure, warnIfUnfindable } from '../findings/findings';
 import { imagesLine, imagesOf } from '../up/images';
 import { loggingContext, withStandardInput } from '../up/memory';
+import { printError, printErrorLines } from '../../output/print';
 import { SignalRelay } from './signal-relay';
 
 export interface RunFlags
@@ -51,10 +52,10 @@ export async function runRun(words: readonly string[], flags: RunFlags): Promise
     const options = { ...flags, dataDir, manifests, apiservers: 1, restart: false };
     const images = await imagesOf(options);
     server = await startMemoryCluster({ ...options, podRuntime: images?.open }, context);
-    if (images !== undefined) process.stderr.write(`keelson: ${imagesLine(images)}\n`);
+    if (images !== undefined) printError(`keelson: ${imagesLine(images)}`);
     process.exitCode =
       relay.earlyExitCode ?? (await runAgainst(server, { words, flags, dataDir, relay }));
-    for (const line of images?.unused() ?? []) process.stderr.write(`keelson: ${line}\n`);
+    for (const line of images?.unused() ?? []) printError(`keelson: ${line}`);
   } catch (error) {
     if (!(error instanceof CommandStartError)) throw error;
     reportFailure(error);
@@ -117,10 +118,10 @@ async function reportFindings(
     if (count === 0) return false;
     const heading = `${count} ${count === 1 ? 'finding' : 'findings'}`;
     const effect = hasFailed ? ', so the run fails (--fail-on-findings)' : '';
-    process.stderr.write(`\nkeelson: ${heading}${effect}\n\n${formatFindings(page)}\n`);
+    printErrorLines(`\nkeelson: ${heading}${effect}\n\n${formatFindings(page)}`);
     return hasFailed;
   } catch (error) {
-    process.stderr.write(`keelson: Cannot read the findings: ${describeFailure(error)}\n`);
+    printError(`keelson: Cannot read the findings: ${describeFailure(error)}`);
     return flags.failOnFindings !== undefined;
   }
 }

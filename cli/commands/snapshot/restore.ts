@@ -7,7 +7,7 @@ import {
   type RestoreOptions,
 } from '../../../runtime/admin/restore';
 import { printBundles } from '../../output/bundles';
-import { print } from '../../output/print';
+import { print, printError, printErrorLines, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 
 const STORE_NOTE =
@@ -18,7 +18,7 @@ const KUBERNETES_NOTE =
   'webhooks, start it with:\n' +
   '  --controllers= ' +
   '--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook\n' +
-  'If the cluster encrypted its objects, add its --encryption-provider-config.\n';
+  'If the cluster encrypted its objects, add its --encryption-provider-config.';
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
@@ -29,9 +29,9 @@ export async function runSnapshotRestore(path: string, flags: RestoreOptions): P
   if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster, hasKubernetesObjects);
   else {
     print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
-    if (!hasKubernetesObjects) print(STORE_NOTE);
+    if (!hasKubernetesObjects) printLines(STORE_NOTE);
   }
-  if (isFromEtcd && hasKubernetesObjects) process.stderr.write(KUBERNETES_NOTE);
+  if (isFromEtcd && hasKubernetesObjects) printErrorLines(KUBERNETES_NOTE);
 }
 
 /** Restores one member and prints how to start it. */
@@ -61,5 +61,5 @@ function printRestored(what: string, restored: Restored, { bumpRevision }: Resto
       : 'History is not kept, so clients relist. If the old cluster ended with this snapshot, ' +
           '--bump-revision 0 keeps it.',
   );
-  for (const warning of warnings) process.stderr.write(`Warning: ${warning}\n`);
+  for (const warning of warnings) printError(`Warning: ${warning}`);
 }

@@ -9,6 +9,7 @@ import {
 import type { StoreOptions } from '../../../runtime/options';
 import { withProgress } from '../../output/progress-line';
 import { removeCopyOnSignal } from '../exit-on-signal';
+import { print, printError, printJson } from '../../output/print';
 
 export interface SnapshotOutputFlags {
   readonly output: 'text' | 'json';
@@ -35,9 +36,7 @@ export async function runSnapshotConvert(
 
 function printSaved(summary: SnapshotSummary, flags: SnapshotOutputFlags): void {
   if (summary.kept !== undefined) {
-    process.stderr.write(
-      `Cannot tell whether ${summary.file} was only a backup: kept as ${summary.kept}\n`,
-    );
+    printError(`Cannot tell whether ${summary.file} was only a backup: kept as ${summary.kept}`);
   }
   printSummary(summary, flags, 'saved');
 }
@@ -53,10 +52,11 @@ function printSummary(
   what: string,
 ): void {
   const { file, revision, keys, bytes, made, clusterId } = summary;
-  process.stdout.write(
-    output === 'json'
-      ? `${JSON.stringify(summary, undefined, 2)}\n`
-      : `${file} ${what}: revision ${revision}, ${keys} keys, ${bytes} bytes, created ${made}, ` +
-          `cluster ${clusterId}\n`,
-  );
+  if (output === 'json') printJson(summary);
+  else {
+    print(
+      `${file} ${what}: revision ${revision}, ${keys} keys, ${bytes} bytes, created ${made}, ` +
+        `cluster ${clusterId}`,
+    );
+  }
 }

@@ -5,7 +5,7 @@ import { delay } from '../../../base/ports/clock';
 import { clusterLoad } from '../../../runtime/admin/top';
 import { withStoreAccess } from '../../../runtime/client/command-access';
 import type { StoreOptions } from '../../../runtime/options';
-import { print, printJson } from '../../output/print';
+import { canRedraw, printJson, printLines, redraw } from '../../output/print';
 import { stopSignal } from '../store-client';
 import { formatLoad, sortLoad, type SortColumn } from './format';
 
@@ -16,24 +16,19 @@ export interface TopFlags extends StoreOptions {
 }
 
 const REFRESH_MS = 2_000;
-/** Clears the screen, and cuts long lines off until {@link WRAP}. */
-const CLEAR = '\x1b[H\x1b[J\x1b[?7l';
-const WRAP = '\x1b[?7h';
 
 /** Fails if no member reports its load at first. */
 export function runTop(flags: TopFlags): Promise<void> {
-  const { stdout, env } = process;
   return withStoreAccess(flags, 'running', async (access) => {
     const clock = new RealClock();
     let load = sortLoad(await clusterLoad(access, clock), flags.sort);
     const isServed = load.members.some(({ state }) => state === 'ok');
     if (flags.json === true) printJson(load);
-    else if (!stdout.isTTY || env['TERM'] === 'dumb' || flags.once === true || !isServed)
-      print(formatLoad(load, undefined, flags.sort));
+    else if (!canRedraw() || flags.once === true || !isServed)
+      printLines(formatLoad(load, undefined, flags.sort));
     else {
       for (const stop = stopSignal(); ;) {
-        const tables = formatLoad(load, stdout.rows || undefined, flags.sort);
-        stdout.write(`${CLEAR}${tables}\n${WRAP}`);
+        redraw((rows) => formatLoad(load, rows, flags.sort));
         await delay(clock, REFRESH_MS, stop);
         if (stop.aborted) return;
         load = sortLoad(await clusterLoad(access, clock), flags.sort);

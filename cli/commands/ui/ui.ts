@@ -19,7 +19,7 @@ import {
 } from '../../../runtime/data-dir/data-directory';
 import { etcdPaths } from '../../../runtime/etcd/member/identity';
 import type { StoreOptions } from '../../../runtime/options';
-import { print } from '../../output/print';
+import { print, printError, printErrorLines } from '../../output/print';
 import { removeCopyOnSignal } from '../exit-on-signal';
 
 export interface UiFlags extends TargetOptions, StoreOptions {
@@ -40,7 +40,7 @@ export async function runUi(flags: UiFlags, preferredPort: number): Promise<void
     await new ControlClient(target).call('GET', '', { idleTimeoutMs: 10_000 });
   } catch (error) {
     if (store === 'none') throw error;
-    process.stderr.write(`${describeFailure(error)}\nTrying the store alone.\n`);
+    printErrorLines(`${describeFailure(error)}\nTrying the store alone.`);
     return withStoreAlone(flags, edges, show);
   }
   return show({
@@ -66,8 +66,7 @@ function storeKindOf(flags: UiFlags): 'none' | 'alone' | 'withApi' {
 
 async function serve(given: UiSources, flags: UiFlags, preferredPort: number): Promise<void> {
   const invalidTokens = new InvalidTokenLog(new RealClock(), {
-    warn: (_message, { client } = {}) =>
-      process.stderr.write(`Rejected an invalid token from ${client}.\n`),
+    warn: (_message, { client } = {}) => printError(`Rejected an invalid token from ${client}.`),
   });
   const sources = { ...given, onInvalidToken: (client: string) => invalidTokens.note(client) };
   const server = await startUiServer(sources, flags.port ?? preferredPort).catch(
@@ -82,7 +81,7 @@ async function serve(given: UiSources, flags: UiFlags, preferredPort: number): P
       process.removeAllListeners(signal).once(signal, resolve);
   });
   print(flags.json === true ? JSON.stringify({ link: server.link }) : server.link);
-  process.stderr.write(`Open this link to inspect ${sources.url}. Press Ctrl-C to stop.\n`);
+  printError(`Open this link to inspect ${sources.url}. Press Ctrl-C to stop.`);
   await stopped;
   await server.close();
 }

@@ -17,7 +17,6 @@ import { MemoryEngine } from '../../../store/engine';
 import { isInRange } from '../../../store/key-range';
 import { openLocalStore } from '../../../store/replica';
 import type { StoredVersion } from '../../../store/version-size';
-import { textOf } from '../kv/kv-list';
 import type { ListReport } from './list';
 import type { Parts, UndeleteFlags } from './parts';
 import type { Report } from './restore';
@@ -135,7 +134,8 @@ export async function open(t: Pick<Test, 'teardown'>) {
     remove: (prefix: string) =>
       change({ kind: 'deleteRange', range: rangeOf(prefix), withPrevious: false }),
     get: async (key: string) => (await kv.get(utf8(key))).keyValue,
-    read: async (key: string) => textOf((await kv.get(utf8(key))).keyValue?.value ?? utf8('-')),
+    read: async (key: string) =>
+      Buffer.from((await kv.get(utf8(key))).keyValue?.value ?? utf8('-')).toString(),
     count: async () => (await kv.count(rangeOf('/'))).count,
     async fill(count: number, value?: string) {
       for (let i = 0; i < count; i++) await put(`/app/${i}`, value);

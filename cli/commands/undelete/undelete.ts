@@ -11,7 +11,7 @@ import { collectBuffersYoung, fitYoungToHeap } from '../../../runtime/process-tu
 import type { Scope } from '../../../runtime/undelete/kubernetes';
 import { readingBoth } from '../../../runtime/undelete/past-kv';
 import { openRetained } from '../../../runtime/undelete/retained';
-import { print, printJson } from '../../output/print';
+import { print, printError, printJson, printPrompt } from '../../output/print';
 import { exitOnSignal } from '../exit-on-signal';
 import { withStoreClient } from '../store-client';
 import type { Parts, UndeleteFlags } from './parts';
@@ -34,7 +34,7 @@ export async function runUndelete(key: string | undefined, flags: UndeleteFlags)
       openBackup: (path, use) => withBackupVersions(path, flags, use),
       clock,
       say: flags.json === true ? () => undefined : print,
-      warn: (line) => process.stderr.write(`${line}\n`),
+      warn: printError,
       confirm: flags.json !== true && process.stdin.isTTY ? ask : undefined,
     }).finally(retained.close);
     if (flags.json === true) printJson(report);
@@ -69,7 +69,7 @@ async function largeDeletes(access: StoreAccess): ReturnType<Parts['largeDeletes
 }
 
 async function ask(question: string): Promise<boolean> {
-  process.stderr.write(`${question} [y/N] `);
+  printPrompt(`${question} [y/N]`);
   const lines = createInterface({ input: process.stdin });
   const answer = await lines[Symbol.asyncIterator]().next();
   lines.close();

@@ -14,6 +14,7 @@ import {
 } from '../../../runtime/memory/memory-cluster';
 import type { ImageOptions, LogOptions } from '../../../runtime/options';
 import type { ServiceContext } from '../../../runtime/service';
+import { serverOutput } from '../../output/server-output';
 import { workloadsLine } from '../../output/workloads';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached, reportStart } from './detach';
@@ -29,10 +30,7 @@ export async function serveFromMemory(
   const manifests = await withStandardInput(flags.manifests ?? []);
   const images = await imagesOf(flags);
   const { context, flush } = loggingContext(flags);
-  const out = new LineWriter({
-    fd: 1,
-    describeDropped: (count) => droppedLine(flags.logFormat, count),
-  });
+  const out = serverOutput((count) => droppedLine(flags.logFormat, count));
   let outlivesParent = false;
   const stopRequested = new Promise<void>((resolve) =>
     onStopRequest(flags, resolve, () => outlivesParent),

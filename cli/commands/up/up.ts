@@ -1,6 +1,5 @@
 /** `keelson up`: runs a supervised cluster until a signal stops it. */
 import { CommandError, describeFailure } from '../../../base/failure';
-import { LineWriter } from '../../../base/node';
 import { serverArguments } from '../../../base/node/inheritance';
 import { packageVersion } from '../../../base/node/package-info';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
@@ -14,6 +13,7 @@ import type { ImageOptions } from '../../../runtime/options';
 import { runsImages } from '../../../runtime/settings';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { exitAtOnce, hasHungFileCall } from '../../hung-exit';
+import { serverOutput } from '../../output/server-output';
 import { undecodableLines } from '../../output/undecodable';
 import { workloadsLine } from '../../output/workloads';
 import { isDetached, reportStart, startDetached } from './detach';
@@ -58,10 +58,7 @@ export async function runUp(flags: UpFlags): Promise<void> {
 /** The first signal stops it gracefully; a second one kills its processes. */
 async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
   const startMs = performance.now();
-  const out = new LineWriter({
-    fd: 1,
-    describeDropped: (n) => `(${n} lines dropped: stdout is blocked)`,
-  });
+  const out = serverOutput((count) => `(${count} lines dropped: stdout is blocked)`);
   const log = (line: string): void => {
     out.write(line);
     reportStart({ kind: 'line', line });

@@ -6,7 +6,7 @@ import { readStoppedMember } from '../../../runtime/admin/offline-member';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
 import type { OfflineMember } from '../../../store/backup/offline-member';
 import { verifyMember } from '../../../store/backup/verify';
-import { print } from '../../output/print';
+import { print, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { warningLogger } from '../../output/warning-logger';
 
@@ -18,7 +18,7 @@ export async function runVerify(directory: string): Promise<void> {
       print(`${name}: ${await readStoppedMember(root, 'verify', verdictOf, warningLogger(root))}`);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      print(`${name}: ${error.message}`);
+      printLines(`${name}: ${error.message}`);
       process.exitCode = 1;
     }
   }

@@ -9,6 +9,7 @@ import { installNativeCrc32, RealDisk } from '../../../base/node';
 import { inspectLog, type LogReport, type RepairResult, type SegmentReport } from '../../../raft';
 import { repairMemberWal } from '../../../runtime/admin/repair-wal';
 import { warningLogger } from '../../output/warning-logger';
+import { print } from '../../output/print';
 
 export interface WalRepairFlags {
   readonly acceptLoss?: boolean;
@@ -27,7 +28,7 @@ export async function runWalInspect(directory: string): Promise<void> {
       `No WAL found in ${join(root, name)}: specify a member directory, which contains wal/.`,
     );
   }
-  process.stdout.write(describeLog(report));
+  describeLog(report).forEach(print);
   if (report.damage !== undefined) process.exitCode = 1;
 }
 
@@ -37,10 +38,11 @@ export async function runWalRepair(directory: string, flags: WalRepairFlags): Pr
   const from = (flags.from ?? []).map((other) => resolve(other));
   const options = { from, isLossAccepted: flags.acceptLoss === true, forget: flags.forget ?? [] };
   const result = await repairMemberWal(root, options, warningLogger(root));
-  process.stdout.write(
+  print(
     `Repaired the WAL: its last index is ${result.lastIndex}. The old files are in ` +
-      `${join(root, result.keptAt)}.\n${describeOutcome(result)}\n`,
+      `${join(root, result.keptAt)}.`,
   );
+  print(describeOutcome(result));
 }
 
 function describeOutcome({ isComplete, hasPeers, lastIndex, lostEntries }: RepairResult): string {
@@ -66,7 +68,7 @@ function logDirectory(directory: string): { readonly root: string; readonly name
   return { root: dirname(path), name: basename(path) };
 }
 
-function describeLog({ segments, damage, log, hardState, highest }: LogReport): string {
+function describeLog({ segments, damage, log, hardState, highest }: LogReport): string[] {
   const lines = segments.flatMap(describeSegment);
   lines.push(
     `readable: entries ${log.firstIndex()} to ${log.lastIndex()}; term ${hardState?.term ?? 0}, ` +
@@ -82,7 +84,7 @@ function describeLog({ segments, damage, log, hardState, highest }: LogReport): 
       'to recover: start the member; if that would lose entries, it says which and how to go on',
     );
   }
-  return `${lines.join('\n')}\n`;
+  return lines;
 }
 
 function describeSegment({ name, bytes, header, batches, end, isTorn }: SegmentReport): string[] {
