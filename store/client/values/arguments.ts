@@ -11,8 +11,9 @@ import { overlapping } from '../../key-range';
 import type { KeyRange } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { ID, INTEGER, REQUEST_RULES } from '../options';
+import { toCompare } from '../txn';
 import { TEXT } from './format';
-import type { EntryQuery, ExpiryOptions, FollowOptions } from './contract';
+import type { EntryQuery, ExpiryOptions, FollowOptions, TransactionOptions } from './contract';
 
 /** Leaves room to round a TTL up to its slot. */
 const TTL_SECONDS_MAX = STORE_LIMITS.leaseTtlSecondsMax / 2;
@@ -75,6 +76,11 @@ export function toExpiry<Options extends ExpiryOptions>(
   const { ttlSeconds, leaseId, keepTtl } = options;
   if (ttlSeconds === undefined || leaseId === undefined) return { ttlSeconds, leaseId, keepTtl };
   throw new TypeError(`${caller}: pass either "ttlSeconds" or "leaseId"`);
+}
+
+/** Copies checked options, which every attempt reads again. The caller may reuse its own. */
+export function toAttemptOptions({ signal, fence }: TransactionOptions): TransactionOptions {
+  return { ...(signal && { signal }), fence: fence && toCompare('fence', fence) };
 }
 
 /** The keys of the view at `base` within the bounds of a query; undefined if there are none. */

@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import { checkArgument, isOptions, show, type Rule } from '../../../base/arguments/check-fields';
-import { utf8 } from '../../../base/encoding/bytes';
+import { equalBytes, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { describeWithCauses } from '../../../base/thrown';
 import { storeError, type StoreError } from '../../errors';
@@ -14,7 +14,20 @@ import type { KeyValue } from '../../kv';
 import { leaseIdOf, WEB_LOCKS_RANGE } from '../../lock';
 import { asBuffer } from '../buffers';
 import { BYTES, toBytes } from '../keys';
-import type { SchemaIssue, ValueCodec, ValueEntry, ValuesOptions } from './contract';
+import type { SchemaIssue, ValueCodec, ValueEntry, ValueSchema, ValuesOptions } from './contract';
+import { copyValue } from './copy-value';
+
+const REJECTS_OUTPUT = 'the schema rejects its own output, as stored: ';
+const CHANGED =
+  'it was changed while its asynchronous schema ran, and has private state that cannot be ' +
+  'copied. Pass a new instance to each write';
+
+type Verdict<Value> = Awaited<ReturnType<ValueSchema<Value>['~standard']['validate']>>;
+
+/** What a schema has made of a valid value. */
+interface Output<Value> {
+  readonly value: Value;
+}
 
 /** A key or a prefix. */
 export const TEXT: Rule = {
@@ -45,24 +58,20 @@ export class ValueFormat<Value> {
     return isUtf8(key) ? asBuffer(key).toString().slice(this.prefix.length) : undefined;
   }
 
-  /** Rejects with `STORE_INVALID`. */
+  /** Encodes `input` as it is now, so its owner may change it at once. Rejects with `STORE_INVALID`. */
   async encode(path: string, input: unknown): Promise<Uint8Array> {
-    const encode = (value: Value): Uint8Array =>
-      toBytes('encode', 'result', this.#codec.encode(value));
     try {
       if (input === undefined) throw new Error('it is undefined. To remove a key, delete it');
-      if (this.#options.schema === undefined) return encode(input as Value);
-      const value = await this.#validate(input);
-      const bytes = encode(value);
-      const read = await this.#read(bytes, 'the schema rejects its own output, as stored: ');
-      const again = encode(read);
-      // A codec may encode one value in several ways, as one that encrypts does.
-      const decode = (each: Uint8Array): unknown => this.#codec.decode(Buffer.from(each));
-      if (Buffer.compare(again, bytes) !== 0 && !isDeepStrictEqual(decode(bytes), decode(again))) {
-        throw new Error('the schema changes its own output, so a read would return another value');
+      const { schema, codec } = this.#options;
+      if (schema === undefined) {
+        const bytes = this.#bytesOf(input);
+        // The default codec has rejected all that it could not read.
+        if (codec !== undefined) await this.#readBack(bytes);
+        return bytes;
       }
-      if (this.#options.codec === undefined) checkRestored(value, read, '');
-      return bytes;
+      const output = this.#validate(input);
+      if (output instanceof Promise) return await this.#encodeLater(input, output);
+      return await this.#encodeOutput(output);
     } catch (cause) {
       throw invalid(`The value for "${path}" cannot be stored`, path, cause);
     }
@@ -71,7 +80,9 @@ export class ValueFormat<Value> {
   /** Rejects with `STORE_INVALID`. */
   async decode(path: string, bytes: Uint8Array): Promise<Value> {
     try {
-      return await this.#read(bytes);
+      const { value } = await this.#validate(this.#codec.decode(asBuffer(bytes)));
+      // A codec may decode asynchronously.
+      return await value;
     } catch (cause) {
       throw invalid(`The stored value of "${path}" is invalid`, path, cause);
     }
@@ -108,16 +119,84 @@ export class ValueFormat<Value> {
     }
   }
 
-  async #read(bytes: Uint8Array, context?: string): Promise<Value> {
-    return this.#validate(this.#codec.decode(asBuffer(bytes)), context);
+  /**
+   * For a schema that has turned out to be asynchronous, and so may read `input` after a change.
+   * A copy is validated instead. An inexact copy is used only if `input` has indeed changed.
+   */
+  async #encodeLater(input: unknown, first: Promise<Output<Value>>): Promise<Uint8Array> {
+    const firstEnded = first.catch(() => undefined);
+    const copy = copyValue(input);
+    if (copy.isExact) return this.#encodeOutput(await this.#validate(copy.value));
+    const before = this.#stableBytesOf(input);
+    const encodesAsBefore = (value: unknown): boolean =>
+      isDeepStrictEqual(this.#stableBytesOf(value), before);
+    const output = await firstEnded;
+    if (isDeepStrictEqual(copyValue(input).value, copy.value) && encodesAsBefore(input)) {
+      return this.#encodeOutput(output ?? (await first));
+    }
+    const outputOfCopy = await this.#validate(copy.value);
+    if (!encodesAsBefore(copy.value)) throw new Error(CHANGED);
+    return this.#encodeOutput(outputOfCopy);
   }
 
-  async #validate(value: unknown, context = ''): Promise<Value> {
-    if (this.#options.schema === undefined) return value as Value;
-    const verdict = await this.#options.schema['~standard'].validate(value);
-    if (verdict.issues === undefined) return verdict.value;
-    throw new SchemaFailure(context, verdict.issues);
+  /** A schema may pass the caller's objects through, so they are not used after an `await`. */
+  async #encodeOutput({ value }: Output<Value>): Promise<Uint8Array> {
+    const bytes = this.#bytesOf(value);
+    const isDefaultCodec = this.#options.codec === undefined;
+    const reading = this.#validate(this.#readBack(bytes), REJECTS_OUTPUT);
+    const isLater = reading instanceof Promise;
+    const written = isLater && isDefaultCodec ? copyValue(value).value : value;
+    const { value: read } = isLater ? await reading : reading;
+    const again = this.#bytesOf(read);
+    // A codec may encode one value in several ways, as one that encrypts does.
+    const isSame =
+      equalBytes(again, bytes) || isDeepStrictEqual(this.#readBack(bytes), this.#readBack(again));
+    if (!isSame) {
+      throw new Error('the schema changes its own output, so a read would return another value');
+    }
+    if (isDefaultCodec) checkRestored(written, read, '');
+    return bytes;
   }
+
+  #bytesOf(value: unknown): Uint8Array {
+    return toBytes('encode', 'result', this.#codec.encode(value as Value));
+  }
+
+  /** Shows private state, as far as it is stored. Undefined if the codec fails or varies. */
+  #stableBytesOf(value: unknown): Uint8Array | undefined {
+    try {
+      const bytes = this.#bytesOf(value);
+      return equalBytes(bytes, this.#bytesOf(value)) ? bytes : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Decodes a copy, since a codec may work in place. */
+  #readBack(bytes: Uint8Array): unknown {
+    const { codec } = this.#options;
+    try {
+      return this.#codec.decode(codec === undefined ? asBuffer(bytes) : Buffer.from(bytes));
+    } catch (cause) {
+      throw new Error('the codec cannot decode what it has encoded', { cause });
+    }
+  }
+
+  /** Returns a promise only if the schema does. */
+  #validate(value: unknown, context = ''): Output<Value> | Promise<Output<Value>> {
+    if (this.#options.schema === undefined) return { value: value as Value };
+    const outputOf = (verdict: Verdict<Value>): Output<Value> => {
+      if (verdict.issues === undefined) return verdict;
+      throw new SchemaFailure(context, verdict.issues);
+    };
+    const verdict = this.#options.schema['~standard'].validate(value);
+    return isThenable(verdict) ? Promise.resolve(verdict).then(outputOf) : outputOf(verdict);
+  }
+}
+
+/** Whether `await` would wait for it. Under jest, the caller's `Promise` is not this module's. */
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
 }
 
 class SchemaFailure extends Error {

@@ -13,6 +13,7 @@ import {
   queriedRange,
   QUERY_RULES,
   SET_RULES,
+  toAttemptOptions,
   toExpiry,
   TRANSACTION_RULES,
   VIEW_RULES,
@@ -20,7 +21,7 @@ import {
 } from './arguments';
 import type { Attempt } from './attempt';
 import { liveValues, watchValues, type Source } from './feeds';
-import { TEXT, ValueFormat } from './format';
+import { isThenable, TEXT, ValueFormat } from './format';
 import type { Transactions, Work } from './transactions';
 import type {
   EntryQuery,
@@ -103,7 +104,7 @@ export class Values<Value, Input = Value> {
     checkArgument('getMany', 'keys', keys, { expected: 'an array', accepts: Array.isArray });
     checkFields('getMany', options, REQUEST_RULES);
     const paths = Array.from(keys, (key) => this.#format.pathOf('getMany', key));
-    return this.#host.transactions.run(options, async (attempt) => {
+    return this.#host.transactions.run(toAttemptOptions(options), async (attempt) => {
       const values: (Value | undefined)[] = [];
       while (values.length < paths.length) {
         const part = paths.slice(values.length, values.length + READS_AT_ONCE);
@@ -122,14 +123,15 @@ export class Values<Value, Input = Value> {
     const expiry = toExpiry('set', options, SET_RULES);
     const path = this.#format.pathOf('set', key);
     const { transactions } = this.#host;
-    let attempt = transactions.begin(options);
+    const attemptOptions = toAttemptOptions(options);
+    let attempt = transactions.begin(attemptOptions);
     const bytes = this.#format.encode(path, value);
     for (;;) {
       attempt.write(path, bytes, expiry);
       const { succeeded, revision } = await attempt.commit();
       if (succeeded) return { revision };
       // With `keepTtl`, the key was created or deleted meanwhile.
-      attempt = transactions.begin(options);
+      attempt = transactions.begin(attemptOptions);
     }
   }
 
@@ -170,13 +172,21 @@ export class Values<Value, Input = Value> {
     const work: Work<Value | undefined> = async (attempt, invoke) => {
       const current = await attempt.get(path);
       const value = current && (await format.decode(path, current));
-      const next = await invoke(() => change(value));
-      if (next === undefined && current !== undefined) throw new TypeError(NO_RESULT);
-      const bytes = next === undefined ? undefined : format.encode(path, next);
-      attempt.write(path, bytes, { ...expiry, keepTtl });
-      return read(attempt, format, path);
+      const write = (next: unknown): void => {
+        if (next === undefined && current !== undefined) throw new TypeError(NO_RESULT);
+        const bytes = next === undefined ? undefined : format.encode(path, next);
+        attempt.write(path, bytes, { ...expiry, keepTtl });
+      };
+      await invoke(() => {
+        const next = change(value);
+        // An `await` would let another update's function change the same object first.
+        if (isThenable(next)) return Promise.resolve(next).then(write);
+        write(next);
+        return undefined;
+      });
+      return readCopy(attempt, format, path);
     };
-    return this.#host.transactions.update(path, options, work);
+    return this.#host.transactions.update(path, toAttemptOptions(options), work);
   }
 
   /** The selected entries in key order, all at one revision. */
@@ -249,7 +259,7 @@ export async function transact<T>(
     throw new TypeError('transaction: "view" must come from values() of the same client');
   };
   const transactionOf = (attempt: Attempt): Transaction => ({
-    get: async (view, key) => read(attempt, formatOf(view), formatOf(view).pathOf('get', key)),
+    get: async (view, key) => readCopy(attempt, formatOf(view), formatOf(view).pathOf('get', key)),
     set: (view, key, value, given = {}) => {
       const expiry = toExpiry('set', given, EXPIRY_RULES);
       const path = formatOf(view).pathOf('set', key);
@@ -257,7 +267,7 @@ export async function transact<T>(
     },
     delete: (view, key) => attempt.write(formatOf(view).pathOf('delete', key), undefined),
   });
-  return host.transactions.run(options, (attempt, invoke) =>
+  return host.transactions.run(toAttemptOptions(options), (attempt, invoke) =>
     invoke(() => work(transactionOf(attempt))),
   );
 }
@@ -269,4 +279,14 @@ async function read<Value>(
 ): Promise<Value | undefined> {
   const stored = await attempt.get(path);
   return stored && format.decode(path, stored);
+}
+
+/** For bytes that the attempt still needs. A codec may change them, or return them to the caller. */
+async function readCopy<Value>(
+  attempt: Attempt,
+  format: ValueFormat<Value>,
+  path: string,
+): Promise<Value | undefined> {
+  const stored = await attempt.get(path);
+  return stored && format.decode(path, Buffer.from(stored));
 }
