@@ -1,5 +1,6 @@
 /** Free disk space. */
 import { closeSync, openSync, statfsSync, statSync, type StatsFs } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { spawnSync } from './child-process';
 
 /** The usual unit of blocks. A larger `bsize` may be only the preferred size of a transfer. */
@@ -13,8 +14,22 @@ const units = new Map<string, number>();
 /** The free bytes on a path's file system. Infinity for one without a size, such as ramfs. */
 export function freeBytesAt(path: string): number {
   const found = statfsSync(path);
-  const { blocks, bavail } = found;
-  return blocks === 0 && bavail === 0 ? Infinity : bavail * unitOf(path, found);
+  return hasNoSize(found) ? Infinity : found.bavail * unitOf(path, found);
+}
+
+/**
+ * Like {@link freeBytesAt}, for a volume that may hang. Finding a unit can block, so this takes that
+ * of `ownPath` if both have one `bsize`. Otherwise the result may be too high.
+ */
+export async function freeBytesElsewhere(path: string, ownPath: string): Promise<number> {
+  const found = await statfs(path);
+  if (hasNoSize(found)) return Infinity;
+  const own = statfsSync(ownPath);
+  return found.bavail * (found.bsize === own.bsize ? unitOf(ownPath, own) : found.bsize);
+}
+
+function hasNoSize({ blocks, bavail }: StatsFs): boolean {
+  return blocks === 0 && bavail === 0;
 }
 
 /** Linux counts in `frsize`, which Node.js 20 and 22 lack. On virtiofs, `bsize` is larger. */

@@ -20,10 +20,22 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     killers: [FILE_TEST],
   },
   {
-    name: 'a backup lacks both a leader and a member that has joined',
-    rule: 'S51',
-    patches: [{ file: CALL, old: `throw refusal('noLeader');`, new: `refusal('noLeader');` }],
+    name: 'a member without a quorum sends a backup',
+    rule: 'S90',
+    patches: [{ file: CALL, old: 'store.confirmRoot()', new: 'store.requireRoot()' }],
     killers: [test('store/etcd/services/snapshot-call')],
+  },
+  {
+    name: 'a save replaces the backup of another founding',
+    rule: 'S91',
+    patches: [
+      {
+        file: 'runtime/cluster/backups/own-backups.ts',
+        old: `) === 'same'`,
+        new: `) !== 'unknown'`,
+      },
+    ],
+    killers: [test('runtime/admin/snapshot-target')],
   },
   {
     name: 'undelete overwrites a concurrent write to the first key of a batch',

@@ -1,5 +1,6 @@
 /** Tells from a file's first bytes whether it could be a backup that a script has packed. */
 import { isUtf8 } from 'node:buffer';
+import { open } from 'node:fs/promises';
 import { constants, gunzipSync, inflateRawSync } from 'node:zlib';
 import { MAGIC } from '../../store/backup/snapshot-file';
 import { hasOrigin } from '../etcd/snapshot/origin';
@@ -27,6 +28,18 @@ const OPAQUE_SIGNATURES = [
   '-----BEGIN AGE ENCRYPTED FILE-----',
   '-----BEGIN PGP MESSAGE-----',
 ];
+
+/** A file's start. Empty for a directory or an unreadable file, which the backup's reader then reports. */
+export async function headOf(path: string): Promise<Buffer> {
+  const file = await open(path).catch(() => undefined);
+  const read = await file?.read(Buffer.alloc(HEAD_BYTES)).catch(() => undefined);
+  await file?.close();
+  return read?.buffer.subarray(0, read.bytesRead) ?? Buffer.alloc(0);
+}
+
+export function isGzip(head: Buffer): boolean {
+  return head[0] === 0x1f && head[1] === 0x8b;
+}
 
 /** Classifies a file that is not empty. */
 export function backupKindOf(head: Buffer): BackupKind {

@@ -5,10 +5,11 @@ import { requireSync } from '../../base/node/denial';
 import { installNativeCrc32 } from '../../base/node/native-crc32';
 import { storeError, type Revision } from '../../store';
 import { saveFrom, type SaveOptions } from '../../store/backup/save';
+import { writeSnapshotFile } from '../../store/backup/snapshot-file';
 import { prepareTarget } from './snapshot-target';
 
 type Source = Pick<SaveOptions, 'network' | 'clock'> & { readonly address: string };
-type Saved = { revision: Revision; keys: number; bytes: number };
+type Saved = { revision: Revision; keys: number; bytes: number; kept?: string };
 
 /** A save to a volume that hangs keeps one of libuv's four threads, even after an abort. */
 const SAVES_MAX = 2;
@@ -34,11 +35,13 @@ async function save(
 ): Promise<Saved> {
   requireSync();
   installNativeCrc32();
-  await prepareTarget(path, false, 'delete it first').catch((error: unknown) => {
+  const target = await prepareTarget(path, false, 'delete it first').catch((error: unknown) => {
     throw error instanceof CommandError ? storeError('STORE_INVALID', error.message) : error;
   });
   const onProgress = (): void => signal?.throwIfAborted();
-  const options = { network, clock, serializable: false, onProgress };
+  const write = target.keeping(writeSnapshotFile);
+  const options = { network, clock, serializable: false, onProgress, write };
   const { file, check } = await saveFrom(address, path, options);
-  return { revision: check.header.applied.revision, keys: check.keys, bytes: file.bytes };
+  const { revision } = check.header.applied;
+  return { revision, keys: check.keys, bytes: file.bytes, ...target.kept() };
 }

@@ -1,39 +1,76 @@
-/** Decides whether `snapshot save` may replace a file. */
+/** Decides what becomes of a file that has the name of a new backup (S91). */
 import type { Stats } from 'node:fs';
-import { open, rm, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { linkOrCopy } from '../../base/files/durable';
 import { systemCode } from '../../base/node/errors';
-import { backupKindOf, HEAD_BYTES } from './backup-kind';
+import type { writeSnapshotFile } from '../../store/backup/snapshot-file';
+import { supersedes } from '../cluster/backups/own-backups';
+import { readBackupIdentity } from './backup-identity';
+import { backupKindOf, headOf } from './backup-kind';
+
+/** A path that a backup may be saved to. */
+export interface SnapshotTarget {
+  /** Makes a writer keep the file that it replaces, unless the new one supersedes that. */
+  keeping(write: typeof writeSnapshotFile): typeof writeSnapshotFile;
+  /** The new name of the file that was kept, if one was. */
+  kept(): { readonly kept?: string };
+}
 
 /**
  * Scripts save over their previous backup, which they may have compressed or encrypted, or over the
- * empty file that `mktemp` made. Throws for any other file, unless `force` is set. Returns the
- * name under which it has kept the file, if it has.
+ * empty file that `mktemp` made. Throws for any other file. `force` discards every file that is not
+ * recognized as a backup, but never a better backup: a nightly job may always pass it.
  */
 export async function prepareTarget(
   path: string,
   force: boolean,
   remedy = 'pass --force to replace it',
-): Promise<string | undefined> {
+): Promise<SnapshotTarget> {
   const existing = await statIfPresent(path);
-  if (existing === undefined) {
-    const directory = dirname(resolve(path));
-    if ((await statIfPresent(directory)) !== undefined) return undefined;
+  const directory = dirname(resolve(path));
+  if (existing === undefined && (await statIfPresent(directory)) === undefined) {
     throw new CommandError(`Cannot save to ${path}: directory ${directory} does not exist.`);
   }
-  if (!existing.isFile()) throw new CommandError(`Cannot save to ${path}: not a regular file.`);
-  if (force || existing.size === 0) return undefined;
-  switch (backupKindOf(await headOf(path))) {
-    case 'snapshot':
-      return undefined;
-    case 'opaque':
-      return keep(path);
-    case 'other':
-      throw new CommandError(
-        `${path} exists and is not a keelson snapshot. Choose another name, or ${remedy}.`,
-      );
+  if (existing?.isFile() === false) {
+    throw new CommandError(`Cannot save to ${path}: not a regular file.`);
+  }
+  const head = await headOf(path);
+  if (!force && head.length > 0 && backupKindOf(head) === 'other') {
+    throw new CommandError(
+      `${path} exists and is not a keelson snapshot. Choose another name, or ${remedy}.`,
+    );
+  }
+  let kept: string | undefined;
+  const beforeReplace = async (written: string): Promise<void> => {
+    if (await mustKeep(path, written, force)) kept = await keep(path);
+  };
+  return {
+    keeping: (write) => (to, head, pieces) => write(to, head, pieces, beforeReplace),
+    kept: () => (kept === undefined ? {} : { kept }),
+  };
+}
+
+/** Looks at `path` again, because another save may have ended during this one. */
+async function mustKeep(path: string, written: string, force: boolean): Promise<boolean> {
+  if (((await statIfPresent(path))?.size ?? 0) === 0) return false;
+  const older = await readBackupIdentity(path);
+  if (older === undefined) return !force;
+  const newer = await readBackupIdentity(written);
+  return newer === undefined || !supersedes(newer, older);
+}
+
+/** Gives the file an unused second name. Any file that was kept before may be the last good one. */
+async function keep(path: string): Promise<string> {
+  for (let number = 1; ; number++) {
+    const kept = number === 1 ? `${path}.replaced` : `${path}.replaced.${number}`;
+    try {
+      await linkOrCopy(path, kept);
+      return kept;
+    } catch (error) {
+      if (systemCode(error) !== 'EEXIST') throw error;
+    }
   }
 }
 
@@ -42,26 +79,4 @@ function statIfPresent(path: string): Promise<Stats | undefined> {
     if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return undefined;
     throw error;
   });
-}
-
-async function headOf(path: string): Promise<Buffer> {
-  const file = await open(path);
-  try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES));
-    return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
-}
-
-/**
- * Keeps a copy of a file that is about to be replaced, in case the name was a mistake. Keeping each
- * would fill the disk of a script that saves under this name, so the first and the latest are kept.
- */
-async function keep(path: string): Promise<string> {
-  const first = `${path}.replaced`;
-  const kept = (await statIfPresent(first)) === undefined ? first : `${first}.last`;
-  await rm(kept, { force: true });
-  await linkOrCopy(path, kept);
-  return kept;
 }

@@ -9,6 +9,7 @@ import {
   isEtcdSnapshot,
   openSnapshotFile,
   readState,
+  writeSnapshotFile,
 } from '../../store/backup/snapshot-file';
 import type { StoreOptions } from '../options';
 import { withStoreAccess } from '../client/command-access';
@@ -26,7 +27,7 @@ export interface SnapshotSummary {
   /** ISO 8601. */
   readonly made: string;
   readonly clusterId: string;
-  /** The new name of the file that was there, if it may not have been a backup. */
+  /** The new name of the file that was there, unless this snapshot supersedes it. */
   readonly kept?: string;
 }
 
@@ -43,7 +44,7 @@ export async function saveSnapshot(
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
   installNativeCrc32();
-  const kept = await prepareTarget(path, options.force === true);
+  const target = await prepareTarget(path, options.force === true);
   const { serializable = false } = options;
   const clock = new RealClock();
   const saved = await withStoreAccess(options, 'read', ({ network, endpoints }) =>
@@ -53,10 +54,10 @@ export async function saveSnapshot(
       endpoints,
       serializable,
       onProgress,
-      ...(options.format === 'etcd' && { write: writeEtcdFile }),
+      write: target.keeping(options.format === 'etcd' ? writeEtcdFile : writeSnapshotFile),
     }),
   );
-  return { ...summaryOf(saved), ...(kept !== undefined && { kept }) };
+  return { ...summaryOf(saved), ...target.kept() };
 }
 
 /** Writes the keelson snapshot `source` to `path` in etcd's format. */
@@ -75,11 +76,11 @@ export async function convertSnapshot(
   }
   const file = await openSnapshotFile(source);
   const check = await checkSnapshotFile(file, onProgress);
-  const kept = await prepareTarget(path, force);
+  const target = await prepareTarget(path, force);
   onProgress?.('converting', file.bytes);
-  const bytes = await writeEtcdFile(path, file, readState(file));
+  const bytes = await target.keeping(writeEtcdFile)(path, file, readState(file));
   const summary = summaryOf({ file: { ...file, path, bytes }, check });
-  return { ...summary, ...(kept !== undefined && { kept }) };
+  return { ...summary, ...target.kept() };
 }
 
 /** Verifies a whole snapshot file; throws if it is corrupt. */

@@ -5,9 +5,8 @@ import { join } from 'node:path';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { isEtcdSnapshot, openSnapshotFile } from '../../store/backup/snapshot-file';
-import { backupKindOf } from '../admin/backup-kind';
+import { backupKindOf, headOf, isGzip } from '../admin/backup-kind';
 import type { BackupVersions } from '../admin/backup-versions';
-import { headOf, isGzip } from '../admin/gzipped-backup';
 import { readBackup } from '../cluster/backups/backup-files';
 
 /** Verifies a backup, and runs `use` on it. */

@@ -54,6 +54,9 @@ export interface SnapshotFile extends SnapshotFileHead {
   readonly paddingBytes: number;
 }
 
+/** Runs when the temporary file `written` is complete, just before it gets the final name. */
+export type BeforeReplace = (written: string) => Promise<void>;
+
 const PARTIAL = /^(.+)\.[0-9a-f]{16}\.partial$/;
 /** A running writer appends far more often, or gives up. */
 const ABANDONED_MS = 10 * 60_000;
@@ -63,12 +66,17 @@ export function writeSnapshotFile(
   path: string,
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
+  beforeReplace?: BeforeReplace,
 ): Promise<number> {
-  return writeBackup(path, snapshotBytes(head, pieces));
+  return writeBackup(path, snapshotBytes(head, pieces), beforeReplace);
 }
 
 /** Writes a backup in any format atomically, and resolves with its size once it is durable. */
-export function writeBackup(path: string, content: AsyncIterable<Uint8Array>): Promise<number> {
+export function writeBackup(
+  path: string,
+  content: AsyncIterable<Uint8Array>,
+  beforeReplace?: BeforeReplace,
+): Promise<number> {
   // Another backup to the same path may be running.
   const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
   return replaceFile(path, partial, async (file) => {
@@ -78,6 +86,7 @@ export function writeBackup(path: string, content: AsyncIterable<Uint8Array>): P
       await file.writeFile(piece);
       bytes += piece.length;
     }
+    await beforeReplace?.(partial);
     return bytes;
   });
 }
@@ -161,6 +170,14 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
     const paddingBytes = version === VERSION ? 0 : await readPaddingLength(file, size);
     return { path, bytes: size, madeMs: Number(view.getBigUint64(16)), header, paddingBytes };
   });
+}
+
+/** The state's header, unchecked, in the first bytes of a snapshot file. Undefined for another. */
+export function stateHeaderIn(start: Buffer): Uint8Array | undefined {
+  if (start.length < FIXED_BYTES || !equalBytes(start.subarray(0, MAGIC.length), MAGIC)) {
+    return undefined;
+  }
+  return start.subarray(FIXED_BYTES, FIXED_BYTES + start.readUInt32BE(12));
 }
 
 /** The state in a file, piece by piece, without any check. */

@@ -7,16 +7,21 @@ import { SnapshotCheck } from '../state';
 import { readStateEnd, type SnapshotFile } from './snapshot-file';
 
 /** Only removed members and alarms follow the members in a backup, with some 50 bytes each. */
-const END_BYTES = 1024 * 1024;
+export const END_BYTES: number = 1024 * 1024;
 const KEY_BYTES = 9;
 
-/**
- * The members whose records are intact. A stream can be parsed only from its start, so each record
- * is searched for by its key, which the header gives and the record's checksum covers.
- */
+/** The members whose records are intact. */
 export async function readSnapshotMembers(file: SnapshotFile): Promise<readonly MemberRecord[]> {
-  const { voters, learners } = new SnapshotCheck(file.header).header.applied.configuration;
-  const end = Buffer.from(await readStateEnd(file, END_BYTES));
+  return membersIn(file.header, Buffer.from(await readStateEnd(file, END_BYTES)));
+}
+
+/**
+ * The intact member records in the last {@link END_BYTES} of a snapshot. A stream can be parsed
+ * only from its start, so each is searched for by its key, which the header gives and the record's
+ * checksum covers.
+ */
+export function membersIn(header: Uint8Array, end: Buffer): readonly MemberRecord[] {
+  const { voters, learners } = new SnapshotCheck(header).header.applied.configuration;
   return [...voters, ...learners].flatMap((memberId) => findMember(end, memberId) ?? []);
 }
 

@@ -26,8 +26,6 @@ export interface SnapshotDownload {
   /** Opens the member's state, if the caller may read it. */
   readonly open: () => Promise<SnapshotReading>;
   readonly signal: AbortSignal;
-  /** No leader has confirmed the state. */
-  readonly mayBeStale: boolean;
 }
 
 /** A part of a backup, and how much follows it. */

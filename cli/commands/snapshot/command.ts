@@ -31,10 +31,11 @@ export function registerSnapshot(program: Command): void {
       'Save a snapshot of a running store.\n\n' +
         '--data-dir may also be a directory of openStore that is shared or closed. ' +
         'The snapshot includes every write acknowledged before the command started. The file appears only ' +
-        'once it is complete and verified. It replaces an empty file or an earlier snapshot, ' +
-        'also a compressed or encrypted one.',
+        'once it is complete and verified. It replaces an empty file or an earlier backup of ' +
+        'the same store. Any other backup, or a file that may be an encrypted one, is kept as ' +
+        'FILE.replaced, FILE.replaced.2 and so on.',
     )
-    .option('--force', 'replace the file even if it is not a snapshot')
+    .option('--force', 'discard the file if it is not recognized as a backup')
     .option('--serializable', 'read from one replica without quorum; may be stale')
     .addOption(
       new Option('--format <format>', 'file format; etcdutl can restore only etcd')
@@ -49,7 +50,7 @@ export function registerSnapshot(program: Command): void {
   snapshot
     .command('convert <snapshot> <file>')
     .description("Write a keelson snapshot in etcd's format, for etcdutl.")
-    .option('--force', 'replace the file even if it is not a snapshot')
+    .option('--force', 'discard the file if it is not recognized as a backup')
     .addOption(outputOption())
     .action(async (source: string, file: string, flags: SnapshotConvertFlags) =>
       online().runSnapshotConvert(source, file, flags),

@@ -36,7 +36,10 @@ export async function runSnapshotConvert(
 
 function printSaved(summary: SnapshotSummary, flags: SnapshotOutputFlags): void {
   if (summary.kept !== undefined) {
-    printError(`Cannot tell whether ${summary.file} was only a backup: kept as ${summary.kept}`);
+    printError(
+      `The former ${summary.file} is kept as ${summary.kept}: it is not known to be an earlier ` +
+        'backup of this store. Check that the store has its data before you delete that file.',
+    );
   }
   printSummary(summary, flags, 'saved');
 }

@@ -170,15 +170,18 @@ t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async 
     etcdctl(`${ROOT} auth disable`);
   });
 
-  await t.test('need no quorum', async (t) => {
+  await t.test('need a quorum, unless a stale one is asked for', async (t) => {
     await other.close();
     await eventually('the leader is lost', async () => {
       const { errors } = await caller.ask(Maintenance.status, {});
       return errors.length > 0 || undefined;
     });
-    const file = save();
-    const back = await keelson(['snapshot', 'restore', file, '--name=a', '--data-dir', newPath()]);
-    t.match(back.stderr, 'saved without a leader');
+    t.throws(() => save(), /no leader.*--serializable/);
+    const file = newPath();
+    const store = [`--endpoints=127.0.0.1:${survivor.port}`, '--insecure-plaintext'];
+    const line = ['snapshot', 'save', file, '--format=etcd', ...store];
+    t.match(await keelson(line), { exitCode: 1, stderr: /--serializable/ });
+    t.has(await keelson([...line, '--serializable']), { exitCode: 0 });
     const etcd = await restoreInEtcd(t, file);
     t.ok(history.equals(await historyOf(etcd.caller, 7, 12)));
   });

@@ -8,10 +8,10 @@ import { CommandError } from '../../../base/failure';
 import { makeDirectory, move } from '../../../base/files/durable';
 import type { OnProgress } from '../../../store/backup/progress';
 import { checkSnapshotFile, openSnapshotFile } from '../../../store/backup/snapshot-file';
-import { compareFoundings, type LogMarks } from '../../../store/founding';
+import type { LogMarks } from '../../../store/founding';
 import { backupFiles, backupName, readBackup } from './backup-files';
 import type { BackupContent, BackupFile } from './backup-files';
-import { displacedBy, EMPTY_REVISION, ofFounding } from './own-backups';
+import { displacedBy, EMPTY_REVISION, ofFounding, supersedes } from './own-backups';
 import type { SavedBackup } from './status';
 
 export interface BackupDirectoryOptions {
@@ -126,9 +126,9 @@ export class BackupDirectory {
 async function rejectOverwriting(file: string, partial: string): Promise<void> {
   const present = await readBackup(file);
   if (present === undefined) return;
-  const { logs = [] } = (await readBackup(partial)) ?? {};
-  if (compareFoundings(logs, present.logs) !== 'other') return;
-  throw new CommandError(`${file} exists, and is a backup of another founding`);
+  const written = await readBackup(partial);
+  if (written !== undefined && supersedes(written, present)) return;
+  throw new CommandError(`${file} exists, and is not an earlier backup of this cluster`);
 }
 
 function isoSeconds(ms: number): string {

@@ -8,38 +8,25 @@ import t, { type Test } from 'tap';
 import { CommandError } from '../../../base/failure';
 import type { Clock } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
 import { recordedLogs } from '../../../store/replica';
 import type { MemberStatus } from '../../../store';
-import { Bench, CLUSTER, put } from '../../../store/state/test-support';
+import { CLUSTER } from '../../../store/state/test-support';
 import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
 import { earlierBackupFinder } from './earlier-backups';
 import { leavingRoom } from './leave-room';
-import { displacedBy } from './own-backups';
+import { displacedBy, type JudgedBackup } from './own-backups';
 import { backupScheduleOf } from './options';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 import { backupSources } from './start-backups';
 import type { BackupStatus } from './status';
+import { LOG_ID, MEMBER, writeSnapshot } from './test-support';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const NOON = Date.parse('2026-01-31T12:00:00Z');
 const named = (time: string, owner = 'me') => `keelson-${owner}-20260131T${time}Z.snapshot`;
 
-const MEMBER = { memberId: '0000000000000001', name: 'm1', address: 'm1:2380' };
-const LOG_ID = '00000000000000a1';
 const logsOf = (logId: string) => recordedLogs([{ ...MEMBER, logId }]);
-
-async function writeSnapshot(path: string, { logId = LOG_ID, puts = 1 } = {}): Promise<void> {
-  const bench = await Bench.open(undefined, { initialMembers: [MEMBER] });
-  await bench.apply({ kind: 'logId', memberId: MEMBER.memberId, logId, incarnation: 1 });
-  for (let i = 0; i < puts; i++) await bench.apply(put('key', 'value'));
-  const source = bench.store.export('backup');
-  async function* pieces() {
-    for (let piece; (piece = await source.next(999)) !== undefined;) yield piece;
-  }
-  await writeSnapshotFile(path, { madeMs: NOON, header: (await source.meta()).header }, pieces());
-}
 
 function setUp(t: Test, keep = 2) {
   const directory = join(t.testdir(), 'new', 'backups');
@@ -273,6 +260,27 @@ t.test('a backup is displaced only by a later state of its own founding', (t) =>
   t.end();
 });
 
+t.test('the last backup before a return to old copies is never displaced (S91)', (t) => {
+  let kept: JudgedBackup[] = [];
+  for (const revision of [80, 90, 100, 50, 60, 95, 100, 110, 120, 130]) {
+    const newest = { revision, logs: ['a=1'] };
+    const displaced = displacedBy(newest, kept, 2);
+    kept = [...kept.filter((each) => !displaced.includes(each)), newest];
+  }
+  t.same(
+    kept.map(({ revision }) => revision),
+    [100, 50, 120, 130],
+  );
+  t.end();
+});
+
+t.test('a backup does not overwrite a later state that has its name (S91)', async (t) => {
+  const bench = setUp(t);
+  mkdirSync(bench.directory, { recursive: true });
+  await writeSnapshot(join(bench.directory, named('120000')), { puts: 5 });
+  await t.rejects(bench.files().save(NOON, new AbortController().signal), /not an earlier backup/);
+});
+
 t.test('an empty member finds the backups of its cluster (S68)', async (t) => {
   const directory = t.testdir();
   const settings = { clusterId: CLUSTER, name: 'm1', members: [MEMBER] };
@@ -379,14 +387,24 @@ t.test('options have defaults, and conflicts are errors', (t) => {
 t.test("a backup leaves room on the store's disk, and may fill another (S78)", async (t) => {
   const directory = t.testdir();
   const MIB = 2 ** 20;
-  const save = (dataDir: string, mib: number, freeMib: number) => {
-    const pieces = Readable.from(Array.from({ length: mib }, () => new Uint8Array(MIB)));
-    const write = leavingRoom(dataDir, () => Promise.resolve(freeMib * MIB));
+  const save = (mib: number, storeMib: number, backupsMib = storeMib) => {
+    const piece = new Uint8Array(Math.min(mib, 1) * MIB);
+    const write = leavingRoom(['roomy', 'member'], {
+      ofStore: (path) => (path === 'member' ? storeMib * MIB : Infinity),
+      ofBackups: () => Promise.resolve(backupsMib * MIB),
+    });
+    const pieces = Readable.from(Array.from({ length: Math.ceil(mib) }, () => piece));
     return write(join(directory, 'backup'), { madeMs: 0, header: new Uint8Array(1) }, pieces);
   };
-  await t.rejects(save(directory, 8, 48), { message: /would fill the disk of the store/ });
+  const full = { message: /would fill the disk of the store/ };
+  await t.rejects(save(8, 48), full);
+  await t.rejects(save(1 / 64, 8), full, 'a tiny one');
   t.same(readdirSync(directory), []);
-  await t.resolves(save(directory, 8, 49));
-  await t.resolves(save(directory, 2, 17), 'a small one');
-  await t.resolves(save('/dev', 8, 0), 'the data is on another file system');
+  await t.resolves(save(8, 49));
+  await t.resolves(save(2, 17), 'a small one');
+  await t.resolves(save(8, 49, 0), "the backups' own disk is full");
+  await t.resolves(save(8, 0, 49), "the store's own disk is full");
+  const write = leavingRoom([join(directory, 'elsewhere')]);
+  const head = { madeMs: 0, header: new Uint8Array(1) };
+  await t.resolves(write(join(directory, 'backup'), head, Readable.from([head.header])));
 });

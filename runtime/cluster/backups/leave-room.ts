@@ -1,32 +1,53 @@
-/** Keeps a backup from filling the disk of the store that it saves (S78). */
-import { stat, statfs } from 'node:fs/promises';
+/**
+ * Keeps a backup from filling the disk of the store that it saves (S78). Device numbers do not show
+ * which directories share their free space: btrfs subvolumes, ZFS datasets and overlays differ in
+ * them. So a backup ends when its own directory and one of the store are both short of space.
+ */
 import { dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
+import { systemCode } from '../../../base/node/errors';
+import { freeBytesAt, freeBytesElsewhere } from '../../../base/node/free-bytes';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
 
 const MIB = 1024 * 1024;
 /** What a member's writes need: its next flush, and the share that background work leaves. */
-const RESERVE_BYTES = 48 * MIB;
+const RESERVE_BYTES_MAX = 48 * MIB;
 /** A small backup has to leave less, so that it still succeeds on a small disk. */
 const RESERVE_PER_BYTE = 8;
+/** Many small backups fill a disk too. */
+const RESERVE_BYTES_MIN = 8 * MIB;
 
-/** The free bytes on the file system of a path. */
-export type FreeBytes = (path: string) => Promise<number>;
+/** Measures the free bytes on the file system of a path. */
+export interface FreeBytes {
+  readonly ofStore: typeof freeBytesAt;
+  readonly ofBackups: typeof freeBytesElsewhere;
+}
 
-/** Writes snapshot files, and fails for one that takes the last space beside `dataDirectory`. */
+/** Writes snapshot files, and fails for one that takes the last space of a `dataDirectories`. */
 export function leavingRoom(
-  dataDirectory: string,
-  freeBytes: FreeBytes = realFreeBytes,
+  dataDirectories: readonly string[],
+  freeBytes: FreeBytes = { ofStore: freeBytesAt, ofBackups: freeBytesElsewhere },
 ): typeof writeSnapshotFile {
-  return async (path, head, pieces) => {
-    const directory = dirname(path);
-    const [data, target] = await Promise.all([stat(dataDirectory), stat(directory)]);
+  const freeIn = (directory: string): number => {
+    try {
+      return freeBytes.ofStore(directory);
+    } catch (error) {
+      // The member runs on another machine, or has been removed.
+      if (systemCode(error) === 'ENOENT') return Infinity;
+      throw error;
+    }
+  };
+  return (path, head, pieces) => {
     async function* checked(): AsyncGenerator<Uint8Array> {
       let bytes = 0;
       for await (const piece of pieces) {
         bytes += piece.length;
-        const reserveBytes = Math.min(RESERVE_BYTES, RESERVE_PER_BYTE * bytes);
-        if (bytes > MIB && (await freeBytes(directory)) < piece.length + reserveBytes) {
+        const neededBytes = piece.length + reserveFor(bytes);
+        const tight = dataDirectories.find((each) => freeIn(each) < neededBytes);
+        if (
+          tight !== undefined &&
+          (await freeBytes.ofBackups(dirname(path), tight)) < neededBytes
+        ) {
           throw new CommandError(
             "The backup would fill the disk of the store's data. Free space, or use another disk.",
           );
@@ -34,12 +55,10 @@ export function leavingRoom(
         yield piece;
       }
     }
-    return writeSnapshotFile(path, head, data.dev === target.dev ? checked() : pieces);
+    return writeSnapshotFile(path, head, checked());
   };
 }
 
-async function realFreeBytes(path: string): Promise<number> {
-  const { blocks, bavail, bsize } = await statfs(path);
-  // Some file systems report no size.
-  return blocks === 0 ? Infinity : bavail * bsize;
+function reserveFor(bytes: number): number {
+  return Math.min(RESERVE_BYTES_MAX, Math.max(RESERVE_BYTES_MIN, RESERVE_PER_BYTE * bytes));
 }

@@ -1,4 +1,4 @@
-/** Decides which backups belong to a running cluster, and which of those may be deleted (S69). */
+/** Decides which backups belong to a cluster, and which may be deleted or replaced (S69, S91). */
 import { assert } from '../../../base/assert';
 import { compareFoundings, type LogMarks } from '../../../store/founding';
 
@@ -6,6 +6,11 @@ import { compareFoundings, type LogMarks } from '../../../store/founding';
 export interface JudgedBackup {
   readonly revision: number;
   readonly logs: LogMarks;
+}
+
+/** Which state of which store a backup has. */
+export interface BackupIdentity extends JudgedBackup {
+  readonly clusterId: string;
 }
 
 /** A store that has never been written to is at this revision. */
@@ -22,9 +27,7 @@ export function ofFounding<T extends JudgedBackup>(
   const known = new Set(logs);
   const own: T[] = [];
   for (const backup of backups.toReversed()) {
-    // Taken in a cluster's first moment. Whichever that was, nothing is lost with it.
-    const isBlank = backup.logs.length === 0 && backup.revision <= EMPTY_REVISION;
-    if (!isBlank && compareFoundings([...known], backup.logs) !== 'same') continue;
+    if (!isBlank(backup) && compareFoundings([...known], backup.logs) !== 'same') continue;
     for (const mark of backup.logs) known.add(mark);
     own.unshift(backup);
   }
@@ -41,5 +44,27 @@ export function displacedBy<T extends JudgedBackup>(
   const own = ofFounding(newest.logs, older);
   const surplus = own.slice(0, Math.max(0, own.length + 1 - keep));
   // A cluster that was started from old copies of its directories has the same logs, but less data.
-  return surplus.filter(({ revision }) => revision <= newest.revision);
+  // Its revision catches up, so the two backups around such a fall stay for good: the first has the
+  // lost writes, and the second is the only record of the fall.
+  const revisions = [...own, newest].map(({ revision }) => revision);
+  const fallsAfter = (at: number): boolean => (revisions[at] ?? 0) > (revisions[at + 1] ?? 0);
+  return surplus.filter(
+    ({ revision }, at) => revision <= newest.revision && !fallsAfter(at) && !fallsAfter(at - 1),
+  );
+}
+
+/**
+ * Whether `newer` is the same or a later state of the store that `older` is from. The cluster ID
+ * alone does not show that: a store that starts empty from the same settings has it again.
+ */
+export function supersedes(newer: BackupIdentity, older: BackupIdentity): boolean {
+  if (newer.clusterId !== older.clusterId || newer.revision < older.revision) return false;
+  // A store in memory has no log, and each of its saves would otherwise leave a file.
+  const areInMemory = newer.logs.length === 0 && older.logs.length === 0;
+  return areInMemory || isBlank(older) || compareFoundings(newer.logs, older.logs) === 'same';
+}
+
+/** Taken in a cluster's first moment. Whichever founding that was, nothing is lost with it. */
+function isBlank({ revision, logs }: JudgedBackup): boolean {
+  return logs.length === 0 && revision <= EMPTY_REVISION;
 }

@@ -12,6 +12,7 @@ import { instanceId } from '../../data-dir/copies';
 import { requireClusterFile, type DataPaths } from '../../data-dir/data-directory';
 import { confirmOwnPath } from '../../data-dir/own-directories';
 import { openStoreAccess, type StoreAccess } from '../../client/store-access';
+import { etcdPaths } from '../../etcd/member/identity';
 import { BackupDirectory } from './backup-directory';
 import { leavingRoom } from './leave-room';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
@@ -55,7 +56,10 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
       return logsOf(client).finally(() => client.close());
     },
     download: async (path, onProgress) => {
-      const saving = { clock, serializable: false, onProgress, write: leavingRoom(paths.root) };
+      // A member's directory may be a link or a mount point.
+      const members = requireClusterFile(paths).members.map(({ name }) => paths.member(name));
+      const write = leavingRoom([paths.root, ...members]);
+      const saving = { clock, serializable: false, onProgress, write };
       return downloadSnapshot(path, { ...(await access()), ...saving });
     },
     warn: (line) => options.log('warn', line),
@@ -91,7 +95,7 @@ export function startMemberBackups(
     warn: (line) => options.log('warn', line),
     download: async (path, onProgress) => {
       const reading = await replica.kv.openSnapshot({ serializable: false });
-      const write = leavingRoom(dataDir);
+      const write = leavingRoom([etcdPaths({ dataDir }).directory]);
       return saveReading(reading, path, { clock: options.clock, onProgress, write });
     },
   });

@@ -32,7 +32,6 @@ export class Downloads {
   /** Always in etcd's format: etcdctl would report any other file as a successful backup. */
   async *file(download: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
     const { logger } = this.#parts;
-    if (download.mayBeStale) logger.warn('Saving a snapshot without a leader: it may be stale');
     try {
       yield* this.#etcdFile(download);
     } catch (error) {
@@ -43,7 +42,7 @@ export class Downloads {
     }
   }
 
-  async *#etcdFile({ open, signal, mayBeStale }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
+  async *#etcdFile({ open, signal }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
     const { disk, clock, logger } = this.#parts;
     const onProgress = loggedProgress(clock, (line) => logger.info(line));
     const { readingsMax, silenceMs, pieceBytes } = READING_LIMITS;
@@ -56,7 +55,7 @@ export class Downloads {
     let cancelTimeout: Cancel | undefined;
     try {
       reading = await open();
-      const head = { madeMs: clock.wallMs(), header: reading.header, mayBeStale };
+      const head = { madeMs: clock.wallMs(), header: reading.header };
       const file = await encodeEtcdFile(head, piecesOf(reading, signal, onProgress), sorter);
       let remainingBytes = file.bytes;
       for await (const piece of file.pieces) {

@@ -5,8 +5,11 @@ import { shownAlarms, type Alarm as StoreAlarm } from '../../../store/alarm';
 import type { EngineEntry } from '../../../store/engine';
 import { ALARM_TYPES, KeyValue, type Given } from '../../../store/etcd/proto';
 import { toMessage } from '../../../store/etcd/services/auth-calls';
+import type { LogMarks } from '../../../store/founding';
 import { decodeAlarm, decodeAuth, decodeCurrent, decodeHistory } from '../../../store/mvcc';
 import { decodeLease, decodeMember, decodeRevisionLog, NAMESPACE } from '../../../store/mvcc';
+import type { MemberRecord } from '../../../store/mvcc';
+import { recordedLogs } from '../../../store/replica/membership/log-mark';
 import type { BucketSource } from './bbolt-writer';
 import type { EntrySorter } from './entry-sorter';
 import { Alarm, Lease, Role, User } from './generated/records';
@@ -20,7 +23,7 @@ export class EtcdBuckets {
   readonly #sorter: EntrySorter;
   readonly #compactRevision: number;
   readonly #leases: Pair[] = [];
-  readonly #members = new Map<string, unknown>();
+  readonly #members = new Map<string, MemberRecord>();
   readonly #alarms: StoreAlarm[] = [];
   readonly #auth: EngineEntry[] = [];
   #lastMain = 0;
@@ -67,6 +70,11 @@ export class EtcdBuckets {
       case NAMESPACE.role:
         this.#auth.push({ key: Buffer.from(key), value: Buffer.from(value) });
     }
+  }
+
+  /** The members' logs, after the last record. */
+  logs(): LogMarks {
+    return recordedLogs(this.#members.values());
   }
 
   /** The buckets, after the last record. A restore fills those of the members. */

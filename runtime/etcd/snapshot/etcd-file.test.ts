@@ -76,7 +76,7 @@ function memberOf(t: Test, store: StateStore) {
   const exportState = () => store.export('backup');
   const readings = new SnapshotReadings({ clock, exportState, onDamage: () => undefined });
   const download = (signal = new AbortController().signal) =>
-    downloads.file({ open: () => readings.open(), signal, mayBeStale: false });
+    downloads.file({ open: () => readings.open(), signal });
   const save = async () => {
     const path = join(directory, 'backup');
     const bytes = await bytesOf(download());
@@ -195,7 +195,7 @@ t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {
   const { path, bytes } = await memberOf(t, (await seeded()).store).save();
   for (const content of [bytes, gzipSync(bytes)]) {
     writeFileSync(path, content);
-    t.equal(await prepareTarget(path, false), undefined);
+    await t.resolves(prepareTarget(path, false));
   }
   writeFileSync(path, Buffer.from(bytes).fill(0, 512, 4096));
   await t.rejects(prepareTarget(path, false), /--force/, "etcd's own database is not");

@@ -2,20 +2,21 @@
 import { createHash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { RealDisk } from '../../../base/node';
-import { writeBackup, type SnapshotFileHead } from '../../../store/backup/snapshot-file';
+import { writeBackup } from '../../../store/backup/snapshot-file';
+import type { BeforeReplace, SnapshotFileHead } from '../../../store/backup/snapshot-file';
 import { SnapshotCheck } from '../../../store/state';
 import { encodeBbolt, type SizedStream } from './bbolt-writer';
 import { EntrySorter } from './entry-sorter';
 import { EtcdBuckets } from './etcd-buckets';
 import { HASH_BYTES } from './etcd-file-check';
-import { encodeOrigin, type Origin } from './origin';
+import { encodeOrigin } from './origin';
 
 /**
  * Reads and verifies all of `state` first, because keelson orders versions by key and etcd by
  * revision. `sorter` must be empty, and stay open while the result is read.
  */
 export async function encodeEtcdFile(
-  { madeMs, header, mayBeStale = false }: SnapshotFileHead & Pick<Origin, 'mayBeStale'>,
+  { madeMs, header }: SnapshotFileHead,
   state: AsyncIterable<Uint8Array>,
   sorter: EntrySorter,
 ): Promise<SizedStream> {
@@ -33,7 +34,7 @@ export async function encodeEtcdFile(
     revision,
     compactRevision,
     keys: check.keys,
-    mayBeStale,
+    logs: buckets.logs(),
   });
   const { bytes, pieces } = await encodeBbolt(await buckets.finish(), note);
   return { bytes: bytes + HASH_BYTES, pieces: withChecksum(pieces) };
@@ -44,11 +45,13 @@ export async function writeEtcdFile(
   path: string,
   head: SnapshotFileHead,
   state: AsyncIterable<Uint8Array>,
+  beforeReplace?: BeforeReplace,
 ): Promise<number> {
   const disk = new RealDisk(dirname(resolve(path)));
   const sorter = new EntrySorter(disk);
   try {
-    return await writeBackup(path, (await encodeEtcdFile(head, state, sorter)).pieces);
+    const { pieces } = await encodeEtcdFile(head, state, sorter);
+    return await writeBackup(path, pieces, beforeReplace);
   } finally {
     await sorter.close();
     await disk.close();

@@ -84,12 +84,18 @@ export class OpenedStore extends StoreClient {
 
   /**
    * Saves a backup for `restoreStore` while the store serves. It has every write that
-   * was acknowledged before the call. The file appears once it is complete and verified.
+   * was acknowledged before the call. The file appears once it is complete and verified. A file
+   * that it replaces stays under the name `kept`, unless it is an earlier backup of this store.
    */
   async saveSnapshot(
     path: string,
     options: RequestOptions = {},
-  ): Promise<{ readonly revision: Revision; readonly keys: number; readonly bytes: number }> {
+  ): Promise<{
+    readonly revision: Revision;
+    readonly keys: number;
+    readonly bytes: number;
+    readonly kept?: string;
+  }> {
     checkArgument('saveSnapshot', 'path', path, STRING);
     checkFields('saveSnapshot', options, { signal: SIGNAL });
     // Unlike the download, a read waits for a host or a leader, and fails if the store is closed.

@@ -1,4 +1,4 @@
-/** Who gets a snapshot from a member that no leader answers. */
+/** When a member sends a snapshot, and to whom. */
 import { once } from 'node:events';
 import t from 'tap';
 import { RealClock } from '../../../base/node';
@@ -10,44 +10,18 @@ import { SERVED, withEtcd } from '../../test-support/etcd-member';
 import { double } from '../../test-support/wire-world';
 import { Auth, Maintenance } from '../proto';
 
-t.test('without a quorum, only root gets a snapshot, and only from a voter', async (t) => {
+t.test('only root gets a snapshot, and only after a quorum has confirmed it (S90)', async (t) => {
   const engine = new MemoryEngine();
   const random = new SeededRandom('survivor');
   const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
   t.teardown(() => local.close());
-  const member = {
-    hasQuorum: true,
-    knowsLeader: true,
-    isBehindAuthentication: false,
-    isListed: true,
-    appliedIndex: 1,
-    commitIndex: 4,
-  };
+  const member = { hasQuorum: true, knowsLeader: true };
   const timeout = storeError('STORE_TIMEOUT', 'no leader answered');
   const store = double(local.kv, {
     currentRevision: () =>
       member.hasQuorum ? local.kv.currentRevision() : Promise.reject(timeout),
-    status: async () => {
-      const { commitIndex } = member;
-      member.appliedIndex = Math.min(member.appliedIndex + 1, commitIndex);
-      return { ...(await local.kv.status()), appliedIndex: member.appliedIndex, commitIndex };
-    },
   });
-  const list = await store.membership.memberList();
-  const memberList = () => Promise.resolve(member.isListed ? list : { ...list, members: [] });
-  const membership = { ...store.membership, memberList };
-  const { caller } = await withEtcd(t, {
-    store,
-    membership,
-    knowsLeader: () => member.knowsLeader,
-    isBehindAuthentication: () => member.isBehindAuthentication,
-  });
-  for (const name of ['root', 'eve']) await caller.ask(Auth.userAdd, { name, password: name });
-  await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
-  await caller.ask(Auth.authEnable, {});
-  const logIn = (name: string) => caller.ask(Auth.authenticate, { name, password: name });
-  const root = await logIn('root');
-  const eve = await logIn('eve');
+  const { caller } = await withEtcd(t, { store, knowsLeader: () => member.knowsLeader });
   const save = (token?: string) =>
     once(
       caller
@@ -56,18 +30,21 @@ t.test('without a quorum, only root gets a snapshot, and only from a voter', asy
         .resume(),
       'data',
     );
+  const rejectsWithoutQuorum = async (token?: string): Promise<void> => {
+    member.hasQuorum = false;
+    await t.rejects(save(token), /timed out/, 'a slow leader is worth a retry');
+    member.knowsLeader = false;
+    await t.rejects(save(token), /FAILED_PRECONDITION.*no leader.*--serializable/);
+    Object.assign(member, { hasQuorum: true, knowsLeader: true });
+    await t.resolves(save(token));
+  };
 
-  member.hasQuorum = false;
-  await t.rejects(save(root.token), /timed out/, 'a slow leader is no reason for stale data');
-  member.knowsLeader = false;
-  await t.resolves(save(root.token));
-  t.equal(member.appliedIndex, 4, 'after the replay of its log');
-  await t.rejects(save(eve.token), /permission denied/);
+  await rejectsWithoutQuorum();
+  for (const name of ['root', 'eve']) await caller.ask(Auth.userAdd, { name, password: name });
+  await caller.ask(Auth.userGrantRole, { user: 'root', role: 'root' });
+  await caller.ask(Auth.authEnable, {});
+  const logIn = (name: string) => caller.ask(Auth.authenticate, { name, password: name });
+  await rejectsWithoutQuorum((await logIn('root')).token);
+  await t.rejects(save((await logIn('eve')).token), /permission denied/);
   await t.rejects(save(), /user name is empty/);
-  member.isBehindAuthentication = true;
-  await t.rejects(save(root.token), /no leader/, 'a member that cannot tell who is root');
-  Object.assign(member, { isBehindAuthentication: false, isListed: false });
-  await t.rejects(save(root.token), /no leader/, 'a member that is joining');
-  Object.assign(member, { isListed: true, commitIndex: 0 });
-  await t.rejects(save(root.token), /no leader/, 'a founder without data');
 });
