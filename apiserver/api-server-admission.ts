@@ -34,7 +34,6 @@ export function assembleAdmission(
     ...parts,
     authorizer: control.observed(authorizer, 'admission'),
     configurations,
-    webhooks: options.https && parts.webhooks,
     skipSimulatedWebhooks: options.skipSimulatedWebhooks,
     ...parameterParts(loopback, resources),
     resourceOfKind: (apiVersion, kind) => resources.ofKind(apiVersion, kind),

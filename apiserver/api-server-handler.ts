@@ -129,7 +129,7 @@ function podProxyOf(
   { https }: ApiServerOptions,
   { processPods: pods, storageOf, random }: ApiServerParts,
 ): HandlerParts['podProxy'] {
-  return https && pods && podProxy({ https, pods, storageOf, random: random.fork('proxy') });
+  return pods && podProxy({ https, pods, storageOf, random: random.fork('proxy') });
 }
 
 function pipelineParts(

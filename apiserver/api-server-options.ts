@@ -110,11 +110,8 @@ export interface ApiServerOptions extends FeatureSettings {
   readonly bootstrap?: readonly BootstrapStep[];
   /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
   readonly serviceClusterIpRange?: string | undefined;
-  /**
-   * Calls webhooks and aggregated API servers. Without it, admission webhooks are skipped and the
-   * other calls fail. The caller closes it.
-   */
-  readonly https?: HttpsClient | undefined;
+  /** Calls webhooks, aggregated API servers and Pods. The caller closes it. */
+  readonly https: HttpsClient;
   /** Above 1, admission configurations are acknowledged once all servers enforce them. */
   readonly apiserverCount?: number | undefined;
   /** Where Services run, each as `NAMESPACE/NAME=HOST:PORT`. */

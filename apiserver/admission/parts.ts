@@ -43,7 +43,7 @@ export interface AdmissionParts {
   readonly logger?: Logger;
   readonly scheduler?: Scheduler;
   readonly metrics?: MetricsRegistry;
-  /** Calls webhooks. If absent, webhooks are skipped with a warning to the client. */
+  /** Calls webhooks. If absent, each call fails. */
   readonly webhooks?: WebhookClient | undefined;
   /** Skips a webhook that has no process behind it, with a warning to the client. */
   readonly skipSimulatedWebhooks?: boolean | undefined;

@@ -30,7 +30,7 @@ export interface Target extends Backend {
 }
 
 export interface BackendClientOptions {
-  readonly https: HttpsClient | undefined;
+  readonly https: HttpsClient;
   readonly frontProxy: FrontProxy | undefined;
   readonly clock: Clock;
 }
@@ -64,9 +64,6 @@ export class BackendClient {
   /** Has no timeout but the request's signal. */
   async send(target: Target, user: UserInfo, request: BackendRequest): Promise<HttpsResponse> {
     const { https, frontProxy } = this.#options;
-    if (https === undefined) {
-      throw new HttpsError('transport', 'this API server was created without an HTTPS client');
-    }
     const headers = Object.entries({ ...request.headers, ...identityHeaders(user) });
     return https.request({
       ...request,

@@ -16,6 +16,8 @@ export interface ApiRequest {
   /** Path as sent, percent-encoding kept, without the query. */
   readonly path: string;
   readonly query: URLSearchParams;
+  /** The query as sent, for the audit log. Absent if there is no socket. */
+  readonly rawQuery?: string;
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly certificate: VerifiedCertificate | undefined;

@@ -28,6 +28,7 @@ import { ManualClock } from '../../base/test-support/manual-clock';
 import { STILL_CLOCK } from '../../base/test-support/still-clock';
 import { ModelKv } from '../storage/test-support/model-kv';
 import { copyDefaults, keepDefaults } from './default-objects';
+import { NO_NETWORK } from './no-network';
 import type { EtcdTestKv, TestKv } from './etcd-test-kv';
 
 /** The optional parts of a test request. */
@@ -148,6 +149,7 @@ export class TestApi {
       random: new SeededRandom(`test-${++servers}`),
       logger: nullLogger,
       readApiFile,
+      https: NO_NETWORK,
       // No controllers run unless a test asks for them.
       controllers: [],
       authenticators: () => [trusting],
@@ -178,6 +180,7 @@ export class TestApi {
       method,
       path,
       query: new URLSearchParams(query),
+      rawQuery: query,
       headers: { ...options.headers },
       certificate: undefined,
       remoteAddress: '127.0.0.1',

@@ -37,8 +37,7 @@ interface Call {
 }
 
 interface Dependencies {
-  /** Sends the requests. If undefined, every call fails. */
-  readonly https: HttpsClient | undefined;
+  readonly https: HttpsClient;
   readonly services: Pick<ServiceResolver, 'resolve' | 'verify'>;
   readonly clock: Clock;
 }
@@ -174,9 +173,6 @@ export class WebhookClient {
 
   async #send(attempt: Attempt): Promise<WholeResponse> {
     const { https } = this.#dependencies;
-    if (https === undefined) {
-      throw new WebhookError('this API server was created without the "https" option');
-    }
     const { target, path, body, signal } = attempt;
     const { serverName, trust, isPlain } = target;
     let hasResponse = false;

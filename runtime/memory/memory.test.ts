@@ -6,6 +6,7 @@ import { standardPlugins } from '../../apiserver/admission';
 import { createApiServer } from '../../apiserver/api-server';
 import { allowAllAuthorizer } from '../../apiserver/auth';
 import { atNewestRevision, decodeContinueToken, wholeList } from '../../apiserver/storage';
+import { NO_NETWORK } from '../../apiserver/test-support/no-network';
 import { AT_ONCE } from '../../base/async/scheduler';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isCertificate, readApiFile, RealClock, requestedOrganizations } from '../../base/node';
@@ -40,6 +41,7 @@ for (const kubernetesVersion of ['1.32', '1.36'] as const) {
         kv: store.kv,
         kubernetesVersion,
         readApiFile,
+        https: NO_NETWORK,
         authenticators: () => [],
         authorizer: () => allowAllAuthorizer,
         admissionPlugins: (parts) =>

@@ -4,7 +4,7 @@ import { allowAllAuthorizer, ServiceAccountTokens } from '../../apiserver/auth';
 import type { ControllerName } from '../../apiserver/controllers';
 import { KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
 import { fromUtf8 } from '../../base/encoding/bytes';
-import { createSigningKey, readApiFile, RealClock } from '../../base/node';
+import { createSigningKey, NodeHttpsClient, readApiFile, RealClock } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
@@ -33,6 +33,7 @@ async function record(
     kv: store.kv,
     kubernetesVersion,
     readApiFile,
+    https: new NodeHttpsClient(),
     authenticators: () => [],
     authorizer: () => allowAllAuthorizer,
     admissionPlugins: () => [],

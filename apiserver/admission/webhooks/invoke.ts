@@ -68,8 +68,7 @@ async function call(
   const { attributes, parts } = request;
   const subject = `admission webhook ${quoted(webhook.name)}`;
   if (parts.webhooks === undefined) {
-    attributes.warn(`${subject} was skipped: the API server has no "https" option`);
-    return;
+    throw new WebhookError('the admission plugins were created without "webhooks" in their parts');
   }
   if (parts.skipSimulatedWebhooks === true) {
     const clientConfig = objectAt(webhook.spec, 'clientConfig');

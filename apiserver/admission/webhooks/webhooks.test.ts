@@ -182,16 +182,6 @@ t.test('an API server with webhooks', async (t) => {
     t.match(text, /webhook_rejection_count\{.*"no_error".*rejection_code="400".*\} 1/);
   });
 
-  await t.test('a server without an HTTPS client skips webhooks and says so', async (t) => {
-    await configure({ clientConfig: denying });
-    const other = new TestApi({ admissionPlugins: allPlugins }, api.clock, api.kv);
-    await other.server.start();
-    t.teardown(() => other.close());
-    t.match(await other.post(CONFIG_MAPS, ANY), { status: 201, headers: { warning: [/skipped/] } });
-    await api.delete(MUTATING);
-    await api.until(async () => !(await other.post(CONFIG_MAPS, ANY)).headers['warning']);
-  });
-
   await t.test("one of several servers acknowledges after the others' leases", async (t) => {
     const other = new TestApi({ ...options, apiserverCount: 2 }, api.clock, api.kv);
     await other.server.start();

@@ -55,6 +55,7 @@ export class Http1Exchange {
       method: request.method ?? '',
       path,
       query: new URLSearchParams(query),
+      rawQuery: query,
       headers: plainHeaders(request),
       certificate,
       remoteAddress: address,

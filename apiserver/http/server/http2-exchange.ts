@@ -131,6 +131,7 @@ export class Http2Exchange implements StreamReader {
       method: headers[':method'] ?? '',
       path,
       query: new URLSearchParams(query),
+      rawQuery: query,
       headers,
       certificate,
       remoteAddress: address,

@@ -4,10 +4,13 @@ import { join } from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
 import t from 'tap';
 import { get1, type Http1Request } from '../../../apiserver/test-support/tls-client';
+import { responding, webhookSpec } from '../../../apiserver/test-support/admission-webhooks';
+import { WebhookServer } from '../../../apiserver/test-support/webhook-server';
 import {
   allowAllAuthorizer,
   createApiServer,
   forbidden,
+  NodeHttpsClient,
   openMemoryStore,
   standardPlugins,
 } from '../../api-entry';
@@ -46,6 +49,39 @@ t.test('with only a store and a plugin, it serves the API under RBAC', async (t)
   t.equal(await create({}, 'anonymous'), 403, 'RBAC');
   await t.rejects(api.listen({ port: target.port }), /address already in use/);
   await t.rejects(api.listen({ port: '80' } as never), /"port" must be a port number/);
+});
+
+t.test('it calls webhooks by default, and closes only a client of its own', async (t) => {
+  const webhook = await WebhookServer.start();
+  t.teardown(() => webhook.close());
+  const closes = t.capture(
+    NodeHttpsClient.prototype,
+    'close',
+    Reflect.get(NodeHttpsClient.prototype, 'close'),
+  );
+  await using store = await openMemoryStore();
+  await createApiServer({ kv: store.kv, https: new NodeHttpsClient() }).close();
+  t.equal(closes().length, 0);
+  await using api = createApiServer({
+    kv: store.kv,
+    authorizer: () => allowAllAuthorizer,
+    controllers: [],
+    limits: { shutdownWatchSpreadMs: 0 },
+  });
+  await api.start();
+  const { url, ca } = await api.listen();
+  const target = { port: Number(new URL(url).port), authority: ca };
+  const create = (path: string, fields = {}) => {
+    const body = JSON.stringify({ metadata: { name: 'a' }, ...fields });
+    return get1(target, { method: 'POST', path, body });
+  };
+  const clientConfig = webhook.handle('/deny', responding({ allowed: false }));
+  await create('/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations', {
+    webhooks: [webhookSpec('a', { clientConfig })],
+  });
+  t.equal((await create(CONFIGMAPS)).status, 400, 'the denial');
+  await api.close();
+  t.equal(closes().length, 1);
 });
 
 t.test('a store client can be the store, and gets the quota exemption of a deletion', async (t) => {

@@ -12,6 +12,7 @@ import { featureGatesOf } from '../../../apiserver/features';
 import { checkFields, STRINGS } from '../../../base/arguments/check-fields';
 import {
   isCertificate,
+  NodeHttpsClient,
   readApiFile,
   RealClock,
   requestedOrganizations,
@@ -50,17 +51,19 @@ export function standardPlugins(
 
 /**
  * Assembles an API server on the store `kv`; nothing runs before `start`. By default it accepts
- * client certificates and service account tokens, enforces RBAC, and runs the standard admission
- * plugins and all controllers.
+ * client certificates and service account tokens, enforces RBAC, calls webhooks, and runs the
+ * standard admission plugins and all controllers.
  */
 export function createApiServer(given: CreateApiServerOptions): ListeningApiServer {
   const options = withDefaults(readOptions(given));
+  const ownHttps = given.https === undefined ? options.https : undefined;
   const api = apiserver.createApiServer(options);
   const ports: apiserver.ApiHttpServer[] = [];
   const closed = new AbortController();
   const close = async (): Promise<void> => {
     closed.abort();
     await api.close();
+    ownHttps?.close();
     await Promise.all(ports.splice(0).map((http) => http.close()));
   };
   return {
@@ -123,6 +126,7 @@ function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions
     sliceClock: new RealClock(),
     isStoreInMemory: MEMORY_KVS.has(given.kv),
     workloads: workloads ? simulatedWorkloads(workloads === true ? {} : workloads) : undefined,
+    https: given.https ?? new NodeHttpsClient(),
     random: given.random ?? systemRandom().random,
     logger: given.logger ?? nullLogger,
     readApiFile: withOpenapiFiles(given.readApiFile ?? readApiFile),

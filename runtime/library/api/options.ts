@@ -19,8 +19,13 @@ import { API_SETTINGS } from '../../settings';
 
 export interface ApiServerOptions extends Omit<
   Parts,
-  'workloads' | 'sliceClock' | 'isStoreInMemory' | 'withoutCustomResourceHistory'
+  'https' | 'workloads' | 'sliceClock' | 'isStoreInMemory' | 'withoutCustomResourceHistory'
 > {
+  /**
+   * Calls webhooks, aggregated API servers and Pods. By default the server has a `NodeHttpsClient`
+   * of its own. If you pass one, you close it.
+   */
+  readonly https?: Parts['https'] | undefined;
   /** Runs the simulated controllers, scheduler and kubelet too; false by default. */
   readonly workloads?: boolean | WorkloadOptions | undefined;
 }
