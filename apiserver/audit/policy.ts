@@ -17,6 +17,7 @@ import type { AuthorizationAttributes } from '../auth';
 import { ConfigError, parseConfig, type ConfigField, type Warn } from '../machinery/config-field';
 import { invalidField, requiredField } from '../machinery/field-error';
 import { dnsSubdomainProblems } from '../machinery/name-validation';
+import { resourceFields, ruleFields } from './rule-fields';
 
 const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
@@ -71,7 +72,7 @@ export class AuditPolicy {
   }
 }
 
-/** Reads the file; throws a `ConfigError`. As in Kubernetes, unknown fields are only warned of. */
+/** Reads the file; throws a `ConfigError`. Most unknown fields are only warned of. */
 export function parseAuditPolicy(text: string, warn?: Warn): AuditPolicy {
   const form = { apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
   const names = ['metadata', 'rules', 'omitStages', 'omitManagedFields'] as const;
@@ -87,17 +88,7 @@ export function parseAuditPolicy(text: string, warn?: Warn): AuditPolicy {
 }
 
 function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): AuditRule {
-  const rule = field.fields(
-    'level',
-    'users',
-    'userGroups',
-    'verbs',
-    'resources',
-    'namespaces',
-    'nonResourceURLs',
-    'omitStages',
-    'omitManagedFields',
-  );
+  const rule = ruleFields(field);
   const namespaces = rule.namespaces.texts();
   const resources = rule.resources.items().map(resourceRuleOf);
   const nonResourceUrls = rule.nonResourceURLs.items().map(urlPatternOf);
@@ -121,7 +112,7 @@ function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): Audit
 }
 
 function resourceRuleOf(field: ConfigField): ResourceRule {
-  const { group, resources, resourceNames } = field.fields('group', 'resources', 'resourceNames');
+  const { group, resources, resourceNames } = resourceFields(field);
   const rule = {
     group: groupOf(group),
     resources: resources.texts(),

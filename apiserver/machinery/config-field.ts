@@ -160,6 +160,11 @@ export class ConfigField {
     return this.refuse(invalidField(this.path, kind, detail));
   }
 
+  /** Throws a {@link ConfigError} for a field that is unknown, even if the reading is lenient. */
+  refuseName(detail: string): never {
+    throw new ConfigError(`${unknownField(this.path)} ${detail}`, this.path);
+  }
+
   /** Throws a {@link ConfigError} for a field error. */
   refuse(error: FieldError): never {
     throw new ConfigError(fieldErrorsText([error]), this.path);

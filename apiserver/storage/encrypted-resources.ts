@@ -2,8 +2,15 @@
  * Checks the resource names of an EncryptionConfiguration. A name that can never match would leave
  * data in plain text without notice, so it is an error.
  */
-import type { ConfigField } from '../machinery/config-field';
+import { isTypoOf, nearestName } from '../../base/arguments/typos';
+import { ConfigError, type ConfigField } from '../machinery/config-field';
 import { invalidField } from '../machinery/field-error';
+import { groupResourceName, type GroupResource } from '../machinery/object';
+
+/** A built-in resource of any Kubernetes version. */
+interface Builtin extends GroupResource {
+  readonly kind: string;
+}
 
 const UNSTORED = ['apiserveripinfo', 'serviceipallocations', 'servicenodeportallocations'];
 
@@ -25,16 +32,38 @@ export function checkResourceName(field: ConfigField, earlier: readonly string[]
   if (problem !== undefined) field.refuse(invalidField(field.path, name, problem));
 }
 
-/** Whether a name matches no built-in resource, and no CRD can have it, whose group has a dot. */
-export function isUnknownResource(
-  name: string,
-  builtins: readonly { readonly group: string; readonly resource: string }[],
-): boolean {
-  const group = groupOf(name);
-  if (group === '*' || group.includes('.')) return false;
-  const [resource] = name.split('.');
-  return !builtins.some(
-    (each) => each.group === group && (resource === '*' || resource === each.resource),
+/**
+ * Throws a `ConfigError` for a name that is not built in, and is not likely a custom resource's. A
+ * CRD's group has a dot, and the CRD may come later, so such a name fails only as a near miss.
+ */
+export function checkSpelling(name: string, builtins: readonly Builtin[]): void {
+  const nameOf = (each: Builtin): string =>
+    name.startsWith('*.') ? `*.${each.group}` : groupResourceName(each);
+  const known = builtins.map(nameOf);
+  if (name === '*.*' || known.includes(name)) return;
+  const missed = builtins.find((each) => isNearMiss(name, each));
+  if (missed === undefined && groupOf(name).includes('.')) return;
+  const meant = missed === undefined ? nearestName(name, known) : nameOf(missed);
+  throw new ConfigError(
+    `"${name}" matches no resource, so it would encrypt nothing. ` +
+      (meant === undefined ? 'Correct or remove it. ' : `Did you mean "${meant}"? `) +
+      'If objects of that resource exist, also list the provider that they were stored with, ' +
+      'which is "identity: {}" for plain text',
+  );
+}
+
+function isNearMiss(name: string, builtin: Builtin): boolean {
+  const [resource = ''] = name.split('.');
+  // kubectl takes a version before the group.
+  const group = groupOf(name).replace(/^v\d+((alpha|beta)\d+)?\./, '');
+  const isSameResource =
+    resource === '*' || [builtin.resource, builtin.kind.toLowerCase()].includes(resource);
+  if (group === builtin.group) return isSameResource || isTypoOf(resource, builtin.resource);
+  // Other projects have groups such as `networking.x-k8s.io`, which is one edit from a built-in one.
+  if (!isSameResource || (resource === '*' && !group.endsWith('.k8s.io'))) return false;
+  const withoutMiddle = builtin.group.replace(/\..*\.k8s\.io$/, '.k8s.io');
+  return (
+    group === withoutMiddle || (!group.endsWith('.x-k8s.io') && isTypoOf(group, builtin.group))
   );
 }
 

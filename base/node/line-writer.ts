@@ -12,16 +12,15 @@
 import { fstatSync, write } from 'node:fs';
 import { Socket } from 'node:net';
 
-export interface LineWriterOptions {
-  /** 1 or 2, or any descriptor opened for writing. */
-  readonly fd: number;
-  /** `fd` is known to be a regular file, which saves a synchronous call on its volume. */
-  readonly isFile?: boolean;
+/** A descriptor that is open for writing, such as 1 or 2, or a function that takes whole lines. */
+type Destination = { readonly fd: number } | { readonly sink: Sink };
+
+export type LineWriterOptions = Destination & {
   /** The queue's capacity, in UTF-16 code units. */
   readonly queuedMax?: number;
   /** Formats the line that reports how many were dropped, once there is room again. */
   readonly describeDropped: (count: number) => string;
-}
+};
 
 /** Writes a chunk and calls back once, whether or not it succeeded. */
 type Sink = (chunk: string, written: () => void) => void;
@@ -45,8 +44,8 @@ export class LineWriter {
   constructor(options: LineWriterOptions) {
     this.#options = options;
     this.#queuedMax = options.queuedMax ?? QUEUED_MAX;
-    this.#sink =
-      options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd, options.isFile);
+    if ('sink' in options) this.#sink = options.sink;
+    else this.#sink = options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd);
   }
 
   /** Lines dropped since the last report in the output. */
@@ -104,10 +103,10 @@ export class LineWriter {
   }
 }
 
-function openSink(fd: number, isFile = false): Sink {
+function openSink(fd: number): Sink {
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-  const kind = isFile ? undefined : fstatSync(fd);
-  if (kind === undefined || (!kind.isFIFO() && !kind.isSocket()))
+  const kind = fstatSync(fd);
+  if (!kind.isFIFO() && !kind.isSocket())
     return (chunk, written) => writeAll(fd, Buffer.from(chunk), written);
   // Node opens `process.stderr` on first use, for a warning for example, and that throws EEXIST
   // while the socket below waits on a full pipe. So it is opened now.

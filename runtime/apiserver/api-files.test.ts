@@ -1,9 +1,11 @@
 /** The files, certificates and log of an API server. */
 import { X509Certificate } from 'node:crypto';
 import {
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   truncateSync,
   writeFileSync,
@@ -53,13 +55,11 @@ t.test('a full audit log gets the time into its name; the oldest go', async (t) 
   // Two lines of 41 bytes fit into 100.
   const limits = { auditLogMaxsize: 100 / 2 ** 20, auditLogMaxbackup: 2 };
   const log = openAuditLog({ auditLogPath, auditPolicyFile, ...limits }, parts);
-  for (let i = 0; i < 9; i++) {
-    parts.clock.advance(1_000);
-    t.ok(log?.write(String(i).repeat(40)));
-  }
+  // The clock stands still, and yet each file gets a name of its own.
+  for (let i = 0; i < 9; i++) t.ok(log?.write(String(i).repeat(40)));
   await log?.close();
   const files = readdirSync(directory).sort();
-  t.match(files, [/^a-2023-11-14T22-13-\d\d\.000\.log$/, /^a-2023/, 'a.log', 'policy']);
+  t.match(files, [/^a-2023-11-14T22-13-\d\d\.00\d\.log$/, /^a-2023/, 'a.log', 'policy']);
   t.equal(files.length, 4);
   const firsts = files.slice(0, 3).map((name) => readFileSync(join(directory, name), 'utf8'));
   t.same(
@@ -100,11 +100,56 @@ t.test('lines wait within a bound while the audit log is replaced', async (t) =>
   const options = { auditLogPath, auditPolicyFile, auditLogMaxsize: 20, auditLogMaxbackup: 0 };
   const log = openAuditLog(options, { clock: new ManualClock(), logger: nullLogger })!;
   const line = 'x'.repeat(6 * 2 ** 20);
-  const taken = [line, line, line].map((each) => log.write(each));
-  t.same(taken, [true, true, false]);
+  const taken = ['being written', line, line, line].map((each) => log.write(each));
+  t.same(taken, [true, true, true, false]);
   t.equal(readdirSync(directory).length, 2, 'no request has waited for the disk');
   await log.close();
   t.match(readFileSync(auditLogPath, 'latin1').slice(2 * line.length), /dropped/);
+});
+
+t.test('the audit log goes on under its name, whatever others do to the file', async (t) => {
+  const directory = temporaryDirectory(t);
+  const folder = join(directory, 'logs');
+  const path = join(folder, 'a.log');
+  const moved = join(directory, 'a.log.1');
+  const auditPolicyFile = join(directory, 'policy');
+  writeFileSync(auditPolicyFile, POLICY);
+  const errors: string[] = [];
+  const logger: Logger = { ...nullLogger, error: (message) => errors.push(message) };
+  // Only one line fits, so a size that is out of date would leave a backup.
+  const limits = { auditLogMaxsize: 30 / 2 ** 20, auditLogMaxbackup: 0 };
+  const context = { clock: new ManualClock(), logger };
+  const log = openAuditLog({ auditLogPath: path, auditPolicyFile, ...limits }, context)!;
+  const write = async (line: string): Promise<string> => {
+    log.write(line.padEnd(20));
+    await log.close();
+    return `${line.padEnd(20)}\n`;
+  };
+  await write('first');
+  for (const [name, accident] of Object.entries({
+    deleted: () => rmSync(path),
+    'folder deleted': () => rmSync(folder, { recursive: true }),
+    renamed: () => renameSync(path, moved),
+    'renamed and created': () => {
+      renameSync(path, moved);
+      writeFileSync(path, '');
+    },
+    truncated: () => truncateSync(path),
+  })) {
+    accident();
+    const line = await write(name);
+    t.same([readdirSync(folder), readFileSync(path, 'utf8')], [['a.log'], line], name);
+  }
+  t.same(errors, []);
+
+  renameSync(path, moved);
+  mkdirSync(path);
+  const kept = (await write('blocked')) + (await write('still blocked'));
+  t.match(readFileSync(moved, 'utf8'), kept, 'the open file takes the lines meanwhile');
+  t.same(errors, ['audit log rotation failed: writing on to the open file']);
+  rmSync(path, { recursive: true });
+  const line = await write('free again');
+  t.equal(readFileSync(path, 'utf8'), line);
 });
 
 t.test('keys are read again when their file changes; a wrong file changes nothing', async (t) => {
@@ -137,24 +182,45 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
   t.same(errors, ['failed to reload the encryption configuration; keeping the previous one']);
 });
 
-t.test('a resource to encrypt that cannot exist gets a warning, also at a reload', async (t) => {
+t.test('a misspelled resource to encrypt stops the start, and a reload', async (t) => {
   const file = join(temporaryDirectory(t), 'keys.yaml');
-  const write = (names: string): void =>
+  const clock = new ManualClock();
+  const causes: unknown[] = [];
+  const logger: Logger = { ...nullLogger, error: (_, fields) => causes.push(fields?.['cause']) };
+  const write = (...resources: string[]): void =>
     writeFileSync(
       file,
       'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n' +
-        `resources: [{resources: [${names}], providers: [{identity: {}}]}]`,
+        `resources: [{resources: ${JSON.stringify(resources)}, providers: [{identity: {}}]}]`,
     );
-  const clock = new ManualClock();
-  const warned: unknown[] = [];
-  const logger: Logger = { ...nullLogger, warn: (_, fields) => warned.push(fields?.['resources']) };
-  write("secret, secrets., deployments, jobs.batch, sites.example.com, '*.', '*.apps', '*.*'");
-  openEncryption(file, { clock, logger });
-  for (const names of ['secrets', "job.batch, '*.app'"]) {
-    write(names);
-    await reread(clock);
+  for (const [name, meant] of [
+    ['secret', 'secrets'],
+    ['secrets.v1', 'secrets'],
+    ['deployments', 'deployments.apps'],
+    ['deployments.v1.apps', 'deployments.apps'],
+    ['*.app', '*.apps'],
+    ['*.netwroking.k8s.io', '*.networking.k8s.io'],
+    ['ingreses.networking.k8s.io', 'ingresses.networking.k8s.io'],
+    ['networkpolicy.networking.k8s.io', 'networkpolicies.networking.k8s.io'],
+    ['roles.rbac.k8s.io', 'roles.rbac.authorization.k8s.io'],
+    ['leases.coordination.k8s.oi', 'leases.coordination.k8s.io'],
+    ['widgets', undefined],
+  ] as const) {
+    write('pods', name);
+    const remedy = meant === undefined ? 'Correct or remove it' : `Did you mean "${meant}"?`;
+    const message = `"${name}" matches no resource, so it would encrypt nothing. ${remedy}`;
+    t.throws(() => openEncryption(file, { clock, logger }), { message });
   }
-  t.same(warned, ['secret,deployments', 'job.batch,*.app']);
+  write(
+    ...['secrets.', 'jobs.batch', 'roles.rbac.authorization.k8s.io', '*.', '*.apps', '*.*'],
+    ...['secrets.example.com', '*.example.com', 'ingresses.networking.x-k8s.io', '*.node.k3s.io'],
+    ...['gateways.gateway.networking.k8s.io', 'policies.networking.k8s.io', '*.storage.k8s.io'],
+    'clustertrustbundles.certificates.k8s.io',
+  );
+  openEncryption(file, { clock, logger });
+  write('secret');
+  await reread(clock);
+  t.match(causes, [/"secret" matches no resource/]);
 });
 
 t.test('keelson up gives each of several API servers an audit log of its own', (t) => {

@@ -1,125 +1,107 @@
 /**
- * An audit log's file, which is replaced when it is full. Its volume may hang, so it makes one call
- * at a time, and lines wait in a bounded queue while the file is being replaced.
+ * An audit log's file, which is replaced when it is full. Others may delete, rename or truncate it
+ * at any time, so each write first looks at what the path names now. Its volume may hang, so it
+ * makes one call at a time.
  */
-import { close, fstatSync, mkdirSync, open, openSync } from 'node:fs';
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { appendFile, close, fstat, open, type BigIntStats } from 'node:fs';
+import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
 
-/** Enough for some hundred requests with large objects. */
-const QUEUED_MAX = 16 * 1024 * 1024;
-/** How long a stop waits for the disk. */
-export const LAST_LINES_MS = 1_000;
-/** The longest that a timer can wait: a file is closed when it has its lines, not before. */
-const FOREVER_MS = 2 ** 31 - 1;
-const FOLDER = { recursive: true, mode: 0o700 } as const;
-const FILE_MODE = 0o600;
+/** The log and its folder are private. */
+export const AUDIT_MODES = { file: 0o600, folder: { recursive: true, mode: 0o700 } } as const;
 
-/** The lines of a file that does not exist yet. */
-interface NextFile {
-  /** When the file before it was full. */
-  readonly sinceMs: number;
-  readonly lines: string[];
-  dropped: number;
+const NEWLINE = 0x0a;
+
+/** The regular file of an audit log, and the descriptor that was opened for it. */
+export interface OpenFile {
+  readonly fd: number;
+  readonly stats: BigIntStats;
 }
 
-/** Writes the lines of an audit log to a descriptor. */
-export function auditWriter(fd: number, { isFile = false } = {}): LineWriter {
-  const describeDropped = (count: number): string => droppedLine('json', count);
-  return new LineWriter({ fd, isFile, queuedMax: QUEUED_MAX, describeDropped });
-}
-
-/** The constructor throws if the file cannot be opened. */
+/** Appends to the file that a path names. */
 export class AuditFile {
   readonly #path: string;
   readonly #bytesMax: number;
   readonly #backupsMax: number;
   readonly #context: Pick<ServiceContext, 'clock' | 'logger'>;
-  #fd: number;
-  #writer: LineWriter;
-  /** The size of the newest file, which may be one of `#next`. */
-  #bytes: number;
-  readonly #next: NextFile[] = [];
-  #queuedLength = 0;
-  #replacing = Promise.resolve();
+  #file: OpenFile;
+  #rotatedMs = 0;
+  /** The failures of the previous call, which are not logged again while they last. */
+  #causes: readonly string[] = [];
 
   constructor(
     path: string,
+    file: OpenFile,
     options: ApiFileOptions,
     context: Pick<ServiceContext, 'clock' | 'logger'>,
   ) {
     this.#path = path;
+    this.#file = file;
     this.#bytesMax = options.auditLogMaxsize * 1024 * 1024;
     this.#backupsMax = options.auditLogMaxbackup;
     this.#context = context;
-    /* eslint-disable keelson/no-blocking-file-call -- before the process serves */
-    mkdirSync(dirname(path), FOLDER);
-    this.#fd = openSync(path, 'a', FILE_MODE);
-    this.#bytes = fstatSync(this.#fd).size;
-    /* eslint-enable keelson/no-blocking-file-call */
-    this.#writer = auditWriter(this.#fd);
   }
 
-  /** False if the line was dropped. */
-  write(line: string): boolean {
-    const last = this.#next.at(-1);
-    if (last !== undefined && this.#queuedLength + line.length > QUEUED_MAX) {
-      last.dropped += 1;
-      return false;
-    }
-    const bytes = Buffer.byteLength(line) + 1;
-    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) this.#beginNext();
-    this.#bytes += bytes;
-    const next = this.#next.at(-1);
-    if (next === undefined) return this.#writer.write(line);
-    next.lines.push(line);
-    this.#queuedLength += line.length;
-    return true;
-  }
-
-  /** Waits briefly for the lines to reach the operating system. */
-  close(): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.#context.clock.after(LAST_LINES_MS, resolve);
-      const written = this.#replacing.then(() => this.#writer.flush(LAST_LINES_MS));
-      void written.then(cancel).then(resolve);
-    });
-  }
-
-  #beginNext(): void {
-    const next: NextFile = { sinceMs: this.#context.clock.wallMs(), lines: [], dropped: 0 };
-    this.#bytes = 0;
-    this.#next.push(next);
-    this.#replacing = this.#replacing.then(async () => {
-      await this.#replace(next.sinceMs).catch((error: unknown) => {
-        // A request must not fail for it: the log goes on where it can.
-        const fields = { path: this.#path, cause: (error as Error).message };
-        this.#context.logger.error('audit log rotation failed', fields);
+  /** Writes whole lines. A failure is logged, since no request may fail for it. */
+  async append(lines: string): Promise<void> {
+    const causes: string[] = [];
+    const report = (message: string, error: unknown): void => {
+      const { code = '', message: cause } = error as NodeJS.ErrnoException;
+      causes.push(message + code);
+      if (this.#causes.includes(message + code)) return;
+      this.#context.logger.error(message, { path: this.#path, cause });
+    };
+    let rest = Buffer.from(lines);
+    while (rest.length > 0) {
+      const length = await this.#makeRoom(rest).catch((error: unknown) => {
+        report('audit log rotation failed: writing on to the open file', error);
+        return rest.length;
       });
-      this.#next.shift();
-      for (const line of next.lines) {
-        this.#queuedLength -= line.length;
-        this.#writer.write(line);
-      }
-      if (next.dropped > 0) this.#writer.write(droppedLine('json', next.dropped));
-    });
+      await promisify(appendFile)(this.#file.fd, rest.subarray(0, length)).catch((error: unknown) =>
+        report('cannot write the audit log: events are lost', error),
+      );
+      rest = rest.subarray(length);
+    }
+    this.#causes = causes;
   }
 
-  async #replace(timeMs: number): Promise<void> {
-    await this.#writer.flush(FOREVER_MS);
+  /** Returns the length of the lines that the file takes, which is at least the first line's. */
+  async #makeRoom(lines: Buffer): Promise<number> {
+    const firstLength = lines.indexOf(NEWLINE) + 1;
+    let size = await this.#follow();
+    if (size > 0 && size + firstLength > this.#bytesMax) size = await this.#rotate();
+    const fitting = lines.subarray(0, Math.max(firstLength, this.#bytesMax - size));
+    return fitting.lastIndexOf(NEWLINE) + 1;
+  }
+
+  /** Opens the path again if it no longer names the open file. Returns the file's size. */
+  async #follow(): Promise<number> {
+    const named = await stat(this.#path, { bigint: true }).catch(() => undefined);
+    const { dev, ino } = this.#file.stats;
+    return named?.dev === dev && named.ino === ino ? Number(named.size) : this.#reopen();
+  }
+
+  async #reopen(): Promise<number> {
+    await mkdir(dirname(this.#path), AUDIT_MODES.folder);
+    const previous = this.#file.fd;
+    const fd = await promisify(open)(this.#path, 'a', AUDIT_MODES.file);
+    this.#file = { fd, stats: await promisify(fstat)(fd, { bigint: true }) };
+    await promisify(close)(previous);
+    return Number(this.#file.stats.size);
+  }
+
+  async #rotate(): Promise<number> {
+    // Within one millisecond, the second backup would replace the first.
+    this.#rotatedMs = Math.max(this.#context.clock.wallMs(), this.#rotatedMs + 1);
     const { stem, extension } = splitPath(this.#path);
-    const time = new Date(timeMs).toISOString().slice(0, -1);
+    const time = new Date(this.#rotatedMs).toISOString().slice(0, -1);
     await rename(this.#path, `${stem}-${time.replaceAll(':', '-')}${extension}`);
-    await mkdir(dirname(this.#path), FOLDER);
-    const full = this.#fd;
-    this.#fd = await promisify(open)(this.#path, 'a', FILE_MODE);
-    this.#writer = auditWriter(this.#fd, { isFile: true });
-    await promisify(close)(full);
+    const size = await this.#reopen();
     await this.#removeOldest();
+    return size;
   }
 
   async #removeOldest(): Promise<void> {

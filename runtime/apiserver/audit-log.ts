@@ -1,20 +1,31 @@
 /**
  * The file of `--audit-log-path`: lines are appended, and when the file is full it gets the time
  * into its name and a new one begins. Requests do not wait for the disk: lines that it does not
- * take in time are dropped, counted, and missed in the file itself. Standard output is
- * never rotated.
+ * take in time are dropped, counted, and missed in the file itself. Standard output, a pipe or a
+ * device is never rotated.
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
  */
+import { fstatSync, mkdirSync, openSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
 import type { Warn } from '../../apiserver/machinery/config-field';
 import { CommandError } from '../../base/failure';
+import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
-import { AuditFile, auditWriter, LAST_LINES_MS } from './audit-file';
+import { AUDIT_MODES, AuditFile } from './audit-file';
 import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { loadConfigFile } from './config-file';
+
+const QUEUE = {
+  // Enough for some hundred requests with large objects.
+  queuedMax: 16 * 1024 * 1024,
+  describeDropped: (count: number): string => droppedLine('json', count),
+};
+/** How long a stop waits for the disk. */
+const LAST_LINES_MS = 1_000;
 
 export interface FileAuditLog extends AuditLog {
   /** Resolves when all lines have been handed to the operating system. */
@@ -31,18 +42,34 @@ export function openAuditLog(
   const warning = auditWarning(options);
   if (warning !== undefined) context.logger.warn(warning);
   if (path === undefined || policy === undefined) return undefined;
-  if (path === AUDIT_TO_STDOUT) {
-    // Not /dev/stdout, which Linux cannot open if it is a socket.
-    const writer = auditWriter(1);
-    const close = (): Promise<void> => writer.flush(LAST_LINES_MS);
-    return { policy, write: (line) => writer.write(line), close };
-  }
   try {
-    const file = new AuditFile(path, options, context);
-    return { policy, write: (line) => file.write(line), close: () => file.close() };
+    const writer = openWriter(path, options, context);
+    return {
+      policy,
+      write: (line) => writer.write(line),
+      close: () => writer.flush(LAST_LINES_MS),
+    };
   } catch (error) {
     throw new CommandError(`Cannot write the audit log ${path}: ${(error as Error).message}`);
   }
+}
+
+function openWriter(
+  path: string,
+  options: ApiFileOptions,
+  context: Pick<ServiceContext, 'clock' | 'logger'>,
+): LineWriter {
+  // Not /dev/stdout, which Linux cannot open if it is a socket.
+  if (path === AUDIT_TO_STDOUT) return new LineWriter({ ...QUEUE, fd: 1 });
+  /* eslint-disable keelson/no-blocking-file-call -- before the process serves */
+  mkdirSync(dirname(path), AUDIT_MODES.folder);
+  const fd = openSync(path, 'a', AUDIT_MODES.file);
+  const stats = fstatSync(fd, { bigint: true });
+  /* eslint-enable keelson/no-blocking-file-call */
+  if (!stats.isFile()) return new LineWriter({ ...QUEUE, fd });
+  const file = new AuditFile(path, { fd, stats }, options, context);
+  // `append` never rejects.
+  return new LineWriter({ ...QUEUE, sink: (lines, done) => void file.append(lines).then(done) });
 }
 
 /** Reads the policy that the options name; undefined if they name none. */

@@ -92,6 +92,15 @@ t.test('an audit policy may be UTF-16', (t) => {
   t.end();
 });
 
+t.test('an unknown field of an audit rule that resembles none is only warned of', (t) => {
+  const auditPolicyFile = file(policy('name: a, comment: b, resources: [{version: v1}]'));
+  const options = { auditPolicyFile, auditLogMaxsize: 1, auditLogMaxbackup: 0 };
+  const warnings: string[] = [];
+  checkApiFiles(options, (message) => warnings.push(message));
+  t.match(warnings, ['"rules[0].name"', '"rules[0].comment"', '"rules[0].resources[0].version"']);
+  t.end();
+});
+
 t.test('a cluster with an invalid file or flag fails before it creates anything', async (t) => {
   const encrypt = (...rules: Parameters<typeof encryption>) => ({
     encryptionProviderConfig: file(encryption(...rules)),
@@ -99,6 +108,7 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
   const audit = (rule: string) => ({ auditLogPath: 'unused', auditPolicyFile: file(policy(rule)) });
   const cases: [Partial<ClusterOptions>, RegExp][] = [
     [encrypt(['"*"']), /resources\[0\].resources\[0\]: .* use '\*\.'/],
+    [encrypt(['secret']), /Did you mean "secrets"\? .*identity/],
     [encrypt(['Secrets']), /lower case/],
     [encrypt(['"secrets, configmaps"']), /one plural name/],
     [encrypt(['secrets.*']), /across groups/],
@@ -106,6 +116,14 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     [encrypt(['"*.*"', '{identity: {}}'], ['secrets']), /masked by earlier rule/],
     [audit('resources: [{group: apps/v1}]'), /without a version/],
     [audit('resources: [{resourceNames: [a]}]'), /at least one resource/],
+    [audit('verb: [get]'), /"rules\[0\].verb" resembles "verbs".* Correct or remove it/],
+    [audit('nonResourceUrls: [/a]'), /resembles "nonResourceURLs"/],
+    [audit('users:jane'), /resembles "users"/],
+    [audit('groups: [dev]'), /resembles "userGroups"/],
+    [audit('resources: [{resource: [pods]}]'), /resembles "resources"/],
+    [audit('resources: [{apiGroups: [apps]}]'), /resembles "group"/],
+    [audit('resourceNames: [a]'), /belongs in an item of "resources"/],
+    [audit('resources: [{verbs: [get]}]'), /belongs beside "level"/],
     [audit('nonResourceURLs: [healthz]'), /must start with/],
     [{ tokenFile: file(Buffer.from('a,jörg,1', 'latin1')) }, /invalid UTF-8/],
     [{ tokenFile: join(directory, 'missing') }, /ENOENT/],

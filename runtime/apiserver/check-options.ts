@@ -10,7 +10,6 @@ import {
 } from '../../apiserver/features';
 import { parseClusterIpRanges } from '../../apiserver/registry';
 import type { Warn } from '../../apiserver/machinery/config-field';
-import { parseEncryptionConfig } from '../../apiserver/storage';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
@@ -19,6 +18,7 @@ import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../option
 import { API_SETTINGS } from '../settings';
 import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from './config-file';
+import { parseEncryptionFile } from './encryption-file';
 import { controllersOf, workloadsOf } from './selected-controllers';
 
 /** Throws a `CommandError` for an unknown version, gate or plugin, or an invalid value. */
@@ -60,7 +60,7 @@ function asCommandError<T>(check: () => T): T {
 /** Throws a `CommandError` for a file that an API server would reject. */
 export function checkApiFiles(options: ApiFileOptions & Partial<AccessOptions>, warn?: Warn): void {
   const { encryptionProviderConfig: file } = options;
-  if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionConfig);
+  if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionFile);
   loadAuditPolicy(options, warn);
   loadTokens(options.tokenFile, warn);
   externalAuthModule(options)?.checkExternalAuth(options, warn);

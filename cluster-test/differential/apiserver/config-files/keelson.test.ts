@@ -34,14 +34,16 @@ function sample(flag: string, title: string): string {
   return fileOf(found?.text ?? '');
 }
 
-t.test('each kind of file is as strict as in kube-apiserver', (t) => {
+t.test('each kind of file is as strict as in kube-apiserver, and audit rules stricter', (t) => {
   for (const { flag, title, text, verdict, named } of CASES) {
     const name = `${flag}: ${title}`;
     const mode = flag.startsWith('authorization') && { authorizationMode: 'Webhook' as const };
     const options = { ...DEFAULTS, ...mode, [OPTIONS[flag] ?? '']: fileOf(text) };
     const warnings: string[] = [];
     const check = (): void => checkApiFiles(options, (message) => warnings.push(message));
-    if (verdict === 'fails') {
+    // kube-apiserver ignores such a field, which widens the rule.
+    const isNearMiss = title.startsWith('wrong case rules[');
+    if (verdict === 'fails' || isNearMiss) {
       t.throws(check, { message: /^Cannot load the / }, name);
       continue;
     }
@@ -60,7 +62,7 @@ t.test('a file with mistakes has the effect that it has in kube-apiserver', (t) 
     followWebhookTarget(sample('authorization-webhook-config-file', title), context)().headers;
   t.same(hook('no mistake'), { authorization: 'Bearer secret' });
   t.same(hook('wrong case Users'), {}, 'no credentials without the user');
-  const rules = 'rules: [{level: None, level: Request, Verbs: [list]}]';
+  const rules = 'rules: [{level: None, level: Request, only: [list]}]';
   const auditPolicyFile = fileOf(`apiVersion: audit.k8s.io/v1\nkind: Policy\n${rules}`);
   const decision = openAuditLog(
     { ...DEFAULTS, auditPolicyFile, auditLogPath: '-' },
