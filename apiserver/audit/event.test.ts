@@ -1,6 +1,9 @@
 /** The fields of audit events that come from a request's body and its outcome. */
 import t from 'tap';
+import { responding, ruleFor, webhookSpec } from '../test-support/admission-webhooks';
+import { allPlugins } from '../test-support/guarded-api';
 import { startTestApi } from '../test-support/test-api';
+import { confinedHttpsClient, WebhookServer } from '../test-support/webhook-server';
 import { parseAuditPolicy, sourceIpsOf } from '.';
 
 const NS = '/api/v1/namespaces/default';
@@ -36,6 +39,81 @@ t.test('the level Metadata names the object of a body, and shows nothing else of
   t.has(last(), { annotations: { 'k8s.io/deprecated': 'true' } });
 });
 
+t.test('K96 only the levels from Request on quote an object', async (t) => {
+  const webhook = await WebhookServer.start();
+  t.teardown(() => webhook.close());
+  const quote = 'hunter2hunter';
+  const leak = new RegExp(`${quote}|${btoa(quote)}`);
+  const admission = '/apis/admissionregistration.k8s.io/v1';
+  const metadata = { name: 'a' };
+  const secret = { metadata, stringData: { key: quote } };
+  const rules = [ruleFor('secrets')];
+  for (const level of ['Request', 'Metadata']) {
+    const options = { https: confinedHttpsClient(), admissionPlugins: allPlugins };
+    const { api, last } = await audited(t, level, options);
+    const check = (name: string, atMetadata: object): void => {
+      const { requestObject: _sent, ...event } = last();
+      t.equal(leak.test(JSON.stringify(event)), level === 'Request', `${name} at ${level}`);
+      if (level === 'Metadata') t.match(event, atMetadata, name);
+    };
+    const invalid = { responseStatus: { status: 'Failure', reason: 'Invalid', code: 422 } };
+    await api.post(`${NS}/secrets`, secret);
+    await api.patch(`${NS}/secrets/a`, 'merge', { metadata: { labels: { version: 2 } } });
+    check('a patch', invalid);
+    await api.post(`${NS}/secrets`, { metadata: { name: 'b', labels: { a: `${quote}!` } } });
+    check('a cause', invalid);
+
+    const labels = { 'pod-security.kubernetes.io/audit': 'restricted' };
+    await api.patch(NS, 'merge', { metadata: { labels } });
+    await api.post(`${NS}/serviceaccounts`, { metadata: { name: 'default' } });
+    await api.post(`${NS}/pods`, { metadata, spec: { containers: [{ name: quote, image: 'a' }] } });
+    check('Pod security', {
+      annotations: { 'pod-security.kubernetes.io/audit-violations': '"restricted:latest"' },
+    });
+
+    const value = 'string(object.data.key)';
+    const spec = {
+      matchConstraints: { resourceRules: rules },
+      validations: [{ expression: 'false', messageExpression: value }],
+      auditAnnotations: [{ key: 'seen', valueExpression: value }],
+    };
+    await api.post(`${admission}/validatingadmissionpolicies`, { metadata, spec });
+    const binding = { metadata, spec: { policyName: 'a', validationActions: ['Audit'] } };
+    await api.post(`${admission}/validatingadmissionpolicybindings`, binding);
+    await api.post(`${NS}/secrets?dryRun=All`, { ...secret, metadata: { name: 'c' } });
+    check('a policy', {
+      annotations: {
+        'a/seen': 'omitted',
+        'validation.policy.admission.k8s.io/validation_failure': '"policy":"a","binding":"a"',
+      },
+    });
+    await api.delete(`${admission}/validatingadmissionpolicybindings/a`);
+
+    const details = { name: quote, causes: [{ field: quote }] };
+    const status = { code: 403, message: quote, reason: quote, details };
+    const denial = responding({ allowed: false, status, auditAnnotations: { seen: quote } });
+    const webhooks = [webhookSpec('w', { clientConfig: webhook.handle('/', denial), rules })];
+    await api.post(`${admission}/validatingwebhookconfigurations`, { metadata, webhooks });
+    await api.post(`${NS}/secrets`, { metadata: { name: 'd' } });
+    check('a webhook', {
+      responseStatus: { code: 403 },
+      annotations: { 'w.example.com/seen': 'omitted', 'authorization.k8s.io/decision': 'allow' },
+    });
+  }
+});
+
+t.test('a URI is logged as sent, an agent is cut, and a rejected watch has started', async (t) => {
+  const { api, lines, last } = await audited(t, 'Metadata');
+  const requestURI = `${NS}/secrets?watch=1&labelSelector=a%20in%20(b`;
+  lines.splice(0);
+  await api.get(requestURI, { 'user-agent': 'a'.repeat(1025) });
+  t.has(last(), { requestURI, userAgent: `${'a'.repeat(1024)}...TRUNCATED` });
+  t.strictSame(
+    lines.map((line) => /"stage":"(\w+)"/.exec(line)?.[1]),
+    ['RequestReceived', 'ResponseStarted', 'ResponseComplete'],
+  );
+});
+
 t.test('a request is logged as it was decoded, a patch as it was sent', async (t) => {
   const { api, last } = await audited(t, 'RequestResponse');
   await api.post(`${NS}/secrets`, { metadata: { name: 'a', labels: {} }, unknown: 1 });
@@ -60,6 +138,7 @@ t.test('a failed authentication is logged once', async (t) => {
     failed.map((line) => /"stage":"(\w+)"/.exec(line)?.[1]),
     ['ResponseStarted'],
   );
+  t.match(failed[0], '"message":"Unauthorized"', 'with its message, which can quote no object');
 });
 
 t.test('omitManagedFields covers the rows of a Table', async (t) => {

@@ -5,6 +5,10 @@ import type { Json, JsonObject } from '../machinery/object';
 import type { Status } from '../machinery/status';
 import { formatMicroTime } from '../machinery/time';
 import type { AuditDecision, AuditStage } from './policy';
+import { withoutQuotes } from './without-quotes';
+
+/** Kubernetes' limit. */
+const AGENT_BYTES_MAX = 1024;
 
 /** What is known of a request at a stage. */
 export interface AuditFacts {
@@ -30,8 +34,8 @@ export interface AuditFacts {
 /** The event as JSON, without a newline. */
 export function auditEventLine(facts: AuditFacts, decision: AuditDecision): string {
   const { attributes, impersonatedUser, requestObject, responseObject } = facts;
-  const annotations =
-    decision.level === 'Metadata' ? withoutPatches(facts.annotations) : facts.annotations;
+  const { annotations, responseStatus } =
+    decision.level === 'Metadata' ? withoutQuotes(facts) : facts;
   const shown = (object: Json | undefined): Json | undefined =>
     decision.omitManagedFields && object !== undefined ? withoutManagedFields(object) : object;
   return stringifyJson({
@@ -45,9 +49,9 @@ export function auditEventLine(facts: AuditFacts, decision: AuditDecision): stri
     user: userOf(attributes.user),
     impersonatedUser: impersonatedUser && userOf(impersonatedUser),
     sourceIPs: facts.sourceIps,
-    userAgent: facts.userAgent,
+    userAgent: facts.userAgent && shortAgent(facts.userAgent),
     objectRef: objectRefOf(facts),
-    responseStatus: facts.responseStatus && responseStatusOf(facts.responseStatus),
+    responseStatus: responseStatus && responseStatusOf(responseStatus),
     requestObject: facts.isPatch ? requestObject : shown(requestObject),
     responseObject: shown(responseObject),
     requestReceivedTimestamp: formatMicroTime(facts.receivedMs),
@@ -56,12 +60,9 @@ export function auditEventLine(facts: AuditFacts, decision: AuditDecision): stri
   });
 }
 
-/** A webhook's patch can hold the data of a Secret, which the Metadata level must not log. */
-function withoutPatches(annotations: JsonObject): JsonObject {
-  const entries = Object.entries(annotations);
-  return Object.fromEntries(
-    entries.filter(([key]) => !key.startsWith('patch.webhook.admission.k8s.io/')),
-  );
+function shortAgent(agent: string): string {
+  if (Buffer.byteLength(agent) <= AGENT_BYTES_MAX) return agent;
+  return `${Buffer.from(agent).toString('utf8', 0, AGENT_BYTES_MAX)}...TRUNCATED`;
 }
 
 function userOf({ name, uid, groups, extra }: UserInfo): JsonObject {

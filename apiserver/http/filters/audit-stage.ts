@@ -154,12 +154,10 @@ class RequestAudit {
 
   /** Logs the Status that the client gets. */
   failed({ status }: ApiError): void {
-    const hasResponse = this.#decision.level === 'RequestResponse';
-    this.log(
-      hasOneEvent(this.#context) ? 'ResponseStarted' : 'ResponseComplete',
-      status,
-      hasResponse ? status : undefined,
-    );
+    const response = this.#decision.level === 'RequestResponse' ? status : undefined;
+    const isOnly = hasOneEvent(this.#context);
+    if (isOnly || isLongRunning(this.#context.info)) this.log('ResponseStarted', status, response);
+    if (!isOnly) this.log('ResponseComplete', status, response);
   }
 
   /** Writes an event, unless the policy omits this stage. */
@@ -170,7 +168,7 @@ class RequestAudit {
     const { decodedRequest: decoded } = record;
     const requestObject = (): Json | undefined =>
       request.method === 'PATCH' ? record.requestObject : decoded?.whole();
-    const query = request.query.toString();
+    const query = request.rawQuery ?? request.query.toString();
     const facts = {
       stage,
       auditId,

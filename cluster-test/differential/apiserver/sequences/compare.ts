@@ -102,6 +102,10 @@ function auditOf({ audit, response: { body } }: MaskedStep): Json {
   return objectsAt(audit).map((event) => {
     const { responseObject, responseStatus } = event;
     const { message, details, ...rest } = objectAt(responseStatus);
+    // keelson omits the text of such a failure, which may quote an object (K96).
+    if (event['level'] === 'Metadata' && rest['status'] === 'Failure') {
+      return { ...event, responseStatus: rest };
+    }
     const status = {
       ...rest,
       message: repeated(message, objectAt(body)['message']),
