@@ -161,6 +161,7 @@ t.test('no route shows the value of a Secret until asked', async (t) => {
     const annotations = {
       'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify({ stringData }),
       note: `it is ${password}`,
+      first: 'it was hunter-1',
       team: 'blue',
     };
     return { metadata: { name: 's', annotations }, stringData };

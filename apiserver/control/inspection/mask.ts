@@ -4,15 +4,11 @@ import type { JsonObject } from '../../machinery/object';
 
 const MASK = '***';
 
-/** kubectl, kapp, kopf and other tools copy the manifest into an annotation. */
-const MANIFEST_KEY = /last-applied|last-handled|[./](applied|original)$/;
-const MANIFEST_TEXT = /\b(data|stringData)\\*"?\s*:/;
-
-/** Shorter values occur in unrelated annotations by chance. */
-const QUOTED_LENGTH_MIN = 8;
-
-/** Searching takes values times annotation bytes. Beyond this, all annotations are masked. */
-const SEARCHED_VALUES_MAX = 1000;
+/**
+ * An annotation may quote a value that the Secret no longer has, and that no history has either.
+ * So only one that is too short for a password is shown.
+ */
+const SHOWN_LENGTH_MAX = 7;
 
 /** Masks two states of one Secret, so that their diff still shows which values changed. */
 export function maskSecrets(
@@ -46,22 +42,13 @@ export function maskSecrets(
   };
 }
 
+/** The keys of the annotations that are masked, in both states alike. */
 function sensitiveAnnotations(states: readonly (JsonObject | undefined)[]): ReadonlySet<string> {
-  const values = states
-    .flatMap((state) => textEntries(objectAt(state, 'data')))
-    .flatMap(([, encoded]) => [encoded, Buffer.from(encoded, 'base64').toString().trim()])
-    .filter((value) => value.length >= QUOTED_LENGTH_MIN);
-  const quotesValue = (text: string): boolean =>
-    values.length > SEARCHED_VALUES_MAX || values.some((value) => text.includes(value));
-  const keys = states
-    .flatMap((state) => textEntries(objectAt(state, 'metadata', 'annotations')))
-    .filter(
-      ([key, text]) => MANIFEST_KEY.test(key) || MANIFEST_TEXT.test(text) || quotesValue(text),
-    )
-    .map(([key]) => key);
+  const keys = states.flatMap((state) => {
+    const annotations = objectAt(state, 'metadata', 'annotations');
+    return Object.keys(annotations).filter(
+      (key) => textAt(annotations, key).length > SHOWN_LENGTH_MAX,
+    );
+  });
   return new Set(keys);
-}
-
-function textEntries(map: JsonObject): (readonly [string, string])[] {
-  return Object.keys(map).map((key) => [key, textAt(map, key)]);
 }
