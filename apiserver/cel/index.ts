@@ -19,6 +19,7 @@ export { escapedName, plainName } from './field-names';
 export { functionNames } from './functions';
 export { CostExceeded } from './program/meter';
 export type { Scope } from './program/step';
+export { resultLiterals, type StringLiteral } from './result-literals';
 export {
   errorText,
   ExpressionError,

@@ -12,6 +12,7 @@ import { isJsonArray } from '../machinery/json';
 import { dnsSubdomainProblems } from '../machinery/name-validation';
 import type { Json, JsonObject } from '../machinery/object';
 import { Expression, TokenError } from './expressions';
+import { computedNameCheck, prefixedNameCheck, type NameCheck } from './reserved-names';
 
 /** Computes something from the claims of a token. */
 export type FromClaims<T> = (claims: JsonObject) => T;
@@ -22,6 +23,11 @@ type Fields<Name extends string> = Readonly<Record<Name, ConfigField>>;
 interface Reader<T> {
   readonly read: FromClaims<T>;
   readonly expression?: Expression;
+}
+
+/** The mapping of a username or of groups. */
+interface NameReader<T> extends Reader<T> {
+  readonly check: NameCheck;
 }
 
 const CREDENTIAL_ID = 'authentication.kubernetes.io/credential-id';
@@ -55,8 +61,10 @@ export function userMappingOf(
     const pairs = [[CREDENTIAL_ID, id] as const, ...extras.map((each) => each.read(claims))];
     const extra = Object.fromEntries(pairs.filter(([, values]) => values.length > 0));
     const name = username.read(claims);
-    const rest = { uid: uid(claims), groups: groups(claims), extra };
+    const rest = { uid: uid(claims), groups: groups.read(claims), extra };
     for (const rule of userRules) rule.read({ username: name, ...rest });
+    username.check([name], claims);
+    groups.check(rest.groups, claims);
     return { name, ...rest };
   };
 }
@@ -89,7 +97,7 @@ function conditionOf(
   return { read, expression };
 }
 
-function usernameOf(field: ConfigField): Reader<string> {
+function usernameOf(field: ConfigField): NameReader<string> {
   const mapping = field.fields('claim', 'prefix', 'expression');
   const source = requiredSource(field, mapping);
   const prefix = prefixOf(mapping.prefix, source);
@@ -99,7 +107,8 @@ function usernameOf(field: ConfigField): Reader<string> {
   };
   if (source === 'expression') {
     const expression = new Expression(mapping.expression, 'claims');
-    return { read: (claims) => nonEmpty(textResult(expression, claims)), expression };
+    const check = computedNameCheck(mapping.expression, expression);
+    return { read: (claims) => nonEmpty(textResult(expression, claims)), expression, check };
   }
   const claim = mapping.claim.text();
   const read: FromClaims<string> = (claims) => {
@@ -107,20 +116,21 @@ function usernameOf(field: ConfigField): Reader<string> {
     if (claim === 'email' && isVerified !== true) throw new TokenError('the email is not verified');
     return nonEmpty(textClaim(claims, claim));
   };
-  return { read };
+  return { read, check: prefixedNameCheck(prefix) };
 }
 
-function groupsOf(field: ConfigField): FromClaims<readonly string[]> {
+function groupsOf(field: ConfigField): NameReader<readonly string[]> {
   const mapping = field.fields('claim', 'prefix', 'expression');
   const source = sourceOf(field, mapping);
-  if (source === undefined) return () => [];
+  if (source === undefined) return { read: () => [], check: () => undefined };
   const prefix = prefixOf(mapping.prefix, source);
   if (source === 'expression') {
     const expression = new Expression(mapping.expression, 'claims');
-    return (claims) => textsResult(expression, claims);
+    const check = computedNameCheck(mapping.expression, expression);
+    return { read: (claims) => textsResult(expression, claims), check };
   }
   const claim = mapping.claim.text();
-  return (claims) => {
+  const read: FromClaims<readonly string[]> = (claims) => {
     const value = claimOf(claims, claim);
     // Without its groups, the user could pass a rule that excludes one of them.
     if (value === undefined && valueAt(claims['_claim_names'], claim) !== undefined) {
@@ -130,6 +140,7 @@ function groupsOf(field: ConfigField): FromClaims<readonly string[]> {
     if (groups.every((group) => typeof group === 'string')) return groups.map((g) => prefix + g);
     throw new TokenError(`the claim "${claim}" is not a string or a list of strings`);
   };
+  return { read, check: prefixedNameCheck(prefix) };
 }
 
 function uidOf(field: ConfigField): FromClaims<string> {

@@ -8,11 +8,13 @@ import {
   ExpressionError,
   failureText,
   plainName,
+  resultLiterals,
   selectsField,
   typeNamed,
   USER_INFO,
   type CelValue,
   type CompiledExpression,
+  type StringLiteral,
 } from '../cel';
 import { featureGatesOf } from '../features';
 import type { ConfigField } from '../machinery/config-field';
@@ -56,6 +58,11 @@ export class Expression {
   /** Whether it contains `claims.NAME` or `claims.?NAME`. */
   readsClaim(name: string): boolean {
     return selectsField(this.#compiled.node, 'claims', name);
+  }
+
+  /** The string literals that can become a part of its result. */
+  resultLiterals(): readonly StringLiteral[] {
+    return resultLiterals(this.#compiled.node);
   }
 
   /** Throws a {@link TokenError} if the evaluation fails. */

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { rootCertificates } from 'node:tls';
 import t from 'tap';
+import { parseAuthenticationConfig, type JwtIssuer } from '../../apiserver/external-auth';
 import type { ApiRequest } from '../../apiserver/machinery/api-handler';
+import type { JsonObject } from '../../apiserver/machinery/object';
 import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
@@ -182,4 +184,52 @@ t.test("a webhook's URL gives a clean path, and basic authentication", async (t)
     const headers = { host: 'hook.test', authorization: `Basic ${btoa('m@e:p:w')}` };
     t.has(sent[0], { path: '/a/b?timeout=30s', headers });
   }
+});
+
+t.test('K94 a name starts with "system:" only if the configuration wrote that', (t) => {
+  const masters = 'system:masters';
+  const byFlags = (flags: Partial<AccessOptions>) =>
+    oidcIssuerOf({ ...OIDC, oidcGroupsClaim: 'groups', ...flags }, [])!;
+  const byFile = (claimMappings: object) => {
+    const issuer = { url: OIDC.oidcIssuerUrl, audiences: ['k'] };
+    const text = `${HEAD}jwt: ${JSON.stringify([{ issuer, claimMappings }])}`;
+    return parseAuthenticationConfig(text, []).issuers[0]!;
+  };
+  const user = (expression: string) => byFile({ username: { expression } });
+  const groups = (expression: string) =>
+    byFile({ username: { claim: 'sub', prefix: 'id:' }, groups: { expression } });
+  const renaming = groups(`dyn(claims.groups).map(g, g == 'admins' ? '${masters}' : g)`);
+  const table = groups(`dyn(claims.groups).map(g, {'admins': r"${masters}"}[?g].orValue(g))`);
+  /** With the reserved name that the user gets, or none if the token is rejected. */
+  const cases: readonly (readonly [JwtIssuer, JsonObject, string?])[] = [
+    [byFlags({}), { groups: ['dev', masters] }],
+    [byFlags({}), { groups: ['system:authenticated'] }, 'system:authenticated'],
+    [byFlags({ oidcGroupsPrefix: 'sys' }), { groups: 'tem:masters' }],
+    [byFlags({ oidcGroupsPrefix: 'id:' }), { groups: masters }, `id:${masters}`],
+    [byFlags({ oidcGroupsPrefix: 'system:' }), { groups: 'masters' }, masters],
+    [byFlags({ oidcUsernamePrefix: '-' }), { sub: 'system:apiserver' }],
+    [byFlags({ oidcUsernameClaim: 'email' }), { email: 'system:serviceaccount:a:b' }],
+    [byFile({ username: { claim: 'sub', prefix: '' } }), { sub: 'system:admin' }],
+    [user('claims.sub.lowerAscii()'), { sub: 'SYSTEM:admin' }],
+    [user(`'system:node:' + claims.sub`), {}, 'system:node:a'],
+    [user(`'system:' + claims.sub.substring(7)`), { sub: 'system:b' }, 'system:b'],
+    [groups('claims.groups'), { groups: [masters] }],
+    [groups(`'${masters}' in claims.groups ? ['${masters}'] : []`), { groups: [masters] }, masters],
+    [groups(`['é😀', '''${masters}''', "system:a"]`), {}, masters],
+    [groups(`dyn(claims.groups).filter(g, g != 'system:a')`), { groups: [masters] }],
+    [renaming, { groups: ['admins', 'dev'] }, masters],
+    [renaming, { groups: [masters] }],
+    [renaming, { groups: ['admins', 'system:nodes'] }],
+    [table, { groups: ['admins'] }, masters],
+    [table, { groups: [masters] }],
+  ];
+  for (const [i, [issuer, claims, name]] of cases.entries()) {
+    const names = (): string[] => {
+      const found = issuer.userOf({ sub: 'a', ...claims });
+      return [found.name, ...found.groups];
+    };
+    if (name === undefined) t.throws(names, /may not name "system:.*a prefix/, `case ${i}`);
+    else t.ok(names().includes(name), `case ${i}`);
+  }
+  t.end();
 });

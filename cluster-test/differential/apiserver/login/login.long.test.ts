@@ -207,6 +207,13 @@ t.test('logins', { skip }, async (t) => {
     });
   });
 
+  await t.test('only kube-apiserver lets a provider name a system user or group', async (t) => {
+    const user = await provider.sign({ email: 'system:admin' });
+    t.same(await whoamiAll(user), ['accepted', 401, 'accepted', 'accepted'], 'without a prefix');
+    const group = await provider.sign({ groups: ['system:masters'] });
+    t.same(await whoamiAll(group), ['accepted', 'accepted', 'accepted', 401], 'without a prefix');
+  });
+
   await t.test('kubectl works with an ID token, within the roles of its groups', async (t) => {
     const kubectl = cluster.kubectl();
     const binding = ['clusterrolebinding', 'dev', '--clusterrole=view', '--group=id:dev'];
