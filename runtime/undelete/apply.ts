@@ -8,7 +8,7 @@ import type { StoreTuning } from '../../store/tuning';
 import { batchesOf } from './batches';
 import { isForbidden } from './forbidden';
 import type { Write } from './judge';
-import { STAGES } from './kubernetes';
+import { mayBeObject, STAGES, type Scope } from './kubernetes';
 import type { LaterDeletes } from './later-deletes';
 import { isOwnLease, type GrantOf } from './leases';
 import type { Plan } from './plan';
@@ -21,6 +21,7 @@ export type Result = Refusal | 'restored' | 'overtaken' | 'leaseReplaced';
 
 export interface ApplyOptions {
   readonly kv: TxnKv;
+  readonly scope: Scope;
   readonly clock: Clock;
   readonly tuning?: StoreTuning | undefined;
   readonly deletes: LaterDeletes;
@@ -58,10 +59,30 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<bool
     }
   }
   while (left.length > 0) {
-    for await (const batch of batchesOf(untilPause(), options.tuning)) await write(batch, options);
+    for await (const batch of batchesOf(untilPause(), options.tuning)) {
+      await writeBatch(batch, options);
+    }
     if (left.length > 0) await delay(options.clock, STAGE_PAUSE_MS);
   }
   return retried(() => options.deletes.catchUp(), options);
+}
+
+/**
+ * Each Kubernetes object gets its own revision. A watch resumes after the revision of the last
+ * object that it has seen, and would skip any others of that revision. They are still sent together
+ * and in order, so that no controller comes between an owner and its dependents.
+ */
+async function writeBatch(batch: readonly Write[], options: ApplyOptions): Promise<void> {
+  if (!batch.some((each) => mayBeObject(options.scope, each))) return write(batch, options);
+  let isAnnounced = false;
+  const onWait = (error: StoreError): void => {
+    if (!isAnnounced) options.onWait(error);
+    isAnnounced = true;
+  };
+  const writes = batch.map((each) => write([each], { ...options, onWait }));
+  // Every write must have been reported before a failure ends the command.
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
 }
 
 /** Halves a rejected batch, which finds both the key at fault and a member's lower limits. */

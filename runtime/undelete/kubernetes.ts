@@ -32,6 +32,8 @@ interface Metadata {
   readonly ownerNames: readonly string[];
   readonly isTerminating: boolean;
   readonly isEncrypted?: boolean;
+  /** Only of JSON, in which custom objects are stored. */
+  readonly apiVersion?: string;
   /** Whether it has the label of the APIServices that kube-apiserver registers by itself. */
   readonly isAutoManaged?: boolean;
   /** For keelson's claim on a cluster IP or node port: the namespace of its Service. */
@@ -60,10 +62,32 @@ function pathOf({ registry }: Scope, { key }: Pick<Pair, 'key'>): string {
 }
 
 /** Undefined for a key or a prefix. */
-export function parentOf({ registry, namespace, crd }: Scope): Parent | undefined {
-  if (crd !== undefined) return { key: `${registry}${CRDS}${crd}`, title: `CRD ${crd}` };
+export function parentOf(scope: Scope): Parent | undefined {
+  const { registry, namespace, crd } = scope;
+  if (crd !== undefined) return { key: crdKeyOf(scope, crd), title: `CRD ${crd}` };
   if (namespace === undefined) return undefined;
   return { key: `${registry}namespaces/${namespace}`, title: `Namespace ${namespace}` };
+}
+
+/** The key of the CRD with this name. */
+export function crdKeyOf({ registry }: Scope, crd: string): string {
+  return `${registry}${CRDS}${crd}`;
+}
+
+/** Whether a key is a CRD's. */
+export function isCrd(scope: Scope, key: Uint8Array): boolean {
+  return pathOf(scope, { key }).startsWith(CRDS);
+}
+
+/** The name of the CRD that a key would belong to. */
+export function crdOfObject(scope: Scope, key: Uint8Array): string | undefined {
+  const [group = '', plural, name] = pathOf(scope, { key }).split('/');
+  return group.includes('.') && name !== undefined ? `${plural}.${group}` : undefined;
+}
+
+/** Whether an API server may serve a pair, even one with another prefix than the scope's. */
+export function mayBeObject(scope: Scope, pair: Pair): boolean {
+  return pathOf(scope, pair) !== '' || metadataOf({ ...scope, registry: '' }, pair) !== undefined;
 }
 
 /** Whether a pair is the scope's parent. */
@@ -194,6 +218,7 @@ export function metadataOf(scope: Scope, pair: Pair): Metadata | undefined {
 function ofJson(object: Json): Metadata {
   return {
     uid: textAt(object, 'metadata', 'uid'),
+    apiVersion: textAt(object, 'apiVersion'),
     ownerUids: listAt(object, 'metadata', 'ownerReferences').map((each) => textAt(each, 'uid')),
     ownerNames: listAt(object, 'metadata', 'ownerReferences').map((each) => textAt(each, 'name')),
     isTerminating: textAt(object, 'metadata', 'deletionTimestamp') !== '',

@@ -12,6 +12,7 @@ import type { Kv, Revision } from '../../store';
 import type { StoreTuning } from '../../store/tuning';
 import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
 import { batchesOf } from './batches';
+import { CrdVersions } from './crd-versions';
 import type { Judgement, Skip, Write } from './judge';
 import {
   isEvent,
@@ -31,8 +32,8 @@ import type { Version } from './versions';
 /** What else the user must know of a key that is written. */
 export type Remark =
   'older' | 'leased' | 'late' | 'service' | 'encrypted' | 'ownerElsewhere' | 'ownerGone';
-/** What is planned for a key. */
-export type Verdict = 'create' | 'overwrite' | Skip | Remark;
+/** What is planned for a key. `versionGone` revokes its `create` or `overwrite`. */
+export type Verdict = 'create' | 'overwrite' | 'versionGone' | Skip | Remark;
 
 export interface PlanOptions {
   readonly kv: Pick<Kv, 'get' | 'list'>;
@@ -48,6 +49,7 @@ export interface PlanOptions {
 export interface Plan {
   readonly count: number;
   readonly hasOwners: boolean;
+  readonly crdVersions: Pick<CrdVersions, 'removed' | 'unlisted'>;
   readonly stages: readonly number[];
   writes(stage: number): AsyncIterable<Write>;
 }
@@ -65,6 +67,7 @@ export async function makePlan(
 ): Promise<Plan> {
   const { scope, report } = options;
   const owners: Owners = new Map();
+  const crdVersions = new CrdVersions(scope);
   let lacksParent = options.needsParent;
   let count = 0;
   for await (const batch of batchesOf(versions, options.tuning)) {
@@ -82,6 +85,7 @@ export async function makePlan(
       if (isService(scope, key)) report('service', key);
       lacksParent &&= !isParent(scope, write);
       for (const uid of metadataOf(scope, write)?.ownerUids ?? []) owners.set(uid, undefined);
+      crdVersions.add(write);
       await sorter.add(...encode(write, createRevision, count++));
     }
   }
@@ -91,12 +95,16 @@ export async function makePlan(
         'found. Check the name, or pass an earlier --since or --revision, or a --backup.',
     );
   }
+  await crdVersions.check(options.kv);
+  for await (const write of crdVersions.removed.length > 0 ? writesIn(sorter) : []) {
+    if (!crdVersions.isRemoved(write)) continue;
+    report('versionGone', write.key, true);
+    count -= 1;
+  }
   async function* writes(stage?: number): AsyncGenerator<Write> {
-    for await (const batch of sorter.batches('write')) {
-      for (const { value } of batch) {
-        const write = decode(Buffer.from(value));
-        if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
-      }
+    for await (const write of writesIn(sorter)) {
+      if (crdVersions.isRemoved(write)) continue;
+      if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
     }
   }
   if (owners.size > 0) await placeOwners(writes, owners, options);
@@ -105,7 +113,14 @@ export async function makePlan(
     stages.add(stageOf(placeOf(scope, write), owners));
     if (metadataOf(scope, write)?.isEncrypted === true) report('encrypted', write.key);
   }
-  return { count, hasOwners: owners.size > 0, stages: [...stages].sort((a, b) => a - b), writes };
+  const sorted = [...stages].sort((a, b) => a - b);
+  return { count, hasOwners: owners.size > 0, crdVersions, stages: sorted, writes };
+}
+
+async function* writesIn(sorter: EntrySorter): AsyncGenerator<Write> {
+  for await (const batch of sorter.batches('write')) {
+    for (const { value } of batch) yield decode(Buffer.from(value));
+  }
 }
 
 /** Finds the owners among the writes, and reports the dependents of the others. */

@@ -40,6 +40,7 @@ export class Outcome {
 
   planned(verdict: Verdict, key: Uint8Array, isLoss = false): void {
     const id = this.#add(this.plan, verdict, key, isLoss);
+    if (verdict === 'versionGone') this.#revoke(id);
     const crd = crdWithoutObjects(this.#scope, key);
     if (crd !== undefined && verdict !== 'updated') this.crds.add(crd);
     const isWanted = isLoss || verdict === 'leaseGone';
@@ -73,6 +74,14 @@ export class Outcome {
       this.#add(this.result, 'deletedAgain', key, !isReplaceable(this.#scope, key));
     }
     if (!existsAgain) this.#markAbsent(id);
+  }
+
+  #revoke(id: string): void {
+    const name = this.#existed(id) ? 'overwrite' : 'create';
+    const { count = 0, keys = [] } = this.plan[name] ?? {};
+    this.plan[name] = { count: count - 1, keys: keys.filter((each) => each !== id) };
+    if (count <= 1) Reflect.deleteProperty(this.plan, name);
+    this.back.delete(id);
   }
 
   #existed(id: string): boolean {

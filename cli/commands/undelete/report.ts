@@ -32,6 +32,7 @@ const TITLES: Readonly<Record<Group, string>> = {
   lock: 'Skipped, part of a lock or an election',
   terminating: 'Skipped, has a deletionTimestamp (try an earlier --revision or --backup)',
   inTerminating: 'Skipped, its namespace is terminating (wait, and then use --namespace)',
+  versionGone: 'Skipped, stored in a version that its CRD no longer has',
   newer: 'Skipped, created only within these revisions',
   changed: 'Skipped, changed since the plan',
   tooLarge: "Failed, over the member's --max-request-bytes",

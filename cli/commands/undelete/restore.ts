@@ -174,11 +174,23 @@ async function decide(run: Run): Promise<Report> {
   return { ...unchanged, ...(isInDoubt ? { failure: IN_DOUBT } : failureOf(run, [])) };
 }
 
-function warningsOf({ proposal, outcome }: Run): string[] {
+function warningsOf({ proposal, plan, outcome }: Run): string[] {
   const doubts = proposal.search?.doubts ?? [];
   const warnings = [...new Set([...proposal.warnings, ...doubts, ...proposal.gaps])];
   for (const crd of outcome.crds) {
     warnings.push(`This plan has none of the objects of ${crd}. For those, pass --crd ${crd}.`);
+  }
+  for (const { crd, version } of plan.crdVersions.removed) {
+    warnings.push(
+      `Some objects are stored as ${version}, which ${crd} no longer has. To restore them, add ` +
+        'that version to the CRD again, with its conversion, and repeat the command.',
+    );
+  }
+  for (const { crd, version } of plan.crdVersions.unlisted) {
+    warnings.push(
+      `Some objects return as ${version}, which the storedVersions of ${crd} no longer list. ` +
+        'Migrate them again before you remove that version.',
+    );
   }
   if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
   return warnings;
@@ -196,6 +208,7 @@ async function apply(run: Run): Promise<string[]> {
   try {
     const isWatched = await applyPlan(plan, {
       ...parts,
+      scope,
       deletes,
       withoutLease: flags.withoutLease,
       timeoutMs: flags.timeout ?? 600_000,

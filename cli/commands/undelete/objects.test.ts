@@ -1,0 +1,86 @@
+/** What `keelson undelete` does for the clients of the Kubernetes objects that it restores. */
+import t from 'tap';
+import { EVER, object, open } from './test-support';
+
+const ALL = { prefix: '/registry/', ...EVER, yes: true };
+const CRD = '/registry/apiextensions.k8s.io/customresourcedefinitions/devices.example.com';
+const OLD = '/registry/example.com/devices/shop/old';
+const NEW = '/registry/example.com/devices/shop/new';
+
+const device = (version: string) =>
+  JSON.stringify({ apiVersion: `example.com/${version}`, metadata: { uid: version } });
+const crd = (versions: string[], storedVersions = versions) =>
+  JSON.stringify({
+    metadata: { uid: 'crd' },
+    spec: { versions: versions.map((name) => ({ name })) },
+    status: { storedVersions },
+  });
+
+t.test('each object gets its own revision, and other keys share one', async (t) => {
+  for (const [prefix, value, revisions] of [
+    ['/registry/', object('uid'), 200],
+    ['/registry/', 'k8s:enc:aescbc:v1:key:', 200],
+    ['/registry/', 'unreadable', 200],
+    ['/another-prefix/', object('uid'), 200],
+    ['/app/', '{"metadata":{}}', 2],
+  ] as const) {
+    const s = await open(t);
+    const keys = Array.from({ length: 200 }, (_, i) => `${prefix}configmaps/shop/${i}`);
+    await Promise.all(keys.map((key) => s.put(key, value)));
+    await s.remove(prefix);
+    t.notOk((await s.run({ ...ALL, prefix })).failure);
+    const restored = await Promise.all(keys.map(async (key) => (await s.get(key))!.modRevision));
+    t.equal(new Set(restored).size, revisions, `${prefix} ${value}`);
+  }
+});
+
+t.test('a dependent is sent right after its owner, without waiting for the response', async (t) => {
+  const s = await open(t);
+  await s.put('/registry/replicasets/shop/web', object('set', 'deployment'));
+  await s.put('/registry/deployments/shop/web', object('deployment'));
+  await s.remove('/registry/');
+  const send = s.kv.optimisticPut.bind(s.kv);
+  const steps: string[] = [];
+  s.kv.optimisticPut = async (key, ...rest) => {
+    steps.push(`send ${Buffer.from(key).toString().split('/')[2]}`);
+    return send(key, ...rest).finally(() => steps.push('done'));
+  };
+  await s.run(ALL);
+  t.strictSame(steps, ['send deployments', 'send replicasets', 'done', 'done']);
+});
+
+for (const isCrdDeleted of [false, true]) {
+  const whose = isCrdDeleted ? 'restored' : 'existing';
+  t.test(`an object of a version that its ${whose} CRD lacks is not written`, async (t) => {
+    const s = await open(t);
+    await s.put(CRD, crd(['v1']));
+    await s.put(OLD, device('v1')).then(() => s.remove(OLD));
+    await s.put(CRD, crd(['v2']));
+    await s.put(NEW, device('v2')).then(() => s.remove(NEW));
+    if (isCrdDeleted) await s.remove(CRD);
+    const report = await s.run(ALL);
+    t.strictSame(report.plan.versionGone, { count: 1, keys: [OLD] });
+    const written = isCrdDeleted ? [CRD, NEW] : [NEW];
+    t.strictSame(report.plan.create?.keys.toSorted(), written);
+    t.equal(report.plan.create?.count, written.length);
+    t.match(report.failure, '1 key did not return');
+    t.equal(report.missing.count, 1);
+    t.match(s.lines.join('\n'), /stored as v1, which devices.example.com no longer has/);
+    t.strictSame([await s.read(OLD), await s.read(NEW)], ['-', device('v2')]);
+
+    await s.put(CRD, crd(['v1', 'v2'], ['v2']));
+    const again = await s.run(ALL);
+    t.notOk(again.failure);
+    t.match(again['warnings'], [/return as v1, which the storedVersions of devices.example.com/]);
+    t.equal(await s.read(OLD), device('v1'));
+  });
+}
+
+t.test('a plan of only such objects writes nothing, and fails', async (t) => {
+  const s = await open(t);
+  await s.put(CRD, crd(['v2']));
+  await s.put(OLD, device('v1')).then(() => s.remove(OLD));
+  const report = await s.run(ALL);
+  t.strictSame(Object.keys(report.plan), ['versionGone']);
+  t.match(report, { result: undefined, failure: '1 key did not return' });
+});
