@@ -16,6 +16,7 @@ const REASONS: Readonly<Record<string, string>> = {
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+  CERT_SIGNATURE_FAILURE: UNTRUSTED,
   CERT_HAS_EXPIRED: 'the certificate or its CA has expired',
   ERR_SSL_HTTP_REQUEST: NOT_TLS,
   ERR_SSL_WRONG_VERSION_NUMBER: NOT_TLS,
@@ -23,6 +24,11 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 type TlsError = NodeJS.ErrnoException & { readonly reason?: string };
+
+/** Whether a dial has failed because the listener's certificate is from an unknown CA. */
+export function isUntrusted(error: TlsError): boolean {
+  return REASONS[error.code ?? ''] === UNTRUSTED;
+}
 
 /** Reports each connection that ends before the server's `secureConnection`. */
 export function onHandshakeFailure(

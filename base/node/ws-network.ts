@@ -33,7 +33,7 @@ import { isLoopback } from './address';
 import { checkAlternativeNames } from './alternative-names';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
-import { onDialFailure } from './handshake-failure';
+import { isUntrusted, onDialFailure } from './handshake-failure';
 import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
 import { replaceServerTls, type ServerTls } from './https-server';
 import { TrafficTable, type Traffic } from './traffic';
@@ -335,7 +335,8 @@ export class WsNetwork implements Network {
     webSocket.once('close', (code, reason) => {
       link.end();
       const said = code === CLOSE.abnormal ? 'connection closed unexpectedly' : reason.toString();
-      tell({ code, message: failure?.message ?? said });
+      const ending = { code, message: failure?.message ?? said };
+      tell(failure && isUntrusted(failure) ? { ...ending, isUntrusted: true } : ending);
     });
   }
 }

@@ -28,6 +28,8 @@ export interface LinkHandler {
 export interface CloseReason {
   readonly code: number;
   readonly message: string;
+  /** The dial has failed because the listener's certificate is from an unknown CA. */
+  readonly isUntrusted?: boolean;
 }
 
 /** A readable close reason. Omits the WebSocket code, which is 1006 for every failed dial. */

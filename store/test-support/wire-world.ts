@@ -37,14 +37,14 @@ export class World {
   async serve(
     name: string,
     store: ServedStore,
-    options: { clusterId?: string; hasLeader?: () => boolean } = {},
+    options: { clusterId?: string; memberId?: string; hasLeader?: () => boolean } = {},
   ): Promise<{ process: SimProcess; server: KvServer }> {
     const process = this.simulator.process(name);
     const { clusterId = '00000000000000c1', hasLeader = () => true } = options;
     const server = new KvServer({
       store,
       clusterId,
-      memberId: '0000000000000001',
+      memberId: options.memberId ?? '0000000000000001',
       health: { hasLeader, onChange: () => () => undefined },
       logger: nullLogger,
     });

@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
-import { storeError, type StoreError } from '../../errors';
+import { finalError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { Session } from '../../write-id';
@@ -141,6 +141,11 @@ export class ClientChannel {
           const error = storeError('STORE_INVALID', `Cannot use the store at ${reason}`);
           this.requests.rejectWaiting(error);
           this.watches.fail(error);
+        },
+        onReplaced: (reason) => {
+          const advice = 'If it was restored, create a new client, and list again';
+          const message = `Watch failed: another cluster has replaced the store (${reason}). ${advice}`;
+          this.watches.fail(finalError('STORE_UNREACHABLE', message));
         },
         onPing: () => this.#stalls.start(),
         isWaiting: () => this.requests.isWaiting || this.watches.size > 0,

@@ -23,7 +23,7 @@ import {
 } from '../messages';
 import { PROBE_FAILED, RELEASE_PROBE, whyReplicaIsIncompatible } from '../releases';
 import { readServerFrame } from '../codec/server-codec';
-import { whyForeign, type Hello } from './foreign-replica';
+import { NO_DATA_YET, whyForeign, type Hello } from './foreign-replica';
 import { ListParts } from './list-parts';
 
 /** The owner's callbacks. None is called after `onGone`. */
@@ -69,6 +69,7 @@ export class ClientConnection implements LinkHandler {
   #hasSaidGoodbye = false;
   #state: 'dialling' | 'probing' | 'ready' | 'gone' = 'dialling';
   #isIncompatible = false;
+  #isForeign = false;
   #hasNamedRelease = false;
   #hello: Hello | undefined;
   #hasLeader = false;
@@ -114,6 +115,11 @@ export class ClientConnection implements LinkHandler {
   /** Whether it has ended because the replica's release does not work with this one. */
   get isIncompatible(): boolean {
     return this.#isIncompatible;
+  }
+
+  /** Whether it has ended because the replica has another cluster's ID or CA. */
+  get isForeign(): boolean {
+    return this.#isForeign;
   }
 
   /** Undefined for a store without elections, like `leaderView`. */
@@ -215,6 +221,7 @@ export class ClientConnection implements LinkHandler {
   }
 
   onClose(reason: CloseReason): void {
+    this.#isForeign ||= reason.isUntrusted === true;
     this.#isIncompatible ||= this.#state === 'probing' && reason.code === PROTOCOL_ERROR;
     this.#end(this.#isIncompatible ? PROBE_FAILED : describeClose(reason));
   }
@@ -265,6 +272,7 @@ export class ClientConnection implements LinkHandler {
     this.#hello = hello;
     const objection = whyForeign(hello, this.#owner.expectedClusterId);
     if (objection !== undefined) {
+      this.#isForeign = objection !== NO_DATA_YET;
       this.close(objection);
       return;
     }

@@ -151,6 +151,7 @@ t.test('an established connection outlives its dial timeout', async (t) => {
       onAbandoned: nothing,
       onPing: nothing,
       onIncompatible: nothing,
+      onReplaced: nothing,
       isWaiting: () => true,
       isUsing: () => true,
     },

@@ -15,6 +15,7 @@ import type { Random } from '../../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
 import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
+import { ForeignEndpoints } from './foreign-endpoints';
 import { NO_DATA_YET } from './foreign-replica';
 import { timeOut } from './running-time';
 import type { ServerMessage } from '../messages';
@@ -61,6 +62,8 @@ export interface SelectorOwner {
   onPing(): void;
   /** Every endpoint has a release that does not work with this one, so waiting is of no use. */
   onIncompatible(reason: string): void;
+  /** The endpoints belong to another cluster now. */
+  onReplaced(reason: string): void;
   /** Whether something waits for a connection. */
   isWaiting(): boolean;
   /** Whether a response is awaited on this connection. */
@@ -73,6 +76,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
   readonly #owner: SelectorOwner;
   readonly #draining = new Set<ClientConnection>();
   readonly #search: FailoverSearch;
+  readonly #foreign: ForeignEndpoints;
   #endpoints: readonly string[];
   /** The latest list of members, and the connection that it came from. */
   #listed: { readonly addresses: readonly string[]; readonly by: ClientConnection } | undefined;
@@ -96,6 +100,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
   constructor(options: SelectorOptions, owner: SelectorOwner) {
     this.#options = options;
     this.#owner = owner;
+    this.#foreign = new ForeignEndpoints(options.clock);
     this.#endpoints = options.endpoints;
     this.#clusterId = options.expectedClusterId;
     // A random first endpoint spreads clients over the replicas.
@@ -229,6 +234,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
       this.#endDial();
       this.#failures += 1;
       this.#noteRelease(connection);
+      this.#noteCluster(connection);
       this.#dialAgain();
       return;
     }
@@ -257,6 +263,15 @@ export class ReplicaSelector implements ClientConnectionOwner {
     // Later requests try all endpoints again, since they may have been upgraded.
     this.#incompatible.clear();
     this.#owner.onIncompatible(`${address}: ${this.#reasons.get(address)}`);
+  }
+
+  #noteCluster({ address, isForeign }: ClientConnection): void {
+    if (this.#current !== undefined) return;
+    const endpoints = [...this.#endpoints, ...this.#options.endpoints];
+    if (!this.#foreign.noteFailure(address, isForeign, endpoints)) return;
+    // Later watches wait anew, since the cluster may be back by then.
+    this.#foreign.reset();
+    this.#owner.onReplaced(this.reason);
   }
 
   #addEndpoints(addresses: readonly string[]): void {
@@ -338,6 +353,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
   #switchTo(connection: ClientConnection): void {
     this.#reasons.clear();
     this.#incompatible.clear();
+    this.#foreign.reset();
     const before = this.#current;
     this.#current = connection;
     if (before !== undefined) this.#draining.add(before);

@@ -49,6 +49,7 @@ function selectorOf({ simulator, network }: World | SimReplicas, endpoints: stri
       onAbandoned: nothing,
       onPing: nothing,
       onIncompatible: nothing,
+      onReplaced: nothing,
       isWaiting: () => true,
       isUsing: () => false,
     },
