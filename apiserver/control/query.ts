@@ -6,7 +6,7 @@ import { badRequest, quoted } from '../machinery/status';
 export function integerQuery(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
-  if (/^\d{1,15}$/.test(text)) return Number(text);
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw badRequest(`${name} must be a non-negative integer, got ${quoted(text)}`);
 }
 

@@ -5,6 +5,7 @@ import { CommandError } from '../../base/failure';
 import { readMemberFile } from '../data-dir/member-file';
 import { etcdPaths, replacedPath } from '../etcd/member/identity';
 import { etcdDigestOf } from '../etcd/member/other-data';
+import { hasEtcdWal } from '../etcd/snapshot/stopped-etcd';
 import { hasRun } from './offline-member';
 
 /**
@@ -31,6 +32,14 @@ export async function findMemberDirectory(source: string): Promise<string | unde
     );
   }
   return undefined;
+}
+
+/**
+ * Whether `source` is the directory of an etcd, which the restore accepts only after a clean
+ * shutdown. Unlike a backup, it has every revision that the clients have seen.
+ */
+export async function isTakeover(source: string): Promise<boolean> {
+  return (await findMemberDirectory(source)) === undefined && hasEtcdWal(source);
 }
 
 function isMember(directory: string): boolean {

@@ -9,6 +9,7 @@ import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock, realCredentials, systemRandom } from '../../base/node';
 import { createLog } from '../../raft';
+import type { RevisionSettings } from '../../store/backup/first-revision';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
 import {
@@ -49,10 +50,8 @@ import { withMemberSnapshot } from './member-snapshot';
 import { withNewStorage, withStoppedMember } from './offline-member';
 import { findMemberDirectory } from './restore-source';
 
-export interface RestoreSettings {
+export interface RestoreSettings extends RevisionSettings {
   readonly dataDir: string;
-  /** 0 continues at the snapshot's revision, with its history. */
-  readonly bumpRevision: number;
   /** Accepts etcd's database without a matching checksum. */
   readonly skipHashCheck?: boolean;
   /** Larger keys of etcd get a warning. Default: etcd's default. */
@@ -173,7 +172,7 @@ export function restoreInto<T>(
       requestBytesMax,
     };
     return withSnapshot(path, settings, async ({ snapshot, ...source }) => {
-      const plan = await planRestore(snapshot, bumpRevision, onProgress);
+      const plan = await planRestore(snapshot, options, onProgress);
       const { keys, revision } = plan;
       return { ...(await fill(building, plan)), ...source, root, keys, revision };
     });

@@ -1,11 +1,11 @@
 /** Builds the state of a new cluster's members from a snapshot. */
 import { assert } from '../../base/assert';
-import { CommandError } from '../../base/failure';
 import type { SnapshotMeta } from '../../raft';
 import type { Revision } from '..';
 import type { AuthTable } from '../auth';
 import { REGISTRY } from '../migrate/migration';
 import { SnapshotCheck, StateRestore, StateStore, type RestoredCluster } from '../state';
+import { firstRevision, type RevisionSettings } from './first-revision';
 import type { OfflineMember } from './offline-member';
 import {
   beginDigest,
@@ -55,19 +55,12 @@ export interface RestoredState {
  */
 export async function planRestore(
   source: StreamedSnapshot | string,
-  bumpRevision: number,
+  settings: RevisionSettings,
   onProgress?: OnProgress,
 ): Promise<RestorePlan> {
   const snapshot = typeof source === 'string' ? await verifiedFile(source, onProgress) : source;
   const { header } = new SnapshotCheck(snapshot.header);
-  const revision = header.applied.revision + bumpRevision;
-  if (!Number.isSafeInteger(revision)) {
-    throw new CommandError(
-      `Revision ${header.applied.revision} plus ${bumpRevision} exceeds the maximum revision: ` +
-        'choose a smaller bump.',
-    );
-  }
-  return { ...snapshot, revision: revision as Revision };
+  return { ...snapshot, revision: firstRevision(header.applied.revision, settings) };
 }
 
 async function verifiedFile(path: string, onProgress?: OnProgress): Promise<StreamedSnapshot> {

@@ -298,6 +298,8 @@ t.test('bad input gets a Status that names the problem', async (t) => {
     ['history', { ...map, resource: 'tokenreviews' }, /^400.*not stored/],
     ['history', { ...map, name: 'a/b' }, /^400.*must not contain/],
     ['compare', { ...map, from: 1e9, to: 1 }, /^400.*from must be from 1 to/],
+    ['compare', { ...map, from: 1.8e15, to: 1 }, /^400.*from must be from 1 to/],
+    ['compare', { ...map, from: 1e16, to: 1 }, /^400.*must be a non-negative integer/],
     ['object', map, /^404/],
     ['tree', { limit: 0 }, /^400.*from 1 to 1000/],
     ['changes', { labelSelector: 'a in' }, /^400/],

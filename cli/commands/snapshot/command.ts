@@ -1,23 +1,19 @@
 /** Flags and help of `keelson snapshot`. */
 import { Option, type Command } from 'commander';
 import { CommandError } from '../../../base/failure';
-import type { RestoreOptions } from '../../../runtime/admin/restore';
-import { BUMP_REVISION } from '../../../store/limits';
 import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
-import { replicaCount, wholeNumber } from '../../flags/parsers';
+import { replicaCount, zonedTimeMs, wholeNumber } from '../../flags/parsers';
 import { etcdutlOptions } from './etcdutl-flags';
+import type { RestoreFlags } from './restore';
 import type { SalvageFlags } from './salvage';
 import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
 /** The flags of a restore that only a whole cluster has. */
 const CLUSTER_FLAGS = ['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan'];
 
-interface RestoreFlags extends Omit<RestoreOptions, 'bumpRevision' | 'dataDir'> {
+interface GivenDirectory {
   readonly dataDir?: string;
-  readonly name?: string;
-  readonly bumpRevision?: number;
-  readonly markCompacted?: boolean;
 }
 
 /** Adds `keelson snapshot`. */
@@ -97,11 +93,11 @@ function registerRestore(snapshot: Command): void {
         'A file from `etcdctl snapshot save` works too, with its leases, users and roles. So ' +
         'does the directory of a stopped member.\n\n' +
         'Start it with `keelson up`; with --members, it writes bundles as `keelson init` does. ' +
-        'The cluster gets new IDs and certificates and a higher revision, so ' +
-        'clients of the old cluster relist instead of trusting stale caches.\n\n' +
+        'The cluster gets new IDs and certificates.\n\n' +
         'With --name or an --initial-* flag, or without --data-dir, it writes one member for ' +
-        '`keelson etcd`, and keeps the revision and the history as etcdutl does. ' +
-        'Restore each member from the same file.\n\n' +
+        '`keelson etcd`. Restore each member from the same file.\n\n' +
+        'The revision is raised and the history dropped, so that clients of the old cluster ' +
+        "relist. Only a member that takes over a stopped etcd's directory keeps both.\n\n" +
         'For the directories of openStore, call restoreStore of keelson/store instead.',
     )
     .option(
@@ -113,12 +109,21 @@ function registerRestore(snapshot: Command): void {
     .option(
       '--bump-revision <n>',
       'amount to add to the revision; must exceed the number of writes since the snapshot; ' +
-        `0 keeps the history (default: ${BUMP_REVISION}, or 0 for one member)`,
+        '0 keeps the history',
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
-    .option('--mark-compacted', 'accepted as in etcdutl: a higher revision is always compacted')
+    .addOption(
+      new Option(
+        '--restored-at <time>',
+        'the current time, such as 2027-01-02T14:05:00Z, the same for all members; it becomes ' +
+          'the revision (default: now; one of several members adds 1000000000 instead)',
+      )
+        .argParser(zonedTimeMs)
+        .conflicts('bumpRevision'),
+    )
+    .option('--mark-compacted', "raise the revision even for a stopped etcd's directory")
     .option('--skip-hash-check', "accept a stopped etcd's data directory or db file")
-    .action(async (file: string, flags: RestoreFlags) => {
+    .action(async (file: string, flags: Omit<RestoreFlags, 'dataDir'> & GivenDirectory) => {
       const run = require('./restore') as typeof import('./restore');
       const isGiven = (name: string): boolean => restore.getOptionValueSource(name) === 'cli';
       const isMember =
@@ -126,13 +131,11 @@ function registerRestore(snapshot: Command): void {
         !['dataDir', ...CLUSTER_FLAGS].some(isGiven);
       const { name = 'default', dataDir = isMember ? `${name}.etcd` : undefined } = flags;
       if (dataDir === undefined) throw new CommandError('--data-dir is required.');
-      const keepsHistory = isMember && flags.markCompacted !== true;
-      const { bumpRevision = keepsHistory ? 0 : BUMP_REVISION } = flags;
-      if (flags.markCompacted === true && bumpRevision === 0) {
+      if (flags.markCompacted === true && flags.bumpRevision === 0) {
         throw new CommandError('--mark-compacted requires a --bump-revision above 0.');
       }
       const action = isMember ? run.runMemberRestore : run.runSnapshotRestore;
-      await action(file, { ...flags, dataDir, bumpRevision });
+      await action(file, { ...flags, dataDir });
     });
   for (const option of [...machineApiOptions(), ...etcdutlOptions()]) restore.addOption(option);
   const memberOptions = [

@@ -1,14 +1,25 @@
 /** `keelson snapshot restore`. Separate from `save` and `inspect`, which need no LevelDB. */
 import { quoteForShell } from '../../../base/encoding/shell';
+import { RealClock } from '../../../base/node';
 import {
   restoreCluster,
   restoreMember,
   type Restored,
   type RestoreOptions,
 } from '../../../runtime/admin/restore';
+import { isTakeover } from '../../../runtime/admin/restore-source';
+import { etcdIdentityOf, type BootstrapFlags } from '../../../runtime/etcd/member/identity';
+import type { RevisionSettings } from '../../../store/backup/first-revision';
 import { printBundles } from '../../output/bundles';
 import { print, printError, printErrorLines, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
+
+/** The flags of `keelson snapshot restore`. */
+export interface RestoreFlags extends Omit<RestoreOptions, 'restoredAtMs'>, BootstrapFlags {
+  readonly dataDir: string;
+  readonly restoredAt?: number;
+  readonly markCompacted?: boolean;
+}
 
 const STORE_NOTE =
   'It has no Kubernetes objects. For the store alone, add --apiservers 0.\n' +
@@ -21,8 +32,9 @@ const KUBERNETES_NOTE =
   'If the cluster encrypted its objects, add its --encryption-provider-config.';
 
 /** Restores a snapshot and prints how to start the new cluster. */
-export async function runSnapshotRestore(path: string, flags: RestoreOptions): Promise<void> {
-  const restored = await withProgress((show) => restoreCluster(path, flags, show));
+export async function runSnapshotRestore(path: string, flags: RestoreFlags): Promise<void> {
+  const options = { ...flags, restoredAtMs: flags.restoredAt ?? new RealClock().wallMs() };
+  const restored = await withProgress((show) => restoreCluster(path, options, show));
   const { root, cluster, isFromEtcd, hasKubernetesObjects } = restored;
   const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
   printRestored(what, restored, flags);
@@ -35,10 +47,11 @@ export async function runSnapshotRestore(path: string, flags: RestoreOptions): P
 }
 
 /** Restores one member and prints how to start it. */
-export async function runMemberRestore(path: string, flags: RestoreOptions): Promise<void> {
-  const restored = await withProgress((show) => restoreMember(path, flags, show));
+export async function runMemberRestore(path: string, flags: RestoreFlags): Promise<void> {
+  const options = { ...flags, ...(await memberRevision(path, flags)) };
+  const restored = await withProgress((show) => restoreMember(path, options, show));
   const { name, clusterId, members } = restored.identity;
-  printRestored(`member ${name} of cluster ${clusterId} to ${restored.root}`, restored, flags);
+  printRestored(`member ${name} of cluster ${clusterId} to ${restored.root}`, restored, options);
   if (members.length > 1) {
     print(
       `Restore all ${members.length} members from this source: each must print this cluster ID.`,
@@ -47,7 +60,16 @@ export async function runMemberRestore(path: string, flags: RestoreOptions): Pro
   print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
 }
 
-function printRestored(what: string, restored: Restored, { bumpRevision }: RestoreOptions): void {
+/** Each of several members is restored by itself, so their clocks would give different revisions. */
+async function memberRevision(path: string, flags: RestoreFlags): Promise<RevisionSettings> {
+  const { bumpRevision, restoredAt, markCompacted = false } = flags;
+  if ((bumpRevision ?? restoredAt) !== undefined) return { bumpRevision, restoredAtMs: restoredAt };
+  if (!markCompacted && (await isTakeover(path))) return { bumpRevision: 0 };
+  const isSole = etcdIdentityOf(flags).members.length === 1;
+  return isSole ? { restoredAtMs: new RealClock().wallMs() } : {};
+}
+
+function printRestored(what: string, restored: Restored, { bumpRevision }: RevisionSettings): void {
   const { keys, revision, compactRevision, leases, auth, warnings } = restored;
   print(`Restored ${what} with ${keys} keys at revision ${revision}.`);
   print(
@@ -57,7 +79,7 @@ function printRestored(what: string, restored: Restored, { bumpRevision }: Resto
   print(
     bumpRevision === 0
       ? `History is kept from revision ${Math.max(1, compactRevision)}. If the old cluster ` +
-          'accepted later writes, restore with --bump-revision, so that its clients relist.'
+          'accepted later writes, restore with --mark-compacted instead, so that its clients relist.'
       : 'History is not kept, so clients relist. If the old cluster ended with this snapshot, ' +
           '--bump-revision 0 keeps it.',
   );

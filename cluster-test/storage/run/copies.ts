@@ -137,7 +137,10 @@ async function save(
     const { header, applied } = await source.meta();
     const head = { header, revision: applied.revision };
     await saveChecked(world, path, head, piecesOf(world, source, step));
-    return { index: applied.index, plan: await planRestore(path, step.bump ?? 0) };
+    return {
+      index: applied.index,
+      plan: await planRestore(path, { bumpRevision: step.bump ?? 0 }),
+    };
   } finally {
     source.close();
   }

@@ -13,6 +13,7 @@ import { randomHexId } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
 import type { HeldDirectory } from '../../../base/node';
+import type { RevisionSettings } from '../../../store/backup/first-revision';
 import { loggedProgress } from '../../../store/backup/progress';
 import { urlsIn } from '../../../base/peer-address';
 import { planRestore } from '../../../store/backup/restore';
@@ -49,7 +50,9 @@ export async function forceNewCluster(
     const { memberId, name, etcdDigest } = held.useSync(requireMemberFile);
     context.logger.warn('forcing a new cluster, which drops all other members', { directory });
     atOwnPath(nextPath(directory), (at) => rmSync(at, { recursive: true, force: true }));
-    await foundCluster(held, nextPath(directory), context, (members) => {
+    // Clients may have seen writes that never reached this member.
+    const raise = { restoredAtMs: context.clock.wallMs() };
+    await foundCluster(held, nextPath(directory), raise, context, (members) => {
       const address = members.find((each) => each.memberId === memberId)?.address;
       const initialAdvertisePeerUrls =
         flags.initialAdvertisePeerUrls ??
@@ -146,7 +149,7 @@ async function adoptIn(
     });
     const identity = soleMember(flags, context);
     await withStoppedMember(source, 'read', (_member, held) =>
-      foundCluster(held, directory, context, () => identity),
+      foundCluster(held, directory, { bumpRevision: 0 }, context, () => identity),
     );
   }
   for (const replica of replicas) moveIn(parent, replica, `${replica}.unused`);
@@ -166,6 +169,7 @@ function soleMember(flags: BootstrapFlags, { random }: ServiceContext): MemberFi
 function foundCluster(
   source: HeldDirectory,
   target: string,
+  revision: RevisionSettings,
   { clock, logger }: ServiceContext,
   identityOf: (formerMembers: readonly MemberAddress[]) => MemberFile,
 ): Promise<void> {
@@ -177,7 +181,7 @@ function foundCluster(
       async (snapshot) => {
         const identity = identityOf(snapshot.members);
         const { clusterId, members = [] } = identity;
-        const plan = await planRestore(snapshot.path, 0, onProgress);
+        const plan = await planRestore(snapshot.path, revision, onProgress);
         await writeMember(knownMember({ ...identity, members }, root), plan, 'now', onProgress);
         writeMemberFile(root, identity);
         for (const warning of snapshot.warnings) logger.warn(warning);

@@ -238,7 +238,8 @@ t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) 
   await Promise.all(old.map(({ member }) => member.close()));
 
   const survivor = await start(t, urls, 0, forced);
-  t.same([await survivor.get(2), await survivor.get()], ['first', 'last']);
+  t.equal(await survivor.get(), 'last');
+  await t.rejects(survivor.get(4), /compacted/, 'a revision that only the lost members had');
   t.same(await survivor.names(), ['m0']);
   t.same(readdirSync(survivor.dataDir).sort(), ['keelson', 'keelson.before-recovery', 'member']);
   const returned = await start(t, urls, 1);

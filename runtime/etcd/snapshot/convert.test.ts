@@ -168,7 +168,8 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
   await t.test('become members with the history and equal states', async (t) => {
     const member = async (name: string, port: number, source: string) => {
       const urls = `--initial-advertise-peer-urls=http://127.0.0.1:${port}`;
-      const result = await restore(source, `--name=${name}`, `--initial-cluster=${CLUSTER}`, urls);
+      const flags = [`--name=${name}`, `--initial-cluster=${CLUSTER}`, urls, '--bump-revision=0'];
+      const result = await restore(source, ...flags);
       const clusterId = /of cluster (\w+)/.exec(result.stdout)?.[1];
       return { ...result, clusterId, directory: join(result.dataDir, 'keelson') };
     };
@@ -254,7 +255,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
       '-w',
       'json',
     ];
-    t.match((await command(...etcdutl)).stdout, /default\.etcd.keelson .* revision 1000000001/);
+    t.match((await command(...etcdutl)).stdout, /default\.etcd.keelson .* revision \d{16}\./);
     t.match((await command('--name=m1')).stdout, /keelson etcd --data-dir m1\.etcd\n/);
     t.same(readdirSync(join(cwd, 'm1.etcd')), ['keelson']);
   });
@@ -348,6 +349,16 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     await etcd.close('SIGTERM');
     const unasked = { ...options, skipHashCheck: false };
     await t.rejects(restoreMember(etcdDirectory, unasked), /add --skip-hash-check/);
+    const database = join(etcdDirectory, 'member/snap/db');
+    for (const [source, flags, history] of [
+      [etcdDirectory, [], 'History is kept'],
+      [database, [], 'History is kept'],
+      [etcdDirectory, ['--mark-compacted'], 'History is not kept'],
+      [newPath(readFileSync(database)), [], 'History is not kept'],
+    ] as const) {
+      const { stdout } = await restore(source, '--name=m', '--skip-hash-check', ...flags);
+      t.match(stdout, history, 'only a takeover keeps the revisions');
+    }
     const { root, warnings } = await restoreMember(etcdDirectory, options);
     t.match(warnings.join(), /has no checksum.*after this one stopped\.$/);
     t.same(readdirSync(etcdDirectory).sort(), ['keelson', 'member']);
@@ -392,6 +403,6 @@ t.test('a full etcd with 64 KiB pages', { skip: whyUnusable('etcd') ?? false }, 
   etcdctl('', 'snapshot', 'save', file);
   t.equal(readFileSync(file).readUInt32LE(24), 65_536);
   const { stdout, stderr } = await restore(file, '--replicas=1');
-  t.match(stdout, 'with 1 keys at revision 1000000002.\nAuthentication is off.');
+  t.match(stdout, /with 1 keys at revision \d{16}.\nAuthentication is off./);
   t.match(stderr, /^Warning: etcd had the alarm NOSPACE on member \w+.*browse a Kubernetes/s);
 });

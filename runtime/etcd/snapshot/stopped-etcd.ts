@@ -3,17 +3,34 @@
  * its WAL, and commits `db` later, at the latest when it shuts down.
  */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 
 /** The database in etcd's data directory, or in its `member` or `snap` folder. */
 export function findDatabase(directory: string): string {
-  const paths = ['member/snap/db', 'snap/db', 'db'].map((name) => join(directory, name));
-  const found = paths.find((path) => existsSync(path));
+  const found = databaseIn(directory);
   if (found !== undefined) return found;
   throw new CommandError(
     `${directory} is a directory without etcd's member/snap/db. Specify a snapshot file, or the directory of one member.`,
   );
+}
+
+/** Whether `source` is a directory of etcd, or its `db` file, with the WAL beside it. */
+export function hasEtcdWal(source: string): boolean {
+  if (!existsSync(source)) return false;
+  const path = statSync(source).isDirectory() ? databaseIn(source) : source;
+  if (path === undefined || basename(path) !== 'db') return false;
+  return walOf(path).names.some((name) => name.endsWith('.wal'));
+}
+
+function databaseIn(directory: string): string | undefined {
+  const paths = ['member/snap/db', 'snap/db', 'db'].map((name) => join(directory, name));
+  return paths.find((path) => existsSync(path));
+}
+
+function walOf(database: string): { readonly wal: string; readonly names: readonly string[] } {
+  const wal = join(dirname(realpathSync(database)), '..', 'wal');
+  return { wal, names: existsSync(wal) ? readdirSync(wal) : [] };
 }
 
 /** Throws if etcd runs or has crashed. Returns whether there is a WAL to show a clean shutdown. */
@@ -23,8 +40,7 @@ export function checkStopped(path: string): boolean {
       `${path} is locked by a running etcd. Stop it first, or use etcdctl snapshot save.`,
     );
   }
-  const wal = join(dirname(realpathSync(path)), '..', 'wal');
-  const names = existsSync(wal) ? readdirSync(wal) : [];
+  const { wal, names } = walOf(path);
   // etcd keeps its next WAL segment ready under this name, and removes it when it shuts down.
   // A `1.tmp` from a crash survives later runs, until one of them has filled a segment.
   const spare = names.find((name) => /^[01]\.tmp$/.test(name));

@@ -61,7 +61,7 @@ export function storeRoutes(locate: () => StoreAccess, edges: Edges): LocalRoute
 }
 
 function revisionOf(text: string | null): number {
-  if (/^[1-9]\d{0,14}$/.test(text ?? '')) return Number(text);
+  if (/^[1-9]\d*$/.test(text ?? '') && Number.isSafeInteger(Number(text))) return Number(text);
   throw new ControlError(400, 'A revision must be a positive integer.');
 }
 

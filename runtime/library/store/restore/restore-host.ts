@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { raftError } from '../../../../raft';
-import { storeError, type Revision } from '../../../../store';
+import { storeError } from '../../../../store';
 import { digesting, type RestorePlan } from '../../../../store/backup/restore';
 import { restoreInto, writeMember, type NewMember } from '../../../admin/restore';
 import { memberIdOf } from '../../../data-dir/data-directory';
@@ -41,15 +41,16 @@ export class RestoreHost {
 }
 
 async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Restored> {
-  const { path, directory, id, members, cluster, bumpRevision = 1 } = task;
+  const { path, directory, id, members, cluster, bumpRevision, restoredAtMs } = task;
   const onProgress = (): void => signal.throwIfAborted();
   const requireRoom = (names: readonly string[]): void => requireNoStore(directory, names);
-  const settings = { path, dataDir: directory, bumpRevision, tokenSeed: cluster };
+  const settings = { path, dataDir: directory, bumpRevision, restoredAtMs, tokenSeed: cluster };
   const { clusterId, first, keys, warnings } = await restoreInto(
     directory,
     { ...settings, onProgress, requireRoom },
     async ({ root }, planned) => {
-      const { plan, digest } = digesting({ ...planned, revision: firstRevision(task, planned) });
+      requireCurrentTime(task, planned);
+      const { plan, digest } = digesting(planned);
       const identify: NewMember['identify'] = () => identityOf(task, [plan.revision, digest()]);
       const memberCount = Object.keys(members).length;
       const member = { name: id, directory: root, memberCount, identify };
@@ -61,14 +62,10 @@ async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Re
   return { clusterId, revision: first, keys, warnings };
 }
 
-/**
- * No store makes a revision per microsecond. So the time is above all that the lost store has
- * issued, even if that was itself restored from this backup.
- */
-function firstRevision(task: RestoreTask, { revision: bumped }: RestorePlan): Revision {
-  if (task.bumpRevision !== undefined) return bumped;
-  const revision = (task.restoredAtMs * 1000) as Revision;
-  if (revision >= bumped) return revision;
+/** The revision is the time, unless that is not above the backup's revision. */
+function requireCurrentTime(task: RestoreTask, plan: RestorePlan): void {
+  const revision = task.restoredAtMs * 1000;
+  if (task.bumpRevision !== undefined || plan.revision === revision) return;
   throw new CommandError(
     `The revision of ${task.path} is not below "restoredAt" in microseconds (${revision}). ` +
       'Pass the current time, or else "bumpRevision".',
