@@ -155,6 +155,7 @@ t.test('keelson etcd with TLS and users', { skip: missingChromium }, async (t) =
   t.same([calls('usage'), calls('value')], [3, 2]);
   t.equal((await fetch(`${routes.origin}/keelson/v1/store/load`)).status, 401);
   await t.rejects(routes.open('store/value', { key: 'a', revision: 'x' }), /^400/);
+  await t.rejects(routes.open('store/value', { key: 'a', revision: 1.8e15 }), /future revision/);
   await t.rejects(routes.open('store/value', { key: 'a', revision: 1 }), /compacted/);
 
   t.comment('a user sees only what its role permits, also through the data directory');
