@@ -90,6 +90,32 @@ t.test(
   },
 );
 
+t.test('a watch ends when its token expires, or its account is gone (K67)', async (t) => {
+  const api = await startGuarded(t);
+  const secrets = '/api/v1/namespaces/default/secrets';
+  const watchAs = async (name: string, spec?: object) => {
+    const { token } = await newToken(api, name, spec);
+    const rules = [{ apiGroups: [''], resources: ['secrets'], verbs: ['watch'] }];
+    await grant(api, `system:serviceaccount:default:${name}`, { rules });
+    const headers = { authorization: `Bearer ${token}` };
+    return api.watch(`${secrets}?watch=1&timeoutSeconds=9999`, { headers });
+  };
+  const short = await watchAs('short', { expirationSeconds: 600 });
+  const gone = await watchAs('gone');
+  const kept = await watchAs('kept');
+
+  await as(api, MASTER, ['DELETE', `${ACCOUNTS}/gone`]);
+  api.clock.advance(10_000);
+  t.ok(await gone.ended());
+  api.clock.advance(645_000);
+  await make(api, secrets, { metadata: { name: 'before' } });
+  t.equal((await short.next()).object.metadata.name, 'before');
+  api.clock.advance(6_000);
+  await make(api, secrets, { metadata: { name: 'after' } });
+  t.ok(await short.ended());
+  for (const name of ['before', 'after']) t.equal((await kept.next()).object.metadata.name, name);
+});
+
 t.test('invalid token requests are rejected as in Kubernetes (K68)', async (t) => {
   const api = await startGuarded(t);
   await make(api, ACCOUNTS, { metadata: { name: 'a' } });

@@ -9,6 +9,8 @@ export type AuthenticationResult =
       readonly user: UserInfo;
       /** Which of the wanted audiences the credential is for, if it names any. */
       readonly audiences?: readonly string[];
+      /** Set for a token that can end: its expiry on the wall clock, or else `Infinity`. */
+      readonly expiresMs?: number;
     }
   /** The reason appears in a TokenReview; a 401 never reveals it. */
   | { readonly kind: 'rejected'; readonly reason?: string }

@@ -50,7 +50,8 @@ export class ServiceAccountAuthenticator implements Authenticator {
       this.#timeProblem(claims) ??
       (shared.length === 0 ? audienceProblem(claims, audiences) : await this.#whatIsGone(claims));
     if (reason !== undefined) return { kind: 'rejected', reason };
-    return { kind: 'user', user: userOf(claims), audiences: shared };
+    const expiresMs = (claims.exp + LEEWAY_SECONDS + 1) * 1000;
+    return { kind: 'user', user: userOf(claims), audiences: shared, expiresMs };
   }
 
   async #claimsOf(token: string): Promise<TokenClaims | undefined> {

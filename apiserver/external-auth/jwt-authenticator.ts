@@ -59,7 +59,7 @@ export class JwtAuthenticator {
       await provider.keys.verify(token, provider.algorithms);
       if (providers !== this.#providers) return await this.authenticate(token);
       const expiresMs = checkPeriod(claims, clock.wallMs());
-      const result = { kind: 'user', user: provider.userOf(claims) } as const;
+      const result = { kind: 'user', user: provider.userOf(claims), expiresMs } as const;
       const untilMs = Math.min(expiresMs, clock.wallMs() + ACCEPTED_MS);
       this.#accepted.set(token, { result, untilMs });
       return result;

@@ -29,7 +29,7 @@ export class TokenWebhook {
     const { result } = outcome;
     if (result.kind !== 'user') return result;
     const audiences = wanted.filter((each) => (result.audiences ?? own).includes(each));
-    if (audiences.length > 0) return { ...result, audiences };
+    if (audiences.length > 0) return { ...result, audiences, expiresMs: Infinity };
     return { kind: 'rejected', reason: 'the webhook accepted the token for another audience' };
   }
 }

@@ -47,6 +47,7 @@ import type { Handler, Interceptor, OpenContext, RequestContext } from './reques
 import { newRequestRecord } from './filters/request-record';
 import { errorResponse, textResponse, withHeaders } from './encoding/respond';
 import { StoreSilence } from './filters/store-silence';
+import { whileTokenLasts } from './filters/token-lifetime';
 import { Warnings } from './encoding/warnings';
 
 export interface PipelineParts extends FlowControlParts {
@@ -285,11 +286,8 @@ async function authentication(
   context: OpenContext,
   next: Handler,
 ): Promise<ApiResponse> {
-  const user = userOf(
-    await identify(context.request, parts.authenticators),
-    context.request,
-    parts,
-  );
+  const result = await identify(context.request, parts.authenticators);
+  const user = userOf(result, context.request, parts);
   parts.metrics.authentications.increment([user === undefined ? 'failure' : 'success']);
   if (user === undefined && bearerToken(context.request) !== undefined) {
     parts.invalidTokens.note(context.request.remoteAddress, { auditId: context.auditId });
@@ -299,7 +297,9 @@ async function authentication(
   parts.metrics.authenticatedUsers.increment([userLabel(user.name)]);
   context.record.user = user;
   context.user = user;
-  return next(context);
+  const expiresMs = result.kind === 'user' ? result.expiresMs : undefined;
+  if (expiresMs === undefined || !isLongRunning(context.info)) return next(context);
+  return whileTokenLasts(parts, context, expiresMs, next);
 }
 
 /** Replaces the user with the impersonated one, if the caller has permission (K69). */
