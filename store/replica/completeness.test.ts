@@ -87,7 +87,8 @@ t.test('a new member serves only once it has replayed the log, across restarts',
   t.same([...revisions], [52], 'it first serves with every write');
   await simulator.runFor(1_000);
   await restartAlone();
-  t.equal(joiner.replica!.gap, undefined, 'its state shows that it has joined');
+  t.equal(joiner.replica!.gap, 'unheard', 'its state shows that it has joined');
+  for (const member of founders) await cluster.start(member);
   const read = cluster.client([address]).kv.get(key, { serializable: true });
   t.ok((await run(read)).keyValue);
   t.same(cluster.failures, []);
@@ -114,7 +115,7 @@ t.test('a member that knows it missed auth enable serves no keys', async (t) => 
   cluster.kill(leader);
   cluster.kill(other);
   await cluster.start(late);
-  t.ok((await servedAt(late)).includes('get'), 'alone, it cannot know');
+  t.equal(late.replica!.gap, 'unheard', 'alone, it cannot know');
 
   await cluster.start(other);
   await simulator.runUntil('knows', () => late.replica!.gap === 'missedAuthentication');
@@ -133,7 +134,7 @@ t.test('a member that knows it missed auth enable serves no keys', async (t) => 
 
 for (const peers of ['running', 'slow to dial back', 'down', 'silent']) {
   t.test(`a read at the start of a member that missed auth enable: peers ${peers}`, async (t) => {
-    const { cluster, simulator, leader, followers, run, enable } = await started('start');
+    const { cluster, simulator, leader, followers, run, servedAt, enable } = await started('start');
     const [late, other] = followers;
     await cluster.stop(late);
     await enable();
@@ -156,7 +157,6 @@ for (const peers of ['running', 'slow to dial back', 'down', 'silent']) {
     };
     await cluster.start(late);
     const { clock } = late.process!;
-    const startMs = clock.monotonicMs();
     if (peers === 'slow to dial back') {
       await simulator.runFor(60_000);
       t.notOk(late.replica!.mayServe, 'it waits while its peers ask for a credential');
@@ -164,12 +164,28 @@ for (const peers of ['running', 'slow to dial back', 'down', 'silent']) {
     }
     const read = cluster.client([late.address]).kv.get(key, { serializable: true });
     if (peers === 'down' || peers === 'silent') {
-      t.ok((await run(read)).keyValue);
-      t.ok(clock.monotonicMs() - startMs < (peers === 'down' ? 100 : 2_500));
+      await t.rejects(run(read), /cannot know whether authentication is on/);
+      t.notOk(late.replica!.mayServe);
+      t.same(await servedAt(late), ['memberList', 'ping', 'status']);
     } else await t.rejects(run(read), { code: 'STORE_AUTH_REFUSED' });
     t.same(cluster.failures, []);
   });
 }
+
+t.test('two of five members that missed auth enable together serve no key', async (t) => {
+  const cluster = new SimReplicas('minority', 5);
+  cluster.credentials = credentials;
+  for (const member of cluster.members) await cluster.start(member);
+  await cluster.leader();
+  await cluster.simulator.runFor(1_000);
+  for (const member of cluster.members) await cluster.stop(member);
+  for (const member of cluster.members.slice(0, 2)) await cluster.start(member);
+  await cluster.simulator.runFor(5_000);
+  const replica = cluster.members[0]!.replica!;
+  t.equal(replica.gap, 'unheard');
+  await cluster.start(cluster.members[2]!);
+  await cluster.simulator.runUntil('serves', () => replica.mayServe);
+});
 
 t.test('a member that hears a leader does not wait for a silent peer', async (t) => {
   const { cluster, simulator, followers } = await started('leader');

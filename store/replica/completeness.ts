@@ -8,6 +8,7 @@ import { isStoreError } from '../errors';
 import type { StateStore } from '../state';
 import type { Gap, StateGate } from '../wire';
 import type { AuthEvidence } from './membership/auth-evidence';
+import type { AuthHearing } from './membership/auth-hearing';
 import type { ReplicaConfig } from './replica-options';
 
 /** Keeps a client that knows no other member from reopening its watch in a tight loop. */
@@ -21,6 +22,8 @@ interface CompletenessParts {
     readonly wasOfferedSnapshot: boolean;
   };
   readonly evidence: Pick<AuthEvidence, 'index' | 'isAwaiting' | 'isAheadOf'>;
+  /** Absent if the start cannot have missed an `auth enable`, or has no keys to give away. */
+  readonly hearing: Pick<AuthHearing, 'hasHeard'> | undefined;
   /** A linearizable read. */
   readonly read: () => Promise<unknown>;
   readonly fail: (error: unknown) => void;
@@ -30,6 +33,7 @@ interface CompletenessParts {
 export class Completeness implements StateGate {
   readonly #parts: CompletenessParts;
   #hasJoined: boolean;
+  #hasHeard = false;
   /** Evidence of authentication up to this index predates a linearizable read, so it is settled. */
   #settledEvidence = 0;
   #isConfirming = false;
@@ -46,7 +50,7 @@ export class Completeness implements StateGate {
     // A founder that starts late knows nothing of the cluster's data until a snapshot begins.
     if (state.wasOfferedSnapshot && state.current.applied().index === 0) return 'joining';
     this.#hasJoined ||= this.#showsJoin();
-    if (this.#hasJoined && !this.lacksUsers()) return undefined;
+    if (this.#hasJoined && !this.lacksUsers()) return this.isUnheard() ? 'unheard' : undefined;
     this.#confirmInBackground();
     return this.#hasJoined ? 'missedAuthentication' : 'joining';
   }
@@ -55,6 +59,19 @@ export class Completeness implements StateGate {
   lacksUsers(): boolean {
     const { state, evidence } = this.#parts;
     return evidence.index > this.#settledEvidence && evidence.isAheadOf(state.current);
+  }
+
+  /** Whether it has yet to hear, since its start, if authentication was enabled meanwhile. */
+  isUnheard(): boolean {
+    const { config, state, hearing } = this.#parts;
+    if (this.#hasHeard || hearing === undefined || state.current.auth().isEnabled) return false;
+    this.#hasHeard = hearing.hasHeard(state.current.applied().confState.voters, config.memberId);
+    return !this.#hasHeard;
+  }
+
+  /** Whether its state may take a caller for root whom the cluster would reject. */
+  mayLackUsers(): boolean {
+    return this.#parts.evidence.isAheadOf(this.#parts.state.current) || this.isUnheard();
   }
 
   afterPause(run: () => void): void {

@@ -179,7 +179,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     ...(options.faults !== undefined && { faultPoint: options.faults }),
   });
   node.onLeadershipChange(({ leaderId }) => {
-    if (leaderId !== undefined) hearing.end();
+    if (leaderId !== undefined) hearing.onLeader();
   });
   const proposer = new RaftProposer(node);
   const link = new LeaderLink({
@@ -294,6 +294,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clock,
     state,
     evidence,
+    hearing: mayHaveMissed && wal.log.lastIndex() > 0 ? hearing : undefined,
     read,
     fail,
   });
@@ -315,7 +316,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       keys &&
       knownMembers(options, transport, {
         keys,
-        isBehindAuthentication: () => evidence.isAheadOf(state.current),
+        isBehindAuthentication: () => completeness.mayLackUsers(),
       }),
     logger,
   });

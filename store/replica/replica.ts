@@ -182,9 +182,9 @@ export class Replica {
     return this.#parts.keys;
   }
 
-  /** Whether it knows of an `auth enable` that it has yet to apply. */
+  /** Whether there may be an `auth enable` that it has yet to apply. */
   get isBehindAuthentication(): boolean {
-    return this.#parts.evidence.isAheadOf(this.#parts.state.current);
+    return this.#parts.completeness.mayLackUsers();
   }
 
   /** A sentence for each member of another founding that it has recently met (S69). */

@@ -177,8 +177,8 @@ function describeBackups({ directory, latest, failure }: BackupStatus): string {
 function authenticationLines(names: readonly string[]): readonly string[] {
   return names.map(
     (name) =>
-      `WARNING: ${name} is not known to have "auth enable" yet. If it has missed that and has ` +
-      'reached no peer since, it serves serializable reads to anyone',
+      `WARNING: ${name} is not known to have "auth enable" yet. If it runs, but is cut off ` +
+      'from its peers, it serves serializable reads to anyone',
   );
 }
 

@@ -4,6 +4,9 @@
  *
  * The wait ends once each peer has sent a hello or could not be reached, or a leader is known. A
  * peer with authentication refuses this member's hello, and sends its own only when it dials.
+ *
+ * The member knows the answer only once it has heard a leader or a majority of the voters, since a
+ * minority may have missed the entry together. Until then, `Completeness` lets it serve no key.
  */
 import { deferred } from '../../../base/async/deferred';
 import type { Cancel, Clock } from '../../../base/ports/clock';
@@ -22,6 +25,8 @@ export class AuthHearing {
   readonly #clock: Clock;
   /** How long each peer that is still to be heard may take, from the start. */
   readonly #limitsMs: Map<string, number>;
+  readonly #heard = new Set<string>();
+  #knowsLeader = false;
   readonly #ended = deferred();
   #cancel: Cancel | undefined;
 
@@ -37,7 +42,24 @@ export class AuthHearing {
     return this.#limitsMs.size > 0 ? this.#ended.promise : undefined;
   }
 
-  /** The peer's hello is accepted, or the peer cannot send one. */
+  /** Whether it has heard a leader, or a majority of `voters`, among which it may be itself. */
+  hasHeard(voters: readonly string[], ownId: string): boolean {
+    if (this.#knowsLeader) return true;
+    return 2 * voters.filter((id) => id === ownId || this.#heard.has(id)).length > voters.length;
+  }
+
+  /** The peer's hello is accepted. */
+  onHello(peerId: string): void {
+    this.#heard.add(peerId);
+    this.settle(peerId);
+  }
+
+  onLeader(): void {
+    this.#knowsLeader = true;
+    this.end();
+  }
+
+  /** Waits for the peer no longer. */
   settle(peerId: string): void {
     if (this.#limitsMs.delete(peerId) && this.#limitsMs.size === 0) this.end();
   }

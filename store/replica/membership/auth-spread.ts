@@ -1,6 +1,6 @@
 /**
- * Tracks which peers are not known to have `auth enable` (S51). A member that was down and restarts
- * alone cannot know what it missed, and serves its keys to anyone. So the others name it.
+ * Tracks which peers are not known to have `auth enable` (S51). A member that is cut off while it
+ * runs cannot know what it missed, and serves its keys to anyone. So the others name it.
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { delay } from '../../../base/ports/clock';
@@ -116,8 +116,8 @@ export class AuthSpread {
     const names = this.#names();
     if (names.length === 0 || this.#stop.signal.aborted) return;
     options.logger?.warn(
-      'authentication is enabled, but these members are not known to have it yet. Until one of ' +
-        'them reaches a peer, it serves serializable reads to anyone',
+      'authentication is enabled, but these members are not known to have it yet. One that is ' +
+        'running, but cut off from its peers, serves serializable reads to anyone',
       { members: names.join(',') },
     );
   }

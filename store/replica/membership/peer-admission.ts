@@ -39,7 +39,7 @@ interface AdmissionParts {
   readonly keys: MemberKeys;
   readonly evidence: Pick<AuthEvidence, 'index' | 'note' | 'isAwaiting'>;
   readonly spread?: Pick<AuthSpread, 'onHello'>;
-  readonly hearing?: Pick<AuthHearing, 'settle' | 'onRefused'>;
+  readonly hearing?: Pick<AuthHearing, 'settle' | 'onHello' | 'onRefused'>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -118,7 +118,7 @@ export class MemberAdmission implements PeerAdmission {
     const index = Number(proof?.split(' ')[3]);
     this.#parts.evidence.note(index);
     this.#parts.spread?.onHello(memberId, index);
-    this.#parts.hearing?.settle(memberId);
+    this.#parts.hearing?.onHello(memberId);
   }
 
   onUnproven(address: string): boolean {

@@ -182,7 +182,7 @@ export class ConnectionAccess {
     return (token ^ this.#mask.bits) >>> 0;
   }
 
-  /** Whether a peer has authentication enabled, while this member would take anyone for root. */
+  /** Whether a peer may have authentication on, while this member would take anyone for root. */
   #lacksUsers(): boolean {
     return this.#authentication?.members?.isBehindAuthentication() === true;
   }

@@ -10,7 +10,7 @@ import { isPeerCall, type LinkOrigin } from './link-origin';
 /** What a server knows of the other members. */
 export interface KnownMembers {
   readonly keys: MemberKeys;
-  /** Whether this member knows of an `auth enable` that it has yet to apply. */
+  /** Whether there may be an `auth enable` that this member has yet to apply. */
   readonly isBehindAuthentication: () => boolean;
   /**
    * Asks the members, at their addresses, whether one rebuilds its state and logs in with this

@@ -6,8 +6,9 @@ import type { ClientBody } from '../messages';
  * - `awaitsAuthentication`: the settings demand authentication, which is not enabled yet.
  * - `joining`: a new member has neither received its first snapshot nor replayed the log.
  * - `missedAuthentication`: the member knows of an `auth enable` that it has yet to apply.
+ * - `unheard`: since its start, too few peers have told the member whether it has missed one.
  */
-export type Gap = 'awaitsAuthentication' | 'joining' | 'missedAuthentication';
+export type Gap = 'awaitsAuthentication' | 'joining' | 'missedAuthentication' | 'unheard';
 
 /** What a server asks of its member before each request. */
 export interface StateGate {
@@ -19,13 +20,21 @@ export interface StateGate {
 /** The requests that describe the member itself, or wait for the leader. */
 const WITHOUT_STATE: readonly ClientBody['kind'][] = ['status', 'load', 'currentRevision'];
 
+/** `ConnectionAccess` hides the log IDs, and gives a snapshot only to a member that rebuilds. */
+const WITHOUT_USERS = [...WITHOUT_STATE, 'memberList', 'openSnapshot', 'readSnapshot'] as const;
+
 const RULES: Record<Gap, { readonly reason: string; readonly served: typeof WITHOUT_STATE }> = {
   awaitsAuthentication: { reason: 'authentication is not enabled yet', served: [] },
   joining: { reason: 'the member is joining, and has not caught up', served: WITHOUT_STATE },
   missedAuthentication: {
     reason: 'the member has missed "auth enable", and has not caught up',
-    // `ConnectionAccess` hides the log IDs, and gives a snapshot only to a member that rebuilds.
-    served: [...WITHOUT_STATE, 'memberList', 'openSnapshot', 'readSnapshot'],
+    served: WITHOUT_USERS,
+  },
+  unheard: {
+    reason:
+      'the member has reached no majority since its start, so it cannot know whether ' +
+      'authentication is on. Start its peers, or stop it and restore its directory',
+    served: WITHOUT_USERS,
   },
 };
 
@@ -36,7 +45,7 @@ export function gapRefusal(
   isTrusted: boolean,
 ): StoreError | undefined {
   // Users and roles do not apply to it, so to this client the member merely lags.
-  if (isTrusted && gap === 'missedAuthentication') return undefined;
+  if (isTrusted && (gap === 'missedAuthentication' || gap === 'unheard')) return undefined;
   // `openStore` asks its own member whether it still has to join.
   if (isTrusted && gap === 'joining' && kind === 'memberList') return undefined;
   const { reason, served } = RULES[gap];
