@@ -73,7 +73,7 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/wire/server/watch-guard.ts',
-        old: `if (this.#mayRead()) return`,
+        old: `if (this.#refusal() === undefined) return`,
         new: `if (this.#handle !== undefined) return`,
       },
     ],
@@ -208,13 +208,13 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     killers: [EVERY_CALL],
   },
   {
-    name: 'an old password keeps a watch on a member that lagged',
+    name: 'an old password keeps its watch',
     rule: 'S51',
     patches: [
       {
         file: 'store/wire/access/lasting-reader.ts',
-        old: `if (hashOf() === hash) return false;`,
-        new: `if (hash !== '') return false;`,
+        old: ` || login.secrets !== secretsOf(auth, login.caller)`,
+        new: ``,
       },
     ],
     killers: [EVERY_CALL],

@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RealClock } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
-import type { Revision } from '../../store';
+import type { Revision, WatchBatch } from '../../store';
 import type { StoreClient } from '../../store/client';
 import {
   Auth,
@@ -292,12 +292,16 @@ t.test('open connections follow changes of users, and a login survives failover'
   await started[0]?.close();
   await root.ask(Auth.userChangePassword, { name: 'eve', password: 'other' });
   await t.rejects(eve.get(key), { ...refused('authFailed'), message: /invalid user or password/ });
+  await root.ask(KV.put, { key, value: secret });
+  await t.rejects(kept?.next() as Promise<unknown>, refused('authFailed'));
   await root.ask(Auth.userChangePassword, { name: 'eve', password: 'eve' });
   await eve.put(key, 'on another member, with the password set back');
-  t.match(await kept?.next(), { done: false });
 
   const last = eve.watch(key, { startRevision: revision })[Symbol.asyncIterator]();
   await last.next();
+  await root.ask(Auth.userChangePassword, { name: 'eve', password: 'eve' });
+  const { revision: again } = await eve.put(key, 'the same password has a new hash');
+  for (let seen = 0; seen < again;) seen = ((await last.next()).value as WatchBatch).revision;
   await root.ask(Auth.userRevokeRole, { name: 'eve', role: 'eve' });
   await root.ask(KV.put, { key, value: secret });
   const drain = async (): Promise<void> => {

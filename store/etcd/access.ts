@@ -26,10 +26,10 @@ export class Access {
   readonly #holderOf: CertificateRule;
 
   constructor(member: ServedMember) {
-    const { store, clock, jwt, holderOf = BY_COMMON_NAME } = member;
+    const { store, jwt, holderOf = BY_COMMON_NAME } = member;
     this.#store = store;
     this.#holderOf = holderOf;
-    this.tokens = jwt ? new JwtTokens(clock, jwt) : new Tokens(member);
+    this.tokens = jwt ? new JwtTokens(member, jwt) : new Tokens(member);
     this.#unnamed = store.as(ANONYMOUS);
   }
 
@@ -50,6 +50,7 @@ export class Access {
         if (trace !== undefined && typeof caller !== 'string') trace.client.user = caller.user;
         return caller;
       },
+      hasExpired: () => this.tokens.hasExpired?.(token) === true,
       verify: () => this.tokens.verify?.(token),
     });
   }

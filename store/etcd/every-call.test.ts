@@ -17,7 +17,6 @@ import {
   KvServer,
   MEMBER_LOGIN,
   MemberKeys,
-  UserStore,
   withLogin,
   type LinkOrigin,
   type ServedStore,
@@ -232,24 +231,21 @@ t.test('a member with an incomplete state rejects every call', async (t) => {
   }
 });
 
-t.test('a watch ends if the password had changed before it, and not if after', async (t) => {
+const LOGIN_ENDED = /UNAVAILABLE.*log in again/;
+
+t.test('a watch ends when its member applies a password change that preceded it', async (t) => {
   const served = await serve(t);
   const { kv, lag, caller } = served;
   const headers = await logIn(served);
-  const watch = async () => {
-    const stream = caller.open(proto.Watch.watch, headers);
-    stream.on('error', nothing).write({ createRequest: { key } });
-    t.match(await once(stream, 'data'), [{ created: true, canceled: false }]);
-    await kv.currentRevision();
-    return { next: once(stream, 'data').finally(() => stream.cancel()) };
-  };
-  const early = await watch();
   lag.table = kv.auth();
   await kv.changeAuth(NEW_PASSWORD);
-  const late = await watch();
+  const stream = caller.open(proto.Watch.watch, headers);
+  stream.on('error', nothing).write({ createRequest: { key } });
+  t.match(await once(stream, 'data'), [{ created: true, canceled: false }]);
+  const next = once(stream, 'data').then(JSON.stringify, String);
+  delete lag.table;
   await kv.revokeLease(leaseId);
-  t.match(await early.next, [{ events: { length: 1 } }]);
-  t.match(await late.next, [{ canceled: true, events: { length: 0 } }]);
+  t.match(await next, LOGIN_ENDED);
 });
 
 const jwt = {
@@ -271,30 +267,12 @@ for (const isValid of [true, false]) {
       stream.on('error', nothing).write({ createRequest: { key } });
       await once(stream, 'data');
       delete lag.table;
-      const next = once(stream, 'data').finally(() => stream.cancel());
+      const next = once(stream, 'data').then(JSON.stringify, String);
       await kv.revokeLease(leaseId);
-      t.match(await next, [{ canceled: !isValid }]);
+      t.match(await next.finally(() => stream.cancel()), isValid ? '"events":[{' : LOGIN_ENDED);
     },
   );
 }
-
-t.test('a watch that began without a leader survives a later change of password', async (t) => {
-  const { kv } = await serve(t);
-  await kv.changeAuth(ENABLE);
-  const before = kv.auth();
-  let read: Promise<Revision> = Promise.reject(new Error('no leader'));
-  const mayRead = new UserStore(double(kv, { currentRevision: () => read }), {
-    unnamed: kv,
-    identify: (auth) =>
-      auth === before ? { user: 'eve', authRevision: auth.revision } : 'invalidAuthToken',
-  }).lastingReader({ start: key, end: undefined });
-  await t.rejects(read);
-  read = kv.currentRevision();
-  t.ok(mayRead());
-  await read;
-  await kv.changeAuth(NEW_PASSWORD);
-  t.ok(mayRead());
-});
 
 const DISCOVERY = ['currentRevision', 'memberList', 'ping', 'status'];
 const CHANGES = [...DISCOVERY, 'memberAdd', 'memberPromote', 'memberMove', 'memberRemove'];

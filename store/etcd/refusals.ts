@@ -63,6 +63,8 @@ const REFUSALS = {
   ],
   permissionDenied: ['permissionDenied', 'permission denied'],
   invalidAuthToken: ['unauthenticated', 'invalid auth token'],
+  // etcd's clients log in again and resume their watches only if the stream ends with this code.
+  loginEnded: ['unavailable', 'the auth token has expired or was revoked, log in again'],
   noLeader: ['unavailable', 'no leader'],
   notCaughtUp: ['unavailable', 'member has not caught up with its cluster'],
   unhealthy: ['unavailable', 'unhealthy cluster'],

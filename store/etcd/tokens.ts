@@ -24,6 +24,8 @@ export interface TokenProvider {
   /** Issues a token for an existing user. */
   make(auth: AuthTable, user: string): string | Promise<string>;
   identify(auth: AuthTable, token: string): Identified;
+  /** Whether a token is past an end that no use extends. */
+  hasExpired?(token: string): boolean;
   /** Does the slow work, if any, after which `identify` may accept the token. */
   verify?(token: string): Promise<void>;
 }

@@ -49,7 +49,7 @@ async function openStream(t: Test) {
   const user = {
     verify: () => undefined,
     mayRead: () => true,
-    lastingReader: () => () => rights.mayRead,
+    lastingReader: () => () => (rights.mayRead ? undefined : 'permissionDenied'),
   };
   const [service] = watchCalls(member, { storeOf: () => user } as unknown as Access);
   const receiver = service!.open(call as unknown as Call<object>);

@@ -5,6 +5,7 @@
  */
 import { derivedOnce } from '../../../base/collections/derived';
 import { pairBytes } from '../../answer-size';
+import type { AuthRefusal } from '../../auth';
 import type { StoreError } from '../../errors';
 import type { KeyRange, Revision, WatchBatch, WatchEvent } from '../../kv';
 import type { WatchHandle, WatchSink } from '../../wire';
@@ -33,8 +34,8 @@ export interface StreamWatchOptions {
   readonly watchId: string;
   readonly request: Of<typeof WatchCreateRequest>;
   readonly startRevision: Revision;
-  /** Whether the caller still has permission to read the range. */
-  readonly mayRead: () => boolean;
+  /** Why the caller may no longer read the range, if so. */
+  readonly whyRefused: () => AuthRefusal | undefined;
   /** Reports that all up to `revision` was sent. Returns whether a progress round awaited it. */
   readonly onProgress: (watch: StreamWatch, revision: Revision) => boolean;
   /**
@@ -72,10 +73,11 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   }
 
   offer(batch: WatchBatch): boolean {
-    const { member, call, watchId, request, mayRead, onProgress } = this.#options;
+    const { member, call, watchId, request, whyRefused, onProgress } = this.#options;
     if (this.#isRefused) return true;
-    if (!mayRead()) {
-      this.#refuse();
+    const refused = whyRefused();
+    if (refused !== undefined) {
+      this.#refuse(refused);
       return true;
     }
     if (call.isCongested) {
@@ -115,12 +117,13 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
     this.#handle?.close();
   }
 
-  /** Cancels the watch after its permission was revoked. No further event is sent (S51). */
-  #refuse(): void {
+  /** Ends the watch, or its stream if the token of that has ended. No event follows (S51). */
+  #refuse(reason: AuthRefusal): void {
     this.#isRefused = true;
     // The store must not be called back while it offers.
     void Promise.resolve().then(() => this.close());
-    this.#cancel({ cancelReason: shownByGo(refusal('permissionDenied')) });
+    if (reason === 'invalidAuthToken') this.#options.call.end(refusal('loginEnded'));
+    else this.#cancel({ cancelReason: shownByGo(refusal(reason)) });
   }
 
   #cancel(why: Pick<Given<WatchResponse>, 'compactRevision' | 'cancelReason'>): void {

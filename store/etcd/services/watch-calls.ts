@@ -112,7 +112,7 @@ class WatchStream implements Receiver<WatchRequest> {
       watchId,
       request,
       startRevision: request.startRevision === 0 ? next : request.startRevision,
-      mayRead: this.#store.lastingReader(range),
+      whyRefused: this.#store.lastingReader(range),
       onProgress: (each, revision) => this.#progress.reached(each, revision),
       onEnd: (each) => {
         this.#watches.delete(watchId);

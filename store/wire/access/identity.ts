@@ -17,6 +17,8 @@ export interface Identity {
   readonly unnamed: ServedStore;
   /** Identifies the caller by the current table. Credentials that were valid may no longer be. */
   identify(auth: AuthTable): Identified;
+  /** Whether the credentials have a fixed end, and it has passed. */
+  hasExpired?(): boolean;
   /** Does the slow work, if any, after which `identify` may accept the caller. */
   verify?(): Promise<void> | undefined;
 }

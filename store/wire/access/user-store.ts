@@ -41,7 +41,7 @@ import type {
   TxnAttempt,
 } from '../server/watch-source';
 import type { Identity } from './identity';
-import { lastingReader } from './lasting-reader';
+import { lastingReader, type LastingCheck } from './lasting-reader';
 import { anyCaller, anyUser, reading, refusalOf, rootAlone, type Need } from './needs';
 import { UserLeases } from './user-leases';
 import type { Traced } from '../../load/request-trace';
@@ -289,16 +289,17 @@ export class UserStore {
   }
 
   /** For long-lived reads: returns a check that the caller may still read the range. */
-  lastingReader(range: KeyRange): () => boolean {
+  lastingReader(range: KeyRange): LastingCheck {
     return lastingReader(this.#store, this.#identity, range);
   }
 
-  /** Fails with "permission denied" once the read permission is revoked. */
+  /** Fails once the read permission or the login has ended. */
   async *watch(range: KeyRange, options: WatchOptions): AsyncIterable<WatchBatch> {
     await this.requireReading(range);
-    const mayRead = this.lastingReader(range);
+    const check = this.lastingReader(range);
     for await (const batch of this.#store.watch(range, options)) {
-      if (!mayRead()) throw this.#error('permissionDenied');
+      const refused = check();
+      if (refused !== undefined) throw this.#error(refused);
       yield batch;
     }
   }

@@ -15,7 +15,7 @@ function guarded() {
   const user = {
     mayRead: () => rights.mayRead,
     hidesPrevious: () => false,
-    lastingReader: () => () => rights.mayRead,
+    lastingReader: () => () => (rights.mayRead ? undefined : 'permissionDenied'),
     requireReading: () => (rights.mayRead ? Promise.resolve() : Promise.reject(rights.denial)),
   } as unknown as UserStore;
   const note = (call: string) => (): boolean => calls.push(call) > 0;

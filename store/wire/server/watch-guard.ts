@@ -1,13 +1,14 @@
 /**
  * Stands between the store and a user's watch. The watch opens once the user may read its range,
- * and ends at the first batch after that permission is gone. While a doubt is being settled, by a
- * password check or by catching up with the cluster, batches wait in the store's history.
+ * and ends at the first batch after that permission or its password is gone. While a doubt is being
+ * settled, by a password check or by catching up with the cluster, batches wait in the history.
  *
  * The previous values of the compact revision are compacted data. A watch that would show one to a
  * later user ends as compacted, because clients rely on these values (S31, S71).
  */
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { KeyRange, Revision, WatchBatch } from '../../kv';
+import type { LastingCheck } from '../access/lasting-reader';
 import type { UserStore } from '../access/user-store';
 import type { WatchHandle, WatchSink } from './watch-source';
 
@@ -30,7 +31,7 @@ export class WatchGuard implements WatchSink, WatchHandle {
   readonly #watch: GuardedWatch;
   #handle: WatchHandle | undefined;
   /** Undefined during a check. */
-  #mayRead: (() => boolean) | undefined;
+  #refusal: LastingCheck | undefined;
   /** Asked for before the watch was open. */
   #progressAt: Revision | undefined;
   #isClosed = false;
@@ -46,8 +47,8 @@ export class WatchGuard implements WatchSink, WatchHandle {
   }
 
   offer(batch: WatchBatch): boolean {
-    if (this.#mayRead === undefined) return false;
-    if (this.#mayRead()) return this.#pass(batch);
+    if (this.#refusal === undefined) return false;
+    if (this.#refusal() === undefined) return this.#pass(batch);
     this.#check();
     return false;
   }
@@ -87,7 +88,7 @@ export class WatchGuard implements WatchSink, WatchHandle {
   }
 
   #check(): void {
-    this.#mayRead = undefined;
+    this.#refusal = undefined;
     void this.#user.requireReading(this.#watch.range).then(
       () => {
         if (this.#isClosed) return;
@@ -106,7 +107,7 @@ export class WatchGuard implements WatchSink, WatchHandle {
   }
 
   #admit(): void {
-    this.#mayRead = this.#user.lastingReader(this.#watch.range);
+    this.#refusal = this.#user.lastingReader(this.#watch.range);
     if (this.#handle !== undefined) {
       this.#handle.resume();
       return;
