@@ -249,6 +249,12 @@ export const serverBody = fc.oneof(
     count: fc.option(number, { nil: undefined }),
   }),
   fc.record({ kind: kind('listPart'), offset: number, keyValues: pairs }),
+  fc.record({
+    kind: kind('resultPart'),
+    operation: fc.nat(),
+    keyValues: pairs,
+    keys: fc.array(bytes, { maxLength: 3 }),
+  }),
   fc.record({ kind: kind('count'), revision, count: number }),
   fc.record({ kind: kind('optimistic'), revision, succeeded: flag, keyValue: optionalPair }),
   fc.record({ kind: kind('txn'), result: txnResult }),

@@ -1,6 +1,7 @@
 /** Requests about leases, on both ends of the wire. */
 import { assertNever } from '../../base/assert';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { storeError } from '../errors';
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../kv';
 import { listedBytes } from '../lease';
 import { STORE_LIMITS } from '../limits';
@@ -8,8 +9,12 @@ import { WIRE_LIMITS } from './flow-control';
 import type { ClientBody, ServerBody } from './messages';
 import type { LeaseKeysOptions, RenewalOptions, ServedLeases } from './server/watch-source';
 
-/** Leaves room in a response for the next key and the other fields. */
+/** For a client of the last release. Leaves room for the next key and the other fields. */
 const PAGE_BYTES_MAX = WIRE_LIMITS.answerBytesMax - 2 * STORE_LIMITS.keyBytesMax;
+
+const TOO_MANY_KEYS =
+  `Response too large: the keys of the lease exceed ${WIRE_LIMITS.heldBytesMax} bytes. ` +
+  'Read them with iterate and keysOnly, and select them by their leaseId';
 
 /** A request about the time that leases have left. */
 export type LeaseBody = Extract<
@@ -19,10 +24,11 @@ export type LeaseBody = Extract<
   }
 >;
 
-/** Serves a lease request on the replica. */
+/** Serves a lease request on the replica. With `acceptsParts`, all keys come from one read. */
 export function callLease(
   store: ServedLeases & { readonly atLeader: ServedLeases },
   body: LeaseBody,
+  acceptsParts: boolean,
 ): Promise<ServerBody> {
   const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
@@ -33,7 +39,7 @@ export function callLease(
         .then((kept) => ({ kind: 'lease', leaseId, ...kept }));
     }
     case 'leaseTimeToLive':
-      return timeToLive(clocks, body);
+      return timeToLive(clocks, body, acceptsParts);
     case 'leaseList':
       return clocks.leaseList().then((list) => ({ kind: 'leaseList', list }));
     default:
@@ -44,13 +50,16 @@ export function callLease(
 async function timeToLive(
   clocks: ServedLeases,
   body: Extract<LeaseBody, { readonly kind: 'leaseTimeToLive' }>,
+  acceptsParts: boolean,
 ): Promise<ServerBody> {
   const { leaseId, withKeys, keysFrom, firstOutside, kind } = body;
-  const page = keysFrom && { from: keysFrom, bytesMax: PAGE_BYTES_MAX };
+  const bytesMax = acceptsParts ? WIRE_LIMITS.heldBytesMax : PAGE_BYTES_MAX;
+  const page = keysFrom && { from: keysFrom, bytesMax };
   const lease = await clocks.leaseTimeToLive(leaseId, { withKeys, page, firstOutside });
   const bytes = lease.keys.reduce((sum, key) => sum + listedBytes(key), 0);
   const nextKey = page !== undefined && bytes > page.bytesMax ? lease.keys.at(-1) : undefined;
   if (nextKey === undefined) return { kind, lease };
+  if (acceptsParts) throw storeError('STORE_ANSWER_TOO_LARGE', TOO_MANY_KEYS);
   return { kind, lease: { ...lease, keys: lease.keys.slice(0, -1) }, nextKey };
 }
 
@@ -90,6 +99,7 @@ export class WireLeases implements LeaseClocks {
     const wanted = firstOutside ? { firstOutside } : { keysFrom: EMPTY_BYTES };
     const first = await this.#ask({ ...body, ...wanted }, body.kind);
     let { keys } = first.lease;
+    // Only a member of the last release responds in pages.
     for (let page = first; page.nextKey !== undefined;) {
       const keysFrom = page.nextKey;
       page = await this.#ask({ ...body, keysFrom }, body.kind);

@@ -9,14 +9,7 @@ import type { Link } from '../../base/ports/network';
 import { MessageBuffer } from '../../base/protobuf';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { pairBytes } from '../answer-size';
-import type {
-  KeyValue,
-  Operation,
-  OperationResult,
-  OptimisticResult,
-  Revision,
-  WatchEvent,
-} from '../kv';
+import type { KeyValue, OperationResult, OptimisticResult, Revision, WatchEvent } from '../kv';
 import { double, World } from '../test-support/wire-world';
 import { ClientConnection, type ClientConnectionOwner } from './client/client-connection';
 import { writeClientMessage } from './codec/client-codec';
@@ -189,39 +182,16 @@ for (const [name, { largest, use, above }] of Object.entries(ROWS)) {
   });
 }
 
-t.test('a write whose response is too large is still applied, and the error says so', async (t) => {
-  const world = new World('large answers');
-  const { kv } = await world.store();
-  await world.run(kv.optimisticPut(KEY, new Uint8Array(1024 * 1024), NONE));
+t.test('a vast response for a client without parts is rejected unencoded', async (t) => {
   const keyValues = [pairOf(new Uint8Array(4 * 1024 * 1024))];
   const vast: OperationResult = { kind: 'range', more: false, count: 1, keyValues };
-  const txn: ServedStore['txn'] = async (txn) => {
-    const result = await kv.txn(txn);
-    if (txn.success.length > 1) return result;
-    // 4 GB, were it to be encoded.
-    return { ...result, results: Array.from({ length: 1_000 }, () => vast) };
-  };
-  await world.serve('a', double(kv, { txn }));
-  const client = world.client(['a']);
-  const put = (value: string) => {
-    const operation = { kind: 'put', key: utf8('done'), value: utf8(value) } as const;
-    return { ...operation, leaseId: NO_ID, withPrevious: false };
-  };
-  const read: Operation = {
-    kind: 'range',
-    range: { key: KEY },
-    revision: NONE,
-    limit: 0,
-    keysOnly: false,
-    countOnly: false,
-  };
-  for (const reads of [15, 0]) {
-    const success = [put(`${reads}`), ...Array.from({ length: reads }, () => read)];
-    const call = world.run(client.txn({ compare: [], success, failure: [] }));
-    await t.rejects(call, { code: 'STORE_ANSWER_TOO_LARGE', outcome: 'unknown' });
-    const { keyValue } = await world.run(client.get(utf8('done')));
-    t.same(keyValue?.value, utf8(`${reads}`), 'the write stands');
-  }
+  // 4 GB, were it to be encoded.
+  const results = Array<OperationResult>(1_000).fill(vast);
+  const txn = () => Promise.resolve({ revision: NONE, succeeded: true, results });
+  const { link, connection } = await connected({ txn });
+  connection.onFrame(frameOf({ kind: 'txn', txn: { compare: [], success: [], failure: [] } }));
+  await turn();
+  t.match(link.failure(), /^Response too large/);
 });
 
 t.test('responses wait for a full link, and keep their order', async (t) => {

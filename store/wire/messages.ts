@@ -232,6 +232,13 @@ export type ServerBody =
       readonly offset?: number;
     }
   | { readonly kind: 'listPart'; readonly offset: number; readonly keyValues: readonly KeyValue[] }
+  /** See `result-parts.ts`. */
+  | {
+      readonly kind: 'resultPart';
+      readonly operation: number;
+      readonly keyValues: readonly KeyValue[];
+      readonly keys: readonly Uint8Array[];
+    }
   | { readonly kind: 'count'; readonly revision: Revision; readonly count: number }
   | {
       readonly kind: 'optimistic';

@@ -38,7 +38,10 @@ export interface ConnectStoreOptions {
   readonly password?: string;
   /** For replicas that run without TLS. */
   readonly insecurePlaintext?: boolean;
-  /** How long a request may take, failover included. Default 10 s. */
+  /**
+   * How long a request may take, failover included. Default 10 s. It does not end a transaction or
+   * a delete whose large result is arriving. A `signal` does.
+   */
   readonly requestTimeoutMs?: number;
 }
 

@@ -10,7 +10,7 @@ import type { LeaseKeeper } from './lease-keeper';
 /** A call on the leader. */
 export type LeaseCall<T> = (clocks: ServedLeases) => Promise<T>;
 
-type LocalState = Pick<ServedStore, 'attachedKeys' | 'auth' | 'currentRevision'>;
+type LocalState = Pick<ServedStore, 'attachedKeys' | 'auth' | 'currentRevision' | 'localRevision'>;
 
 /** The sources of lease responses. */
 export interface LeaderLeasesOptions {
@@ -71,7 +71,9 @@ export async function withLocalKeys(
   timeToLive: () => Promise<LeaseTimeToLive>,
 ): Promise<LeaseTimeToLive> {
   if (!withKeys) return timeToLive();
-  const revision = await store.currentRevision();
+  await store.currentRevision();
+  // Taken in the same turn as the view from which the keys are read.
+  const revision = store.localRevision();
   const keys = await store.attachedKeys(leaseId, page);
   const lease = await timeToLive();
   return lease.remainingSeconds < 0 ? lease : { ...lease, revision, keys };

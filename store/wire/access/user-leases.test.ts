@@ -61,7 +61,7 @@ t.test('the keys of a lease may exceed a response between members', async (t) =>
   await attach(keys);
   const list = async (store: Pick<UserStore, 'leaseTimeToLive'>) =>
     (await run(store.leaseTimeToLive(leaseId, { withKeys: true }))).keys.map(fromUtf8).join();
-  t.ok((await list(cluster.client([follower.address]).kv)) === keys.join(), 'in pages');
+  t.ok((await list(cluster.client([follower.address]).kv)) === keys.join(), 'in parts');
   await change(ENABLE);
   t.ok((await list(eve)) === keys.join());
   t.equal((await run(eve.keepAliveLease(leaseId))).ttlSeconds, 600);

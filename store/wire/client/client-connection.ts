@@ -135,6 +135,11 @@ export class ClientConnection implements LinkHandler {
     return this.#hasLeader;
   }
 
+  /** The request whose result is arriving in parts. */
+  get arrivingId(): number | undefined {
+    return this.#listParts.arrivingId;
+  }
+
   /** The number of frames received. If it stops increasing for long, the peer is dead. */
   get frames(): number {
     return this.#frames;

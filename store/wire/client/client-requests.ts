@@ -300,7 +300,7 @@ export class ClientRequests {
     const { time, timeoutMs } = this.#host;
     const isFull = error.code === 'RAFT_NO_SPACE' && !pending.isInDoubt;
     const marginMs = isFull ? Math.min(NO_SPACE_MARGIN_MS, timeoutMs / 2) : RETRY_DELAY_MS;
-    return time.monotonicMs() + marginMs < pending.start.deadlineMs;
+    return time.monotonicMs() + marginMs < pending.deadlineMs;
   }
 
   /** If a full disk has rejected a session, records that as the cause for the writes that wait. */
@@ -321,16 +321,17 @@ export class ClientRequests {
   #expire(nowMs: number): void {
     // Those that wait come first: leaving a replica changes the reason for their failure.
     for (const pending of this.#queued) {
-      if (pending.start.deadlineMs > nowMs) break;
+      if (pending.deadlineMs > nowMs) break;
       this.#rejectQueued(pending);
     }
     for (const pending of this.#waiting) {
-      if (pending.start.deadlineMs > nowMs) continue;
+      if (pending.deadlineMs > nowMs) continue;
       this.#waiting.delete(pending);
       pending.giveUp(pending.lastError ?? this.#neverSent(pending.start.body));
     }
     for (const [id, pending] of this.#sent) {
-      if (pending.start.deadlineMs > nowMs) continue;
+      pending.prolongIfArriving(nowMs + this.#host.timeoutMs);
+      if (pending.deadlineMs > nowMs) continue;
       this.#sent.delete(id);
       const error = timeoutError(pending.start.body, pending.connection);
       pending.reject(error);

@@ -48,6 +48,9 @@ const MEMBER_CHANGES: ReadonlySet<ClientBody['kind']> = new Set([
 /** The most sessions tried for one write, or a table that evicts each new one would block it. */
 const SESSIONS_PER_WRITE_MAX = 2;
 
+/** A result that this many connections have failed to deliver gets no more time. */
+const PROLONGED_CONNECTIONS_MAX = 3;
+
 /** The most that the wire's field holds. */
 const TIMEOUT_MS_MAX = 2 ** 32 - 1;
 
@@ -71,6 +74,8 @@ export interface RequestStart {
 /** A request from its start to its end. */
 export class PendingRequest {
   readonly start: RequestStart;
+  /** That of `start`, unless a result in parts has prolonged it. */
+  deadlineMs: number;
   /** Where its current attempt went. */
   connection: ClientConnection | undefined;
   /** The id of its latest attempt. */
@@ -86,10 +91,12 @@ export class PendingRequest {
   #session: OpenSession | undefined;
   #sequence = 0;
   #sessions = 0;
+  #prolongedOn: Set<ClientConnection> | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(start: RequestStart) {
     this.start = start;
+    this.deadlineMs = start.deadlineMs;
   }
 
   /** The session that identifies it. */
@@ -117,6 +124,18 @@ export class PendingRequest {
     this.#stopListening = onAbort(signal, listener);
   }
 
+  /**
+   * Moves the deadline while its result arrives in parts. A write's result may also wait behind
+   * another, and a timeout would then lose values that it has deleted.
+   */
+  prolongIfArriving(deadlineMs: number): void {
+    const { connection } = this;
+    if (connection?.arrivingId === undefined) return;
+    if (connection.arrivingId !== this.id && this.start.kind !== 'write') return;
+    this.#prolongedOn = (this.#prolongedOn ?? new Set()).add(connection);
+    if (this.#prolongedOn.size <= PROLONGED_CONNECTIONS_MAX) this.deadlineMs = deadlineMs;
+  }
+
   /** Makes it the next write of `session`. */
   identify(session: OpenSession): void {
     this.#session = session;
@@ -134,7 +153,7 @@ export class PendingRequest {
   attempt(clock: Clock): WriteAttempt | undefined {
     if (this.start.kind !== 'write') return undefined;
     const writeId = this.#session?.writeId(this.#sequence);
-    const leftMs = Math.ceil(this.start.deadlineMs - clock.monotonicMs());
+    const leftMs = Math.ceil(this.deadlineMs - clock.monotonicMs());
     const timeoutMs = Math.max(1, Math.min(leftMs, TIMEOUT_MS_MAX));
     return { writeId, isRepeat: writeId !== undefined && this.#isInDoubt, timeoutMs };
   }
@@ -150,9 +169,10 @@ export class PendingRequest {
   /** Records that the current attempt has failed. Returns whether another may succeed. */
   failed(error: StoreError): boolean {
     this.lastError = error;
-    this.abandon(UNDECIDED.has(error.code));
+    const isUndecided = UNDECIDED.has(error.code) || error.details['reason'] === 'resultDropped';
+    this.abandon(isUndecided);
     if (NOT_SERVED.has(error.code)) return true;
-    if (UNDECIDED.has(error.code)) return this.isRepeatable;
+    if (isUndecided) return this.isRepeatable;
     if (error.code === 'STORE_OVERLOADED') return this.#isInDoubt;
     if (error.details['reason'] === 'authRevisionOld') {
       // This is the result of the write id, so no attempt under it can be applied any more.

@@ -62,7 +62,7 @@ t.test('every server message has the bytes of kv-wire.proto, and reads back equa
     }),
     { numRuns: 600 },
   );
-  t.equal(kinds.size, 29, 'all kinds were drawn');
+  t.equal(kinds.size, 30, 'all kinds were drawn');
   t.end();
 });
 

@@ -2,9 +2,11 @@
 import { hexIdFromBytes, hexIdToBytes } from '../../../base/encoding/hex-id';
 import type { Given, MessageBuffer } from '../../../base/protobuf';
 import { txnAnswerBytes } from '../../answer-size';
+import { storeError } from '../../errors';
 import type { TxnResult } from '../../kv';
 import { eventsBytes, WIRE_LIMITS } from '../flow-control';
 import type { ServerBody, ServerMessage, WireFailure } from '../messages';
+import { toWireFailure } from '../wire-failure';
 import * as proto from './generated/kv-wire';
 import {
   memberListFromProto,
@@ -37,11 +39,30 @@ export function readServerFrame(frame: Uint8Array): ServerMessage[] {
   return messages.map(({ id, body }) => ({ id, body: bodyFromProto(body) }));
 }
 
+/** Like {@link writeServerMessage}, but a response that is too large becomes the returned failure. */
+export function writeResponse(
+  frame: MessageBuffer,
+  id: number,
+  body: ServerBody,
+): WireFailure | undefined {
+  const before = frame.length;
+  const { answerBytesMax } = WIRE_LIMITS;
+  if (body.kind !== 'txn' || !isCertainlyTooLarge(body.result)) {
+    writeServerMessage(frame, id, body);
+    if (frame.length - before <= answerBytesMax) return undefined;
+    frame.rewind(before);
+  }
+  const message = `Response too large: it exceeds ${answerBytesMax} bytes`;
+  const failure = toWireFailure(storeError('STORE_ANSWER_TOO_LARGE', message));
+  writeServerMessage(frame, id, { kind: 'failure', failure });
+  return failure;
+}
+
 /**
  * An encoded transaction response can be many times the size of its pairs in memory. The estimate
  * overcounts small pairs severalfold, so anything that might fit is encoded and measured.
  */
-export function isCertainlyTooLarge(result: TxnResult): boolean {
+function isCertainlyTooLarge(result: TxnResult): boolean {
   const bytes = 8 * WIRE_LIMITS.answerBytesMax;
   return txnAnswerBytes(result, bytes) > bytes;
 }
@@ -51,6 +72,7 @@ function pairsBytes(body: ServerBody): number {
   switch (body.kind) {
     case 'list':
     case 'listPart':
+    case 'resultPart':
       return body.keyValues.reduce((sum, pair) => sum + encodedBytes(pair), 0);
     case 'events':
       return eventsBytes(body.events);

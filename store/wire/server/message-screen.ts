@@ -13,10 +13,16 @@ export class MessageScreen {
   readonly #context: ServerContext;
   /** Set for good by the first message that shows it. */
   #incompatibility: string | undefined;
+  #acceptsParts = false;
 
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
+  }
+
+  /** Whether the client knows `resultPart`. That of the last release, which names none, does not. */
+  get acceptsParts(): boolean {
+    return this.#acceptsParts;
   }
 
   /** The response to a message that must not be served. */
@@ -29,6 +35,7 @@ export class MessageScreen {
   }
 
   #checkRelease(message: ClientMessage): void {
+    this.#acceptsParts ||= message.release !== undefined;
     const reason = whyClientIsIncompatible(message);
     if (reason === undefined) return;
     this.#incompatibility = reason;

@@ -12,23 +12,26 @@ import type { WriteAttempt } from '../../write-id';
 import { readClientFrame } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
-import { callLease, type LeaseBody } from '../lease-calls';
-import type { ClientBody, ClientMessage, ServerBody } from '../messages';
-import { isCertainlyTooLarge, writeServerMessage } from '../codec/server-codec';
+import { callLease } from '../lease-calls';
+import type { ClientMessage, ServerBody } from '../messages';
+import { splitResult } from '../result-parts';
+import { writeResponse } from '../codec/server-codec';
 import type { RequestStore } from './connection-access';
 import { HeldResponses } from './held-responses';
 import { forScheme } from './link-origin';
 import { MessageScreen } from './message-screen';
-import { callMembership, type MemberBody } from './member-calls';
-import { callRead, callRetained, type RetainedBody } from './read-calls';
+import { callMembership } from './member-calls';
+import { callRead, callRetained } from './read-calls';
+import type { RequestBody, WatchBody } from './request-body';
 import { ServedSnapshot } from './served-snapshot';
 import { ServedTurns } from './served-turns';
 import type { ServerContext } from './server-context';
 import { ServerWatch, type WatchOutlet } from './server-watch';
+import { SplitResponses } from './split-responses';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
 import { WatchGuard } from './watch-guard';
 import type { WatchHandle, WatchSink } from './watch-source';
-import { callWrite, type WriteBody } from './write-calls';
+import { callWrite } from './write-calls';
 import { expectStoreError, toWireFailure } from '../wire-failure';
 
 const NO_LOAD = 'This store does not report its load';
@@ -42,6 +45,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #snapshot = new ServedSnapshot();
   readonly #outbox: WatchOutbox;
   readonly #held: HeldResponses;
+  readonly #split: SplitResponses;
   readonly #turns: ServedTurns;
   readonly #screen: MessageScreen;
   #requests = 0;
@@ -54,6 +58,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#context = context;
     this.#screen = new MessageScreen(link, context);
     this.#held = new HeldResponses(link);
+    this.#split = new SplitResponses(link);
     this.#cork = new FrameCork(link, {
       waitsForInput: true,
       beforeFlush: () => this.#outbox.flush(),
@@ -93,11 +98,13 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#watches.clear();
     this.#snapshot.close();
     this.#turns.close();
+    this.#split.close();
     this.#held.drain(Infinity);
     this.#context.onGone();
   }
 
   onDrain(): void {
+    this.#split.onDrain();
     this.#held.drain();
     this.#steer();
     if (this.isCongested()) return;
@@ -131,16 +138,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#outbox.flush();
     const { writer } = this.#cork;
     const before = writer.length;
-    const { answerBytesMax } = WIRE_LIMITS;
-    const isVast = body.kind === 'txn' && isCertainlyTooLarge(body.result);
-    if (!isVast) writeServerMessage(writer, id, body);
-    if (isVast || writer.length - before > answerBytesMax) {
-      writer.rewind(before);
-      const message = `Response too large: it exceeds ${answerBytesMax} bytes`;
-      const failure = toWireFailure(storeError('STORE_ANSWER_TOO_LARGE', message));
-      writeServerMessage(writer, id, { kind: 'failure', failure });
-      trace?.end(failure.code);
-    } else if (trace !== undefined) trace.bytesOut += writer.length - before;
+    const failure = writeResponse(writer, id, body);
+    if (failure !== undefined) trace?.end(failure.code);
+    else if (trace !== undefined) trace.bytesOut += writer.length - before;
     this.#cork.touch();
   }
 
@@ -230,12 +230,16 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   #settle(id: number, kind: string, answer: ServerBody | StoreError, trace?: RequestTrace): void {
     // Reading the clock is a noticeable part of a get.
     if (kind !== 'get' || this.#isPaused) trace?.enter('respond');
-    this.#inTurn(answer, () => {
+    const finish = (response = answer): void => {
       this.#requests -= 1;
-      this.#answer(id, kind, answer, trace);
+      this.#answer(id, kind, response, trace);
       this.#steer();
       if (this.#requests === 0) this.#context.onIdle();
-    });
+    };
+    const maySplit = this.#screen.acceptsParts && !this.#isClosed && !(answer instanceof Error);
+    const split = maySplit ? splitResult(answer) : undefined;
+    if (split === undefined) this.#inTurn(answer, finish);
+    else this.#split.add(split, { writePart: (part) => this.write(id, part, trace), finish });
   }
 
   #inTurn(response: ServerBody | StoreError, write: () => void): void {
@@ -304,7 +308,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':
-        return callLease(store, body);
+        return callLease(store, body, this.#screen.acceptsParts);
       default:
         if (this.#turns.mustGiveWay(body, attempt)) return Promise.resolve({ kind: 'gaveWay' });
         return callWrite(store, body, attempt, trace);
@@ -385,14 +389,3 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     else this.#link.resume();
   }
 }
-
-type WatchBody = Extract<ClientBody, { readonly kind: 'watch' }>;
-type ReadBody = Extract<
-  ClientBody,
-  {
-    readonly kind:
-      | ('get' | 'list' | 'count' | 'currentRevision' | 'status' | 'transferLeadership')
-      | ('openSnapshot' | 'readSnapshot' | 'sizes' | 'load');
-  }
->;
-type RequestBody = ReadBody | RetainedBody | MemberBody | LeaseBody | WriteBody;

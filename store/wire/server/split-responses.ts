@@ -1,0 +1,86 @@
+/**
+ * Sends large results part by part. A part is encoded only when the link is nearly empty, so a
+ * result is in memory once, and other responses, events and pongs pass between its parts.
+ */
+import type { Link } from '../../../base/ports/network';
+import { storeError, type StoreError } from '../../errors';
+import { WIRE_LIMITS } from '../flow-control';
+import type { ServerBody } from '../messages';
+import { PART_BYTES, type ResultPart, type SplitResult } from '../result-parts';
+
+/** Parts wait above this link backlog. */
+const LINK_BYTES_MAX = 2 * PART_BYTES;
+
+/** Where the messages for one request go. */
+export interface SplitOutlet {
+  writePart(part: ResultPart): void;
+  /** Called once, after the last part. */
+  finish(response: ServerBody | StoreError): void;
+}
+
+interface Entry {
+  /** The unsent parts, last one first. */
+  readonly parts: SplitResult['parts'][number][];
+  readonly response: ServerBody | StoreError;
+  readonly outlet: SplitOutlet;
+}
+
+/** The queue of one connection. */
+export class SplitResponses {
+  readonly #link: Pick<Link, 'bufferedBytes'>;
+  readonly #entries: Entry[] = [];
+  #bytes = 0;
+
+  constructor(link: Pick<Link, 'bufferedBytes'>) {
+    this.#link = link;
+  }
+
+  /**
+   * A result for which the queue has no room is dropped. Its client hears of that once the earlier
+   * results have left, and repeats the request. A write then gets its first result again (S54).
+   */
+  add({ parts, response }: SplitResult, outlet: SplitOutlet): void {
+    const bytes = parts.reduce((sum, each) => sum + each.bytes, 0);
+    if (this.#bytes === 0 || this.#bytes + bytes <= WIRE_LIMITS.heldBytesMax) {
+      this.#entries.push({ parts: parts.toReversed(), response, outlet });
+      this.#bytes += bytes;
+    } else this.#entries.push({ parts: [], response: resultDropped(), outlet });
+    this.#fill();
+  }
+
+  /** One part goes in any case, or watches that keep the link full would starve the results. */
+  onDrain(): void {
+    this.#writeNext();
+    this.#fill();
+  }
+
+  /** Ends all requests without their parts, once the connection is gone. */
+  close(): void {
+    this.#bytes = 0;
+    for (const { response, outlet } of this.#entries.splice(0)) outlet.finish(response);
+  }
+
+  #fill(): void {
+    while (this.#entries.length > 0 && this.#link.bufferedBytes <= LINK_BYTES_MAX) {
+      this.#writeNext();
+    }
+  }
+
+  #writeNext(): void {
+    const [entry] = this.#entries;
+    if (entry === undefined) return;
+    const next = entry.parts.pop();
+    if (next !== undefined) {
+      this.#bytes -= next.bytes;
+      entry.outlet.writePart(next.part);
+    }
+    if (entry.parts.length > 0) return;
+    this.#entries.shift();
+    entry.outlet.finish(entry.response);
+  }
+}
+
+function resultDropped(): StoreError {
+  const message = `Result dropped: unread results exceeded ${WIRE_LIMITS.heldBytesMax} bytes`;
+  return storeError('STORE_OVERLOADED', message, { details: { reason: 'resultDropped' } });
+}
