@@ -6,6 +6,9 @@
  *
  * Each frame is one write, so owners collect their messages in frames. A link that has had nothing
  * to read for `deadAfterMs` in spite of pings is dead (N8).
+ *
+ * The sender of a large frame cannot see it arrive, and its own pings wait behind it. So while a
+ * frame is incomplete, the receiver sends receipts: pongs without a payload (RFC 6455, 5.5.3).
  */
 import type { Socket } from 'node:net';
 import { WebSocket, type RawData } from 'ws';
@@ -13,12 +16,13 @@ import { assert } from '../assert';
 import type { CloseReason, Link, LinkHandler } from '../ports/network';
 import { certifiedNamesOf, type CertifiedNames } from '../tls';
 import type { Traffic } from './traffic';
+import { respondToPings } from './ws-pongs';
 
 /** Size limits and timeouts of a network; all have defaults. */
 export interface WsNetworkLimits {
   /** Larger frames are not sent, and end a link when they arrive (R93). */
   readonly frameBytesMax: number;
-  /** More than this unsent ends the link: its owner did not watch `bufferedBytes`. */
+  /** More than this unsent ends any link but a client's: its owner ignored `bufferedBytes`. */
   readonly bufferedBytesMax: number;
   /** Timeout of the TCP connect, which the remote OS completes however busy its processes are. */
   readonly connectTimeoutMs: number;
@@ -43,6 +47,11 @@ export const WS_NETWORK_LIMITS: WsNetworkLimits = {
 const DRAIN_MARK_BYTES = 64 * 1024;
 /** How long a closing handshake may take before the socket is destroyed. */
 const CLOSE_TIMEOUT_MS = 1_000;
+
+/** Well below the time for which a client of the store tolerates silence. */
+const RECEIPT_INTERVAL_MS = 100;
+/** The header of a ping or pong, and the mask that it has on its way to the listener. */
+const CONTROL_BYTES = { header: 2, mask: 4 };
 
 /** A busy link needs no pings for liveness, so Raft links are pinged at least this often. */
 const ROUND_TRIP_INTERVAL_MS = 5_000;
@@ -73,7 +82,11 @@ export class WsLink implements Link {
   #handler: LinkHandler | undefined;
   #state: 'opening' | 'open' | 'closed' = 'opening';
   #isPaused = false;
+  /** When the last whole frame arrived, or the last receipt left. */
   #heardMs = performance.now();
+  #isAccepted = false;
+  /** The received bytes that were pings, or responses to pings. */
+  #pingBytes = 0;
   /** The last liveness check: its time, the bytes received by then, and the silence so far. */
   #look = { atMs: 0, bytes: 0, silentMs: 0 };
   #pingedMs = 0;
@@ -94,7 +107,8 @@ export class WsLink implements Link {
     this.#trafficOf = options.trafficOf;
     this.remoteAddress = remoteAddress;
     webSocket.on('pong', (payload) => this.#onPong(payload));
-    webSocket.on('ping', () => (this.#heardMs = performance.now()));
+    webSocket.on('ping', (payload) => this.#countPing(payload));
+    respondToPings(webSocket);
   }
 
   /** Read once: Node forgets the certificate when the socket closes. */
@@ -110,7 +124,12 @@ export class WsLink implements Link {
     return this.#webSocket.bufferedAmount;
   }
 
+  /** Without pings and their pongs, which also arrive from a peer that reads nothing, or a proxy. */
   get receivedBytes(): number {
+    return this.#socketBytes - this.#pingBytes;
+  }
+
+  get #socketBytes(): number {
     return this.#socket?.bytesRead ?? 0;
   }
 
@@ -122,7 +141,10 @@ export class WsLink implements Link {
     this.#traffic = this.#trafficOf(this);
     this.#state = 'open';
     this.#heardMs = performance.now();
-    this.#look = { atMs: this.#heardMs, bytes: this.receivedBytes, silentMs: 0 };
+    this.#look = { atMs: this.#heardMs, bytes: this.#socketBytes, silentMs: 0 };
+    this.#isAccepted = handler === undefined;
+    // ws listens first, so it has already reported the frames that these bytes complete.
+    socket.on('data', () => this.#sendReceiptIfDue());
     if (handler === undefined) return;
     this.handle(handler);
     handler.onOpen?.();
@@ -201,8 +223,7 @@ export class WsLink implements Link {
 
   /**
    * The liveness check. Pings a link that delivers no frames, and closes one that delivers no
-   * bytes. While a large frame arrives over a slow line, the peer's pings are stuck behind it, so
-   * it needs pings from this end.
+   * bytes.
    *
    * A process that was paused or starved of CPU was not reading meanwhile. So at most one ping
    * interval per call counts as the peer's silence.
@@ -212,9 +233,9 @@ export class WsLink implements Link {
     const { pingIntervalMs, deadAfterMs } = this.#limits;
     const { atMs, bytes, silentMs: before } = this.#look;
     // While paused nothing is read, so silence is this end's own doing.
-    const isHeard = this.#isPaused || this.receivedBytes !== bytes;
+    const isHeard = this.#isPaused || this.#socketBytes !== bytes;
     const silentMs = isHeard ? 0 : before + Math.min(nowMs - atMs, pingIntervalMs);
-    this.#look = { atMs: nowMs, bytes: this.receivedBytes, silentMs };
+    this.#look = { atMs: nowMs, bytes: this.#socketBytes, silentMs };
     // Timers may be a moment early, which must not cost a whole further interval.
     if (silentMs > deadAfterMs - pingIntervalMs / 2) {
       this.close(1001, `no data received for ${Math.round(silentMs)} ms`);
@@ -229,9 +250,25 @@ export class WsLink implements Link {
     return this.#traffic?.protocol === 'raft' && nowMs - this.#pingedMs >= ROUND_TRIP_INTERVAL_MS;
   }
 
+  #sendReceiptIfDue(): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#heardMs < RECEIPT_INTERVAL_MS || this.#state !== 'open') return;
+    this.#heardMs = nowMs;
+    // Otherwise the peer is receiving bytes anyway.
+    if (this.#webSocket.bufferedAmount === 0) this.#webSocket.pong();
+  }
+
+  #countPing(payload: Buffer): void {
+    this.#heardMs = performance.now();
+    const { header, mask } = CONTROL_BYTES;
+    this.#pingBytes += header + (this.#isAccepted ? mask : 0) + payload.length;
+  }
+
   /** A pong echoes the payload of its ping, which is the time at which that was sent. */
   #onPong(payload: Buffer): void {
     this.#heardMs = performance.now();
+    if (payload.length === 0) return;
+    this.#countPing(payload);
     if (this.#traffic?.protocol !== 'raft') return;
     const { roundTripsMs } = this.#traffic;
     const ms = this.#heardMs - Number.parseFloat(payload.toString());

@@ -5,6 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
+import { respondToPings } from './ws-pongs';
 
 /** A connection whose client requested a protocol upgrade. */
 export interface Upgrade {
@@ -72,18 +73,4 @@ function messagesOf(webSocket: WebSocket, binary: boolean): Duplex {
   // 'close' follows every error.
   webSocket.on('error', () => undefined).once('close', () => messages.push(null));
   return messages;
-}
-
-/** Responds to pings. While a pong is unsent, only the last ping gets one (RFC 6455, 5.5.3). */
-function respondToPings(webSocket: WebSocket): void {
-  let latest: Buffer | undefined;
-  const send = (ping: Buffer): void =>
-    webSocket.pong(ping, false, () => {
-      if (latest === ping || latest === undefined) latest = undefined;
-      else send(latest);
-    });
-  webSocket.on('ping', (ping) => {
-    if (latest === undefined) send(ping);
-    latest = ping;
-  });
 }

@@ -1,5 +1,5 @@
 /** WebSockets as a `Network`: the shared suite over TLS and plain, and what is special to TLS. */
-import { connect, createServer, type Socket } from 'node:net';
+import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { networkConformance, type NetworkUnderTest } from '../ports/network-conformance';
 import type { CloseReason, Link } from '../ports/network';
@@ -268,7 +268,7 @@ t.test('a send buffer overflow closes the link instead of filling memory', async
     return { onFrame: () => undefined, onClose: () => undefined };
   });
   let reason: CloseReason | undefined;
-  const near = client.dial(listener.address, 'kv', {
+  const near = client.dial(listener.address, 'raft', {
     onOpen: () => {
       for (let i = 0; i < 64 && near.send(new Uint8Array(1024 * 1024)); i++);
     },
@@ -339,62 +339,4 @@ t.test('the listener survives garbage on its port', async (t) => {
     await listener.close();
   }
   t.pass('still here');
-});
-
-/** A proxy that forwards client data slowly, in small pieces, and server data at once. */
-async function slowLine(to: string): Promise<{ address: string; close: () => void }> {
-  const ends: Socket[] = [];
-  const server = createServer((near) => {
-    const far = connect(Number(to.split(':')[1]), '127.0.0.1');
-    ends.push(near, far);
-    far.pipe(near);
-    near.on('data', (piece) => {
-      near.pause();
-      const pass = (at: number): void => {
-        far.write(piece.subarray(at, at + 4_096));
-        if (at + 4_096 >= piece.length) near.resume();
-        else setTimeout(() => pass(at + 4_096), 10);
-      };
-      pass(0);
-    });
-    for (const end of [near, far]) end.on('error', () => undefined);
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return {
-    address: `127.0.0.1:${address.port}`,
-    close: () => {
-      for (const end of ends) end.destroy();
-      server.close();
-    },
-  };
-}
-
-t.test('a frame slower than the liveness timeout does not close its link (N8)', async (t) => {
-  const security = { kind: 'plaintext' } as const;
-  const limits = { pingIntervalMs: 100, deadAfterMs: 300 };
-  const server = new WsNetwork({ security, limits });
-  const client = new WsNetwork({ security, limits });
-  let received = 0;
-  const ends: CloseReason[] = [];
-  const onClose = (reason: CloseReason): void => void ends.push(reason);
-  const listener = await server.listen('127.0.0.1:0', () => ({
-    onFrame: (frame) => (received += frame.length),
-    onClose,
-  }));
-  const line = await slowLine(listener.address);
-  // At 4 KiB in 10 ms at most it takes more than a second.
-  const frame = new Uint8Array(480 * 1024);
-  const link = client.dial(line.address, 'raft', {
-    onOpen: () => link.send(frame),
-    onFrame: () => undefined,
-    onClose,
-  });
-  await until('the frame is there, or the link is gone', () => received > 0 || ends.length > 0);
-  t.equal(received, frame.length);
-  t.same(ends, []);
-  link.close(1000, 'done');
-  line.close();
-  await listener.close();
 });

@@ -148,6 +148,7 @@ export class WsNetwork implements Network {
       perMessageDeflate: false,
       maxPayload: this.#limits.frameBytesMax,
       clientTracking: false,
+      autoPong: false,
       handleProtocols: chooseProtocol,
     });
     const links = new Set<WsLink>();
@@ -182,7 +183,9 @@ export class WsNetwork implements Network {
       if (error instanceof SyntaxError) return unusableLink(address, handler, error.message);
       throw error;
     }
-    const link = this.#link(webSocket, address, protocol);
+    // A client's timeouts bound what it has unsent. On a new link it would send all that again.
+    const limits = { ...this.#limits, ...(protocol === 'kv' && { bufferedBytesMax: Infinity }) };
+    const link = this.#link(webSocket, address, protocol, limits);
     let socket: Socket | undefined;
     webSocket.once('upgrade', (response) => (socket = response.socket));
     const identity = this.#tls()?.identity;
@@ -236,6 +239,7 @@ export class WsNetwork implements Network {
         request.end();
       },
       followRedirects: false,
+      autoPong: false,
       ...(protocol !== 'kv' && isHidden && { generateMask: leaveUnmasked }),
       ...(this.#connections && { headers: { [PEER_HEADER]: '1' } }),
       // The types of ws misdescribe `checkServerIdentity`, which it passes on to Node.
@@ -279,9 +283,9 @@ export class WsNetwork implements Network {
     };
   }
 
-  #link(webSocket: WebSocket, address: string, protocol: Protocol): WsLink {
+  #link(webSocket: WebSocket, address: string, protocol: Protocol, limits = this.#limits): WsLink {
     return new WsLink(webSocket, address, {
-      limits: this.#limits,
+      limits,
       trafficOf: (link) => this.#traffic.of(protocol, link.peerNames, link.remoteAddress),
     });
   }

@@ -49,8 +49,11 @@ export interface Link {
   readonly remoteAddress: string;
   /** Bytes accepted by `send` and not yet given to the system. */
   readonly bufferedBytes: number;
-  /** Bytes received so far, including partial frames; absent if frames arrive whole. */
-  readonly receivedBytes?: number;
+  /**
+   * Rises while a frame is on its way in either direction: the bytes received so far, including
+   * partial frames and the peer's receipts. Absent if frames arrive whole.
+   */
+  readonly receivedBytes?: number | undefined;
   /** Queues one frame; false if the link is not open, and then nothing was queued. */
   send(frame: Uint8Array): boolean;
   /**

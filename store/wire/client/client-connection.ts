@@ -75,7 +75,9 @@ export class ClientConnection implements LinkHandler {
   #hasLeader = false;
   #leaderView: LeaderView | undefined;
   #frames = 0;
-  #silentChecks = 0;
+  #bytesAtFrame = 0;
+  /** The calls of `checkSilence` since `progress` has had this value. */
+  #silence = { progress: 0, checks: 0 };
   /** The requests to mark as sent once the current frame has left. */
   #inFrame: { isSent: boolean }[] = [];
 
@@ -140,19 +142,25 @@ export class ClientConnection implements LinkHandler {
     return this.#listParts.arrivingId;
   }
 
-  /** The number of frames received. If it stops increasing for long, the peer is dead. */
-  get frames(): number {
-    return this.#frames;
+  /** Changes with each frame, and while one is on its way. If it stops for long, the peer is dead. */
+  get progress(): number {
+    return this.#frames + (this.#link.receivedBytes ?? 0);
   }
 
-  /** Calls of `checkSilence` since the last frame. */
+  /** Whether bytes have arrived since the last whole frame. */
+  get isInFrame(): boolean {
+    return (this.#link.receivedBytes ?? 0) > this.#bytesAtFrame;
+  }
+
+  /** Calls of `checkSilence` since the last progress. */
   get silentChecks(): number {
-    return this.#silentChecks;
+    return this.#silence.progress === this.progress ? this.#silence.checks : 0;
   }
 
   /** Counts a check, and pings the replica unless a ping is still unanswered. */
   checkSilence(): void {
-    if (this.#silentChecks++ === 0) this.write(0, { kind: 'ping' });
+    this.#silence = { progress: this.progress, checks: this.silentChecks + 1 };
+    if (this.#silence.checks === 1) this.write(0, { kind: 'ping' });
   }
 
   /**
@@ -208,7 +216,7 @@ export class ClientConnection implements LinkHandler {
   onFrame(frame: Uint8Array): void {
     if (this.#state === 'gone') return;
     this.#frames += 1;
-    this.#silentChecks = 0;
+    this.#bytesAtFrame = this.#link.receivedBytes ?? 0;
     let messages: (ServerMessage | undefined)[];
     try {
       messages = readServerFrame(frame).map((message) => this.#listParts.join(message));

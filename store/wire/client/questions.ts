@@ -13,7 +13,7 @@ interface QuestionsOptions {
   readonly address: string;
   /** For an advertised address, which may lead elsewhere: only this cluster is asked. */
   readonly expectedClusterId?: string | undefined;
-  /** The timeout for the connection, and by default for each response. */
+  /** The timeout for the connection, and by default for a response of which nothing arrives. */
   readonly silenceMs: number;
   /** Begins the message of `STORE_UNREACHABLE`. */
   readonly subject: string;
@@ -95,9 +95,12 @@ export class Questions {
 
   #closeAfter(ms: number): void {
     this.#cancel();
-    this.#cancel = timeOut(this.#options.clock, ms, () =>
-      this.close(`no response within ${ms} ms`),
-    );
+    const { progress } = this.#connection;
+    this.#cancel = timeOut(this.#options.clock, ms, () => {
+      const isArriving = this.#connection.isInFrame && this.#connection.progress !== progress;
+      if (isArriving && this.#connection.isReady) this.#closeAfter(ms);
+      else this.close(`no response within ${ms} ms`);
+    });
   }
 
   #answer(id: number, body: ServerBody): void {

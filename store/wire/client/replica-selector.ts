@@ -31,11 +31,11 @@ export const SELECTOR_TIMES = {
   backoffMs: { first: 50, max: 250 },
   /** Interval between liveness checks of an idle connection. */
   pingIntervalMs: 1_000,
-  /** Checks without any frame before the connection counts as dead. */
+  /** Checks without any progress before the connection counts as dead. */
   silentLooksMax: 4,
 } as const;
 
-/** Stall checks without a frame, after which a draining connection's requests go elsewhere. */
+/** Stall checks without progress, after which a draining connection's requests go elsewhere. */
 const DRAINING_SILENT_CHECKS = 4;
 
 /** The endpoints and dependencies of a {@link ReplicaSelector}. */
@@ -375,14 +375,14 @@ export class ReplicaSelector implements ClientConnectionOwner {
   /** Pings a silent connection, and gives it up after a while. */
   #watchOver(connection: ClientConnection): void {
     this.#cancelPing?.();
-    let frames = connection.frames;
+    let { progress } = connection;
     let silentLooks = 0;
     const look = (): void => {
       if (connection !== this.#current) return;
       this.#failures = 0;
       if (knowsLeader(connection)) this.#trustMembersOf(connection);
-      silentLooks = connection.frames === frames ? silentLooks + 1 : 0;
-      frames = connection.frames;
+      silentLooks = connection.progress === progress ? silentLooks + 1 : 0;
+      progress = connection.progress;
       if (silentLooks > SELECTOR_TIMES.silentLooksMax) {
         connection.close('heartbeat timed out');
         return;

@@ -74,6 +74,10 @@ class LoginLink implements Link {
     return this.#link.bufferedBytes;
   }
 
+  get receivedBytes(): number | undefined {
+    return this.#link.receivedBytes;
+  }
+
   send(frame: Uint8Array): boolean {
     if (this.#isLoginDue) {
       this.#isLoginDue = false;

@@ -1,0 +1,80 @@
+/** A client keeps a connection on which a large frame arrives slowly, and leaves a silent one. */
+import t from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
+import type { Network } from '../../../base/ports/network';
+import type { Revision } from '../../kv';
+import { World } from '../../test-support/wire-world';
+import { Questions } from './questions';
+import { withLogin } from './with-login';
+
+const KEY = utf8('large');
+const NONE = 0 as Revision;
+const VALUE_BYTES = 800_000;
+const BYTES_PER_MS = 100;
+
+/** A network whose first link receives at 100 kB/s, until it has `bytesMax` bytes. */
+function trickling({ simulator }: World, own: Network, dialled: string[], bytesMax: number) {
+  const dial: Network['dial'] = (address, protocol, handler) => {
+    if (dialled.push(address) > 1) return own.dial(address, protocol, handler);
+    let queuedBytes = 0;
+    let endMs = 0;
+    const link = own.dial(address, protocol, {
+      onClose: (reason) => handler.onClose(reason),
+      onFrame: (frame) => {
+        const copy = Uint8Array.from(frame);
+        queuedBytes += copy.length;
+        endMs = Math.max(endMs, simulator.nowMs) + copy.length / BYTES_PER_MS;
+        if (queuedBytes > bytesMax) return;
+        simulator.schedule(endMs - simulator.nowMs, () => handler.onFrame(copy));
+      },
+    });
+    const get = (): number => {
+      const leftBytes = Math.round(Math.max(0, endMs - simulator.nowMs) * BYTES_PER_MS);
+      return Math.min(queuedBytes - leftBytes, bytesMax);
+    };
+    return Object.defineProperty(link, 'receivedBytes', { get });
+  };
+  return withLogin({ listen: (...given) => own.listen(...given), dial }, {});
+}
+
+async function setUp(name: string, bytesMax = Infinity) {
+  const world = new World(name);
+  const { kv } = await world.store();
+  await world.run(kv.optimisticPut(KEY, new Uint8Array(VALUE_BYTES), NONE));
+  for (const replica of ['a', 'b']) await world.serve(replica, kv);
+  const dialled: string[] = [];
+  return { world, dialled, slow: (own: Network) => trickling(world, own, dialled, bytesMax) };
+}
+
+for (const replicas of [['a'], ['a', 'b']]) {
+  t.test(`with ${replicas.length} replicas, a slow response needs one connection`, async (t) => {
+    const { world, dialled, slow } = await setUp(t.name);
+    const { keyValue } = await world.run(world.client(replicas, slow).get(KEY));
+    t.equal(keyValue?.value.length, VALUE_BYTES);
+    t.same(dialled, ['a:1']);
+  });
+
+  t.test(
+    `with ${replicas.length} replicas, a response that stops is asked for again`,
+    async (t) => {
+      const { world, dialled, slow } = await setUp(t.name, VALUE_BYTES / 10);
+      const { keyValue } = await world.run(world.client(replicas, slow).get(KEY));
+      t.equal(keyValue?.value.length, VALUE_BYTES);
+      t.equal(dialled.length, 2);
+    },
+  );
+}
+
+t.test('a question waits for its response only while that arrives', async (t) => {
+  const ask = async (bytesMax: number): Promise<unknown> => {
+    const { world, slow } = await setUp(t.name, bytesMax);
+    const process = world.simulator.process('asker');
+    const network = slow(world.network.of(process));
+    const options = { address: 'a:1', silenceMs: 1_000, subject: 'Get' };
+    const questions = new Questions({ network, clock: process.clock, ...options });
+    const read = { revision: NONE, serializable: false, seenRevision: NONE };
+    return world.run(questions.ask({ kind: 'get', key: KEY, read }, 'get'));
+  };
+  await t.resolves(ask(Infinity));
+  await t.rejects(ask(VALUE_BYTES / 2), { message: /no response within 1000 ms/ });
+});
