@@ -353,7 +353,7 @@ t.test(
 
     await makeFirstLeader();
     const prelude = [
-      `LEADER=${first}; unset ETCDCTL_USER; ETCDCTL_CERT=${cert} ETCDCTL_KEY=${key}`,
+      'PASSWORD=secret',
       'command -v etcdutl || etcdutl() { etcdctl "$@"; }',
     ].join('\n');
     for (const step of [1, 2]) await follow(world, BACK, step, { prelude });
