@@ -8,6 +8,8 @@ export const RAFT_LIMITS = {
   memberChangesMax: 32,
   /** No real cluster reaches it, and it leaves room to increment a term safely. */
   termMax: 2 ** 48,
+  /** Terms whose starts a member remembers (R73). It fixes the layout of the file `lineage`. */
+  termStartsMax: 512,
   /** Entries of one append; bounds the work of one step whatever the size of the entries. */
   entriesPerMessageMax: 4_096,
   /** Appends to one follower in one Ready: the rest follows with the next. */

@@ -8,6 +8,7 @@ import { CLIENT_MUTANTS } from './client-mutants';
 import { FILE_MUTANTS } from './file-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
 import { HEAL_MUTANTS } from './heal-mutants';
+import { HISTORY_MUTANTS } from './history-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { JUDGE_MUTANTS } from './judge-mutants';
 import { LEASE_MUTANTS } from './lease-mutants';
@@ -36,6 +37,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOG_MUTANTS,
   ...CATCH_UP_MUTANTS,
   ...HEAL_MUTANTS,
+  ...HISTORY_MUTANTS,
   ...THREAD_MUTANTS,
   ...STORE_MUTANTS,
   ...LEASE_MUTANTS,

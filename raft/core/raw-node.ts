@@ -12,8 +12,10 @@ import type { ConfChange } from './conf-change';
 import { encodeConfChange } from './conf-change-codec';
 import { checkConfig, type RaftConfig } from './config';
 import { campaign, handleDisconnect } from './election';
+import { historyOf, type History } from './history';
 import { checkDelta, checkState, remember, verifyState, type StateMemory } from './invariants';
 import { leaseOf, type Lease } from './lease';
+import type { Lineage } from './lineage';
 import type { LogReader } from './log-reader';
 import { confChangeRefusal, type ConfChangeRefusal } from './membership';
 import { bytesOf } from './memory-log';
@@ -49,6 +51,8 @@ export interface RawNodeOptions {
   readonly isPassive?: () => boolean;
   /** @internal The driver can read the released entries after this index (R113). */
   readonly retainedIndex?: () => number;
+  /** @internal Gets the start of each term that this member leads (R73). */
+  readonly lineage?: Lineage;
 }
 
 /** The outcome of a proposal. Returned rather than thrown, since every case is expected. */
@@ -235,6 +239,17 @@ export class RawNode {
   /** @internal What the message proves to be lost, if anything. `step` would throw at it. */
   lostStateShownBy(message: Message): LostState | undefined {
     return lostStateShownBy(this.#state, message);
+  }
+
+  /** @internal A summary of the log, for comparison with a peer's (R72). */
+  history(): History {
+    return historyOf(this.#state);
+  }
+
+  /** @internal The term of the last entry. */
+  get lastTerm(): Term {
+    const { log } = this.#state;
+    return log.termAt(log.lastIndex) as Term;
   }
 
   /** Calls of `tick` so far. */

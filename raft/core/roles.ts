@@ -46,6 +46,7 @@ export function becomeLeader(state: RaftState): void {
   const next = (state.log.lastIndex + 1) as Index;
   state.tracker.resetProgress(next);
   noteOwnMatch(state);
+  state.lineage?.begin(state.term, state.log.lastPosition);
   const empty: Entry = { index: next, term: state.term, kind: 'normal', data: new Uint8Array(0) };
   state.log.append([empty]);
   state.termStartIndex = next;

@@ -6,6 +6,7 @@ import { assert } from '../../base/assert';
 import type { Random } from '../../base/ports/random';
 import type { RaftConfig } from './config';
 import { Inflights } from './inflights';
+import type { Lineage } from './lineage';
 import type { LogReader } from './log-reader';
 import type { Message, Proposal, ReadKey } from './message';
 import { electionTimeoutOf, type ElectionBackoff } from './election-backoff';
@@ -94,6 +95,8 @@ export interface RaftState extends ElectionBackoff {
   readonly isPassive: () => boolean;
   /** The driver can read the released entries after this index (R113). */
   readonly retainedIndex: () => number;
+  /** Gets the start of each term that this member leads (R73). */
+  readonly lineage: Lineage | undefined;
 
   term: Term;
   /** The term at startup. The member may have sent messages in it before the restart. */
@@ -164,6 +167,7 @@ export interface StateOptions {
   readonly isMeantToVote?: ((id: MemberId) => boolean) | undefined;
   readonly isPassive?: (() => boolean) | undefined;
   readonly retainedIndex?: (() => number) | undefined;
+  readonly lineage?: Lineage | undefined;
 }
 
 const EMPTY_HARD_STATE: HardState = { term: 0 as Term, vote: undefined, commitIndex: 0 as Index };
@@ -190,6 +194,7 @@ export function createState(options: StateOptions): RaftState {
     isMeantToVote: options.isMeantToVote ?? (() => false),
     isPassive: options.isPassive ?? (() => false),
     retainedIndex: options.retainedIndex ?? (() => Infinity),
+    lineage: options.lineage,
     term,
     startTerm: term,
     vote: term === hardState.term ? hardState.vote : undefined,

@@ -3,14 +3,20 @@
  * depend on them only once they are durable (R1, R2; Raft §10.2.1). The log preserves the order of
  * Readys.
  */
-import type { HardState, Index, MemberId, Message, RawNode, Ready } from '../core';
-import type { Save, Wal } from '../wal';
+import { membersOf, type HardState, type Index, type Message } from '../core';
+import type { RawNode, Ready } from '../core';
+import type { Save } from '../wal';
+import type { RaftNodeOptions } from './options';
+
+/** How long a commitIndex waits for a write that would store it anyway. */
+const COMMIT_DELAY_MS = 1_000;
 
 /** The core and WAL that an {@link AppendPipeline} connects. */
-export interface AppendPipelineOptions {
-  readonly memberId: MemberId;
+export interface AppendPipelineOptions extends Pick<
+  RaftNodeOptions,
+  'memberId' | 'wal' | 'stateMachine' | 'settings'
+> {
   readonly core: RawNode;
-  readonly wal: Wal;
   /** Sends messages whose writes are now durable. */
   readonly release: (messages: readonly Message[]) => void;
 }
@@ -20,6 +26,9 @@ export class AppendPipeline {
   readonly #options: AppendPipelineOptions;
   /** The latest hard state. A vote that overtakes queued writes must still persist it (R1). */
   #hardState: HardState | undefined;
+  /** The commitIndex of the last synced save, and the time since a later one is known. */
+  #storedCommit = 0;
+  #unstoredMs = 0;
 
   constructor(options: AppendPipelineOptions) {
     this.#options = options;
@@ -32,6 +41,7 @@ export class AppendPipeline {
     this.#hardState = hardState ?? this.#hardState;
     // A new commitIndex alone is stored with the next write.
     if (!mustSync && messagesAfterAppend.length === 0) return;
+    if (mustSync) this.#noteStored();
     const isSplit = wal.reserve === 'noSpace' && messagesAfterAppend.some(isVote);
     if (isSplit) this.#saveVotes(messagesAfterAppend.filter(isVote));
     wal.save({
@@ -57,6 +67,34 @@ export class AppendPipeline {
       void wal.whenFailed.then(reject);
       wal.save({ ...this.#overtaking(), onDurable: resolve });
     });
+  }
+
+  /** Stores a commitIndex that no write has taken along for a while. */
+  tick(): void {
+    if ((this.#hardState?.commitIndex ?? 0) <= this.#storedCommit) return;
+    this.#unstoredMs += this.#options.settings.tickMs;
+    if (this.#unstoredMs >= COMMIT_DELAY_MS) this.storeCommit();
+  }
+
+  /**
+   * Stores the commitIndex, unless the state machine has it. After a restart, the last writes would
+   * otherwise pass for uncommitted, and a leader of another history could replace them (R74).
+   */
+  storeCommit(): void {
+    const { core, wal, stateMachine } = this.#options;
+    const commitIndex = this.#hardState?.commitIndex ?? 0;
+    // On a full disk, the space that is left is for votes (R67).
+    if (commitIndex <= this.#storedCommit || wal.reserve !== 'ok') return;
+    const isAlone = membersOf(core.status().confState).length === 1;
+    this.#noteStored();
+    if (isAlone || commitIndex <= stateMachine.durableAppliedIndex()) return;
+    const hardState = this.#hardState;
+    wal.save({ hardState, entries: [], mustSync: true, onDurable: () => undefined });
+  }
+
+  #noteStored(): void {
+    this.#storedCommit = this.#hardState?.commitIndex ?? this.#storedCommit;
+    this.#unstoredMs = 0;
   }
 
   /** Votes do not depend on entries that wait for disk space, so they overtake them (R67). */

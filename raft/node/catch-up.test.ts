@@ -145,7 +145,7 @@ t.test('one that stays away loses the log, and the next snapshot is a warning', 
 
 /** The leader's rate in each second, and a follower's lag, if that one takes `workMs` an entry. */
 async function withSlowMember(workMs: number, seconds: number) {
-  const cluster = new RaftCluster(`slower ${workMs}`, 3);
+  const cluster = new RaftCluster(`paced ${workMs}`, 3);
   cluster.settings = { maxCommittedBytesPerReady: 100 };
   await cluster.startAll();
   const leader = await cluster.untilLeader();

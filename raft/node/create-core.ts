@@ -21,6 +21,7 @@ export function createCore(options: RaftNodeOptions): RawNode {
     config: { quietHeartbeatTicks, ...settings, id: memberId, incarnation, lostEnd: wal.lostEnd },
     log: wal.log,
     retainedIndex: () => wal.retained.index,
+    lineage: wal.lineage,
     random,
     appliedIndex: stateMachine.applied().index,
     ...(isRemovedMember && { isRemovedMember }),

@@ -3,7 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
 import { RaftCluster as Cluster, type MemberLife } from '../test-support/raft-cluster';
-import type { Index, MemberId, Message, Term } from '../core';
+import { RAFT_UP, type Index, type MemberId, type Message, type Term } from '../core';
 import type { Save } from '../wal';
 import { AppendPipeline } from './append-pipeline';
 import { DiskHealth } from './disk-health';
@@ -310,7 +310,7 @@ t.test('without space votes go ahead of all else, with the newest hard state (R1
     wal: wal as never,
     release: (messages: readonly Message[]) => released.push(...messages.map(({ kind }) => kind)),
   };
-  const pipeline = new AppendPipeline(options);
+  const pipeline = new AppendPipeline({ ...options, settings: RAFT_UP, stateMachine: {} as never });
   const ready = (hardState: unknown, kinds: string[]): never =>
     ({
       hardState,

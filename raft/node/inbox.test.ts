@@ -16,8 +16,8 @@ function scripted() {
   const core = { status: () => status, step, reportDisconnected: (name: string) => step({ name }) };
   const disk = { admits: () => true };
   const catchUp = { isPausing: false };
-  Object.assign(core, { lostStateShownBy: () => undefined });
-  const inbox = new Inbox({ core, log, apply, disk, catchUp, holdTicksMax: 2 } as never);
+  const guard = { admits: () => true };
+  const inbox = new Inbox({ core, log, apply, disk, catchUp, guard, holdTicksMax: 2 } as never);
   const send = (name: string, kind: string, length = 1, term = 1) => {
     const items = [{ data: { length } }];
     inbox.receive([{ name, kind, from, term, proposals: items, entries: items } as never]);

@@ -9,12 +9,11 @@
  *   the leader's window. Dropping them would make the leader send a whole window again and again.
  */
 import type { AppendEntries, MemberId, Message, RawNode } from '../core';
-import type { Transport } from '../transport';
-import { oldCopyError } from '../transport/peer-runs';
 import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
 import type { CatchUp } from './catch-up';
 import type { DiskHealth } from './disk-health';
+import type { HistoryGuard } from './history-guard';
 import { MemberFilter } from './member-filter';
 
 /** Appends are held back while committed entries of more than this size wait to be applied. */
@@ -27,8 +26,8 @@ const APPEND_OVERHEAD_BYTES = 4096;
 
 /** What an {@link Inbox} consults, and the core that it feeds. */
 export interface InboxOptions {
-  readonly core: Pick<RawNode, 'step' | 'status' | 'reportDisconnected' | 'lostStateShownBy'>;
-  readonly options: { readonly transport: Pick<Transport, 'exclude'> };
+  readonly core: Pick<RawNode, 'step' | 'status' | 'reportDisconnected'>;
+  readonly guard: Pick<HistoryGuard, 'admits'>;
   readonly log: Pick<Wal['log'], 'dataBytes' | 'firstIndex' | 'lastIndex'>;
   readonly disk: Pick<DiskHealth, 'admits'>;
   readonly apply: Pick<ApplyPipeline, 'confState' | 'isBehind'>;
@@ -141,10 +140,8 @@ export class Inbox {
   }
 
   #deliver(message: Message): void {
-    const { core, disk, apply, options } = this.#options;
-    const lost = core.lostStateShownBy(message);
-    if (lost?.kind === 'own') throw oldCopyError(lost.evidence);
-    if (lost && options.transport.exclude?.(message.from, lost.evidence) === true) return;
+    const { core, disk, apply, guard } = this.#options;
+    if (!guard.admits(message)) return;
     if (disk.admits(message) && this.#members.admits(message, apply.confState)) core.step(message);
   }
 }

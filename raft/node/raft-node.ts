@@ -15,6 +15,7 @@
  */
 import { whenAborted } from '../../base/async/abortable';
 import { deferred } from '../../base/async/deferred';
+import { oncePerMicrotask } from '../../base/async/once-per-microtask';
 import { toError } from '../../base/thrown';
 import type { ConfChange, ConfState, Entry, Index, MemberId } from '../core';
 import type { Message, RawNode, Ready } from '../core';
@@ -25,6 +26,7 @@ import { CatchUp } from './catch-up';
 import { leaderRefusal, PendingConfChanges } from './conf-changes';
 import { createCore } from './create-core';
 import { DiskHealth, syncFailure, type DiskState } from './disk-health';
+import { HistoryGuard } from './history-guard';
 import { Inbox } from './inbox';
 import { leaderLogOf } from './leader-log';
 import { LeadershipWatch, type Leadership } from './leadership';
@@ -36,10 +38,10 @@ import { checkStart } from './start-rule';
 import { Ticker, tickerTiming } from './ticker';
 import { PendingTransfers, type TransferOutcome } from './transfers';
 
-const SETTLED = Promise.resolve();
-
 /** The driver: connects a Raft core to its WAL, transport, clock and state machine. */
 export class RaftNode {
+  /** @internal Summarizes this member's log, and compares it with those of its peers (R72). */
+  readonly guard: HistoryGuard;
   readonly #options: RaftNodeOptions;
   readonly #core: RawNode;
   readonly #append: AppendPipeline;
@@ -55,7 +57,7 @@ export class RaftNode {
   readonly #disk: DiskHealth;
   readonly #failed = deferred<never>();
   readonly #outbox: Message[] = [];
-  #isTurnDue = false;
+  readonly #scheduleTurn = oncePerMicrotask(() => this.#turn());
   #state: 'created' | 'running' | 'closed' = 'created';
   #ticker: Ticker | undefined;
   #closing: Promise<void> | undefined;
@@ -67,9 +69,8 @@ export class RaftNode {
     this.#options = options;
     this.#core = createCore(options);
     this.#append = new AppendPipeline({
-      memberId,
+      ...options,
       core: this.#core,
-      wal,
       release: (messages) => {
         this.#queue(messages);
         // The event loop ran during the write, and no further write follows at once.
@@ -87,7 +88,9 @@ export class RaftNode {
       onConfChange: (next, entry) => this.#onConfChange(next, entry),
       onFailure: this.#fail,
     });
-    const parts = { options, core: this.#core, apply: this.#apply, onFailure: this.#fail };
+    const shared = { options, core: this.#core, onFailure: this.#fail };
+    this.guard = new HistoryGuard({ ...shared, append: this.#append });
+    const parts = { ...shared, apply: this.#apply, guard: this.guard };
     this.#snapshots = new SnapshotTransfer({
       ...parts,
       carryOut: (ready) => this.#store(ready),
@@ -131,6 +134,7 @@ export class RaftNode {
         reportUnreachable: (id) => this.#feed(() => this.#core.reportUnreachable(id)),
         reportDisconnected: (id) => this.#feed(() => this.#inbox.disconnected(id)),
         snapshots: this.#snapshots.receiver,
+        histories: this.guard,
         ...(onFirstContact && { onFirstContact }),
       });
       this.#ticker = new Ticker({
@@ -272,6 +276,7 @@ export class RaftNode {
 
   async #close(): Promise<void> {
     const { transport, wal } = this.#options;
+    if (this.#state === 'running') this.#append.storeCommit();
     this.#state = 'closed';
     this.#ticker?.stop();
     this.#proposals.rejectAll(stopped());
@@ -290,12 +295,6 @@ export class RaftNode {
     this.#failed.reject(toError(error));
   };
 
-  #scheduleTurn(): void {
-    if (this.#isTurnDue) return;
-    this.#isTurnDue = true;
-    void SETTLED.then(() => this.#turn());
-  }
-
   /** Schedules a turn only if there is work: most ticks, syncs and applies leave none. */
   #scheduleTurnIfNeeded(): void {
     const isIdle = this.#outbox.length === 0 && this.#proposals.isEmpty && this.#transfers.isEmpty;
@@ -303,7 +302,6 @@ export class RaftNode {
   }
 
   #turn(): void {
-    this.#isTurnDue = false;
     if (this.#state !== 'running') return;
     try {
       void this.#options.faultPoint?.('raftBeforeTurn');
@@ -368,6 +366,7 @@ export class RaftNode {
     try {
       this.#core.tick();
       this.#catchUp.tick();
+      this.#append.tick();
       // A stuck disk must not keep proposals from the other members (R28).
       this.#flushProposals();
       this.#inbox.tick();

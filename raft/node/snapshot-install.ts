@@ -16,10 +16,11 @@ import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import { logSnapshotProgress, type SnapshotProgress } from '../../base/snapshot-progress';
-import type { MemberId, RawNode, Ready, SnapshotMeta } from '../core';
+import type { InstallSnapshot, MemberId, RawNode, Ready, SnapshotMeta } from '../core';
 import type { SnapshotOffer, SnapshotReceiver, SnapshotSink, SnapshotVerdict } from '../transport';
 import type { Wal } from '../wal';
 import type { ApplyPipeline } from './apply-pipeline';
+import type { HistoryGuard } from './history-guard';
 import type { AnyStateMachine } from './state-machine';
 
 /** The components that a {@link SnapshotInstaller} coordinates. */
@@ -29,6 +30,7 @@ export interface SnapshotInstallerOptions {
   readonly wal: Wal;
   readonly stateMachine: AnyStateMachine;
   readonly apply: ApplyPipeline;
+  readonly guard: HistoryGuard;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Carries out a Ready whose snapshot, if it had one, is installed. */
@@ -70,13 +72,16 @@ export class SnapshotInstaller implements SnapshotReceiver {
   }
 
   async judge(offer: SnapshotOffer): Promise<SnapshotVerdict> {
-    const { core } = this.#options;
+    const { core, guard } = this.#options;
     await this.#run;
     await this.#cleanup;
     if (this.#isStopped) return { kind: 'refused', reason: 'member is shutting down' };
     const { term, commitIndex } = core.status();
     if (offer.term < term)
       return { kind: 'refused', reason: `the receiver is at term ${String(term)}` };
+    if (!guard.admits(this.#messageOf(offer), offer.history)) {
+      return { kind: 'refused', reason: 'the members have different histories' };
+    }
     const { index, term: metaTerm } = offer.meta;
     if (index > commitIndex && core.termAt(index) !== metaTerm) return { kind: 'wanted' };
     // The log already covers it (R41). Stepping it sends the leader the usual response.
@@ -133,10 +138,16 @@ export class SnapshotInstaller implements SnapshotReceiver {
     await this.#cleanup;
   }
 
-  #step({ from, term, meta }: SnapshotOffer): void {
-    const { core, memberId, onProgress, onFailure } = this.#options;
+  #messageOf({ from, term, meta }: SnapshotOffer): InstallSnapshot {
+    return { kind: 'installSnapshot', from, to: this.#options.memberId, term, meta };
+  }
+
+  #step(offer: SnapshotOffer): void {
+    const { core, guard, onProgress, onFailure } = this.#options;
     try {
-      core.step({ kind: 'installSnapshot', from, to: memberId, term, meta });
+      const message = this.#messageOf(offer);
+      // The log may have changed during the transfer.
+      if (guard.admits(message, offer.history)) core.step(message);
       onProgress();
     } catch (error) {
       onFailure(error);

@@ -2,6 +2,7 @@
 import { membersOf, type ConfState, type RawNode, type Ready } from '../core';
 import type { SnapshotReceiver } from '../transport';
 import type { ApplyPipeline } from './apply-pipeline';
+import type { HistoryGuard } from './history-guard';
 import type { RaftNodeOptions } from './options';
 import { SnapshotInstaller } from './snapshot-install';
 import { SnapshotSender } from './snapshot-sender';
@@ -11,6 +12,7 @@ export interface SnapshotTransferOptions {
   readonly options: RaftNodeOptions;
   readonly core: RawNode;
   readonly apply: ApplyPipeline;
+  readonly guard: HistoryGuard;
   /** Carries out a Ready whose snapshot, if it had one, is installed. */
   readonly carryOut: (ready: Ready) => void;
   /** The core received input, so a turn is due. */

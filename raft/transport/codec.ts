@@ -8,6 +8,7 @@ import { utf8, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import type { DecodeOptions } from '../../base/protobuf';
 import type { MemberId, Message, Proposal } from '../core';
+import type { History } from '../core/history';
 import { RAFT_LIMITS } from '../limits';
 import * as proto from './generated/raft';
 import { messageFromProto, messageToProto } from './message-codec';
@@ -47,6 +48,7 @@ export interface Hello {
   };
   /** The sender's start, and its term and last index then. */
   readonly run?: { readonly startedMs: number; readonly term: number; readonly index: number };
+  readonly history?: History;
 }
 
 /** Messages of one sender to one receiver. */
@@ -58,6 +60,7 @@ export interface DecodedBatch {
   readonly application: Uint8Array | undefined;
   /** Up to where a leader's log is durable. */
   readonly syncedIndex?: number;
+  readonly history?: History;
 }
 
 /** Every frame starts with `fixed32 crc = 1`: this tag and four bytes. */
@@ -116,14 +119,18 @@ function entriesBytes(entries: readonly Proposal[]): number {
 }
 
 /** Encodes messages that all go from one member to one other. */
-export function encodeBatch(messages: readonly Message[], syncedIndex?: number): Uint8Array {
+export function encodeBatch(
+  messages: readonly Message[],
+  syncedIndex?: number,
+  history?: History,
+): Uint8Array {
   assert(messages[0] !== undefined, 'a batch is not empty');
   const { from, to } = messages[0];
   const mapped = messages.map((message) => {
     assert(message.from === from && message.to === to, 'a batch has one sender and one receiver');
     return messageToProto(message);
   });
-  const batch = { crc: 0, from, to, messages: mapped, syncedIndex };
+  const batch = { crc: 0, from, to, messages: mapped, syncedIndex, history };
   return sealFrame(proto.Batch.encodePooled(batch, 0, framePool));
 }
 
@@ -136,14 +143,25 @@ export function encodeApplication(from: MemberId, to: MemberId, data: Uint8Array
 /** Decodes a batch. Entries are copied (R94); application data is a view on the frame. */
 export function decodeBatch(frame: Uint8Array): DecodedBatch {
   const batch = proto.Batch.decode(openFrame(frame), BATCH_DECODING);
-  const { from, to, messages, application, syncedIndex } = batch;
+  const { from, to, messages, application, syncedIndex, history } = batch;
   return {
     from,
     to,
     messages: messages.map((each) => messageFromProto(each, from, to)),
     application,
     ...(syncedIndex !== undefined && { syncedIndex }),
+    ...(history !== undefined && { history }),
   };
+}
+
+/** Encodes a summary that travels outside of peer links. */
+export function encodeHistory(history: History): Uint8Array {
+  return proto.History.encode(history);
+}
+
+/** The inverse of {@link encodeHistory}. */
+export function decodeHistory(bytes: Uint8Array): History {
+  return proto.History.decode(bytes, BATCH_DECODING);
 }
 
 /** Checks the size and the checksum, and returns the bytes after the checksum. */

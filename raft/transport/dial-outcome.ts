@@ -10,6 +10,8 @@ interface EndedDial extends CloseReason {
   readonly address: string;
   /** If this end closed the link, the same codes are its own verdict on the peer. */
   readonly isClosedHere: boolean;
+  /** Whether this end had accepted the peer's hello. */
+  readonly wasReceiving: boolean;
 }
 
 /** Returns whether it is a refusal that no other part reports. */
@@ -19,6 +21,7 @@ export function reportDial(own: OwnSide, dial: EndedDial): boolean {
   own.admission?.onDialEnded?.(peerId, message.startsWith(UNDIALLED));
   if (dial.isClosedHere) return isRefusal;
   own.runs?.onRejected(peerId, dial);
+  if (dial.wasReceiving) own.histories?.onClosedByPeer(peerId, dial);
   if (code === CLOSE_CODES.unknownMember) own.admission?.onUndialled?.(peerId, message);
   if (code === CLOSE_CODES.otherFounding || code === CLOSE_CODES.otherLog) {
     own.foundings?.onRejected(peerId, dial.dialledAt, message);

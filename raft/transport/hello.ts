@@ -4,8 +4,10 @@
  */
 import { mark } from '../../base/mark';
 import type { MarkName } from '../../base/mark-names';
+import type { CloseReason, Link } from '../../base/ports/network';
 import { RELEASE_NUMBER } from '../../base/releases';
 import type { MemberId, Message } from '../core';
+import type { History } from '../core/history';
 import type { WalIdentity } from '../wal';
 import { PROTOCOL_VERSIONS, type Hello } from './codec';
 import { releaseObjection } from './peer-release';
@@ -48,7 +50,7 @@ export const CLOSE_CODES = {
   otherFounding: 4016,
   /** The member's run began before what an earlier one had made durable (R71). */
   oldCopy: 4017,
-  /** The member leads with a log that contradicts what this end has committed (R72). */
+  /** The two members' logs have diverged (R72). */
   otherHistory: 4018,
 } as const;
 
@@ -135,10 +137,18 @@ export interface Runs {
   objection(hello: Hello): Refusal | undefined;
   onAccepted(hello: Hello): void;
   onReceived(peerId: string, messages: readonly Message[], syncedIndex?: number): void;
-  /** Objects to the peer until it restarts. */
-  exclude(peerId: string, reason: string): Refusal;
   /** The peer has closed a link that this member dialled. */
   onRejected(peerId: string, refusal: Refusal): void;
+}
+
+/** Tells peers of this member's log, and compares theirs with it. See `history-exchange.ts`. */
+export interface Histories {
+  announce(): History | undefined;
+  /** For the next batch on `link`; undefined if that link has carried the current one. */
+  newsFor(link: Link): History | undefined;
+  objection(hello: Hello): Refusal | undefined;
+  /** Only for a peer whose hello was accepted: a wiped one must not stop this member (R66). */
+  onClosedByPeer(peerId: string, reason: CloseReason): void;
 }
 
 /** This member's side of a hello. */
@@ -147,6 +157,7 @@ export interface OwnSide extends ClientUrlExchange {
   readonly formerClusters?: FormerClusters | undefined;
   readonly foundings?: Foundings | undefined;
   readonly runs?: Runs | undefined;
+  readonly histories?: Histories | undefined;
   readonly storeSchema: number;
   readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
@@ -164,6 +175,7 @@ export interface OwnSide extends ClientUrlExchange {
 
 /** The hello for the member `peerId`. */
 export function helloTo(peerId: string, own: OwnSide): Hello {
+  const history = own.histories?.announce();
   return {
     versionMin: PROTOCOL_VERSIONS.min,
     versionMax: PROTOCOL_VERSIONS.max,
@@ -179,6 +191,7 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     ...(own.formerClusters && { formerClusterIds: own.formerClusters.ids() }),
     ...(own.foundings && { founding: own.foundings.announce() }),
     ...(own.runs && { run: own.runs.start }),
+    ...(history && { history }),
     ...(own.announcedName !== undefined && { announcedName: own.announcedName }),
     ...(own.clientUrls && { clientUrls: own.clientUrls() }),
     ...(own.keys && { publicKeys: own.keys.announce() }),
@@ -250,6 +263,9 @@ export function checkHello(
     const message = `${UNDIALLED}, by key ${key}`;
     return { code: CLOSE_CODES.unknownMember, message };
   }
+  // This stops the member, so only a peer that has passed every other check may cause it.
+  const split = own.histories?.objection(hello);
+  if (split !== undefined) return split;
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;

@@ -7,7 +7,7 @@
  * that must not be before anything that an earlier run has shown to be durable.
  *
  * The copy may first meet a member that has not seen it further, and elect a leader that lacks
- * committed entries. A member that has those entries then shuts that leader out (R72).
+ * committed entries. `node/history-guard.ts` then keeps the two histories apart (R72).
  */
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -22,12 +22,6 @@ const LOG_INTERVAL_MS = 60_000;
 const OLD_COPY_REMEDY =
   'Put its latest directory back. If that is gone, remove the member and add a new one, or with ' +
   'self-healing, move the copy aside and start it empty';
-
-/** Logged by both sides. */
-export const SPLIT_HISTORY_ERROR =
-  'a member has lost acknowledged writes, as on an old copy of its directory, and a leader was ' +
-  'elected without them. This member and the peer now have different histories, and reject each ' +
-  'other. Stop all members, and keep one history: see "An old copy" in docs/store/operations.md';
 
 /** A member's term, and an index up to which its log was durable in that term. */
 interface Reach {
@@ -59,8 +53,6 @@ export class PeerRuns implements Runs {
   readonly start: NonNullable<Hello['run']>;
   readonly #options: PeerRunsOptions;
   readonly #peers: Map<string, { -readonly [Key in keyof PeerRun]: PeerRun[Key] }>;
-  /** By member ID: the run that is shut out, and why. */
-  readonly #excluded = new Map<string, { readonly run: string; readonly reason: string }>();
   readonly #loggedMs = new Map<string, number>();
 
   constructor(options: PeerRunsOptions) {
@@ -90,8 +82,6 @@ export class PeerRuns implements Runs {
     const { memberId, logId, run: start } = hello;
     const seen = this.#peers.get(memberId);
     if (seen?.logId !== logId) return undefined;
-    const excluded = this.#excluded.get(memberId);
-    if (excluded?.run === runOf(hello)) return this.exclude(memberId, excluded.reason);
     if (start === undefined || seen.run === runOf(hello) || reaches(start, seen)) return undefined;
     const reason = `it started at ${describe(start)}, but had reached ${describe(seen)}`;
     const text = 'rejected a member that runs on an old copy of its directory';
@@ -117,14 +107,7 @@ export class PeerRuns implements Runs {
     }
   }
 
-  exclude(peerId: string, reason: string): Refusal {
-    this.#excluded.set(peerId, { run: this.#peers.get(peerId)?.run ?? '', reason });
-    this.#log(SPLIT_HISTORY_ERROR, peerId, reason);
-    return { code: CLOSE_CODES.otherHistory, message: reason };
-  }
-
   onRejected(peerId: string, { code, message }: Refusal): void {
-    if (code === CLOSE_CODES.otherHistory) this.#log(SPLIT_HISTORY_ERROR, peerId, message);
     if (code !== CLOSE_CODES.oldCopy) return;
     this.#options.onOldCopy?.(oldCopyError(`member ${peerId} has seen it further: ${message}`));
   }

@@ -18,7 +18,9 @@ import type { Random } from '../../base/ports/random';
 import type { MemberId, Message, Term } from '../core';
 import type { WalIdentity } from '../wal';
 import { decodeHello, encodeHello, type Hello } from './codec';
-import { checkHello, CLOSE_CODES, helloTo, type ClientUrlExchange, type OwnSide } from './hello';
+import { checkHello, CLOSE_CODES, helloTo } from './hello';
+import type { ClientUrlExchange, OwnSide, Refusal } from './hello';
+import { HistoryExchange } from './history-exchange';
 import { Peer } from './peer';
 import { SnapshotStreams } from './snapshot-stream';
 import {
@@ -83,6 +85,7 @@ export class PeerTransport implements Transport {
   readonly reportsDisconnects = true;
   readonly #options: PeerTransportOptions;
   readonly #own: OwnSide;
+  readonly #histories = new HistoryExchange();
   readonly #peers = new Map<MemberId, Peer>();
   readonly #strangers = new Set<Link>();
   /** Peers that are missing from the member table, which may be out of date here. */
@@ -97,7 +100,8 @@ export class PeerTransport implements Transport {
   constructor(options: PeerTransportOptions) {
     this.#options = options;
     this.#members = options.peers;
-    this.#own = { ...options, address: options.address ?? options.listenAddress ?? '' };
+    const address = options.address ?? options.listenAddress ?? '';
+    this.#own = { ...options, address, histories: this.#histories };
   }
 
   /** The address really bound, after `start`. */
@@ -109,6 +113,7 @@ export class PeerTransport implements Transport {
     const { network, listenAddress } = this.#options;
     assert(this.#receiver === undefined, 'a transport starts once');
     this.#receiver = receiver;
+    this.#histories.judge = receiver.histories;
     this.#streams = this.#newStreams(receiver);
     this.#updatePeers(receiver);
     if (listenAddress !== undefined) {
@@ -182,10 +187,8 @@ export class PeerTransport implements Transport {
     return this.#streams.send(to, term, snapshot, signal);
   }
 
-  exclude(id: MemberId, reason: string): boolean {
-    const refusal = this.#own.runs?.exclude(id, reason);
-    if (refusal !== undefined) this.#peers.get(id)?.disconnect(refusal);
-    return refusal !== undefined;
+  exclude(id: MemberId, reason: string): void {
+    this.#peers.get(id)?.disconnect({ code: CLOSE_CODES.otherHistory, message: reason });
   }
 
   peers(): readonly PeerStatus[] {
@@ -280,9 +283,9 @@ export class PeerTransport implements Transport {
       const hello = decodeHello(frame);
       const peer = this.#peers.get(hello.memberId as MemberId) ?? this.#newcomer(link, hello);
       const refusal = checkHello(hello, peer?.known, this.#own, link.peerNames);
+      if (isAnswered(refusal)) link.send(encodeHello(helloTo(hello.memberId, this.#own)));
       if (refusal === undefined && peer !== undefined) {
         this.#strangers.delete(link);
-        link.send(encodeHello(helloTo(hello.memberId, this.#own)));
         peer.attach(link, hello.address);
         return peer;
       }
@@ -317,7 +320,7 @@ export class PeerTransport implements Transport {
     // The cluster's CA signed its certificate, so accept the name in it.
     const name = link.peerNames[0] ?? '';
     const known = { id, name, logId: undefined, incarnation: 0 };
-    if (checkHello(hello, known, this.#own, link.peerNames) !== undefined) return undefined;
+    if (!isAnswered(checkHello(hello, known, this.#own, link.peerNames))) return undefined;
     mark('peer that the table does not name');
     const { address } = hello;
     // Do not report first contacts with members that the table does not list.
@@ -355,6 +358,11 @@ export class PeerTransport implements Transport {
   }
 }
 
+/** A member of another history gets a hello too, from which it finds that it must stop (R72). */
+function isAnswered(refusal: Refusal | undefined): boolean {
+  return refusal === undefined || refusal.code === CLOSE_CODES.otherHistory;
+}
+
 /** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
 function isSame(peer: Peer, member: PeerOptions): boolean {
   const { known } = peer;
@@ -376,5 +384,6 @@ function silent(receiver: TransportReceiver): TransportReceiver {
       receiver.reportUnreachable(id);
     },
     reportDisconnected: (id) => receiver.reportDisconnected?.(id),
+    ...(receiver.histories && { histories: receiver.histories }),
   };
 }

@@ -26,14 +26,8 @@ import {
 import type { Random } from '../../base/ports/random';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
-import {
-  decodeBatch,
-  decodeHello,
-  encodeApplication,
-  encodeBatch,
-  messageBytes,
-  encodeHello,
-} from './codec';
+import { decodeBatch, decodeHello, encodeApplication, encodeBatch, encodeHello } from './codec';
+import { messageBytes, type DecodedBatch } from './codec';
 import { reportDial } from './dial-outcome';
 import { checkHello, CLOSE_CODES, helloTo, UNDIALLED } from './hello';
 import type { KnownPeer, OwnSide, Refusal } from './hello';
@@ -184,6 +178,8 @@ export class Peer {
 
   /** The link that the peer dialled has ended. */
   detach(link: Link, reason: CloseReason): void {
+    if (link.isClosedHere !== true)
+      this.#context.own.histories?.onClosedByPeer(this.known.id, reason);
     if (this.#outbound !== link) return;
     this.#outbound = undefined;
     this.#reason = describeClose(reason);
@@ -282,7 +278,9 @@ export class Peer {
   }
 
   #sendFrame(link: Link, messages: readonly Message[]): void {
-    if (link.send(encodeBatch(messages, this.#context.own.runs?.syncedIndex(messages)))) return;
+    const { runs, histories } = this.#context.own;
+    const frame = encodeBatch(messages, runs?.syncedIndex(messages), histories?.newsFor(link));
+    if (link.send(frame)) return;
     this.#dropped += messages.length;
     this.#reportUnreachable();
   }
@@ -316,19 +314,17 @@ export class Peer {
   #onInboundFrame(link: Link, frame: Uint8Array): void {
     if ((this.#inbound !== link && this.#retiring !== link) || this.#isClosed) return;
     const { receiver, own, id, onApplication } = this.#context;
-    let messages: readonly Message[];
-    let application: Uint8Array | undefined;
+    let batch: DecodedBatch;
     try {
       if (!this.#isReceiving && this.#inbound === link) {
         this.#onHello(link, frame);
         return;
       }
-      const batch = decodeBatch(frame);
+      batch = decodeBatch(frame);
       if (batch.from !== id || batch.to !== own.identity.memberId) {
         throw new RangeError(`Misrouted frame from ${batch.from} to ${batch.to}`);
       }
-      ({ messages, application } = batch);
-      own.runs?.onReceived(id, messages, batch.syncedIndex);
+      own.runs?.onReceived(id, batch.messages, batch.syncedIndex);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       mark('frame invalid');
@@ -336,6 +332,8 @@ export class Peer {
       link.close(CLOSE_CODES.frameInvalid, error.message);
       return;
     }
+    const { messages, application, history } = batch;
+    if (history !== undefined) receiver.histories?.onHistory(id, history);
     if (application !== undefined) onApplication?.(id, application);
     else receiver.receive(messages);
   }
@@ -365,7 +363,7 @@ export class Peer {
     this.#isReceiving = false;
     if (this.#outbound === undefined) this.#reason = describeClose(reason);
     if (this.#isClosed) return;
-    const dial = { ...reason, dialledAt: this.#dialledAt, address: this.address };
+    const dial = { ...reason, dialledAt: this.#dialledAt, address: this.address, wasReceiving };
     const { own, id: peerId } = this.#context;
     const isClosedHere = link.isClosedHere === true;
     if (reportDial(own, { ...dial, peerId, isClosedHere })) this.logRefusal(reason.message);

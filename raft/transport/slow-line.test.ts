@@ -38,14 +38,18 @@ t.test('the receiver sends keepalives only while a chunk is arriving', async (t)
     term: 3 as Term,
     confState: simpleConfState([FROM]),
   };
-  inbox.onFrame(link as unknown as Link, FROM, {
-    kind: 'header',
-    snapshotId: '000000000000000a',
-    clusterId: '00000000000000c1',
-    term: 3 as Term,
-    meta,
-    state: new Uint8Array(0),
-  });
+  inbox.onFrame(
+    link as unknown as Link,
+    { from: FROM },
+    {
+      kind: 'header',
+      snapshotId: '000000000000000a',
+      clusterId: '00000000000000c1',
+      term: 3 as Term,
+      meta,
+      state: new Uint8Array(0),
+    },
+  );
   await simulator.runFor(1);
   t.same(signs.splice(0), ['ack 0']);
   // A chunk of a MiB at 20 KB/s: five times as long as a link may be silent.
@@ -57,7 +61,7 @@ t.test('the receiver sends keepalives only while a chunk is arriving', async (t)
   t.same(new Set(signs.splice(0)), new Set(['ack 0']), 'which acknowledge nothing');
   const payload = new Uint8Array(100);
   const chunk = { kind: 'chunk' as const, sequence: 0, hash: crc32(payload, 0), payload };
-  inbox.onFrame(link as unknown as Link, FROM, chunk);
+  inbox.onFrame(link as unknown as Link, { from: FROM }, chunk);
   await simulator.runFor(stallMs / 2);
   t.ok(signs.splice(0).includes('ack 1'));
   await simulator.runFor(3 * stallMs);

@@ -29,6 +29,9 @@ import type {
   SnapshotStreamSettings,
 } from './snapshot-types';
 
+/** What a link's hello has said. */
+export type Sender = Pick<SnapshotOffer, 'from' | 'history'>;
+
 interface Incoming {
   readonly offer: SnapshotOffer;
   readonly sink: SnapshotSink;
@@ -70,11 +73,11 @@ export class SnapshotInbox {
     this.#clock = clock;
   }
 
-  /** Handles a frame from member `from`; throws a `RangeError` on a protocol violation. */
-  onFrame(link: Link, from: MemberId, frame: SnapshotFrame): void {
+  /** Handles a frame from `sender`; throws a `RangeError` on a protocol violation. */
+  onFrame(link: Link, sender: Sender, frame: SnapshotFrame): void {
     // Closing the link over such a chunk could lose the refusal.
     if (frame.kind !== 'header' && this.#failed?.link === link) return;
-    if (frame.kind === 'header') this.#onHeader(link, from, frame);
+    if (frame.kind === 'header') this.#onHeader(link, sender, frame);
     else if (frame.kind === 'chunk') this.#onChunk(this.#incomingOf(link), frame);
     else if (frame.kind === 'trailer') {
       // The trailer is repeated if the source reconnects while the sink is finishing.
@@ -112,9 +115,9 @@ export class SnapshotInbox {
     return incoming;
   }
 
-  #onHeader(link: Link, from: MemberId, header: SnapshotHeader): void {
+  #onHeader(link: Link, sender: Sender, header: SnapshotHeader): void {
     const { term, snapshotId: id, meta, state } = header;
-    const offer: SnapshotOffer = { from, term, id, meta, header: state };
+    const offer: SnapshotOffer = { ...sender, term, id, meta, header: state };
     this.#offers = this.#offers
       .then(() => this.#decide(link, offer))
       .catch((error: unknown) => this.#endLink(link, 'refused', String(error)));

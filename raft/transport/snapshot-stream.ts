@@ -11,7 +11,7 @@ import type { MemberId, Term } from '../core';
 import { decodeHello, encodeHello } from './codec';
 import { checkHello, CLOSE_CODES, helloTo, type KnownPeer, type OwnSide } from './hello';
 import { decodeSnapshotFrame } from './snapshot-codec';
-import { SnapshotInbox } from './snapshot-inbox';
+import { SnapshotInbox, type Sender } from './snapshot-inbox';
 import { SnapshotSource } from './snapshot-source';
 import type {
   SnapshotReceiver,
@@ -49,7 +49,7 @@ export class SnapshotStreams {
   readonly #inbox: SnapshotInbox | undefined;
   readonly #sources = new Map<SnapshotSource, MemberId>();
   readonly #strangers = new Set<Link>();
-  readonly #links = new Map<Link, MemberId>();
+  readonly #links = new Map<Link, Sender>();
   #isClosed = false;
 
   constructor(options: SnapshotStreamOptions) {
@@ -104,9 +104,9 @@ export class SnapshotStreams {
     return {
       onFrame: (bytes) => {
         try {
-          const from = this.#links.get(link);
-          if (from === undefined) this.#onHello(link, bytes);
-          else this.#onFrame(inbox, link, from, bytes);
+          const sender = this.#links.get(link);
+          if (sender === undefined) this.#onHello(link, bytes);
+          else this.#onFrame(inbox, link, sender, bytes);
         } catch (error) {
           if (!(error instanceof RangeError)) throw error;
           mark('snapshot frame invalid');
@@ -126,7 +126,7 @@ export class SnapshotStreams {
   dropMembers(isGone: (id: MemberId) => boolean): void {
     for (const [source, id] of this.#sources)
       if (isGone(id)) source.abort('the member is no longer a peer');
-    for (const [link, id] of this.#links) {
+    for (const [link, { from: id }] of this.#links) {
       if (!isGone(id)) continue;
       void this.#inbox?.dropMember(id);
       link.close(CLOSE_CODES.removed, 'the member is no longer a peer');
@@ -165,16 +165,16 @@ export class SnapshotStreams {
       link.close(code, message);
       return;
     }
-    this.#links.set(link, peer.known.id);
+    this.#links.set(link, { from: peer.known.id, history: hello.history });
     link.send(encodeHello(helloTo(hello.memberId, own)));
   }
 
-  #onFrame(inbox: SnapshotInbox, link: Link, from: MemberId, bytes: Uint8Array): void {
+  #onFrame(inbox: SnapshotInbox, link: Link, sender: Sender, bytes: Uint8Array): void {
     const frame = decodeSnapshotFrame(bytes);
     const { clusterId } = this.#options.own.identity;
     if (frame.kind === 'header' && frame.clusterId !== clusterId) {
       throw new RangeError(`Snapshot is from a different cluster: ${frame.clusterId}`);
     }
-    inbox.onFrame(link, from, frame);
+    inbox.onFrame(link, sender, frame);
   }
 }

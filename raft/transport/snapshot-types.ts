@@ -3,6 +3,7 @@
  * The state machine provides both; the bytes are opaque in between.
  */
 import type { MemberId, SnapshotMeta, Term } from '../core';
+import type { History } from '../core/history';
 
 /** A frozen view of a state machine, read once from start to end. */
 export interface StateSnapshot {
@@ -86,6 +87,8 @@ export interface SnapshotOffer {
   readonly meta: SnapshotMeta;
   /** The state machine's own header. */
   readonly header: Uint8Array;
+  /** @internal From the sender's hello. */
+  readonly history?: History | undefined;
 }
 
 /** What to do with an offer. */

@@ -3,7 +3,21 @@
  * lost, delayed or repeated; within one connection they keep their order.
  */
 import type { MemberId, Message, Term } from '../core';
+import type { History } from '../core/history';
 import type { SnapshotReceiver, SnapshotSendResult, StateSnapshot } from './snapshot-types';
+
+/** @internal Compares this member's log with those of its peers (R72). */
+export interface HistoryJudge {
+  own(): History;
+  /** Changes whenever the term starts of `own` do. */
+  version(): number;
+  /** Returns the proof if the logs have diverged. The member then stops. */
+  compare(id: MemberId, history: History): string | undefined;
+  /** A peer has sent its summary, ahead of the messages that it describes. */
+  onHistory(id: MemberId, history: History): void;
+  /** The logs are known to have diverged. The member stops. */
+  onSplit(id: MemberId, evidence: string): void;
+}
 
 /** The transport's callbacks. Calls come one at a time and never from within `send`. */
 export interface TransportReceiver {
@@ -26,6 +40,8 @@ export interface TransportReceiver {
   onFirstContact?(id: MemberId, logId: string, incarnation: number): void;
   /** Handles incoming snapshots; without it none are accepted. */
   readonly snapshots?: SnapshotReceiver;
+  /** @internal */
+  readonly histories?: HistoryJudge;
 }
 
 /** The connection state of one peer, for `status`. */
@@ -61,8 +77,8 @@ export interface Transport {
   start(receiver: TransportReceiver): Promise<void>;
   /** Sends all messages of one turn; those to the same peer share a frame (N4). */
   send(messages: readonly Message[]): void;
-  /** @internal Rejects a peer with another history until it restarts (R72). False if it cannot. */
-  exclude?(id: MemberId, reason: string): boolean;
+  /** @internal Closes the links to a peer with another history, and tells it why (R72). */
+  exclude?(id: MemberId, reason: string): void;
   peers(): readonly PeerStatus[];
   /**
    * Replaces the set of peers, ignoring this member if listed. Closes the links of removed peers,

@@ -1,6 +1,8 @@
 /** Checks a log before it is opened: whether it is intact, and what state it depends on. */
 import { assert } from '../../base/assert';
 import type { Index, Term } from '../core';
+import type { History } from '../core/history';
+import { Lineage } from '../core/lineage';
 import { recoverLog } from './recover';
 import type { WalOptions } from './wal';
 
@@ -15,6 +17,10 @@ export interface LogExtent {
   readonly commitIndex: Index;
   /** Whether any entry changes the membership. */
   readonly hasConfChange: boolean;
+  /** @internal */
+  readonly logId: string;
+  /** @internal */
+  readonly history: History;
 }
 
 /**
@@ -47,5 +53,15 @@ export async function readLogExtent(
     log
       .entries(firstIndex, (lastIndex + 1) as Index, Infinity)
       .some(({ kind }) => kind === 'confChange');
-  return { firstIndex, lastIndex, lastTerm, term, commitIndex, hasConfChange };
+  // Released entries are committed, whatever the hard state says.
+  const committed = Math.max(commitIndex, firstIndex - 1) as Index;
+  const history = {
+    term,
+    isLeader: false,
+    commitIndex: committed,
+    commitTerm: log.termAt(committed) as Term,
+    starts: new Lineage(found.termStarts).startsUpTo(lastTerm),
+  };
+  const logId = found.segments.at(-1)?.header.logId ?? '';
+  return { firstIndex, lastIndex, lastTerm, term, commitIndex, hasConfChange, logId, history };
 }

@@ -9,12 +9,14 @@ import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { HardState, Index, LogReader, SnapshotMeta, Term } from '../core';
+import type { TermStart } from '../core/lineage';
 import { isAtLeast } from '../core/position';
 import { raftError, type RaftError } from '../errors';
 import { REPLACE_MEMBER } from './remedy';
 import { positionOf, type LogEnd } from './batch';
 import { judgeTail, type TailVerdict } from './damage';
 import { newerHardState } from './hard-state';
+import { readTermStarts } from './lineage-file';
 import { LOST_END, readLostEnd, type LostEnd } from './lost-end';
 import { isZero, RECORD_TYPE, SECTOR_BYTES } from './record';
 import { Replay } from './replay';
@@ -74,6 +76,7 @@ export interface RecoveredLog {
   readonly highestIncarnation: number;
   /** Set while the log has not caught up since it was cut at a hole. */
   readonly lostEnd: LostEnd | undefined;
+  readonly termStarts: readonly TermStart[];
   /** Obsolete files, to be removed once a new segment is durable. */
   readonly leftovers: readonly string[];
 }
@@ -155,6 +158,7 @@ class Recovery {
       highestSequence: this.#names.at(-1)?.sequence ?? 0,
       highestIncarnation: this.#highestIncarnation,
       lostEnd: names.includes(LOST_END) ? await this.#lostEnd(replay.end) : undefined,
+      termStarts: await readTermStarts({ ...this.#options, logId: last.header.logId }),
       leftovers: this.#leftovers,
     };
   }

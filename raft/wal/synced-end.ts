@@ -44,14 +44,19 @@ export function encodeSlot(bytes: Uint8Array, end: SyncedEnd): void {
 
 /** The intact slots, newest first. A damaged one proves nothing, and is no damage to the log. */
 export async function readSyncedEnds(disk: Disk, directory: string): Promise<SyncedEnd[]> {
-  const read = await disk.readFile(`${directory}/${SYNCED_END}`).catch((error: unknown) => {
-    // A bad sector, or a block that fails the file system's checksum.
-    if (!(error instanceof Error && 'code' in error && error.code === 'EIO')) throw error;
-  });
-  const bytes = read ?? new Uint8Array(0);
+  const bytes = await readUnlessDamaged(disk, `${directory}/${SYNCED_END}`);
   return Array.from({ length: SLOTS }, (_, slot) => bytes.subarray(slot * BLOCK_BYTES))
     .flatMap((slot) => decodeSlot(slot) ?? [])
     .sort((a, b) => compare(b, a));
+}
+
+/** Reads a file that the log can do without. It counts as empty if it is missing or unreadable. */
+export async function readUnlessDamaged(disk: Disk, path: string): Promise<Uint8Array> {
+  const read = await disk.readFile(path).catch((error: unknown) => {
+    // A bad sector, or a block that fails the file system's checksum.
+    if (!(error instanceof Error && 'code' in error && error.code === 'EIO')) throw error;
+  });
+  return read ?? new Uint8Array(0);
 }
 
 /** The newest of `ends` that a log lacks, if `last` is its last intact batch. */

@@ -18,12 +18,14 @@ import type { Logger } from '../../base/ports/logger';
 import { mark } from '../../base/mark';
 import type { Random } from '../../base/ports/random';
 import type { HardState, Index, RaftConfig, SnapshotMeta, Term } from '../core';
+import { Lineage } from '../core/lineage';
 import { raftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
 import { batchBytes, entryRecord, recordsToCopy, snapshotRecord, type LogEnd } from './batch';
 import { EndRecorder } from './end-recorder';
 import { GroupCommit, hasData, type Batch, type Save } from './group-commit';
 import { coveringHardState, newerHardState } from './hard-state';
+import { LineageFile } from './lineage-file';
 import { LogWriter, type WalIdentity } from './log-writer';
 import { SECTOR_BYTES } from './record';
 import { checkInstalled, recoverLog, type CountedSegment, type RecoveredLog } from './recover';
@@ -113,6 +115,9 @@ export class Wal {
   readonly whenFailed: Promise<unknown>;
   /** @internal The released entries that are still on disk. */
   readonly retained: RetainedLog;
+  /** @internal Its changes are saved before the next entries or snapshot mark (R73). */
+  readonly lineage: Lineage;
+  readonly #lineageFile: LineageFile;
   readonly #options: WalOptions;
   readonly #files: SegmentFiles;
   readonly #reserve: Reserve;
@@ -151,6 +156,8 @@ export class Wal {
     this.whenFailed = whenFailed;
     const shared = { files: this.#files, disk, directory, clock, logger };
     const { logId } = this.identity;
+    this.lineage = new Lineage(found?.termStarts ?? [], random.fork('lineage'));
+    this.#lineageFile = new LineageFile({ disk, directory, logId }, this.lineage, clock);
     this.retained = new RetainedLog({
       ...shared,
       logId,
@@ -330,6 +337,7 @@ export class Wal {
     const isOld = snapshot !== undefined && snapshot.index < this.log.firstIndex() - 1;
     const mark = isOld ? undefined : snapshot;
     const records = mark === undefined ? entries.map(entryRecord) : [snapshotRecord(mark)];
+    if (this.#lineageFile.isDue && records.length > 0) await this.#lineageFile.save();
     const previous = this.#segments.at(-1)?.header.sequence ?? 0;
     const size = batchBytes(records);
     const isSmall = !entries.some(hasData);

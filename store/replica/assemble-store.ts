@@ -74,6 +74,8 @@ export interface AssemblyOptions {
   readonly logEnd?: LogPosition;
   /** Keeps the log after an index until it is cancelled; absent without a log. */
   readonly holdLog?: (index: number) => Cancel;
+  /** A summary of the log; absent without one. */
+  readonly history?: () => Uint8Array;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
@@ -195,6 +197,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       const { received } = state.current.checks;
       return received.isUnchecked ? received.finish(signal) : undefined;
     },
+    history: options.history,
     holdLog: () => options.holdLog?.(state.current.applied().index),
     onDamage,
   });

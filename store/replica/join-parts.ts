@@ -5,6 +5,7 @@ import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId, type Wal } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
+import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
 import { isMeantToVote } from '../member-id';
@@ -219,6 +220,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     leaseJournal: options.leaseJournal,
     logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
     holdLog: (index) => node.holdLog(index),
+    history: () => encodeHistory(node.guard.own()),
     askLeader: (ask) => link.ask(ask),
     status: async () => {
       const status = await memberStatus(config, node, opened, foundings);

@@ -17,8 +17,8 @@ import {
   type SnapshotMeta,
   type Wal,
 } from '../../raft';
-import { isOldCopyError } from '../../raft/transport/peer-runs';
 import { peersOf } from '../../raft/service';
+import { isRejection, requireNotRejected, saveRejection } from '../../raft/service/rejected-file';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
 import type { LogMarks } from '../founding';
@@ -31,7 +31,6 @@ import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
 import { readPeerRuns } from './membership/peer-runs-file';
-import { requireNotRejected, saveRejection } from './membership/rejected-file';
 import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
@@ -146,7 +145,7 @@ export class Replica {
     this.address = listener.address;
     const running = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);
     this.#ended = running.catch(async (error: unknown) => {
-      if (!isOldCopyError(error)) throw error;
+      if (!isRejection(error)) throw error;
       // It must not vote while the file is written.
       this.#stop.abort();
       await saveRejection(options, error);

@@ -292,6 +292,7 @@ export type ServerBody =
       readonly revision: Revision;
       readonly bytes: Uint8Array;
       readonly estimatedBytes?: number;
+      readonly history?: Uint8Array;
     }
   /** The replica is stopping. New requests go elsewhere, and pending responses still arrive. */
   | { readonly kind: 'goodbye' };

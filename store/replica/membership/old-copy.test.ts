@@ -1,4 +1,4 @@
-/** A member on an old copy from its last run is rejected, and stops no other (R71, R72). */
+/** A member on an old copy from its last run is rejected, and stops no other (R71). */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { realCredentials } from '../../../base/node';
@@ -111,27 +111,4 @@ t.test('copies of all running members, taken a moment apart, accept each other',
   }
   await write();
   t.same([errors, cluster.failures], [[], []]);
-});
-
-t.test('a member that has the lost writes rejects their leader, and keeps running', async (t) => {
-  const { cluster, simulator, leader, followers, errors, run, write, copy } = await started('lost');
-  const [member, lagging] = followers;
-  cluster.kill(lagging);
-  const putBack = copy(member);
-  await write();
-  for (const each of [leader, member]) cluster.kill(each);
-  putBack();
-  for (const each of followers) await cluster.start(each);
-  await write();
-  const next = await cluster.leader();
-  await cluster.start(leader);
-  await simulator.runFor(5_000);
-  const names = errors.map((each) => /^(\w+): .*old copy.*different histories/.exec(each)?.[1]);
-  t.same(names, [leader.name, next.name]);
-  t.same(cluster.failures, []);
-  const { kv, knowsLeader } = leader.replica!;
-  t.notOk(knowsLeader);
-  t.ok((await run(kv.get(utf8('k10'), { serializable: true }))).keyValue);
-  await t.rejects(run(kv.currentRevision()));
-  await write();
 });

@@ -2,7 +2,7 @@
  * Rebuilds a corrupt state from another member, without an operator (S7):
  *
  * 1. Check that the log is intact.
- * 2. Receive a healthy peer's snapshot into a new engine.
+ * 2. Receive a healthy peer's snapshot into a new engine, unless its log has diverged (R72).
  * 3. Switch to that engine, and put the corrupt one aside.
  * 4. Open it like any installed snapshot, with the mark in the log (R43, R44).
  *
@@ -28,6 +28,7 @@ import {
   type SnapshotReading,
 } from '../../wire';
 import { noteRebuilt } from './rebuild-note';
+import { requireSameHistory } from './same-history';
 import type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from '../replica-options';
 
 /** The timeout for a peer's response, and the pause between two rounds of all peers. */
@@ -155,6 +156,7 @@ async function receiveFrom(
     withSessions: true,
   });
   try {
+    await requireSameHistory(options, log, { address: peer.address, history: reading.history });
     const engine = await engines.replaceDamaged();
     try {
       const sink = new StateImport({ engine, clusterId, header: reading.header });

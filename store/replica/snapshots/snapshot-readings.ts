@@ -41,6 +41,8 @@ export interface SnapshotReadingsOptions {
   readonly pendingCheck?: (signal: AbortSignal) => Promise<void> | undefined;
   /** Keeps the log for a member that rebuilds its state (R113). */
   readonly holdLog?: () => Cancel | undefined;
+  /** Summarizes the log, for a member that rebuilds its state (R72). */
+  readonly history?: (() => Uint8Array) | undefined;
   /** Without it, downloads do not yield to other clients. */
   readonly budget?: WorkBudget;
   /** Called when a download finds corruption (S7). */
@@ -78,13 +80,14 @@ export class SnapshotReadings {
         `Too many concurrent snapshot downloads (limit ${readingsMax}): try again later`,
       );
     }
-    const { clock, exportState, holdLog, budget } = this.#options;
+    const { clock, exportState, holdLog, history, budget } = this.#options;
     const source = exportState(content);
     const next: Owner['next'] = () => source.next(READING_LIMITS.pieceBytes);
     const releaseLog = content === 'whole' ? holdLog?.() : undefined;
     this.#open.add(source);
     try {
-      const meta = await source.meta();
+      const state = await source.meta();
+      const meta = { ...state, history: content === 'whole' ? history?.() : undefined };
       const reading = new TimedReading(clock, source, meta, {
         onClosed: () => {
           this.#open.delete(reading);
@@ -129,6 +132,7 @@ interface Owner {
 class TimedReading implements SnapshotReading {
   readonly revision: Revision;
   readonly header: Uint8Array;
+  readonly history: Uint8Array | undefined;
   readonly #clock: Clock;
   readonly #source: StateSource;
   readonly #owner: Owner;
@@ -136,12 +140,18 @@ class TimedReading implements SnapshotReading {
   #cancelSilence: Cancel;
   #ending: string | undefined;
 
-  constructor(clock: Clock, source: StateSource, meta: StateMeta, owner: Owner) {
+  constructor(
+    clock: Clock,
+    source: StateSource,
+    meta: StateMeta & Pick<SnapshotReading, 'history'>,
+    owner: Owner,
+  ) {
     this.#clock = clock;
     this.#source = source;
     this.#owner = owner;
     this.revision = meta.applied.revision;
     this.header = meta.header;
+    this.history = meta.history;
     const { durationMs } = READING_LIMITS;
     this.#cancelDuration = clock.after(durationMs, () =>
       this.#end(`timed out after ${durationMs} ms`),

@@ -6,6 +6,7 @@
 import type { Clock } from '../../../base/ports/clock';
 import type { Network } from '../../../base/ports/network';
 import type { Revision } from '../../kv';
+import type { ServerBody } from '../messages';
 import type { SnapshotReading } from '../server/served-snapshot';
 import { Questions } from './questions';
 
@@ -38,20 +39,24 @@ export async function openRemoteSnapshot(options: RemoteSnapshotOptions): Promis
   });
   const { serializable, withSessions = false } = options;
   const request = { kind: 'openSnapshot', serializable, withSessions } as const;
-  const { revision, bytes } = await questions.ask(request, 'snapshot', HEADER_TIMEOUT_MS);
-  return new RemoteSnapshot(questions, revision, bytes);
+  const opened = await questions.ask(request, 'snapshot', HEADER_TIMEOUT_MS);
+  return new RemoteSnapshot(questions, opened);
 }
+
+type Opened = Extract<ServerBody, { readonly kind: 'snapshot' }>;
 
 class RemoteSnapshot implements SnapshotReading {
   readonly revision: Revision;
   readonly header: Uint8Array;
+  readonly history: Uint8Array | undefined;
   estimatedBytes = 0;
   readonly #questions: Questions;
 
-  constructor(questions: Questions, revision: Revision, header: Uint8Array) {
+  constructor(questions: Questions, { revision, bytes, history }: Opened) {
     this.#questions = questions;
     this.revision = revision;
-    this.header = header;
+    this.header = bytes;
+    this.history = history;
   }
 
   async next(): Promise<Uint8Array | undefined> {

@@ -12,6 +12,8 @@ export interface SnapshotReading {
   readonly revision: Revision;
   /** What a receiver needs before the first piece. */
   readonly header: Uint8Array;
+  /** For a member: a summary of the sender's log, which covers the state (R72). */
+  readonly history?: Uint8Array | undefined;
   /** About how long all pieces are together; 0 or absent while that is unknown. */
   readonly estimatedBytes?: number;
   /** The next piece; undefined at the end. One call at a time. */
@@ -49,7 +51,8 @@ export class ServedSnapshot {
       const reading = await source.openSnapshot(request);
       if (this.#isClosed) reading.close();
       this.#reading = reading;
-      return { kind: 'snapshot', revision: reading.revision, bytes: reading.header };
+      const { revision, header, history } = reading;
+      return { kind: 'snapshot', revision, bytes: header, ...(history && { history }) };
     });
   }
 

@@ -1,0 +1,34 @@
+/**
+ * A rebuild takes a peer's state outside of Raft's links, so it compares the two logs itself (R72).
+ * The state of another history would replace the log too, which may be the only one with a write.
+ */
+import type { LogExtent } from '../../../raft';
+import { findSplit } from '../../../raft/core/history';
+import { Lineage } from '../../../raft/core/lineage';
+import { splitError } from '../../../raft/node/history-guard';
+import { saveRejection } from '../../../raft/service/rejected-file';
+import { decodeHistory } from '../../../raft/transport/codec';
+import { LineageFile } from '../../../raft/wal/lineage-file';
+import type { ReplicaOptions } from '../replica-options';
+
+/** Throws if the logs have diverged. Otherwise saves the term starts that the peer's state has. */
+export async function requireSameHistory(
+  options: Pick<ReplicaOptions, 'disk' | 'clock' | 'logger'>,
+  { history: own, logId }: LogExtent,
+  peer: { readonly address: string; readonly history: Uint8Array | undefined },
+): Promise<void> {
+  // The last release sends none.
+  if (peer.history === undefined) return;
+  const history = decodeHistory(peer.history);
+  const evidence = findSplit(own, history);
+  if (evidence !== undefined) {
+    const error = splitError(`the member at ${peer.address}`, evidence);
+    await saveRejection(options, error);
+    throw error;
+  }
+  const { disk, clock } = options;
+  const lineage = new Lineage(own.starts);
+  const file = new LineageFile({ disk, directory: 'wal', logId }, lineage, clock);
+  lineage.learn(history.starts);
+  if (file.isDue) await file.save();
+}
