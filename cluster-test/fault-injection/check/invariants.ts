@@ -99,6 +99,8 @@ export const INVARIANTS = {
   'no member is dismissed by another founding': 15,
   'two foundings never merge': 15,
   'two foundings are reported': 15,
+  'two histories never merge': 15,
+  'two histories are reported': 15,
   "two disks under a founder's name never serve in one founding": 15,
   // 16: progress
   'no chore stops a healthy quorum': 16,

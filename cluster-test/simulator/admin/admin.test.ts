@@ -4,7 +4,7 @@ import { isLongRun } from '../../../base/test-support/run-size';
 import { runAdminSeed } from './run-admin-seed';
 
 /** Few seeds that have each kind of event between them, and detect the mutants. */
-const QUICK_SEEDS = [5, 11, 13, 15, 20, 25, 29, 33, 37, 40, 42, 45, 50];
+const QUICK_SEEDS = [5, 11, 13, 15, 20, 25, 29, 33, 37, 40, 42, 47, 50];
 const SEEDS = isLongRun ? Array.from({ length: 150 }, (_, i) => i) : QUICK_SEEDS;
 const EXPECTED = [
   'crash',
@@ -36,6 +36,8 @@ const EXPECTED = [
   'olderFoundingsBackupKept',
   'twoFoundingsReported',
   'twoClustersReported',
+  'oldCopies',
+  'twoHistoriesReported',
 ];
 
 t.setTimeout(isLongRun ? 1_500_000 : 280_000);

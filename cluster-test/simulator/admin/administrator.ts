@@ -3,6 +3,7 @@
  * is checked. Most are then repaired, and the others remain for the next mistake.
  */
 import { Machine } from './machine';
+import { restoreOldCopies } from './old-copies';
 import { areAllVoters, repair, replaceByHand } from './repair';
 import type { Site } from './site';
 import { checkRivalsAreReported } from './status-check';
@@ -43,6 +44,10 @@ export class Administrator {
       await site.random.pick(mistakes)();
       await this.#inspect();
       if (i < MISTAKES && site.chance(0.6)) await this.#repair();
+    }
+    if (site.chance(0.4)) {
+      await this.#repair();
+      await restoreOldCopies(site, this.#seats);
     }
     const startMs = site.simulator.nowMs;
     await this.#repair();

@@ -46,26 +46,42 @@ export async function readForever(site: Site): Promise<never> {
   }
 }
 
-/** Opens each volume with keys on a network of its own, and reads it. No machine may be running. */
+/** Opens each volume with keys, and reads it. No machine may be running. */
 export async function auditVolumes(site: Site): Promise<void> {
-  const { simulator } = site;
   for (const volume of site.volumes) {
-    const { identity: config, engines } = volume;
-    if (config === undefined || volume.keys.size + volume.acknowledged.length === 0) continue;
-    const process = (volume.lockedBy = simulator.process('audit'));
-    const replica = await Replica.open({
-      config,
-      engines,
-      clock: process.clock,
-      random: simulator.random.fork(`audit ${volume.name}`),
-      disk: volume.disk.of(process),
-      network: new SimNetwork(simulator).of(process),
-    });
-    if (!(await checkKeys(site, volume, replica))) {
+    if (volume.keys.size + volume.acknowledged.length === 0) continue;
+    if ((await openAlone(site, volume, (replica) => checkKeys(site, volume, replica))) === false) {
       site.complaints.add('a volume keeps its data', { volume: volume.name, isReadable: false });
     }
-    process.kill();
   }
+}
+
+/** The keys of a volume that no process runs on. */
+export function keysIn(site: Site, volume: Volume): Promise<Set<string> | undefined> {
+  return openAlone(site, volume, (replica) => keysOf(replica, true));
+}
+
+/** Runs a member on a network of its own. Undefined if the volume has none. */
+async function openAlone<Result>(
+  { simulator }: Site,
+  volume: Volume,
+  read: (replica: Replica) => Promise<Result>,
+): Promise<Result | undefined> {
+  const { identity: config, engines } = volume;
+  if (config === undefined) return undefined;
+  const process = (volume.lockedBy = simulator.process('audit'));
+  const replica = await Replica.open({
+    config,
+    engines,
+    clock: process.clock,
+    random: simulator.random.fork(`audit ${volume.name}`),
+    disk: volume.disk.of(process),
+    network: new SimNetwork(simulator).of(process),
+  });
+  const result = await read(replica);
+  process.kill();
+  volume.engines = engines.killed();
+  return result;
 }
 
 /** The acknowledged writes of the member's founding that a linearizable read lacks. */

@@ -131,6 +131,8 @@ export class Machine implements MachineView {
       site.count('dismissed', name);
       volume.isDismissed = true;
       site.spawn(checkDismissal(site, volume));
+    } else if (site.hasTwoHistories && String(error).includes('have different histories')) {
+      site.count('stoppedAtOtherHistory', name);
     } else if (hasCode(error, 'DIRECTORY_LOST')) {
       site.count(running.replica ? 'diskUnderMember' : 'diskDuringFirstStart', name);
     } else if (hasCode(error, 'RAFT_DIRECTORY_UNUSABLE') && !volume.hasData) {

@@ -61,6 +61,8 @@ export class Site {
   readonly origins = new Map<string, Volume>();
   /** Without it, nothing crashes and no link is cut. */
   hasFaults = true;
+  /** Only then may a member stop because its log has diverged. */
+  hasTwoHistories = false;
   eventNumber = 0;
   digest = 0;
 

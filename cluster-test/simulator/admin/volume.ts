@@ -45,6 +45,28 @@ export class Volume {
     this.engines = new MemoryEngineSet({ location: this.name });
   }
 
+  /** Copies it while no process runs on it. Returns how to put the copy back, in its place. */
+  copy(): () => void {
+    const { engines, appliedIndex, members } = this;
+    const files = this.disk.snapshot();
+    const keys = new Set(this.keys);
+    const acknowledged = this.acknowledged.length;
+    const copy = engines.killed();
+    this.engines = engines.killed();
+    return () => {
+      this.disk.restore(files);
+      Object.assign(this, { engines: copy, appliedIndex, members });
+      for (const key of this.keys) if (!keys.has(key)) this.keys.delete(key);
+      this.acknowledged.length = acknowledged;
+    };
+  }
+
+  /** Deletes a file while no process runs on it. */
+  remove(path: string): void {
+    const files = this.disk.snapshot();
+    if (files.delete(path)) this.disk.restore(files);
+  }
+
   /** Whether its founding has committed anything. */
   get isEstablished(): boolean {
     return [...this.founding].some(({ appliedIndex }) => appliedIndex > 0);
