@@ -6,6 +6,8 @@
 import { types } from 'node:util';
 import { isOptions } from '../../../base/arguments/check-fields';
 
+const CHANGEABLE = { writable: true, configurable: true };
+
 /** A deep copy. */
 export interface ValueCopy {
   readonly value: unknown;
@@ -54,13 +56,11 @@ function fill(shell: object, value: object, copy: (member: unknown) => unknown):
   }
   for (const name of Reflect.ownKeys(value)) {
     if (name === 'length' && Array.isArray(value)) continue;
-    // An assignment to `__proto__` would set the prototype instead.
-    Object.defineProperty(shell, name, {
-      value: copy(Reflect.get(value, name)),
-      enumerable: Object.prototype.propertyIsEnumerable.call(value, name),
-      writable: true,
-      configurable: true,
-    });
+    const member = copy(Reflect.get(value, name));
+    const enumerable = Object.prototype.propertyIsEnumerable.call(value, name);
+    // Assigning is much faster, but to `__proto__` it would set the prototype.
+    if (enumerable && !(name in shell)) (shell as Record<PropertyKey, unknown>)[name] = member;
+    else Object.defineProperty(shell, name, { ...CHANGEABLE, value: member, enumerable });
   }
 }
 
