@@ -5,6 +5,7 @@
  */
 import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { allowOrigins, passesBrowserGuard, type Origins } from '../http/browser-guard';
 import { errorPage, pageAt, type WebPages } from '../pages/pages';
 import { sendPage, type PageRequest } from '../pages/send-page';
 import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../socket-options';
@@ -88,8 +89,10 @@ export function createUpgradeServer(
   limit?: ConnectionLimit,
 ): Server {
   const web = given && limit ? withinLimit(given, limit) : given;
-  const answer = (request: IncomingMessage, response: ServerResponse): void =>
-    (web ?? UPGRADE_REQUIRED).onRequest(request, response);
+  const answer = (request: IncomingMessage, response: ServerResponse): void => {
+    if (passesBrowserGuard(request, response))
+      (web ?? UPGRADE_REQUIRED).onRequest(request, response);
+  };
   if (tls === undefined) {
     const server = createServer(HTTP1_OPTIONS, answer);
     if (web?.onHttp2 !== undefined) separateHttp2(server, 'connection', web);
@@ -102,6 +105,14 @@ export function createUpgradeServer(
     ALPNProtocols,
     route: (server) => web?.onHttp2 && separateHttp2(server, 'secureConnection', web),
   });
+}
+
+/** Lets the pages of `origins` call a server. Without this, it rejects every other site. */
+export function serveOrigins(server: Server, origins: Origins | undefined): void {
+  if (origins === undefined) return;
+  for (const event of ['connection', 'secureConnection']) {
+    server.prependListener(event, (socket: Socket) => allowOrigins(socket, origins));
+  }
 }
 
 function withinLimit(web: WebHandler, limit: ConnectionLimit): WebHandler {
@@ -249,14 +260,17 @@ export async function startHttpListener(
   pages: WebPages,
   tls?: ServerTls,
   limit?: ConnectionLimit,
+  origins?: Origins,
 ): Promise<HttpListener> {
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
+    if (!passesBrowserGuard(request, response)) return;
     if (admits(limit, request, response)) servePage(pages, request, response);
   };
   const server =
     tls === undefined
       ? createServer(HTTP1_OPTIONS, serve)
       : createTlsServer(tls, serve, { ...HTTP1_OPTIONS, handshakeTimeout: HANDSHAKE_MS });
+  serveOrigins(server, origins);
   const close = closerOf(server);
   return {
     address: await listenOn(server, address, limit),

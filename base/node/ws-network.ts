@@ -19,6 +19,7 @@ import {
 } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 import { assert } from '../assert';
+import { browserRejection, type Origins } from '../http/browser-guard';
 import type {
   Acceptor,
   CloseReason,
@@ -34,7 +35,13 @@ import { checkAlternativeNames } from './alternative-names';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
 import { isUntrusted, onDialFailure } from './handshake-failure';
-import { closerOf, createUpgradeServer, listenOn, type WebHandler } from './http-listener';
+import {
+  closerOf,
+  createUpgradeServer,
+  listenOn,
+  serveOrigins,
+  type WebHandler,
+} from './http-listener';
 import { replaceServerTls, type ServerTls } from './https-server';
 import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
@@ -61,6 +68,8 @@ export interface WsNetworkOptions {
   readonly listenAddress?: string | undefined;
   /** Serves other protocols on the same port. */
   readonly web?: WebHandler;
+  /** The web pages that may call the port. */
+  readonly origins?: Origins | undefined;
   /** Given for a member's network. Its port keeps descriptors for peers, and it dials as one. */
   readonly connections?: ConnectionLimit | undefined;
   /** Who uses the port, if peers and clients do not share it. */
@@ -94,6 +103,7 @@ export class WsNetwork implements Network {
   readonly #checkDial: WsNetworkOptions['checkDial'];
   readonly #listenAddress: string | undefined;
   readonly #web: WebHandler | undefined;
+  readonly #origins: Origins | undefined;
   readonly #connections: ConnectionLimit | undefined;
   readonly #side: WsNetworkOptions['side'];
   #secureContext: SecureContext | undefined;
@@ -109,6 +119,7 @@ export class WsNetwork implements Network {
   constructor(options: WsNetworkOptions) {
     this.#security = options.security;
     this.#web = options.web;
+    this.#origins = options.origins;
     this.#connections = options.connections;
     this.#side = options.side;
     this.#redirects = options.redirects;
@@ -142,6 +153,7 @@ export class WsNetwork implements Network {
   #serve(accept: Acceptor): { server: Server; close: () => Promise<void> } {
     this.#dropExpired();
     const server = createUpgradeServer(this.#tls(), this.#web, this.#connections);
+    serveOrigins(server, this.#origins);
     server.prependListener('connection', () => this.#dropExpired());
     const sockets = new WebSocketServer({
       noServer: true,
@@ -149,7 +161,11 @@ export class WsNetwork implements Network {
       maxPayload: this.#limits.frameBytesMax,
       clientTracking: false,
       autoPong: false,
-      handleProtocols: chooseProtocol,
+      handleProtocols: (offered) => [...offered].find((name) => PROTOCOLS.has(name)) ?? false,
+      verifyClient: ({ req }, done) => {
+        const rejection = browserRejection(req, req.socket);
+        done(rejection === undefined, 403, rejection, { 'Content-Type': 'text/plain' });
+      },
     });
     const links = new Set<WsLink>();
     server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
@@ -343,15 +359,6 @@ export class WsNetwork implements Network {
       tell(failure && isUntrusted(failure) ? { ...ending, isUntrusted: true } : ending);
     });
   }
-}
-
-/**
- * Browsers send `Origin`, and members and clients do not. Without this check, any web page could
- * act as either on a plaintext loopback port.
- */
-function chooseProtocol(offered: Set<string>, { headers }: IncomingMessage): string | false {
-  if (headers.origin !== undefined) return false;
-  return [...offered].find((name) => PROTOCOLS.has(name)) ?? false;
 }
 
 /** Aborts a dial whose TCP connect times out, since TCP retries slowly after a partition. */

@@ -13,10 +13,15 @@ import type { ReplicaConfig } from '../../store/replica';
 import { ANY_ORIGIN, sharedTlsOrigin, type CertificateRule, type OriginOf } from '../../store/wire';
 import type { CertificateLoader } from '../pki/certificate-reloader';
 import { peerNameOf, type CertificatePaths } from '../pki/pki';
+import type { Origins } from '../../base/http/browser-guard';
 import { SHARED_PORT_RULE } from './certificate-rule';
 
 /** Starts a listener for health and metrics. */
-export type StartListener = (address: string, tls?: ServerTls) => Promise<HttpListener>;
+export type StartListener = (
+  address: string,
+  tls?: ServerTls,
+  origins?: Origins,
+) => Promise<HttpListener>;
 
 /** Listens on all ports of a member, and dials its peers. */
 export interface MemberNetwork {

@@ -1,12 +1,7 @@
 /** A member's ports for health and metrics. During a slow start they open before its replica. */
 import type { WebPages } from '../../base/pages/pages';
-import {
-  startHttpListener,
-  type ConnectionLimit,
-  type HttpListener,
-  type ServerTls,
-} from '../../base/node';
-import type { MemberNetwork } from './member-network';
+import { startHttpListener, type ConnectionLimit, type HttpListener } from '../../base/node';
+import type { MemberNetwork, StartListener } from './member-network';
 import { startingPage } from './slow-start';
 
 /** Where the pages are served. */
@@ -49,8 +44,8 @@ export class MetricsPorts {
   async #listen(): Promise<string | undefined> {
     const { plain, ports, connections } = this.#options;
     const pages: WebPages = (...request) => this.pages(...request);
-    const start = async (address: string, tls?: ServerTls): Promise<HttpListener> => {
-      const listener = await startHttpListener(address, pages, tls, connections);
+    const start: StartListener = async (address, tls, origins) => {
+      const listener = await startHttpListener(address, pages, tls, connections, origins);
       this.#listeners.push(listener);
       return listener;
     };

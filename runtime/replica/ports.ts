@@ -52,6 +52,8 @@ export interface ClientPorts {
   readonly listenUrls: readonly string[];
   /** What the member list tells clients. Default: the listen URLs, with the ports really bound. */
   readonly advertiseUrls?: readonly string[] | undefined;
+  /** The origins of the web pages that may call, here and at the metrics URLs. `*` is any. */
+  readonly origins?: readonly string[] | undefined;
   /** Required by an `https` URL, here or among the metrics URLs. */
   readonly tls?: PortTls | undefined;
 }

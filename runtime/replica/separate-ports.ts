@@ -32,7 +32,7 @@ interface Port extends PortUrl {
   readonly isAdopted?: boolean;
 }
 
-type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side'>;
+type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side' | 'origins'>;
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
@@ -54,6 +54,7 @@ export class SeparatePorts implements MemberNetwork {
   readonly #dialler: PeerDialler;
   readonly #dialling: readonly WsNetwork[];
   readonly #metrics: readonly PortUrl[];
+  readonly #pageOrigins: Served['origins'];
   readonly #clientTls: ReloadedTls | undefined;
   readonly #advertised: readonly string[];
   readonly #demandsPeerCertificate: boolean;
@@ -69,6 +70,7 @@ export class SeparatePorts implements MemberNetwork {
     const clients = client.listenUrls.map(parse);
     this.#demandsPeerCertificate = peer.tls?.ca !== undefined || peer.tls?.clientCertAuth === true;
     this.#metrics = metricsUrls.map(parse);
+    this.#pageOrigins = client.origins;
     this.#advertised = (client.advertiseUrls ?? []).map(parse).map(formatUrl);
     const source = peer.skipClientSanVerification === true ? {} : { checkSource: checkPeerSource };
     const peerTls = loadTls('peer', peers, peer.tls, { ...parts, rules: source });
@@ -92,6 +94,7 @@ export class SeparatePorts implements MemberNetwork {
       const own = web && isShared ? this.#withTls(web, url.address) : web;
       const port = portOf('client', url, this.#clientTls, {
         connections,
+        origins: client.origins,
         ...(own && { web: own }),
       });
       return { ...port, isAdopted: isShared && url.scheme === 'https' };
@@ -137,7 +140,9 @@ export class SeparatePorts implements MemberNetwork {
     const addresses: string[] = [];
     for (const { scheme, address } of this.#metrics) {
       const tls = scheme === 'https' ? this.#clientTls : undefined;
-      const listener = await this.#bind(address, (at) => start(at, tls)).catch(rejectUnusable);
+      const listener = await this.#bind(address, (at) => start(at, tls, this.#pageOrigins)).catch(
+        rejectUnusable,
+      );
       tls?.onReload(() => listener.replaceIdentity(tls.identity));
       addresses.push(listener.address);
     }

@@ -18,6 +18,7 @@ import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
 import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
 import { ResponseBudget } from './response-budget';
 import type { TokenRequests } from './token-requests';
+import { withoutWebPages } from './web-pages';
 
 export interface Http2ConnectionsOptions {
   readonly handle: ApiHandler;
@@ -56,7 +57,7 @@ export class Http2Connections {
     limited?: ApiHandler,
   ): void {
     const { clock, limits, unread } = this.#options;
-    const handle = limited ?? this.#options.handle;
+    const handle = withoutWebPages(limited ?? this.#options.handle, socket);
     const budget = new ResponseBudget();
     const shared = { handle, unread, budget, resetConnection };
     const peerAt = peerOf(socket);

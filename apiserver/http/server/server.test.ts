@@ -379,3 +379,15 @@ t.test(
     t.equal((JSON.parse(second) as { groups: string }).groups, 'a, b\njörg');
   },
 );
+
+t.test("another site's page cannot act anonymously, and a proxy's credential passes", async (t) => {
+  const target = await startServer(t, echo);
+  const headers = { origin: 'https://site.test' };
+  const anonymous = await get1(target, { headers });
+  t.match(JSON.parse(anonymous.text), { code: 403, message: /web page of https:\/\/site.test/ });
+  const statusWith = async (authorization: string) =>
+    (await get1(target, { headers: { ...headers, authorization } })).status;
+  t.equal(await statusWith('Basic YTpi'), 403, 'another scheme is no credential');
+  t.equal(await statusWith('Bearer token'), 200);
+  t.equal((await get1(target, { headers, pair: pki.client })).status, 200);
+});

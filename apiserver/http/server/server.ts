@@ -31,6 +31,7 @@ import {
   type UpgradeRequest,
   type WebSocketOptions,
 } from './upgrade';
+import { withoutWebPages } from './web-pages';
 import { errorResponse } from '../encoding/respond';
 
 /** The handler, dependencies and TLS material of a server. */
@@ -219,7 +220,7 @@ export class ApiHttpServer {
   ): Promise<void> {
     const { logger, clock } = this.#options;
     const limited = this.#handlerOf(request.socket);
-    const handle = limited ?? this.#options.handle;
+    const handle = withoutWebPages(limited ?? this.#options.handle, request.socket);
     const exchange = new Http1Exchange(request, response, this.#unread);
     this.#busy.add(exchange);
     const disconnect = (): void => void request.socket.destroy();

@@ -10,6 +10,7 @@ import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { loginOf } from './auth-options';
 import { backupsOf } from './backup-options';
+import { corsWarnings } from './cors';
 import { portsOf } from './port-options';
 import type { GivenSettings } from './sources';
 import { tlsWarnings, unusedTlsFlags } from './tls-options';
@@ -79,6 +80,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
 }
 
 function* surprisesOf(flags: GoFlags, isFromFile: boolean): Generator<string> {
+  yield* corsWarnings(flags);
   if (flags.bool('enable-v2') === true || flags.text('experimental-enable-v2v3') !== undefined) {
     yield 'keelson has no v2 API: requests to /v2 fail, so clients must use v3';
   }

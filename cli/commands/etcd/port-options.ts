@@ -3,6 +3,7 @@ import { CommandError } from '../../../base/failure';
 import { formatUrl, parseClientUrl, parseUrl } from '../../../runtime/replica/port-url';
 import type { ReplicaPorts } from '../../../runtime/replica/ports';
 import type { GoFlags } from '../../flags/go/go-flags';
+import { originsOf } from './cors';
 import { dialTlsOf, tlsOf } from './tls-options';
 
 /** Throws a `CommandError` that names the setting. */
@@ -28,6 +29,7 @@ export function portsOf(flags: GoFlags): ReplicaPorts {
     client: {
       listenUrls: clientUrls,
       advertiseUrls: urlsOf(flags, 'advertise-client-urls'),
+      origins: originsOf(flags),
       tls: tlsOf(flags, 'client', [...clientUrls, ...metricsUrls]),
     },
     metricsUrls,

@@ -12,7 +12,10 @@ const executablePath = (process.env['PATH'] ?? '')
 /** The reason to skip a browser test, or false. */
 export const missingChromium = executablePath === undefined && 'not on PATH: chromium';
 
-/** Starts a headless browser that can reach only loopback, until the test ends. */
+/**
+ * Starts a headless browser that can reach only loopback, until the test ends. Every name below
+ * `.test` resolves to it.
+ */
 export async function launchChromium(t: Test): Promise<Browser> {
   if (executablePath === undefined) throw new Error('chromium is not on PATH');
   const browser = await chromium.launch({
@@ -21,7 +24,7 @@ export async function launchChromium(t: Test): Promise<Browser> {
       '--disable-gpu',
       '--disable-quic',
       '--no-proxy-server',
-      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+      '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
     ],
   });
   t.teardown(() => browser.close());

@@ -1,6 +1,7 @@
 /** Keeps web sites and other local users away from the inspection page's data. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { browserRejection } from '../../../base/http/browser-guard';
 import { ControlError } from '../control/client';
 
 /** Sent with every response. */
@@ -25,14 +26,14 @@ export const SECURITY_HEADERS = {
 /** Any port, because an SSH tunnel or a dev container may forward another one. */
 const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
 
-/** Rejects DNS rebinding, cross-origin requests and every method but GET. */
-export function checkRequest({ method, headers: { host = '', origin } }: IncomingMessage): void {
-  if (!LOOPBACK_HOST.test(host)) {
+/** Rejects other sites' pages, every host but loopback, and every method but GET. */
+export function checkRequest(request: IncomingMessage): void {
+  const { method, headers, socket } = request;
+  if (!LOOPBACK_HOST.test(headers.host ?? '')) {
     throw new ControlError(403, 'The Host header must be 127.0.0.1 or localhost.');
   }
-  if (origin !== undefined && origin !== `http://${host}`) {
-    throw new ControlError(403, 'Cross-origin requests are not allowed.');
-  }
+  const rejection = browserRejection(request, socket);
+  if (rejection !== undefined) throw new ControlError(403, rejection);
   if (method !== 'GET') throw new ControlError(405, 'The inspection page is read-only: use GET.');
 }
 

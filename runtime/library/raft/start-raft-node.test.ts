@@ -170,7 +170,7 @@ t.test('a web page cannot connect as a peer or as a client', async (t) => {
     const open = (options: object) =>
       once(new WebSocket(`ws://${listener.address}`, protocol, options), 'open');
     await t.resolves(open({}));
-    await t.rejects(open({ origin: 'https://page.invalid' }), /no subprotocol/);
+    await t.rejects(open({ origin: 'https://page.invalid' }), /response: 403/);
   }
 });
 

@@ -72,7 +72,7 @@ export class Gateway {
     exchange.body.resume();
     const isInvalid = 'status' in route && route.status === 400;
     if (exchange.method === 'OPTIONS' && !isInvalid) {
-      // HAProxy's default check. It has no CORS headers, so a browser's preflight still fails.
+      // HAProxy's default check. A browser's preflight does not get this far.
       sendPage(exchange, EMPTY_PAGE);
     } else if ('status' in route) {
       sendPage(exchange, route);

@@ -14,6 +14,8 @@ import {
   type Http2Stream,
   type StreamReader,
 } from '../../../base/http';
+import { browserResponse, corsHeaders } from '../../../base/http/browser-guard';
+import { sendPage } from '../../../base/pages/send-page';
 import type { HeldBytes } from './held-bytes';
 import type { Implementation, MeterCall } from './implementation';
 import { RequestPump } from './request-pump';
@@ -92,7 +94,7 @@ export class GrpcServer {
       clock: this.#options.clock,
       // More than a member applies meanwhile, or watches would fall behind the writes.
       batchBytes: 1024 * 1024,
-      onStream: (stream, headers) => this.#serve(stream, headers, callOptions, onMessage),
+      onStream: (stream, headers) => this.#serve(stream, headers, socket, callOptions, onMessage),
       onQueued: (bytes) => this.#options.memory.hold(bytes),
       onClose: () => {
         this.#connections.get(connection)?.();
@@ -130,11 +132,21 @@ export class GrpcServer {
   #serve(
     stream: Http2Stream,
     headers: Http2Headers,
+    socket: Socket,
     callOptions: ServerCallOptions,
     onMessage: (bytes: number) => void,
   ): StreamReader {
-    if (headers['content-type']?.startsWith('application/grpc') !== true) {
+    const head = { method: headers[':method'], headers };
+    const page = browserResponse(head, socket);
+    if (page !== undefined) {
       const exchange = exchangeOfHttp2(stream, headers, callOptions.address);
+      exchange.body.on('error', nothing).resume();
+      sendPage(exchange, page);
+      return exchange.body;
+    }
+    if (headers['content-type']?.startsWith('application/grpc') !== true) {
+      const cors = corsHeaders(head, socket);
+      const exchange = exchangeOfHttp2(stream, headers, callOptions.address, cors);
       this.#options.onRequest(exchange);
       return exchange.body;
     }

@@ -38,6 +38,7 @@ export function exchangeOfHttp2(
   stream: Http2Stream,
   headers: Http2Headers,
   address: string,
+  responseHeaders?: Readonly<Record<string, string>>,
 ): WebExchange & { readonly body: StreamDuplex } {
   const body = new StreamDuplex(stream);
   return {
@@ -47,7 +48,7 @@ export function exchangeOfHttp2(
     headers,
     body,
     respond: (status, fields) => {
-      stream.respond({ ':status': status, ...fields });
+      stream.respond({ ':status': status, ...responseHeaders, ...fields });
       return body;
     },
     onClose: (run) => body.once('close', run),

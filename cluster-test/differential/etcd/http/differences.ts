@@ -58,6 +58,11 @@ const DELIBERATE: readonly KnownDifference[] = [
       setup === 'no leader' && path === '/v3/kv/txn' && keelson.status === 503,
   },
   {
+    reason: "Another site's page must not use a member, unless `--cors` names it.",
+    applies: ({ style, keelson }) =>
+      (STYLES[style] as Style).headers?.['origin'] !== undefined && keelson.status === 403,
+  },
+  {
     reason: "Without CORS headers, other sites' pages cannot read a member's keys.",
     parts: ['cors'],
     applies: ({ keelson }) => keelson.cors === '',
