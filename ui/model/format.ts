@@ -70,3 +70,11 @@ export function eventSummary(
     isWarning: event['type'] === 'Warning',
   };
 }
+
+/** Escapes bidirectional controls, which are invisible and would reorder the text around them. */
+export function escapeBidiControls(text: string): string {
+  return text.replace(
+    /\p{Bidi_Control}/gu,
+    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}

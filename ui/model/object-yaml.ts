@@ -1,6 +1,7 @@
 /** Renders an object as YAML, with sorted keys as kubectl does. */
 import { DEFAULT_SCHEMA, dump, Type } from 'js-yaml';
 import type { InspectedObject } from '../../apiserver/control/inspection/contract';
+import { escapeBidiControls } from './format';
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
@@ -39,12 +40,4 @@ function withoutBookkeeping(object: InspectedObject): InspectedObject {
 
 function omit(record: unknown, keys: readonly string[]): Record<string, unknown> {
   return Object.fromEntries(Object.entries(record ?? {}).filter(([key]) => !keys.includes(key)));
-}
-
-/** Escapes bidirectional controls, which are invisible and would reorder the text around them. */
-function escapeBidiControls(text: string): string {
-  return text.replace(
-    /[\u202a-\u202e\u2066-\u2069]/g,
-    (control) => `\\u${control.charCodeAt(0).toString(16)}`,
-  );
 }

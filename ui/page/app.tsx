@@ -4,6 +4,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { clusterProblem } from '../model/cluster-health';
 import type { RouteError } from '../model/response';
 import { formatRoute, viewsOf, type Route, type View } from '../model/route';
+import { escapeBidiControls } from '../model/format';
 import { ChangesView } from './changes/changes-view';
 import { ClusterView } from './cluster/cluster-view';
 import { Choice } from './components/controls';
@@ -41,7 +42,7 @@ export function App(): VNode {
   const isPerServer = ['requests', 'cluster', 'findings'].includes(route.view);
   const connection = cluster.error ? 'Disconnected' : cluster.value ? 'Connected' : 'Connecting';
   useEffect(() => {
-    document.title = `${route.name || TITLES[route.view]} · keelson`;
+    document.title = `${escapeBidiControls(route.name) || TITLES[route.view]} · keelson`;
   }, [route.name, route.view]);
 
   return (

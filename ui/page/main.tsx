@@ -2,8 +2,10 @@
 import { render } from 'preact';
 import { App } from './app';
 import { adoptToken } from './data/token';
+import { escapeAllText } from './escape-text';
 import { onShortcut } from './shortcuts';
 
+escapeAllText();
 adoptToken();
 addEventListener('hashchange', adoptToken);
 addEventListener('keydown', onShortcut);

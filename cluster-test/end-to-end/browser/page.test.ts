@@ -104,6 +104,27 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     }
   });
 
+  await t.test('a name can neither reorder the page nor fill it', async (t) => {
+    const name = `a\u202eb${'c'.repeat(3000)}`;
+    const roles = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
+    await send(cluster, 'POST', `${roles}?fieldManager=${'m'.repeat(128)}`, {
+      metadata: { name, labels: { a: 'b' } },
+    });
+    const resource = 'clusterroles.rbac.authorization.k8s.io';
+    await visit(
+      page,
+      `#/objects?resource=${resource}&name=${encodeURIComponent(name)}&tab=history`,
+    );
+    await sees(t, having('.object-title p', 'a\\u202eb'));
+    await sees(t, having('.revisions', 'mmm'));
+    t.match(await page.title(), 'a\\u202eb');
+    t.notMatch(await page.content(), /\u202e/);
+    t.ok((await page.locator('.object-title').boundingBox())!.height < 150);
+    const overflow =
+      '((it) => it.scrollWidth - it.clientWidth)(document.querySelector(".revisions"))';
+    t.equal(await page.evaluate(overflow), 0, "the revisions' times are in view");
+  });
+
   await t.test("an Event's row has its reason and message, also when it repeats", async (t) => {
     const events = '/api/v1/namespaces/default/events';
     await send(cluster, 'POST', events, {
