@@ -65,9 +65,9 @@ spec:
             - --backup-dir=/backups
             - {{ print "--backup-interval=" .Values.backup.interval | quote }}
             - --backup-keep={{ .Values.backup.keep }}
-            {{- /* Without toJson, a large number would get an exponent. */}}
+            {{- /* Without toJson, a large number would get an exponent. Kubernetes expands $(NAME), and reads $$ as $. */}}
             {{- range $flag, $value := .Values.settings }}
-            - {{ printf "--%s=%s" $flag (ternary $value (toJson $value) (kindIs "string" $value)) | quote }}
+            - {{ printf "--%s=%s" $flag (ternary $value (toJson $value) (kindIs "string" $value)) | replace "$" "$$" | quote }}
             {{- end }}
           # A member listens only after it has verified its data, or found its peers.
           startupProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 1800 }

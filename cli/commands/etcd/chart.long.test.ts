@@ -71,6 +71,14 @@ t.test('peers keep their TLS if clients have neither TLS nor a login', async (t)
   t.match(set.spec, { volumeClaimTemplates: { length: 1 } });
 });
 
+t.test('Kubernetes expands nothing in a setting', async (t) => {
+  const { set } = await memberOf(
+    `${OWN_SECRETS} }\nsettings: { join-user: 'root:$(ETCDCTL_PASSWORD)$$' }`,
+  );
+  const [{ args }] = set.spec.template.spec.containers;
+  t.equal(args.at(-1), '--join-user=root:$$(ETCDCTL_PASSWORD)$$$$');
+});
+
 t.test('a value forbids a new founding', async (t) => {
   const { options } = await memberOf(
     `${OWN_SECRETS} }\nsettings: { initial-cluster-state: existing }`,
