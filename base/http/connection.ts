@@ -32,7 +32,11 @@ export interface Http2ConnectionOptions extends SessionLimits {
   /** Returns the separator for repeated values of a header. Default `, `. */
   readonly separator?: (name: string) => string;
   /** Called for each request; returns its reader. */
-  readonly onStream: (stream: Http2Stream, headers: Http2Headers) => StreamReader;
+  readonly onStream: (
+    stream: Http2Stream,
+    headers: Http2Headers,
+    raw: readonly string[],
+  ) => StreamReader;
   /** Reports a change in the bytes queued for the client. */
   readonly onQueued: (bytes: number) => void;
   readonly onClose: () => void;
@@ -153,7 +157,7 @@ export class Http2Connection {
       this.#endIfDrained();
       stream.release();
     });
-    stream.attach(onStream(stream, requestHeaders(parsed, raw, separator)));
+    stream.attach(onStream(stream, requestHeaders(parsed, raw, separator), raw));
   }
 
   #endIfDrained(): void {

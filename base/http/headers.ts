@@ -50,11 +50,14 @@ function joinHeaders(raw: readonly string[], separator: (name: string) => string
   return headers;
 }
 
-/** Decodes a request header that Node read as Latin-1. Go clients send UTF-8, Node's Latin-1. */
+/** Decodes a header as UTF-8, which Node has read as Latin-1. Invalid bytes become U+FFFD. */
 export function decodeHeaderValue(value: string): string {
-  if (!NOT_ASCII.test(value)) return value;
-  const bytes = Buffer.from(value, 'latin1');
-  return isUtf8(bytes) ? bytes.toString('utf8') : value;
+  return NOT_ASCII.test(value) ? Buffer.from(value, 'latin1').toString() : value;
+}
+
+/** Whether {@link decodeHeaderValue} loses nothing, so that no other bytes give the same text. */
+export function isUtf8HeaderValue(value: string): boolean {
+  return !NOT_ASCII.test(value) || isUtf8(Buffer.from(value, 'latin1'));
 }
 
 /** Encodes a response header so that Node, which writes Latin-1, puts UTF-8 on the wire. */

@@ -1,6 +1,12 @@
 /** Memory and flood limits around `node:http2`, shared by the API server and the gRPC server. */
 export { Http2Connection } from './connection';
-export { decodeHeaderValue, HEADER_BYTES_MAX, utf8HeaderValue, type Http2Headers } from './headers';
+export {
+  decodeHeaderValue,
+  HEADER_BYTES_MAX,
+  isUtf8HeaderValue,
+  utf8HeaderValue,
+  type Http2Headers,
+} from './headers';
 export { ImpersonationCounter } from './impersonation-counter';
 export { withMaskedAuthority } from './mask-authority';
 export { ReadPacer, type ReadGate } from './read-pacer';

@@ -1,4 +1,5 @@
 /** Formats values as strings, as Go and cel-go do. */
+import { isUtf8 } from 'node:buffer';
 import { formatTime } from '../../machinery/time';
 import { EvaluationError, isKind, kindOf, type CelValue, type Instant } from '../values';
 
@@ -66,7 +67,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 export function textOf(value: CelValue): string {
   const text = scalarText(value);
   if (text === undefined) throw new EvaluationError(`no such overload: string(${kindOf(value)})`);
-  if (value instanceof Uint8Array && text.includes('\ufffd') && !Buffer.from(text).equals(value)) {
+  if (value instanceof Uint8Array && !isUtf8(value)) {
     throw new EvaluationError('invalid UTF-8 in bytes, cannot convert to string');
   }
   return text;

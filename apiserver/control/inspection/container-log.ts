@@ -26,7 +26,7 @@ export async function readLog(
     },
     signal,
   });
-  const all = new TextDecoder().decode(bytes);
+  const all = Buffer.from(bytes).toString();
   const text = all
     .split(/(?<=\n)/)
     .slice(-LINES_MAX)

@@ -12,10 +12,9 @@ import {
 import type { Logger } from '../../../base/ports/logger';
 import type { ApiServerLimits } from '../../limits';
 import type { ApiHandler } from '../../machinery/api-handler';
-import { badRequest } from '../../machinery/status';
-import { errorResponse } from '../encoding/respond';
 import { peerOf, type CertifiedSocket, type Peer } from './client-certificate';
 import { Http2Exchange, type ExchangeOptions } from './http2-exchange';
+import { rejectDroppedImpersonation, rejectUndecodable } from './identity-headers';
 import { ResponseBudget } from './response-budget';
 import type { TokenRequests } from './token-requests';
 import { withoutWebPages } from './web-pages';
@@ -33,11 +32,6 @@ export interface Http2ConnectionsOptions {
 const WINDOW_BYTES = 64 * 1024;
 /** Requests begun per event loop turn. Each runs up to flow control at once; all take a few ms. */
 const REQUESTS_PER_TURN_MAX = 32;
-
-const rejectImpersonation: ApiHandler = (request) => {
-  const text = 'an impersonation header has a control character, or starts or ends with a space';
-  return Promise.resolve(errorResponse({ request }, badRequest(text)));
-};
 
 export class Http2Connections {
   readonly #options: Http2ConnectionsOptions;
@@ -74,11 +68,12 @@ export class Http2Connections {
       windowBytes: WINDOW_BYTES,
       // A group name may contain commas; Node passes on no value with a line feed (K69).
       separator: (name) => (name.startsWith('impersonate-') ? '\n' : ', '),
-      onStream: (stream, headers) => {
+      onStream: (stream, headers, raw) => {
         if (!budget.admitsRequest()) stream.reset('refusedStream');
         if (limited !== undefined) clock.after(0, () => connection.close());
         const isDamaged = impersonation.hasDropped(stream.id, headers);
-        const options = isDamaged ? { ...shared, handle: rejectImpersonation } : shared;
+        const reject = isDamaged ? rejectDroppedImpersonation : rejectUndecodable(raw);
+        const options = reject === undefined ? shared : { ...shared, handle: reject };
         return this.#serve(connection, stream, headers, peerAt(clock.wallMs()), options);
       },
       onQueued: (bytes) => budget.addQueued(bytes),

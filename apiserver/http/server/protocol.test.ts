@@ -294,3 +294,22 @@ t.test(
     await t.resolves(target.server.close());
   },
 );
+
+t.test('headers are UTF-8, and other bytes name no user (K69)', async (t) => {
+  const target = await startServer(t, (request) =>
+    echo({ ...request, path: request.headers['user-agent'] ?? '' }),
+  );
+  const session = await session2(target);
+  t.teardown(() => session.destroy());
+  const both = async (headers: Record<string, string>): Promise<unknown[]> =>
+    [
+      (await get1(target, { headers })).text,
+      await textOf(session.request({ ':path': '/', ...headers })),
+    ].map((text) => JSON.parse(text) as unknown);
+  for (const name of ['impersonate-user', 'Impersonate-Group', 'authorization']) {
+    const rejected = { code: 400, message: new RegExp(`${name} is not UTF-8`, 'i') };
+    t.match(await both({ [name]: 'j\xf6rg' }), [rejected, rejected]);
+  }
+  const served = { path: 'j\ufffdrg' };
+  t.has(await both({ 'user-agent': 'j\xf6rg' }), [served, served]);
+});

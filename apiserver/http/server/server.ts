@@ -23,6 +23,7 @@ import { withinLimit, type ConnectionGuard } from './connection-guard';
 import { ConnectionResets } from './connection-reset';
 import { Http1Exchange } from './http1-exchange';
 import { Http2Connections } from './http2-connections';
+import { rejectUndecodable } from './identity-headers';
 import { Http1Request } from './request-head';
 import { TokenRequests, type RequestSelector } from './token-requests';
 import {
@@ -220,7 +221,9 @@ export class ApiHttpServer {
   ): Promise<void> {
     const { logger, clock } = this.#options;
     const limited = this.#handlerOf(request.socket);
-    const handle = withoutWebPages(limited ?? this.#options.handle, request.socket);
+    const handle =
+      rejectUndecodable(request.rawHeaders) ??
+      withoutWebPages(limited ?? this.#options.handle, request.socket);
     const exchange = new Http1Exchange(request, response, this.#unread);
     this.#busy.add(exchange);
     const disconnect = (): void => void request.socket.destroy();

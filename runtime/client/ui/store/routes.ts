@@ -1,10 +1,7 @@
 /** Serves the store's routes with the command's credentials, which the members authorize. */
-import { isUtf8 } from 'node:buffer';
 import { Deletions } from '../../../../apiserver/control/inspection/deletions';
 import { readHistory } from '../../../../apiserver/control/inspection/history';
 import { stateAt } from '../../../../apiserver/control/inspection/revisions';
-import { fromUtf8 } from '../../../../base/encoding/bytes';
-import { escapeLines } from '../../../../base/encoding/escape-controls';
 import { isStoreError } from '../../../../store/errors';
 import { createKvClient } from '../../../../store/wire';
 import { clusterLoad } from '../../../admin/top';
@@ -13,7 +10,7 @@ import type { ServiceContext } from '../../../service';
 import { ControlError } from '../../control/client';
 import type { StoreAccess } from '../../store-access';
 import type { LocalRoute } from '../ui-server';
-import { parseBytes, showBytes } from '../../../../base/encoding/key-text';
+import { parseBytes, showBytes, showValue } from '../../../../base/encoding/key-text';
 import { historyReport, loadReport, usageReport } from './reports';
 
 /** What a client of the store needs besides its network. */
@@ -50,9 +47,7 @@ export function storeRoutes(locate: () => StoreAccess, edges: Edges): LocalRoute
       }
       const { value } = (await stateAt(stored, revisionOf(query.get('revision')), signal)) ?? {};
       if (value === undefined) throw new ControlError(404, 'The key is absent at that revision.');
-      return {
-        lines: (isUtf8(value) ? escapeLines(fromUtf8(value)) : showBytes(value)).split('\n'),
-      };
+      return { lines: showValue(value).split('\n') };
     } finally {
       kv.close();
     }
