@@ -111,6 +111,23 @@ t.test('a hold keeps the log without a budget, until it is cancelled', async (t)
   t.equal(leader.wal.retained.bytes, 0);
 });
 
+t.test('an erasure waits for a member that lacks the entries (R114)', async (t) => {
+  const { cluster, leader, away } = await setUp('erase', 1e6);
+  await write(cluster, leader, 30);
+  cluster.powerCut(away);
+  await write(cluster, leader, 2);
+  const index = leader.node.status().appliedIndex;
+  const erase = () => cluster.simulator.runUntilSettled(leader.node.eraseLog(index));
+  await erase();
+  t.ok(leader.wal.retained.index <= 1);
+  await cluster.start(away);
+  await cluster.untilEqual();
+  await cluster.simulator.runFor(100);
+  await erase();
+  t.same([leader.wal.retained.index, leader.wal.retained.bytes], [index, 0]);
+  t.equal(cluster.list(away).installs, 0);
+});
+
 t.test('a receiver that restarts after its installation needs no second snapshot', async (t) => {
   const { cluster, leader, away } = await setUp('response lost', 0);
   cluster.powerCut(away);

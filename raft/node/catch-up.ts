@@ -7,7 +7,7 @@ import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { Cancel } from '../../base/ports/clock';
 import { membersOf, type MemberId, type ProgressStatus, type RawNode, type Ready } from '../core';
-import type { ConfChange, ProposeConfChangeResult } from '../core';
+import type { ConfChange, Index, ProposeConfChangeResult } from '../core';
 import { Laggards, SAMPLE_MS } from './laggards';
 import type { RaftNodeOptions } from './options';
 import { wouldStall } from './promotion';
@@ -106,6 +106,19 @@ export class CatchUp {
     assert(index >= wal.log.firstIndex(), 'a release advances the log', { index });
     this.#giveUp(index);
     wal.releaseRetaining(index).then(() => this.#trim(), this.#parts.onFailure);
+  }
+
+  /**
+   * Removes the log up to `index` from memory and disk, without a tail, unless the state or a member
+   * that is catching up still needs it (R114). A member that is away then needs a snapshot.
+   */
+  async erase(index: Index): Promise<void> {
+    const { options, core } = this.#parts;
+    const applied = Math.min(
+      options.stateMachine.durableAppliedIndex(),
+      core.status().appliedIndex,
+    );
+    if (index <= Math.min(applied, this.#awaitedIndex())) await options.wal.releaseUpTo(index);
   }
 
   tick(): void {

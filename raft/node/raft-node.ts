@@ -42,6 +42,8 @@ import { PendingTransfers, type TransferOutcome } from './transfers';
 export class RaftNode {
   /** @internal Summarizes this member's log, and compares it with those of its peers (R72). */
   readonly guard: HistoryGuard;
+  /** @internal Removes the log up to `index`, unless it is still needed (R114). */
+  readonly eraseLog = (index: Index): Promise<void> => this.#catchUp.erase(index);
   readonly #options: RaftNodeOptions;
   readonly #core: RawNode;
   readonly #append: AppendPipeline;

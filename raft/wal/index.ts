@@ -1,5 +1,6 @@
 /** The log on disk. */
 export { createLog } from './create';
+export { LogErasure } from './erasure';
 export { readLogExtent, type LogExtent } from './extent';
 export { type Save } from './group-commit';
 export { inspectLog, type LogDamage, type LogReport, type SegmentReport } from './inspect';

@@ -62,6 +62,7 @@ export class LogWriter {
   #end: LogEnd;
   /** The segment of the last synced batch. A new one is active before it has a batch. */
   #syncedSequence = 0;
+  #isEnding = false;
 
   constructor(options: LogWriterOptions, found: RecoveredLog | undefined, hardState: HardState) {
     this.#options = options;
@@ -111,11 +112,18 @@ export class LogWriter {
     }
   }
 
+  /** Has the next batch start a segment, if there is a spare then. No write waits for one. */
+  endSegment(): void {
+    this.#isEnding = true;
+  }
+
   /** Whether the active segment takes a batch. Small ones may use the vote reserve. */
   hasRoom(size: number, isSmall: boolean): boolean {
+    const { hasSpare, state } = this.#options.reserve;
+    if (this.#isEnding && hasSpare && state === 'ok') return false;
     const bytes = this.#active?.header.bytes ?? 0;
     const kept = Math.min(VOTE_SPACE_BYTES_MAX, Math.max(2 * BLOCK_BYTES, Math.floor(bytes / 4)));
-    const isKept = !isSmall && !this.#options.reserve.hasSpare;
+    const isKept = !isSmall && !hasSpare;
     return this.#offset + size <= bytes - (isKept ? kept : 0);
   }
 
@@ -145,6 +153,7 @@ export class LogWriter {
     if (header.bytes === files.segmentBytes) reserve.take();
     await this.#active?.file.close();
     this.#active = { file, header };
+    this.#isEnding = false;
     this.#sequence = header.sequence;
     this.#offset = SEGMENT_HEADER_BYTES;
     return { name, header };

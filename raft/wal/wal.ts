@@ -309,6 +309,12 @@ export class Wal {
     await this.retained.add([...released, ...this.#segments.slice(0, 1)]);
   }
 
+  /** @internal Starts a segment, if there is a spare, so that the active one can be released. */
+  endSegment(): void {
+    this.#writer.endSegment();
+    this.save({ entries: [], hardState: undefined, mustSync: true, onDurable: () => undefined });
+  }
+
   /** Names of the segments, oldest first. */
   segmentNames(): readonly string[] {
     return this.#segments.map((segment) => segment.name);

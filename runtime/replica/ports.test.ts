@@ -1,9 +1,11 @@
 /** Separate peer and client ports, and who may connect to which. */
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
 import { deferred } from '../../base/async/deferred';
+import { utf8 } from '../../base/encoding/bytes';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { WsNetwork } from '../../base/node';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { Protocol } from '../../base/ports/network';
@@ -208,24 +210,47 @@ t.test('on a shared port, only a certificate with the peer name acts as a peer',
   }
 });
 
-t.test('`defragmented` is logged only if no copy was put aside', async (t) => {
-  const dataDir = join(directory, 'copies');
-  let line = deferred<unknown>();
-  const log = (message: string, fields?: LogFields): void => {
-    if (/defragmented|erased/.test(message)) line.resolve(fields?.['paths'] ?? message);
-  };
-  const options = { name: 'm0', dataDir, members: await planMembers(1), insecurePlaintext: true };
-  const { replica } = await startMember(t, options, { ...nullLogger, info: log, warn: log });
-  const erase = async (): Promise<unknown> => {
-    line = deferred();
-    await replica.kv.retained.erase();
-    return line.promise;
-  };
-  const beside = ['m0.before-recovery-2', 'member.before-keelson', `removed-a-${CLUSTER_ID}`];
-  const copies = ['m0/state/damaged', 'm0/wal.damaged-1', ...beside].map((it) => join(dataDir, it));
-  for (const path of [...copies, join(dataDir, 'm1.unused')]) mkdirSync(path);
-  writeFileSync(join(dataDir, 'member'), 'the notice for etcd');
-  t.equal(await erase(), copies.join(', '));
-  for (const path of copies) rmSync(path, { recursive: true });
-  t.equal(await erase(), 'defragmented');
-});
+t.test(
+  '`defragmented` is logged only if no file has the value, and no copy was put aside',
+  async (t) => {
+    const dataDir = join(directory, 'copies');
+    let line = deferred<unknown>();
+    const log = (message: string, fields?: LogFields): void => {
+      if (/defragmented|erased/.test(message)) line.resolve(fields?.['paths'] ?? message);
+    };
+    const options = { name: 'm0', dataDir, members: await planMembers(1), insecurePlaintext: true };
+    const { replica } = await startMember(t, options, { ...nullLogger, info: log, warn: log });
+    const erase = async (): Promise<unknown> => {
+      line = deferred();
+      await replica.kv.retained.erase();
+      return line.promise;
+    };
+    const secret = 'Zq8vK1x-3mTw7Rj_bN5yHc0';
+    const filesWithSecret = (): string[] =>
+      readdirSync(join(dataDir, 'm0'), { recursive: true, withFileTypes: true })
+        // Closing any descriptor of that file would release LevelDB's lock.
+        .filter((entry) => entry.isFile() && !/^LOCK$|^spare/.test(entry.name))
+        .map((entry) => join(entry.parentPath, entry.name))
+        .filter((path) => readFileSync(path).includes(secret));
+    const put = (value: string) => {
+      const write = { key: utf8('k'), value: utf8(value), leaseId: NO_ID, withPrevious: false };
+      return replica.kv.txn({ compare: [], success: [{ kind: 'put', ...write }], failure: [] });
+    };
+    await put(secret);
+    t.match(filesWithSecret().join(), /\.wal\b/);
+    await put('changed');
+    await replica.kv.compact((await put('later')).revision);
+    t.equal(await erase(), 'defragmented');
+    t.same(filesWithSecret(), []);
+
+    const beside = ['m0.before-recovery-2', 'member.before-keelson', `removed-a-${CLUSTER_ID}`];
+    const copies = ['m0/state/damaged', 'm0/wal.damaged-1', 'm0/wal/a.broken', ...beside].map(
+      (it) => join(dataDir, it),
+    );
+    for (const path of [...copies, join(dataDir, 'm1.unused')]) mkdirSync(path);
+    writeFileSync(join(dataDir, 'member'), 'the notice for etcd');
+    t.equal(await erase(), copies.join(', '));
+    for (const path of copies) rmSync(path, { recursive: true });
+    t.equal(await erase(), 'defragmented');
+  },
+);

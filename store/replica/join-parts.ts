@@ -34,7 +34,7 @@ import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
-import { otherCopiesFinder } from './maintenance/other-copies';
+import { logEraser, otherCopiesFinder } from './maintenance/other-copies';
 import { LoadMonitor } from '../load/load-monitor';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
@@ -279,6 +279,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     quotaBytes,
     undeleteKeptMs: config.undeleteKeptMs ?? 0,
     otherCopies: otherCopiesFinder(options),
+    eraseLog: logEraser(options, wal, node.eraseLog),
     isLeader: () => proposer.leadership().isLeader,
     hasLeader: () => node.status().leaderId !== undefined,
     commitIndex: () => node.status().commitIndex,

@@ -1,14 +1,15 @@
 /**
  * Logs `defragmented` once an erasure is complete. After the rewrite, a backup, a check or any
  * other reader may still pin the tables that it has replaced, and keep an erased value on disk.
- * So may the files of a transfer. Copies that were put aside stay, so it names them instead.
+ * So may the files of a transfer, and the WAL has the entry that wrote the value. Copies that were
+ * put aside stay, so it names them instead.
  */
 import { backoff } from '../../../base/backoff';
 import { mark } from '../../../base/mark';
 import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
-import type { FindOtherCopies } from './other-copies';
+import type { EraseLog, FindOtherCopies } from './other-copies';
 import type { Job, StepControl } from './scheduler';
 
 /** The pauses between attempts. Each ends in a flush, and a backup can last an hour. */
@@ -17,6 +18,10 @@ const RETRY_MS = { first: 100, max: 60_000 } as const;
 const LOGGED_ATTEMPT = 6;
 /** The most paths in the line about the wait. */
 const LOGGED_PATHS_MAX = 5;
+
+const WAITS_FOR_READER = 'erased data stays until a backup, scan or transfer ends';
+const WAITS_FOR_LOG =
+  'erased data stays in the WAL until its peers have caught up, and the disk has room for a segment';
 
 /** The line in place of `defragmented`, whose word it must not contain: scripts search for that. */
 export const COPIES_REMAIN =
@@ -28,16 +33,20 @@ export interface ErasureOptions {
   readonly logger: Logger;
   /** Absent if the state is the member's only data. */
   readonly otherCopies?: FindOtherCopies;
+  /** Absent if the state has no log. */
+  readonly eraseLog?: EraseLog;
 }
 
-/** Waits for the files that a rewrite has replaced. */
+/** Waits for the files that a rewrite has replaced, and erases the log. */
 export class ErasureJob implements Job {
   readonly #state: ServedState;
   readonly #logger: Logger;
   readonly #otherCopies: FindOtherCopies;
+  readonly #eraseLog: EraseLog;
   #due: { readonly of: StateStore; readonly revision: number } | undefined;
 
-  constructor({ state, logger, otherCopies }: ErasureOptions) {
+  constructor({ state, logger, otherCopies, eraseLog }: ErasureOptions) {
+    this.#eraseLog = eraseLog ?? (() => () => Promise.resolve([]));
     this.#otherCopies = otherCopies ?? (() => Promise.resolve({ temporary: [], kept: [] }));
     this.#state = state;
     this.#logger = logger;
@@ -59,16 +68,23 @@ export class ErasureJob implements Job {
     const { reclaimer } = state;
     let { location } = reclaimer;
     let { temporary: files, kept } = await this.#leftBy(state);
-    for (let attempt = 0; files.length > 0; attempt++) {
-      mark('erasure waits for a reader');
+    const advanceLog = this.#eraseLog();
+    let segments = await advanceLog();
+    for (let attempt = 0; files.length + segments.length > 0; attempt++) {
+      if (files.length > 0) mark('erasure waits for a reader');
       if (attempt === LOGGED_ATTEMPT) {
-        this.#logger.info('erased data stays until a backup, scan or transfer ends', {
-          files: files.length,
-          paths: files.slice(0, LOGGED_PATHS_MAX).join(', '),
-        });
+        this.#logWait(WAITS_FOR_READER, files);
+        this.#logWait(WAITS_FOR_LOG, segments);
       }
       await pause(backoff(RETRY_MS, attempt));
       if (!this.#isCurrent(state)) return;
+      if (segments.length > 0) {
+        // Only entries that the state holds durably can go (R40).
+        await state.flush();
+        segments = await advanceLog();
+        if (!this.#isCurrent(state)) return;
+      }
+      if (files.length === 0) continue;
       await reclaimer.deleteUnpinned();
       const listed = reclaimer.location;
       const left = await this.#leftBy(state);
@@ -83,6 +99,12 @@ export class ErasureJob implements Job {
     mark('state rewritten for erasure');
     if (kept.length === 0) this.#logger.info('defragmented', { revision });
     else this.#logger.warn(COPIES_REMAIN, { revision, paths: kept.join(', ') });
+  }
+
+  #logWait(message: string, files: readonly string[]): void {
+    if (files.length === 0) return;
+    const paths = files.slice(0, LOGGED_PATHS_MAX).join(', ');
+    this.#logger.info(message, { files: files.length, paths });
   }
 
   async #leftBy({ reclaimer }: StateStore): ReturnType<FindOtherCopies> {

@@ -16,7 +16,7 @@ import {
   verificationJob,
   type CheckOptions,
 } from './check-jobs';
-import type { FindOtherCopies } from './other-copies';
+import type { EraseLog, FindOtherCopies } from './other-copies';
 import { ReleaseJob } from './release-job';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
@@ -33,6 +33,8 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly quotaBytes: number;
   readonly undeleteKeptMs: number;
   readonly otherCopies: FindOtherCopies;
+  /** Absent if the state has no log. */
+  readonly eraseLog?: EraseLog;
   readonly isLeader: () => boolean;
   readonly hasLeader: () => boolean;
   readonly commitIndex: () => number;
