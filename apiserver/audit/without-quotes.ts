@@ -18,8 +18,8 @@ const OMITTED = 'omitted at the level Metadata';
 
 /** Kubernetes' reasons. A webhook may put any text into that field. */
 const REASONS = new Set(
-  `Unauthorized Forbidden NotFound AlreadyExists Conflict Gone Invalid ServerTimeout StorageReadError
-  Timeout TooManyRequests BadRequest MethodNotAllowed NotAcceptable RequestEntityTooLarge
+  `Unauthorized Forbidden NotFound AlreadyExists Conflict Gone Invalid ServerTimeout Timeout
+  StorageReadError TooManyRequests BadRequest MethodNotAllowed NotAcceptable RequestEntityTooLarge
   UnsupportedMediaType InternalError Expired ServiceUnavailable`.split(/\s+/),
 );
 

@@ -1,7 +1,7 @@
 /**
- * Keeps a provider from naming Kubernetes' own users and groups (K94). Otherwise whoever can create
- * a group `system:masters` at the provider is an administrator. A name may start with `system:`
- * only if that part of it comes from the configuration, and not from the token.
+ * Keeps a provider from naming Kubernetes' own users and groups (K94). Otherwise a user who can
+ * create a group `system:masters` at the provider is an administrator. A name may start with
+ * `system:` only if that part of it comes from the configuration, and not from the token.
  */
 import { WELL_KNOWN } from '../auth';
 import { isList } from '../cel';

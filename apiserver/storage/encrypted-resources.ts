@@ -59,7 +59,7 @@ function isNearMiss(name: string, builtin: Builtin): boolean {
   const isSameResource =
     resource === '*' || [builtin.resource, builtin.kind.toLowerCase()].includes(resource);
   if (group === builtin.group) return isSameResource || isTypoOf(resource, builtin.resource);
-  // Other projects have groups such as `networking.x-k8s.io`, which is one edit from a built-in one.
+  // Other projects have groups such as `networking.x-k8s.io`, one edit from a built-in one.
   if (!isSameResource || (resource === '*' && !group.endsWith('.k8s.io'))) return false;
   const withoutMiddle = builtin.group.replace(/\..*\.k8s\.io$/, '.k8s.io');
   return (

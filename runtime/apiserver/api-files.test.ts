@@ -55,7 +55,7 @@ t.test('a full audit log gets the time into its name; the oldest go', async (t) 
   // Two lines of 41 bytes fit into 100.
   const limits = { auditLogMaxsize: 100 / 2 ** 20, auditLogMaxbackup: 2 };
   const log = openAuditLog({ auditLogPath, auditPolicyFile, ...limits }, parts);
-  // The clock stands still, and yet each file gets a name of its own.
+  // The clock is paused, and yet each file gets a name of its own.
   for (let i = 0; i < 9; i++) t.ok(log?.write(String(i).repeat(40)));
   await log?.close();
   const files = readdirSync(directory).sort();

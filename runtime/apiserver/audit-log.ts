@@ -60,16 +60,20 @@ function openWriter(
   context: Pick<ServiceContext, 'clock' | 'logger'>,
 ): LineWriter {
   // Not /dev/stdout, which Linux cannot open if it is a socket.
-  if (path === AUDIT_TO_STDOUT) return new LineWriter({ ...QUEUE, fd: 1 });
+  if (path === AUDIT_TO_STDOUT) return streamWriter(1);
   /* eslint-disable keelson/no-blocking-file-call -- before the process serves */
   mkdirSync(dirname(path), AUDIT_MODES.folder);
   const fd = openSync(path, 'a', AUDIT_MODES.file);
   const stats = fstatSync(fd, { bigint: true });
   /* eslint-enable keelson/no-blocking-file-call */
-  if (!stats.isFile()) return new LineWriter({ ...QUEUE, fd });
+  if (!stats.isFile()) return streamWriter(fd);
   const file = new AuditFile(path, { fd, stats }, options, context);
   // `append` never rejects.
   return new LineWriter({ ...QUEUE, sink: (lines, done) => void file.append(lines).then(done) });
+}
+
+function streamWriter(fd: number): LineWriter {
+  return new LineWriter({ ...QUEUE, fd });
 }
 
 /** Reads the policy that the options name; undefined if they name none. */
