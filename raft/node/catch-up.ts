@@ -109,16 +109,14 @@ export class CatchUp {
   }
 
   /**
-   * Removes the log up to `index` from memory and disk, without a tail, unless the state or a member
-   * that is catching up still needs it (R114). A member that is away then needs a snapshot.
+   * Removes the log up to `index` from memory and disk, without a tail, unless the state or an
+   * active member still needs it (R114). A member that is away then needs a snapshot.
    */
   async erase(index: Index): Promise<void> {
     const { options, core } = this.#parts;
-    const applied = Math.min(
-      options.stateMachine.durableAppliedIndex(),
-      core.status().appliedIndex,
-    );
-    if (index <= Math.min(applied, this.#awaitedIndex())) await options.wal.releaseUpTo(index);
+    const isDurable = index <= options.stateMachine.durableAppliedIndex();
+    const isNeeded = index > Math.min(core.status().appliedIndex, this.#awaitedIndex());
+    if (isDurable && !isNeeded) await options.wal.releaseUpTo(index);
   }
 
   tick(): void {

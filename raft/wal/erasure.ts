@@ -1,6 +1,6 @@
 /**
  * Removes every file with an entry that the log has at one moment, since an entry may hold a value
- * that is being erased (R114). A segment is never rewritten, so the log first moves on to a new one.
+ * that is being erased (R114). A segment is never rewritten, so the log first starts a new one.
  *
  *   the queued saves are written -> a new segment begins -> the entries before it are released
  */
