@@ -67,12 +67,18 @@ t.test('a founder of openStore', async (t) => {
     ['b', 'c'].map((id) => openStore(memberOptions(root, id, members))),
   );
   t.teardown(() => Promise.all(others.map((store) => store.close())));
-  await others[0]!.put('key', 'value');
-  await fails({ members: { a: members['a']!, b: members['b']! } }, /different clusters/);
-  await fails({ cluster: 'typo' }, /different clusters/);
+  for (const changes of [
+    { members: { a: members['a']!, b: members['b']! } },
+    { cluster: 'typo' },
+  ]) {
+    await using waiting = await openStore({ ...right, ...changes, requestTimeoutMs: 300 });
+    await t.rejects(waiting.get('key'), /b at .* settings name other members or another cluster/);
+  }
+  t.strictSame(filesIn(right.directory), ['snapshot'], 'a founder that waits stores nothing');
 
   const { lines, logger } = warningLog();
   await using a = await openStore({ ...right, logger });
+  await others[0]!.put('key', 'value');
   t.equal((await a.get('key')).keyValue?.value.toString(), 'value');
   for (const store of [a, ...others]) t.same(await addressesAt(store), members);
   t.notMatch(lines.join('\n'), /differs|bootstrap/);
@@ -98,19 +104,15 @@ t.test('a later start that fails removes nothing', async (t) => {
   t.equal((await again.get('key')).keyValue?.value.toString(), 'value');
 });
 
-t.test('a founder that has met a peer keeps its log, which that peer has recorded', async (t) => {
+t.test('a founder that meets another cluster stores nothing', async (t) => {
   const root = t.testdir();
   const members = await freeMembers('a', 'b', 'c');
   const foreign = memberOptions(join(root, 'x'), 'c', { c: members['c']! });
   await openStore(foreign).then((store) => store.put('key', 'value').finally(() => store.close()));
-  await using b = await openStore(memberOptions(root, 'b', members));
   await using stranger = await openStore(foreign);
   await t.rejects(openStore(memberOptions(root, 'a', members)), /different clusters/);
-  t.ok(existsSync(join(root, 'a', 'wal')));
-  await stranger.close();
-  await using a = await openStore(memberOptions(root, 'a', members));
-  await a.put('key', 'own');
-  t.equal((await b.get('key')).keyValue?.value.toString(), 'own');
+  t.strictSame(filesIn(join(root, 'a')), []);
+  await t.resolves(stranger.put('key', 'own'));
 });
 
 t.test('startRaftNode', async (t) => {

@@ -3,12 +3,9 @@
  * the same cluster ID and member IDs each time, but their logs get random IDs, and the cluster
  * records the first log of each member for good. So a founding is known by its members' logs.
  */
+import { markIn, memberOfMark, type LogMarks } from '../raft/service/log-marks';
 
-/**
- * `MEMBER=DIGEST` for each member whose log is known, sorted. The digest stands for the log's ID,
- * which only members and root may know.
- */
-export type LogMarks = readonly string[];
+export { markIn, memberOfMark, type LogMarks };
 
 /** How much a store holds. It helps an administrator to choose between two. */
 export interface StoreSize {
@@ -31,16 +28,6 @@ export interface MemberFounding {
   readonly token?: string;
   /** Why a member without data founds no cluster. */
   readonly objection?: string;
-}
-
-/** The member whose log a mark stands for. */
-export function memberOfMark(mark: string): string {
-  return mark.slice(0, mark.indexOf('='));
-}
-
-/** The mark of one member's log, if `logs` has it. */
-export function markIn(logs: LogMarks, memberId: string): string | undefined {
-  return logs.find((mark) => memberOfMark(mark) === memberId);
 }
 
 /** `unknown`: no member's log is known to both, as before a first election. */

@@ -23,24 +23,29 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
   mutant(
     'a silent peer counts as empty',
     'first-start/founders',
-    `const { reports, backups } = view;`,
-    `const { backups } = view; const reports = view.reports.filter((it) => it.status);`,
+    `const { reports, backups, ownLog: log, shownLogs } = view;`,
+    `const { backups, ownLog: log, shownLogs } = view; const reports = view.reports.filter((it) => it.status);`,
     SEEDS,
   ),
   mutant(
     'a peer with a term counts as new',
     'first-start/founders',
-    ` || status.term > 0 || status.appliedIndex > 0`,
-    '',
+    `status.term > 0 || status.appliedIndex > 0`,
+    'false',
     CASES,
   ),
-  mutant(
-    'a founder does not wait for the agreement',
-    'first-start/founders',
-    `[view.shownLogs, ...agreeing.map(logsOf)]`,
-    `[view.shownLogs]`,
-    DECISIONS,
-  ),
+  {
+    name: 'self-heal: a founder does not wait for the agreement',
+    rule: 'S68',
+    patches: [
+      {
+        file: 'raft/service/founders.ts',
+        old: `[own.shownLogs, ...agreeing.map((each) => each.logs)]`,
+        new: `[own.shownLogs]`,
+      },
+    ],
+    killers: [DECISIONS],
+  },
   mutant(
     'a running member is evicted',
     'first-start/replacement',
@@ -105,9 +110,9 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
     'founders do not agree on their logs',
     'S68',
     {
-      file: 'store/replica/first-start/founders.ts',
-      old: `const action: Decision = isAgreed`,
-      new: `const action: Decision = true`,
+      file: 'raft/service/founders.ts',
+      old: `shown.every((each) => each.join() === logs.join())`,
+      new: `true`,
     },
     {
       file: 'store/replica/first-start/first-start.ts',

@@ -38,6 +38,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   #verdict: Promise<Error | undefined> | undefined;
   readonly #held: Promise<unknown>[] = [];
   #listener: Listener | undefined;
+  #founding: Promise<void> | undefined;
   readonly #ending = deferred<Ending>();
   #state: 'running' | 'failed' | Ending = 'running';
 
@@ -179,11 +180,12 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
 
   async #start(): Promise<void> {
     const { network, members, name } = this.#options;
-    const { node, transport } = this.#parts;
+    const { node, transport, founding } = this.#parts;
     this.#listener = await network.listen(members.get(name) ?? '', (link, protocol) =>
       transport.accept(link, protocol),
     );
     node.run(this.#abort.signal).catch(this.#ending.reject);
+    this.#founding = founding.run(this.#abort.signal).catch(this.#ending.reject);
   }
 
   async #closeAfter(ending: Promise<Ending>): Promise<Ending> {
@@ -222,6 +224,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       await node.close();
     } finally {
       await this.#listener?.close();
+      await this.#founding;
       await machine.snapshots.close();
     }
   }

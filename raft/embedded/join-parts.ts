@@ -18,15 +18,15 @@ import {
   type FailureKind,
   type Proposer,
 } from '../service';
-import { PeerTransport, type PeerOptions } from '../transport';
+import type { PeerOptions, PeerTransport, PeerTransportOptions } from '../transport';
 import { PeerRuns } from '../transport/peer-runs';
 import { describeDispute } from './dispute-text';
+import { FoundingGate, GatedTransport } from './founding-gate';
 import { joinState, type StateParts } from './join-state';
 import { MemberChanges } from './member-changes';
 import { configuredMembers, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { isOutcomeReport } from './outcomes';
-import type { ProgramMachine } from './program-machine';
 import { submit } from './submit';
 import { decodeValue, encodeValue } from './value-codec';
 
@@ -43,6 +43,7 @@ export interface Parts extends StateParts {
   readonly reads: LinearizableRead;
   readonly changes: MemberChanges;
   readonly peers: MemberPeers;
+  readonly founding: FoundingGate;
   /** Calls `query` on a state that is current, and that a majority has. */
   readonly read: <Value>(query: () => Value) => Promise<Value>;
 }
@@ -62,7 +63,8 @@ export function joinParts(
   const { clock, settings, requestTimeoutMs: deadlineMs } = options;
   const { identity } = opened.wal;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
-  const explain = (message: string): string => `${message}${likelyCause(transport, state)}`;
+  const explain = (message: string): string =>
+    `${message}${likelyCause(transport, state, founding)}`;
   const createError: CreateError = (kind, message) =>
     kind === 'stopped' ? stoppedError(message) : raftError(CODES[kind], explain(message));
   const state: StateParts = joinState(options, opened, {
@@ -76,10 +78,20 @@ export function joinParts(
     onFailure: endings.onFailure,
   });
   const { machine, gate } = state;
-  const transport = createTransport(options, opened, machine, {
-    onDismissed: endings.onDismissed,
-    onApplication: (from, data) => route({ ...state, changes }, from, data),
+  const founding: FoundingGate = new FoundingGate(options, opened, {
+    transport: () => transport,
+    table: () => machine.table,
+    term: () => node.leadership().term,
   });
+  const transport = createTransport(
+    options,
+    opened,
+    { machine, founding },
+    {
+      onDismissed: endings.onDismissed,
+      onApplication: (from, data) => route({ ...state, changes, founding }, from, data),
+    },
+  );
   const node = createNode(options, opened, state, transport, () => peers);
   const proposer = proposerOf(node, explain);
   const shared = { proposer, clock, deadlineMs, createError };
@@ -94,19 +106,7 @@ export function joinParts(
     await reads.confirm();
     return gate.whenAgreed(query, giveUpMs);
   };
-  const peers = new MemberPeers({
-    memberId: identity.memberId,
-    table: () => machine.table,
-    seeds: configuredMembers(options),
-    transport: { setPeers: (all) => transport.setPeers(withConfiguredAddresses(options, all)) },
-    proposer,
-    submit: (record) => {
-      const value = encodeValue({ ...record, founders: machine.table.founders }, 'record');
-      return submit(proposals, { ...identity, kind: 'logId', value });
-    },
-    onChange: () => undefined,
-    own: identity,
-  });
+  const peers = createPeers(options, opened, { machine, transport, proposals }, proposer);
   const changes = new MemberChanges({
     ...shared,
     node,
@@ -119,12 +119,12 @@ export function joinParts(
     send: (data, to) => transport.sendApplication(data, to),
     onFailure: endings.onFailure,
   });
-  return { ...state, node, transport, proposals, reads, changes, peers, read };
+  return { ...state, node, transport, proposals, reads, changes, peers, founding, read };
 }
 
 /** Dispatches a peer's message. A malformed one is dropped (R93), and its sender times out. */
 function route(
-  { agreement, gate, changes }: StateParts & Pick<Parts, 'changes'>,
+  { agreement, gate, changes, founding }: StateParts & Pick<Parts, 'changes' | 'founding'>,
   from: MemberId,
   data: Uint8Array,
 ): void {
@@ -139,6 +139,7 @@ function route(
     gate.update();
   } else {
     changes.receive(from, message);
+    founding.receive(from, message);
   }
 }
 
@@ -147,16 +148,37 @@ export function stoppedError(message: string): KeelsonError {
   return new KeelsonError('RAFT_STOPPED', message, { retriable: false, outcome: 'none' });
 }
 
+function createPeers(
+  options: EmbeddedOptions,
+  { wal: { identity } }: OpenDirectory,
+  { machine, transport, proposals }: Pick<Parts, 'machine' | 'transport' | 'proposals'>,
+  proposer: Proposer,
+): MemberPeers {
+  return new MemberPeers({
+    memberId: identity.memberId,
+    table: () => machine.table,
+    seeds: configuredMembers(options),
+    transport: { setPeers: (all) => transport.setPeers(withConfiguredAddresses(options, all)) },
+    proposer,
+    submit: (record) => {
+      const value = encodeValue({ ...record, founders: machine.table.founders }, 'record');
+      return submit(proposals, { ...identity, kind: 'logId', value });
+    },
+    onChange: () => undefined,
+    own: identity,
+  });
+}
+
 function createTransport(
   options: EmbeddedOptions,
   { wal }: OpenDirectory,
-  machine: ProgramMachine,
+  { machine, founding }: Pick<Parts, 'machine' | 'founding'>,
   listeners: Pick<Endings, 'onDismissed'> & {
     readonly onApplication: (from: MemberId, data: Uint8Array) => void;
   },
 ): PeerTransport {
   const { network, clock, random, logger, settings, isMutuallyAuthenticated } = options;
-  return new PeerTransport({
+  const given: PeerTransportOptions = {
     ...listeners,
     network,
     // The owner listens, so that a port in use fails the start.
@@ -174,7 +196,8 @@ function createTransport(
     clock,
     random: random.fork('transport'),
     logger,
-  });
+  };
+  return new GatedTransport(given, founding);
 }
 
 function createNode(
@@ -244,7 +267,12 @@ const CODES: Readonly<Record<Exclude<FailureKind, 'stopped'>, RaftErrorCode>> = 
 };
 
 /** What a user should check first when requests time out. */
-function likelyCause(transport: PeerTransport, { machine, agreement }: StateParts): string {
+function likelyCause(
+  transport: PeerTransport,
+  { machine, agreement }: StateParts,
+  { obstacle }: FoundingGate,
+): string {
+  if (obstacle !== undefined) return `. This member waits to found the cluster: ${obstacle}`;
   const { table } = machine;
   const dispute = agreement.dispute();
   if (dispute !== undefined) return `. Members disagree: ${describeDispute(dispute, table)}`;

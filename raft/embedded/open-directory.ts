@@ -5,9 +5,12 @@
  * member votes only after both exist. So a snapshot without a WAL, or a used WAL without a
  * snapshot, means lost data and not an interrupted first start (R66).
  */
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import type { Disk } from '../../base/ports/disk';
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
+import { areLogMarks, type LogMarks } from '../service/log-marks';
 import { openWal, type Wal } from '../wal';
 import { openOrHealWal } from '../wal/heal';
 import { foundingTable } from './member-table';
@@ -21,6 +24,8 @@ import {
 import { encodeState } from './state-codec';
 
 const WAL_DIRECTORY = 'wal';
+/** The marks of the founders' logs, one on each line. */
+const AGREED_LOGS_FILE = 'founders';
 const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
 
 /** What to do about a member whose files are damaged or missing. */
@@ -30,6 +35,8 @@ export const REMEDY =
 export interface OpenDirectory {
   readonly wal: Wal;
   readonly snapshot: StoredSnapshot;
+  /** The logs with which this member has founded the cluster, if it has. */
+  readonly agreedLogs?: LogMarks | undefined;
 }
 
 /** The members that the options name. */
@@ -51,7 +58,20 @@ export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirec
   if (snapshot.name !== options.name) {
     throw unusable(options, `it belongs to the member "${snapshot.name}"`);
   }
-  return { wal: await openLog(options, snapshot), snapshot };
+  const agreedLogs = await readAgreedLogs(options.disk);
+  return { wal: await openLog(options, snapshot), snapshot, agreedLogs };
+}
+
+/** Must finish before the member votes (S68). */
+export function writeAgreedLogs(disk: Disk, logs: LogMarks): Promise<void> {
+  return disk.replaceFile(AGREED_LOGS_FILE, utf8(`${logs.join('\n')}\n`));
+}
+
+/** Ignores a damaged file. The member table has the logs too, from the first election on. */
+async function readAgreedLogs(disk: Disk): Promise<LogMarks | undefined> {
+  const bytes = await disk.readFile(AGREED_LOGS_FILE);
+  const logs = bytes && fromUtf8(bytes).trimEnd().split('\n');
+  return areLogMarks(logs) ? logs : undefined;
 }
 
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {

@@ -7,14 +7,16 @@ type Start = Promise<StartResult>;
 /**
  * Rejects as soon as an API server or most replicas have failed: the cause is then in the
  * configuration or the data, and no restart removes it. Exactly half of the replicas may fail,
- * because one of them can be a learner, which does not count towards quorum.
+ * because one of them can be a learner, which does not count towards quorum. A founding
+ * needs every replica (S68).
  */
 export async function awaitProcesses(
   replicas: readonly Start[],
   apiServers: readonly Start[],
+  isFounding: boolean,
 ): Promise<void> {
   await Promise.all([
-    tolerate('Replica', replicas, Math.floor(replicas.length / 2)),
+    tolerate('Replica', replicas, isFounding ? 0 : Math.floor(replicas.length / 2)),
     tolerate('API server', apiServers, 0),
   ]);
 }

@@ -1,4 +1,5 @@
 /** What `keelson up` says of the directory that it is given. */
+import { existsSync } from 'node:fs';
 import t from 'tap';
 import { dataPaths } from '../data-dir/data-directory';
 import type { ClusterOptions } from './options';
@@ -13,4 +14,17 @@ t.test("a cluster in a single member's directory warns at every start", async (t
   }
   t.equal(lines.length, 2);
   for (const line of lines) t.match(line, /^warning: .*member also holds a single member's data/);
+});
+
+t.test('no new cluster is created beside the backups of an earlier one (S68)', async (t) => {
+  const named = (owner: string) => ({ [`keelson-${owner}-20260131T120000Z.snapshot`]: 'damaged' });
+  const id = '00000000000000c1';
+  const root = t.testdir({ data: {}, ofUp: named(id), ofServe: named(`${id}-a`) });
+  const paths = dataPaths(`${root}/data`);
+  const ensure = (backups: string) =>
+    ensureClusterFile({ replicas: 1, backupDir: `${root}/${backups}` } as ClusterOptions, paths);
+  await t.rejects(ensure('ofUp'), /has no cluster, but .*ofUp.* is the backup of one.* mount it/);
+  t.notOk(existsSync(paths.cluster));
+  await t.resolves(ensure('ofServe'));
+  await t.resolves(ensure('ofUp'), 'a cluster that exists starts');
 });

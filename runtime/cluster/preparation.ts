@@ -111,6 +111,11 @@ export async function ensureClusterFile(
   const isInEtcd = options.storage === 'etcd';
   if (existing === undefined) {
     rejectUnfinishedRestore(paths.root);
+    if (options.backupDir !== undefined && !isInEtcd) {
+      const { rejectBackupsOfUp } =
+        require('./backups/earlier-backups') as typeof import('./backups/earlier-backups');
+      await rejectBackupsOfUp(options.backupDir, paths.root);
+    }
     const { random } = systemRandom();
     const count = isInEtcd ? 0 : (options.replicas ?? DEFAULT_REPLICAS);
     const cluster: ClusterFile = {

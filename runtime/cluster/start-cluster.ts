@@ -228,7 +228,7 @@ class SupervisedCluster implements Cluster {
       this.#supervisor.start(apiServerSpec(this.#context, { name, listen: address }), [address]),
     );
     try {
-      await awaitProcesses(replicas, apiServers);
+      await awaitProcesses(replicas, apiServers, !members.some((it) => it.hasStarted));
       if (this.#etcd === undefined) await publishAddresses(this.#paths, this.#cluster);
     } catch (error) {
       if (!this.#isStopping()) throw error;

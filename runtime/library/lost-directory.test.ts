@@ -1,5 +1,5 @@
 /** A founder of either library that restarts without its directory (R66). */
-import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { hasCode } from '../../base/error';
@@ -100,9 +100,10 @@ t.test('startRaftNode: a sole founder serves nothing if a peer dials it', async 
 t.test('startRaftNode: two empty founders of three form no quorum', async (t) => {
   const { start, lose } = await setUp(t);
   await using c = await start('c', 'abc');
-  for (const id of ['a', 'b']) {
-    await using node = await start(id, 'abc');
-    await node.propose(1);
+  {
+    await using a = await start('a', 'abc');
+    await using b = await start('b', 'abc');
+    for (const node of [a, b, c]) await node.propose(1);
   }
   await Promise.all(
     ['a', 'b'].map((id) =>
@@ -115,6 +116,33 @@ t.test('startRaftNode: two empty founders of three form no quorum', async (t) =>
   );
   await c.stop();
   t.equal(await c.ended, 'stopped', 'the member that rejects them keeps running');
+});
+
+t.test('openStore: two empty founders of three wait for the third, and name it', async (t) => {
+  const { root, open, lose } = await setUp(t);
+  const stores = await Promise.all(['a', 'b', 'c'].map((id) => open(id, 'abc', { profile: 'up' })));
+  for (const store of stores) await store.put('key', 'kept');
+  await Promise.all(stores.map((store) => store.close()));
+  for (const id of ['a', 'b']) lose(id);
+  await using a = await open('a', 'abc', { profile: 'up', requestTimeoutMs: 300 });
+  await using b = await open('b', 'abc', { profile: 'up' });
+  await t.rejects(a.get('key'), /needs every member, but c at .* does not respond.* Start all/);
+  await using c = await open('c', 'abc', { profile: 'up', bootstrap: false });
+  for (const store of [a, b]) await t.rejects(store.ended, /already started once/);
+  t.notOk(existsSync(join(root, 'a/wal')));
+  t.equal((await c.status()).name, 'c');
+});
+
+t.test('openStore: a founding that has begun goes on with "bootstrap: false"', async (t) => {
+  const { root, open } = await setUp(t);
+  await t.rejects(open('a', 'ab', { bootstrap: false }), NO_BOOTSTRAP);
+  mkdirSync(join(root, 'a'));
+  const id = '0000000000000001';
+  const record = { clusterId: id, memberId: id, unusedLogId: id, logs: [] };
+  writeFileSync(join(root, 'a/first-start.json'), JSON.stringify(record));
+  const [a, b] = await Promise.all([open('a', 'ab', { bootstrap: false }), open('b', 'ab')]);
+  await t.resolves(a.put('key', ''));
+  await Promise.all([a.close(), b.close()]);
 });
 
 t.test('openStore: a sole founder does not open if a peer dials it', async (t) => {
@@ -145,13 +173,13 @@ t.test('startRaftNode: a directory of an earlier cluster does not stop the major
   {
     await using old = await start('c', 'abc');
     await using peer = await start('a', 'abc');
-    for (let i = 0; i < 3; i++) await peer.propose(1);
+    await using third = await start('b', 'abc');
+    for (const node of [peer, third, old]) await node.propose(1);
     await old.snapshot();
   }
-  lose('a');
+  for (const id of ['a', 'b']) lose(id);
   await using a = await start('a', 'abc');
   await using b = await start('b', 'abc');
-  // A member that has never met c would accept the stale one, and might elect it.
   await using c = await start('c', 'abc', { directory: join(root, 'current') });
   await c.propose(1);
   for (const node of [a, b]) await node.propose(0);
@@ -176,8 +204,8 @@ t.test('openStore: a directory of another cluster does not stop the majority', a
     for (const store of stores) await store.put('key', '');
     await Promise.all(stores.map((store) => store.close()));
   };
-  await write('a', 'c');
-  lose('a');
+  await write('a', 'b', 'c');
+  for (const id of ['a', 'b']) lose(id);
   renameSync(join(root, 'c'), join(root, 'stale'));
   await write('c', 'a', 'b');
   await using stale = await open('c', 'abc', { directory: join(root, 'stale') });
@@ -193,12 +221,14 @@ t.test('openStore: a directory of another cluster does not stop the majority', a
 });
 
 t.test('openStore: founders of a second cluster fail even after an election', async (t) => {
-  const { open } = await setUp(t);
+  const { open, lose } = await setUp(t);
   {
     await using b = await open('b', 'abc', { requestTimeoutMs: 60_000 });
     await using c = await open('c', 'abc', { requestTimeoutMs: 60_000 });
-    await Promise.all([b.ready(), c.ready()]);
+    await using a = await open('a', 'abc', { requestTimeoutMs: 60_000 });
+    await Promise.all([a.ready(), b.ready(), c.ready()]);
   }
+  lose('a');
   await using a = await open('a', 'a');
   await a.put('key', '');
   await failsOnceHeard(t, FOREIGN, async () => (await open('b', 'abc')).close());
@@ -234,7 +264,7 @@ t.test('in both libraries, "members" requires "bootstrap" or "join"', async (t) 
     await t.rejects(without({ join: false }), required);
     t.notOk(existsSync(join(root, id)), 'nothing is created');
     for (const bootstrap of [true, false]) {
-      await (await begin(id, 'abc', { bootstrap }))[Symbol.asyncDispose]();
+      await (await begin(id, id, { bootstrap }))[Symbol.asyncDispose]();
     }
     await t.rejects(without(), required, 'also at a restart');
   }
@@ -253,7 +283,9 @@ t.test('both libraries warn if the options of a first start stay', async (t) => 
   ] as const) {
     const counts = [];
     for (const options of [first, first, { bootstrap: false }]) {
-      await (await begin(id, 'abc', { ...options, logger }))[Symbol.asyncDispose]();
+      await (
+        await begin(id, id === 'c' ? 'ac' : id, { ...options, logger })
+      )[Symbol.asyncDispose]();
       counts.push(warnings.splice(0).filter((each) => each.includes('acknowledged')).length);
     }
     t.strictSame(counts, [0, 1, 0], id);

@@ -11,7 +11,7 @@ import { restoreCluster } from '../admin/restore';
 import { backupName } from '../cluster/backups/backup-files';
 import { bundleDirectory } from '../cluster/machines/admin-directory';
 import { openStore } from '../store-entry';
-import { startHealingReplica } from './healing-replica';
+import { startIdentifiedReplica } from './identified-replica';
 
 const NAMES = ['a', 'b', 'c'];
 const root = t.testdir();
@@ -33,7 +33,7 @@ t.test('it heals beside its peers, and serves nothing beside its backups', async
     cpSync(bundleDirectory(admin, name), dataDir, { recursive: true });
     const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
     const options = { dataDir, name, backupDir, existing: true, profile: 'up' } as const;
-    const member = await startHealingReplica(options, context);
+    const member = await startIdentifiedReplica({ ...options, selfHeal: true }, context);
     t.teardown(() => member.close());
     return { member, isSetAside: existsSync(join(dataDir, `${name}.unused/state`)) };
   };

@@ -149,7 +149,7 @@ async function assemble(
   // A start can wait long, for a rebuild or for disk space.
   const slow = new SlowStart({ network, address: config.address, clock, logger, onSlow });
   const lost = held.whenLost(clock);
-  const opening = openReplica({
+  const opening = openOnFullDisk({
     config: {
       ...config,
       ...proofsOf(options, membership),
@@ -191,7 +191,7 @@ async function assemble(
       }),
     waitsForSpace: true,
     logger,
-  });
+  }).catch(explainListenFailure);
   const replica = await unlessLostFirst(opening, lost).finally(() => slow.end());
   hasListened = true;
   defer(() => replica.close());
@@ -295,18 +295,15 @@ function unlessLostFirst(opening: Promise<Replica>, lost: Promise<never>): Promi
   });
 }
 
-async function openReplica(options: Parameters<typeof openOnFullDisk>[0]): Promise<Replica> {
-  try {
-    return await openOnFullDisk(options);
-  } catch (error) {
-    if (hasCode(error, 'NETWORK_ADDRESS_UNUSABLE')) {
-      throw new CommandError(`${error.message}. Behind NAT, set --listen to a local address.`);
-    }
-    if (!hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
-    throw new CommandError(
-      `${error.message}. Peers expect this member at that address: stop the process that uses it.`,
-    );
+/** Throws the error, with a remedy if the member could not listen. */
+export function explainListenFailure(error: unknown): never {
+  if (hasCode(error, 'NETWORK_ADDRESS_UNUSABLE')) {
+    throw new CommandError(`${error.message}. Behind NAT, set --listen to a local address.`);
   }
+  if (!hasCode(error, 'NETWORK_ADDRESS_IN_USE')) throw error;
+  throw new CommandError(
+    `${error.message}. Peers expect this member at that address: stop the process that uses it.`,
+  );
 }
 
 async function takeMemberDirectory(

@@ -5,6 +5,7 @@ export {
   type FirstIdentity,
   type FirstStartOptions,
   type FirstStartPorts,
+  type FirstStartWait,
 } from './first-start/first-start';
 export { recordedLogs, tokenDigest } from './membership/log-mark';
 export { Applier, decodeEntry } from './applier';

@@ -28,8 +28,16 @@ function filesOf(prefix: string, { cert, key }: Pair, ca?: Pair): Flags {
   };
 }
 
+/** Founders must all reach each other, which the certificates under test may prevent. */
+async function found(t: Test, planned: readonly Flags[]): Promise<void> {
+  const quick = { 'heartbeat-interval': '20', 'election-timeout': '200' };
+  const founders = planned.map((flags) => startFromFlags(t, { ...flags, ...quick }));
+  for (const founder of await Promise.all(founders)) await founder.close();
+}
+
 async function startAll(t: Test, ...changes: Flags[]): Promise<Member[]> {
   const planned = await planCluster(directory, changes.length);
+  if (planned.length > 1) await found(t, planned);
   const members: Member[] = [];
   for (const [index, flags] of planned.entries()) {
     members.push(await startFromFlags(t, { ...flags, ...changes[index] }));
@@ -160,10 +168,14 @@ t.test('a common name does not stand for a dialled host', needsOpenssl, async (t
   const ca = newRoot();
   const named = pki.issue(ca, { name: 'localhost' });
   const files = filesOf('peer-', named, ca);
-  const other = (await startOne(t, files)).peerUrl.replace('127.0.0.1', 'localhost');
-  const [flags] = await planCluster(directory, 1);
-  const cluster = `${flags!['initial-cluster']},m1=${other}`;
-  const member = await startFromFlags(t, { ...flags, ...files, 'initial-cluster': cluster });
+  const [first = {}, second = {}] = await planCluster(directory, 2);
+  const other = String(second['listen-peer-urls']).replace('127.0.0.1', 'localhost');
+  const cluster = { 'initial-cluster': `m0=${first['listen-peer-urls']},m1=${other}` };
+  const own = { ...first, ...cluster };
+  const peer = { ...second, ...cluster, 'initial-advertise-peer-urls': other };
+  await found(t, [own, peer]);
+  await startFromFlags(t, { ...peer, ...files });
+  const member = await startFromFlags(t, { ...own, ...files });
   await t.resolves(
     member.logged(
       /handshake with a peer failed .*only as its common name.*reissue it .* DNS:localhost/,

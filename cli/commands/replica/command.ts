@@ -25,7 +25,7 @@ export function registerReplica(program: Command): void {
     .requiredOption('--name <name>', 'member name', memberName)
     .addOption(dataDirOption())
     .option('--existing', 'fail if the member directory is empty')
-    .option('--backup-dir <dir>', 'with --self-heal, found no cluster beside its backups there')
+    .option('--backup-dir <dir>', 'found no empty cluster beside its backups there')
     .option(
       '--members <name=host:port,...>',
       'all cluster members; use name/id=host:port for members added later',

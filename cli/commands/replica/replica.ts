@@ -1,7 +1,7 @@
 /** `keelson replica`: runs one in the foreground. */
 import type { LogOptions } from '../../../runtime/options';
-import { startHealingReplica } from '../../../runtime/replica/healing-replica';
-import { startReplica, type StartReplicaOptions } from '../../../runtime/replica/start-replica';
+import { startIdentifiedReplica } from '../../../runtime/replica/identified-replica';
+import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
 import { unusedReplicaFlags } from '../../flags/unused-flags';
 import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
@@ -12,6 +12,6 @@ export async function runReplica(flags: StartReplicaOptions & LogOptions): Promi
   await runService(flags.name, flags, (context) => {
     const warning = unusedReplicaFlags(flags);
     if (warning !== undefined) context.logger.warn(warning);
-    return (flags.selfHeal === true ? startHealingReplica : startReplica)(flags, context);
+    return startIdentifiedReplica(flags, context);
   });
 }

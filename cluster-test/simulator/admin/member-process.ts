@@ -9,6 +9,8 @@ import { KeelsonError } from '../../../base/error';
 import { delay } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { SimProcess } from '../../../base/test-support/simulator';
+import { RAFT_DEFAULTS } from '../../../raft';
+import { redialMsOf } from '../../../raft/service/founders';
 import { enterService } from '../../../runtime/etcd/member/promotion';
 import { firstStart, Replica } from '../../../store/replica';
 import type { ReplicaOptions } from '../../../store/replica/replica-options';
@@ -56,7 +58,8 @@ export class MemberProcess implements ProcessView {
     // The real one exits at each start.
     if (volume.isDismissed) return;
     volume.hasStartedWithoutBackups ||= newestBackup(machine) === undefined;
-    const isEmpty = machine.settings.isSelfHealing && !volume.hasData;
+    const mustAsk = machine.settings.isSelfHealing || volume.identity?.isJoining !== true;
+    const isEmpty = mustAsk && !volume.hasData;
     const config = (isEmpty ? undefined : volume.identity) ?? (await this.#identify());
     this.#confirmDirectory();
     volume.hasData = true;
@@ -79,7 +82,9 @@ export class MemberProcess implements ProcessView {
         token: token === '' ? undefined : token,
         mayFound: !isExisting && volume.identity?.isJoining !== true,
         location: volume.name,
+        listenMs: redialMsOf(RAFT_DEFAULTS),
         recovery: '',
+        remedies: { replace: () => '', add: '', adopt: '' },
       },
       {
         ...this.#edges,

@@ -166,7 +166,9 @@ export class DiskLosses {
           clusterId: CLUSTER_ID,
           mayFound: true,
           location: name,
+          listenMs: 0,
           recovery: '',
+          remedies: { replace: () => '', add: '', adopt: '' },
         },
         {
           network: network.of(process),

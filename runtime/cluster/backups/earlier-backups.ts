@@ -8,15 +8,34 @@ import { backupFiles, readBackup, type BackupFile } from './backup-files';
 import { EMPTY_REVISION } from './own-backups';
 
 type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
+type Search = () => Promise<string | undefined>;
+
+/** The ID of a cluster, or of a copy of its directory. Other forms add a member's name. */
+const OWNER_OF_UP = /^[0-9a-f]{16}$/;
 
 /**
  * Returns a search for the newest backup with data. It can be repeated, since the directory may be
  * mounted late too. It rejects after an I/O error.
  */
-export function earlierBackupFinder(
-  directory: string,
-  settings: Settings,
-): () => Promise<string | undefined> {
+export function earlierBackupFinder(directory: string, settings: Settings): Search {
+  return finder(directory, (file) => isOfCluster(file, settings));
+}
+
+/**
+ * Throws if `keelson up` must create no cluster in `dataDir`. A lost data directory takes the
+ * cluster's ID with it, so the backups of any such cluster may be its own.
+ */
+export async function rejectBackupsOfUp(directory: string, dataDir: string): Promise<void> {
+  const file = await finder(directory, isOfUp)();
+  if (file === undefined) return;
+  throw new CommandError(
+    `${dataDir} has no cluster, but ${file} is the backup of one. If a volume is missing, mount ` +
+      `it. If the data is lost, run keelson snapshot restore ${file} --data-dir with a new ` +
+      'directory. To start empty on purpose, move the backups aside, or set another --backup-dir.',
+  );
+}
+
+function finder(directory: string, isOwn: (file: BackupFile) => Promise<boolean>): Search {
   const verdicts = new Map<string, boolean>();
   return async () => {
     const files = await backupFiles(directory).catch((error: unknown) => {
@@ -26,7 +45,7 @@ export function earlierBackupFinder(
     });
     if (files.length === 0) await rejectBrokenLink(directory);
     for (const file of files.toReversed()) {
-      const isEarlier = verdicts.get(file.path) ?? (await isOfCluster(file, settings));
+      const isEarlier = verdicts.get(file.path) ?? (await isOwn(file));
       verdicts.set(file.path, isEarlier);
       if (isEarlier) return file.path;
     }
@@ -39,6 +58,12 @@ async function rejectBrokenLink(directory: string): Promise<void> {
   const isLink = (await lstat(directory).catch(() => undefined))?.isSymbolicLink() === true;
   if (!isLink || (await stat(directory).catch(() => undefined)) !== undefined) return;
   throw new CommandError(`${directory} is a link whose target is missing`);
+}
+
+async function isOfUp({ path, owner, isPartial }: BackupFile): Promise<boolean> {
+  if (isPartial || !OWNER_OF_UP.test(owner)) return false;
+  const content = await readBackup(path);
+  return content === undefined || content.revision > EMPTY_REVISION;
 }
 
 /** The cluster has another ID than its settings give if it has grown, or was recovered. */

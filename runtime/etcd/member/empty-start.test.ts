@@ -1,5 +1,5 @@
-/** Self-healing members of `keelson etcd` whose disks are all gone, in this process (S68, S69). */
-import { cpSync, existsSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+/** Members of `keelson etcd` whose disks are all gone, in this process (S68, S69). */
+import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { deferred } from '../../../base/async/deferred';
@@ -14,6 +14,7 @@ import { clusterStatus, foundingConflicts } from '../../admin/status';
 import { etcdCaller, planMembers } from '../../replica/test-support/real-members';
 import { startEtcdMember, type EtcdMemberOptions } from './start-member';
 
+const failureOf = (starting: Promise<unknown>) => starting.catch(String);
 const BOTH = [0, 1];
 const parent = t.testdir();
 
@@ -78,7 +79,7 @@ async function setUp(t: Test) {
 t.test('members found nothing beside their backups, and the named restore works', async (t) => {
   const { backups, flagsOf, start, startBoth } = await setUp(t);
   const options = { selfHeal: true, backups };
-  const errors = await Promise.all(BOTH.map((index) => start(index, options).catch(String)));
+  const errors = await Promise.all([start(0, options), start(1, { backups })].map(failureOf));
   const advice = /snapshot restore (\S+)\. To start empty on purpose, move/;
   t.match(errors, [advice, advice]);
   const [, file = ''] = advice.exec(errors[0] as string) ?? [];
@@ -89,11 +90,44 @@ t.test('members found nothing beside their backups, and the named restore works'
   t.equal((await etcd.ask(KV.range, { key: utf8('precious') })).count, 1);
 });
 
+t.test('a founder that waits passes its liveness probes, and no others', async (t) => {
+  const [peer, absent, client, metrics] = (await planMembers(4)).map(
+    (it) => `http://${it.address}`,
+  );
+  const dataDir = mkdtempSync(join(parent, 'waiting-'));
+  const flags = { name: 'a', dataDir, initialCluster: `a=${peer},b=${absent}` };
+  const asking = deferred();
+  const info = (line: string) => {
+    if (line.includes('asking its peers')) asking.resolve();
+  };
+  const waiting = startEtcdMember(
+    {
+      bootstrap: { ...flags, initialAdvertisePeerUrls: peer!, isExisting: false, discovery: [] },
+      ports: {
+        peer: { listenUrls: [peer!] },
+        client: { listenUrls: [client!] },
+        metricsUrls: [metrics!],
+      },
+      tuning: {},
+    },
+    { clock: new RealClock(), random: systemRandom().random, logger: { ...nullLogger, info } },
+  );
+  await asking.promise;
+  for (const url of [client, metrics]) {
+    const statuses = ['livez', 'readyz'].map(
+      async (path) => (await fetch(`${url}/${path}`)).status,
+    );
+    t.strictSame(await Promise.all(statuses), [200, 503]);
+  }
+  renameSync(dataDir, `${dataDir}.gone`);
+  await t.rejects(waiting, { code: 'DIRECTORY_LOST' });
+});
+
 t.test('a second founding keeps the backups of the first, and is reported', async (t) => {
   const { root, backups, flagsOf, start, startBoth, logged, moveAside } = await setUp(t);
   const old = readdirSync(backups.directory);
+  await (await startBoth({})).close();
   const second = await startBoth({ backups });
-  await logged(/starting empty beside backups/, 2);
   await logged(/is a backup of another founding/, 2);
   for (const value of '123') await second.etcd.ask(KV.put, { key: utf8('k'), value: utf8(value) });
   await logged(/^backup saved/, 6);
@@ -129,5 +163,6 @@ t.test('a waiting member leaves alone the data that appears in its directory', a
   await logged(/asking its peers/, 2);
   cpSync(volume, dataDir, { recursive: true });
   await copied;
-  t.notOk(existsSync(join(dataDir, 'keelson/first-start.json')));
+  const recordIn = (path: string) => readFileSync(join(path, 'keelson/first-start.json'), 'utf8');
+  t.equal(recordIn(dataDir), recordIn(volume));
 });

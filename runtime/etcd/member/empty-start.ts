@@ -3,6 +3,8 @@ import { assert } from '../../../base/assert';
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
 import type { HeldDirectory } from '../../../base/node/held-directory';
+import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
+import { redialMsOf } from '../../../raft/service/founders';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
 import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../replica/start-empty';
@@ -14,6 +16,16 @@ const RECOVERY =
   'To go on with the remaining data, restart one member that has it with --force-new-cluster, ' +
   'and then start the empty members as before. Or restore a backup with keelson snapshot restore';
 
+const REMEDIES: EmptyStartOptions['remedies'] = {
+  replace: (memberId) =>
+    `Otherwise run etcdctl member remove ${memberId}, then etcdctl member add. Or start it with ` +
+    '--self-heal, which does both.',
+  add: 'Run etcdctl member add first.',
+  adopt:
+    'That one has another --initial-cluster or --initial-cluster-token. To join it, set ' +
+    '--initial-cluster-state=existing.',
+};
+
 /** The settings that decide a start without data. */
 export interface EmptyBootstrap extends BootstrapFlags {
   /** `--initial-cluster-state=existing`. */
@@ -23,6 +35,8 @@ export interface EmptyBootstrap extends BootstrapFlags {
   /** `--self-heal`, with the login that replaces a member if peers have no certificates. */
   readonly selfHeal?: { readonly joinUser: string | undefined } | undefined;
   readonly backupDir?: string | undefined;
+  /** Gives the election timeout. */
+  readonly raft?: RaftSettings | undefined;
 }
 
 /** Undefined for the default, which the settings of an added or recovered member often have. */
@@ -43,7 +57,7 @@ export async function identifyEmptyMember(
   bootstrap: EmptyBootstrap,
   ports: EmptyStartPorts,
 ): Promise<MemberFile> {
-  const { selfHeal, isExisting, isForced, backupDir } = bootstrap;
+  const { selfHeal, isExisting, isForced, backupDir, raft = RAFT_DEFAULTS } = bootstrap;
   const stored = directory.useSync(readMemberFile);
   const withoutHealing = isExisting ? 'adopt' : 'found';
   const settings: EmptyStartOptions = {
@@ -53,8 +67,10 @@ export async function identifyEmptyMember(
     clusterId: listed.clusterId,
     token: tokenOf(bootstrap),
     mayFound: !isExisting && !(typeof stored === 'object' && stored.joins === true),
+    listenMs: redialMsOf(raft),
     location: listed.dataDir,
     recovery: RECOVERY,
+    remedies: REMEDIES,
     joinLogin: joinLoginOf(selfHeal?.joinUser),
     otherFiles: 'rejected',
     backupDir,

@@ -17,6 +17,7 @@ import { CertificateReloader } from '../../pki/certificate-reloader';
 import { tryMetricsPorts } from '../../replica/metrics-ports';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
+import { WAITING_WEB, withMetricsPorts } from '../../replica/waiting-probes';
 import type { ServiceContext } from '../../service';
 import { identifyEmptyMember, type EmptyBootstrap } from './empty-start';
 import { etcdIdentityOf, etcdPaths } from './identity';
@@ -49,8 +50,32 @@ export async function establishIdentity(
   await finishReplacement(directory, context);
   await adoptRestoredCluster(bootstrap, context, () => tryListening(networkOf(ports, context)));
   if (storedIdentity(bootstrap) !== undefined) return resume(bootstrap, ports, context);
-  // First, so that a trial start beside a running etcd also checks the certificates.
-  const ownPorts = networkOf(ports, context, bootstrap.initialAdvertisePeerUrls);
+  // A founder may wait for a peer until one of them has a corrected certificate.
+  const certificates = new CertificateReloader(context);
+  try {
+    // First, so that a trial start beside a running etcd also checks the certificates.
+    const ownAddress = bootstrap.initialAdvertisePeerUrls;
+    const own = new SeparatePorts(ports, {
+      ...context,
+      certificates,
+      ownAddress,
+      web: WAITING_WEB,
+    });
+    return (
+      (await startWithoutData(bootstrap, own, context)) ?? (await resume(bootstrap, ports, context))
+    );
+  } finally {
+    certificates.close();
+  }
+}
+
+/** Undefined if the member turns out to have data. */
+async function startWithoutData(
+  bootstrap: Bootstrap,
+  ownPorts: SeparatePorts,
+  context: ServiceContext,
+): Promise<IdentifiedMember | undefined> {
+  const { directory } = etcdPaths(bootstrap);
   const { network, originOf } = ownPorts;
   rejectOtherData(bootstrap, bootstrap.walDir);
   checkRelativeDirectory(bootstrap, context.logger);
@@ -63,14 +88,16 @@ export async function establishIdentity(
   // A start that cannot listen must leave no data, which would override corrected settings.
   await tryListening({ network });
   const connections = new ConnectionLimit(context);
-  await tryMetricsPorts({ plain: undefined, ports: ownPorts, connections });
+  const metrics = { plain: undefined, ports: ownPorts, connections };
+  await tryMetricsPorts(metrics);
   // A volume may have been mounted during that wait.
-  if (storedIdentity(bootstrap) !== undefined) return resume(bootstrap, ports, context);
+  if (storedIdentity(bootstrap) !== undefined) return undefined;
   rejectOtherData(bootstrap, bootstrap.walDir);
   const held = holdDirectory(directory);
   try {
     const edges = { ...context, network, originOf };
-    return { identity: await identifyEmptyMember(held, listed, bootstrap, edges), directory: held };
+    const identify = (): Promise<MemberFile> => identifyEmptyMember(held, listed, bootstrap, edges);
+    return { identity: await withMetricsPorts(metrics, identify), directory: held };
   } catch (error) {
     held.close();
     throw error;
@@ -86,7 +113,10 @@ function storedIdentity(bootstrap: Bootstrap): MemberFile | undefined {
       `${join(directory, 'member.json')} is corrupt: restore it from a backup.`,
     );
   }
-  return stored === 'missing' || (bootstrap.selfHeal && lacksData(directory)) ? undefined : stored;
+  if (stored === 'missing') return undefined;
+  // An added member founds nothing, and waits for its leader.
+  const mustAsk = bootstrap.selfHeal !== undefined || stored.joins !== true;
+  return mustAsk && lacksData(directory) ? undefined : stored;
 }
 
 /** Starts from the data that the caller has just found. */
@@ -158,14 +188,10 @@ async function tryListening({ network }: { readonly network: Network }): Promise
   await (await network.listen('', () => undefined)).close();
 }
 
-function networkOf(
-  ports: ReplicaPorts,
-  context: ServiceContext,
-  ownAddress?: string,
-): SeparatePorts {
+function networkOf(ports: ReplicaPorts, context: ServiceContext): SeparatePorts {
   const certificates = new CertificateReloader(context);
   try {
-    return new SeparatePorts(ports, { ...context, certificates, ownAddress });
+    return new SeparatePorts(ports, { ...context, certificates });
   } finally {
     certificates.close();
   }

@@ -64,6 +64,9 @@ async function plan(t: Test, count: number) {
 
 t.test('founders admit no stranger before or after their quorum', async (t) => {
   const start = await plan(t, 4);
+  // All found the cluster, without authentication. The first then runs without a quorum.
+  const founders = await Promise.all([0, 1, 2].map((index) => start(index, undefined, 3)));
+  await Promise.all(founders.map((each) => each.close()));
   const first = await start(0, 'pw', 3);
   t.match(await first.post('kv/range', { ...KEY, serializable: true }), /^503/);
   const options = { insecurePlaintext: true, requestTimeoutMs: 300 };

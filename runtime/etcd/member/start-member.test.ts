@@ -29,6 +29,7 @@ import { dataPaths } from '../../data-dir/data-directory';
 import { requireMemberFile, writeMemberFile } from '../../data-dir/member-file';
 import { etcdCaller, newAuthority, planMembers } from '../../replica/test-support/real-members';
 import type { Bootstrap } from './establish-identity';
+import { etcdIdentityOf } from './identity';
 import { etcdDigestOf } from './other-data';
 import { startEtcdMember } from './start-member';
 
@@ -84,6 +85,17 @@ async function start(t: Test, urls: string[], index: number, changes: Partial<Bo
     );
   };
   return { member, etcd, serving, roles, names, put, get, warnings, dataDir: bootstrap.dataDir! };
+}
+
+/** Starts a founder as 0.9.0 did, which asked no peer. */
+function startUnasked(t: Test, urls: string[], index: number) {
+  const dataDir = join(root, urls[index]!.replace(/\D/g, ''));
+  const initialCluster = urls.map((each, i) => `m${i}=${each}`).join();
+  const flags = { name: `m${index}`, initialCluster, initialAdvertisePeerUrls: urls[index]! };
+  const { clusterId, memberId, name, members } = etcdIdentityOf(flags);
+  mkdirSync(join(dataDir, 'keelson/wal'), { recursive: true });
+  writeMemberFile(join(dataDir, 'keelson'), { clusterId, memberId, name, members });
+  return start(t, urls, index);
 }
 
 /** A name arrives with its member's handshake, which a quorum does not wait for. */
@@ -151,7 +163,7 @@ t.test('max-learners does not count members that are added as voters', async (t)
 
 t.test('one of the first members may start late, in the state existing', async (t) => {
   const urls = await planUrls(3);
-  const early = await Promise.all([0, 1].map((index) => start(t, urls, index)));
+  const early = await Promise.all([0, 1].map((index) => startUnasked(t, urls, index)));
   await Promise.all(early.map(({ serving }) => serving));
   const late = await start(t, urls, 2, { isExisting: true });
   t.same(await late.roles(), ['voter', 'voter', 'voter']);
@@ -160,7 +172,7 @@ t.test('one of the first members may start late, in the state existing', async (
 t.test('in the state new, a member that the running ones contradict does not start', async (t) => {
   const urls = await planUrls(4);
   const first = urls.slice(0, 3);
-  const [, wiped] = await Promise.all([start(t, first, 0), start(t, first, 1)]);
+  const [, wiped] = await Promise.all([startUnasked(t, first, 0), startUnasked(t, first, 1)]);
   await wiped.serving;
   await t.rejects(start(t, first, 2, { initialClusterToken: 'other' }), /state=existing/);
   await t.rejects(start(t, urls, 3), /Run etcdctl member add first/);

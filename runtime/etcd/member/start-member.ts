@@ -115,7 +115,7 @@ async function startIdentified(
 
 /** Gives the member its certificates and its identity. */
 async function prepareMember(
-  { bootstrap, ports, joinUser = '', rootPassword, selfHeal, backups }: EtcdMemberOptions,
+  { bootstrap, ports, joinUser = '', rootPassword, selfHeal, backups, tuning }: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<IdentifiedMember> {
   await prepareCertificates(bootstrap, ports, context.clock.wallMs());
@@ -123,7 +123,8 @@ async function prepareMember(
   const login = withRootPassword({ joinUser, join: true }, rootPassword);
   const healing = selfHeal === true ? login : undefined;
   const backupDir = backups?.directory;
-  return establishIdentity({ ...bootstrap, selfHeal: healing, backupDir }, ports, context);
+  const settings = { ...bootstrap, selfHeal: healing, backupDir, raft: tuning.raft };
+  return establishIdentity(settings, ports, context);
 }
 
 /** Writes `peer-access.json`. The given members count until the replica knows any. */

@@ -1,7 +1,7 @@
 /**
  * Decides from its peers' answers whether a member of either library has lost its directory (R66).
  *
- * Peers reject such a member, but that stops nothing if emptied founders are a quorum.
+ * Peers reject such a member, but that does not stop one that needs none of them for a quorum.
  * So after a start a member serves nothing until it has checked with them. The peer that rejects
  * may be the one with the wrong directory, so a single one stops only an empty member, a sole voter
  * or an old copy. The verdict is saved, because the peers may be down at the next start.
@@ -12,6 +12,7 @@ import type { HeldDirectory } from '../../../base/node/held-directory';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
 import { raftError, type RaftSettings } from '../../../raft';
+import { redialMsOf } from '../../../raft/service/founders';
 import { readOptionalFile, writePrivateFile } from '../../data-dir/data-directory';
 import type { WatchedNetwork } from './watched-network';
 
@@ -19,8 +20,6 @@ import type { WatchedNetwork } from './watched-network';
 const REJECTED_FILE = 'rejected';
 /** How long a start waits for a peer that neither answers nor refuses the connection. */
 const CONTACT_MS = 2_000;
-/** Time for a peer to connect, once it dials. */
-const CONNECT_MS = 250;
 
 /** A member that has just started. */
 export interface JudgedMember {
@@ -36,6 +35,8 @@ export interface JudgedMember {
   readonly isVoterAt: (address: string) => boolean;
   /** Whether its program has ever written to it. May be false until its log is replayed. */
   readonly hasData: () => boolean;
+  /** Whether its first start has just waited for its peers to dial it. */
+  readonly hasListened?: boolean | undefined;
   /** Says that the cluster rejects it, and how to replace it. */
   readonly rejectedText: string;
 }
@@ -98,31 +99,30 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
   network.onRejection = judge;
   judge();
   const mayHaveForgotten = voterCount() === 1 || (voterCount() > 0 && (isNew || !hasData()));
-  const checked = waitForPeers(member, mayHaveForgotten, Promise.race([refused, ended])).then(
-    () => {
-      if (hasEnded) return error;
-      isStarting = false;
-      judge();
-      // A member with data must still serve while a misconfigured process dials it.
-      if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
-        refuse((error ??= otherClusterError(directory.path, network.foreignCaller)));
-      }
-      return error;
-    },
-  );
+  const mustListen = mayHaveForgotten && member.hasListened !== true;
+  const checked = waitForPeers(member, mustListen, Promise.race([refused, ended])).then(() => {
+    if (hasEnded) return error;
+    isStarting = false;
+    judge();
+    // A member with data must still serve while a misconfigured process dials it.
+    if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
+      refuse((error ??= otherClusterError(directory.path, network.foreignCaller)));
+    }
+    return error;
+  });
   return { checked, refused };
 }
 
 /** Peers that the member has forgotten dial it at least once per election timeout (N8). */
 async function waitForPeers(
   { clock, network, settings }: JudgedMember,
-  mayHaveForgotten: boolean,
+  mustListen: boolean,
   interrupted: Promise<unknown>,
 ): Promise<void> {
   const done = new AbortController();
   const wait = (ms: number): Promise<unknown> =>
     Promise.race([interrupted, delay(clock, ms, done.signal)]);
-  await wait(mayHaveForgotten ? settings.electionTimeoutTicks * settings.tickMs + CONNECT_MS : 0);
+  await wait(mustListen ? redialMsOf(settings) : 0);
   await Promise.race([wait(CONTACT_MS), network.contacted()]);
   done.abort();
 }

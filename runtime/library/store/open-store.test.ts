@@ -256,7 +256,7 @@ t.test('three members share a store, and one that lost its disk is replaced', as
   await t.rejects(openStore({ directory }), /belongs to a cluster/);
 
   rmSync(directory, { recursive: true });
-  await t.rejects(open('c'), /The cluster rejects c, because .* is empty or an old copy/);
+  await t.rejects(open('c'), /already started once, but .* has no data.* memberRemove/);
   await a.memberRemove(memberId);
   const joining = { a: members['a'] ?? '', b: members['b'] ?? '', d: spare };
   await using d = await openStore({ ...memberOptions(root, 'd', joining), join: true });
@@ -294,8 +294,9 @@ t.test('a longer list of members founds no second cluster, and needs a join', as
   await sole.close();
 
   await using founder = await openStore(b);
-  await t.rejects(openStore(a), different);
-  await founder.close();
+  await using again = await openStore({ ...a, members: { a: members['a'] ?? '' } });
+  await t.rejects(founder.ended, { message: different.message });
+  await again.close();
 
   rmSync(b.directory, { recursive: true });
   const signal = AbortSignal.timeout(50);

@@ -7,7 +7,7 @@ export class BackupSearch {
   /** The result of the last search that has ended. */
   result: Backups;
   readonly #find: (() => Promise<string | undefined>) | undefined;
-  #isSearching = false;
+  #search: Promise<void> | undefined;
 
   /** Without `find`, the member has no backup directory. */
   constructor(find: (() => Promise<string | undefined>) | undefined) {
@@ -15,17 +15,16 @@ export class BackupSearch {
     this.result = find ? { kind: 'unknown', reason: 'it does not respond' } : { kind: 'none' };
   }
 
-  /** Starts a search, unless one is running. */
-  repeat(): void {
-    if (this.#find === undefined || this.#isSearching) return;
-    this.#isSearching = true;
+  /** Starts a search, unless one is running. Resolves when it has ended. */
+  repeat(): Promise<void> {
+    if (this.#find === undefined) return Promise.resolve();
     const end = (result: Backups): void => {
       this.result = result;
-      this.#isSearching = false;
+      this.#search = undefined;
     };
-    this.#find().then(
+    return (this.#search ??= this.#find().then(
       (file) => end(file === undefined ? { kind: 'none' } : { kind: 'found', file }),
       (error: unknown) => end({ kind: 'unknown', reason: describeThrown(error) }),
-    );
+    ));
   }
 }

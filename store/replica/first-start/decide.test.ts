@@ -23,7 +23,9 @@ const OWN: EmptyMember = {
   token: 'blue',
   mayFound: true,
   location: 'DIR',
+  listenMs: 750,
   recovery: 'Recover',
+  remedies: { replace: () => 'Replace it.', add: 'Add it.', adopt: 'Adopt.' },
 };
 
 type Changes = Partial<MemberStatus & MemberFounding>;
@@ -265,16 +267,40 @@ t.test('a member does not choose between two clusters, or two foundings', (t) =>
   t.end();
 });
 
-t.test('without self-healing, a founder stops if a running member contradicts it', (t) => {
-  const beside = (members: (MemberAddress & Partial<MemberInfo>)[]) =>
-    decision([silent(C), running(B, {}, members)], { intent: 'found' });
+t.test('without self-healing, a founder needs every member too', (t) => {
+  const found = (reports: PeerReport[], view: Partial<View> = {}) =>
+    decision(reports, { intent: 'found' }, view);
+  t.match(found([silent(B), empty(C)]), {
+    kind: 'wait',
+    reason: /every member, but b at b:1 does not respond \(refused\)\. Start all .* DIR has lost/,
+  });
+  t.match(found([empty(B), empty(C)]), { kind: 'found', once: { forMs: 750 } });
+  t.match(found([empty(B), empty(C)], { dialledFrom: 'd' }), { kind: 'wait' });
+  const alone = { shownLogs: ['a=1'] };
+  t.strictSame(found([], alone), { kind: 'found', logs: ['a=1'] });
+  const backups = { kind: 'found', file: 'FILE' } as const;
+  const stop = { kind: 'stop', reason: /restore FILE\. To start empty/ };
+  t.match(found([], { ...alone, backups }), { ...stop, once: { forMs: 0 } });
+  t.match(found([empty(B), empty(C)], { backups }), { ...stop, once: { forMs: 3000 } });
+  t.end();
+});
+
+t.test('without self-healing, a founder starts late only if its ID has never run', (t) => {
+  const beside = (
+    members: (MemberAddress & Partial<MemberInfo>)[],
+    changes: Changes = {},
+    isCurrent = true,
+  ) => decision([silent(C), { ...running(B, changes, members), isCurrent }], { intent: 'found' });
   const unstarted = { ...A, logId: undefined };
-  t.equal(kindOf([silent(B), empty(C)], { intent: 'found' }), 'found');
-  t.equal(beside([]).kind, 'found');
-  t.equal(beside([unstarted, B]).kind, 'found');
-  t.match(beside([A, B]), { kind: 'stop', reason: /already started once, but DIR has no data/ });
-  t.match(beside([B]), { kind: 'stop', reason: /member add first/ });
-  t.match(beside([{ ...unstarted, memberId: 'x' }]), { kind: 'stop', reason: /state=existing/ });
+  t.match(beside([unstarted, B], { logs: ['b=1'] }), { kind: 'found', logs: ['b=1', 'a=1'] });
+  t.equal(beside([unstarted, B], {}, false).kind, 'wait', 'the list may be old');
+  t.equal(beside([]).kind, 'wait');
+  const hasRun = { kind: 'stop', reason: /already started once, but DIR has no data.* Replace it/ };
+  t.match(beside([A, B], {}, false), hasRun);
+  t.match(beside([unstarted, B], { logs: ['a=2', 'b=1'] }), hasRun, 'another log was agreed on');
+  t.match(beside([B]), { kind: 'stop', reason: /Add it/ });
+  t.match(beside([{ ...unstarted, memberId: 'x' }]), { kind: 'stop', reason: /Adopt/ });
+  t.match(beside([unstarted], { clusterId: 'other' }), { kind: 'stop', reason: /Adopt/ });
   t.end();
 });
 
@@ -283,7 +309,7 @@ t.test('an added member takes the ID that the cluster has for its address', (t) 
   const added = { ...A, memberId: 'x', logId: undefined };
   const neighbour = running(C, { clusterId: 'other' }, [C]);
   t.match(adopt(neighbour, running(B, {}, [added, B])), { kind: 'adopt', entry: added });
-  t.match(adopt(neighbour), { kind: 'stop', reason: /member add first/ });
+  t.match(adopt(neighbour), { kind: 'stop', reason: /Add it/ });
   t.match(adopt(running(B)), { kind: 'stop', reason: /already started once/ });
   const rival = running(C, { clusterId: 'other' }, [added, C]);
   t.match(adopt(running(B, {}, [added, B]), rival), { kind: 'stop', reason: /different clusters/ });

@@ -4,8 +4,9 @@
  */
 import { assert } from '../../../base/assert';
 import { sharesHost } from '../../../base/peer-address';
-import { compareFoundings, describeSize, TWO_FOUNDINGS_REMEDY } from '../../founding';
-import type { MemberList } from '../../membership';
+import { describeMissingFounders } from '../../../raft/service/founders';
+import { compareFoundings, describeSize, markIn, TWO_FOUNDINGS_REMEDY } from '../../founding';
+import type { MemberAddress, MemberList } from '../../membership';
 import { decideFounding, isEmpty } from './founders';
 import { missingToken, whyForeign } from './own-cluster';
 import {
@@ -29,7 +30,7 @@ export function decide(own: EmptyMember, view: View): Decision {
   assert(reports.length === own.members.length - 1, 'every other listed member was asked');
   switch (own.intent) {
     case 'found':
-      return decideWithoutWaiting(own, reports);
+      return awaitUnlisted(view) ?? decideFounding(own, view) ?? decideLateStart(own, view);
     case 'adopt':
       return decideAdoption(own, reports);
     case 'join':
@@ -39,18 +40,56 @@ export function decide(own: EmptyMember, view: View): Decision {
   }
 }
 
-function decideWithoutWaiting(own: EmptyMember, reports: readonly PeerReport[]): Decision {
-  for (const peer of runningPeers(reports)) {
-    if (peer.list.members.length === 0) continue;
-    const adoption = adoptionAt(own, peer);
-    if (adoption.kind !== 'adopt') return adoption;
-    if (adoption.entry.memberId === ownEntry(own).memberId) continue;
-    const reason =
-      'The running members belong to a cluster with another --initial-cluster or ' +
-      '--initial-cluster-token. To join it, set --initial-cluster-state=existing.';
-    return { kind: 'stop', reason };
-  }
-  return { kind: 'found', logs: [] };
+function awaitUnlisted({ reports, dialledFrom }: View): Decision | undefined {
+  if (dialledFrom === undefined || !reports.every(isEmpty)) return undefined;
+  const reason =
+    `all listed members are empty, but one with data has connected from ${dialledFrom}. ` +
+    'List all current members in the settings, and restart';
+  return { kind: 'wait', reason };
+}
+
+/** A member that can found nothing may only take a founder's ID that has never run. */
+function decideLateStart(own: EmptyMember, view: View): Decision {
+  const peers = runningPeers(view.reports).filter(({ list }) => list.members.length > 0);
+  const [refusal] = peers.flatMap((peer) => refusalBy(peer, own, view.ownLog) ?? []);
+  if (refusal !== undefined) return { kind: 'stop', reason: refusal };
+  // Any other list may be from before this member's earlier life.
+  const current = peers.find(({ isCurrent }) => isCurrent === true);
+  if (current !== undefined) return { kind: 'found', logs: [...logsOf(current), view.ownLog] };
+  const loss = lostAll(own, view);
+  if (loss === undefined) return { kind: 'wait', reason: describeWait(own, view.reports) };
+  const reason = `${own.name} has no data in ${own.location}, but its cluster has run: ${loss}.`;
+  // Its peers must hear of the backups before it exits.
+  const forMs = view.reports.length === 0 ? 0 : CONFIRM_MS;
+  return { kind: 'stop', reason, once: { fact: 'loss', forMs, reason: loss } };
+}
+
+/** Why the peer's cluster has no place for a new log under the member's ID. */
+function refusalBy(peer: RunningPeer, own: EmptyMember, ownLog: string): string | undefined {
+  const { memberId, address } = ownEntry(own);
+  const { members, term } = peer.list;
+  const entry =
+    members.find((each) => each.memberId === memberId) ??
+    members.find((each) => sharesHost(each.address, address));
+  if (entry === undefined) return notListed(own, peer);
+  const agreed = term > 0 ? markIn(logsOf(peer), entry.memberId) : undefined;
+  if (entry.logId !== undefined || (agreed ?? ownLog) !== ownLog) return hasRun(own, entry);
+  if (entry.memberId === memberId && peer.status.clusterId === own.clusterId) return undefined;
+  return `${own.name} and the member at ${peer.listed.address} belong to different clusters. ${own.remedies.adopt}`;
+}
+
+function notListed(own: EmptyMember, { listed }: RunningPeer): string {
+  return (
+    `The cluster that runs at ${listed.address} has no member with the peer address ` +
+    `${ownEntry(own).address}. ${own.remedies.add}`
+  );
+}
+
+function hasRun({ location, remedies }: EmptyMember, { memberId }: MemberAddress): string {
+  return (
+    `Member ${memberId} has already started once, but ${location} has no data. It could vote ` +
+    `twice, so it cannot rejoin. If its volume is missing, mount it. ${remedies.replace(memberId)}`
+  );
 }
 
 /** The lists were read after a read barrier, so they have every addition. */
@@ -78,17 +117,9 @@ function decideAdoption(own: EmptyMember, reports: readonly PeerReport[]): Decis
 function adoptionAt(own: EmptyMember, peer: RunningPeer): Decision {
   const { address } = ownEntry(own);
   const entry = peer.list.members.find((each) => sharesHost(each.address, address));
-  if (entry === undefined) {
-    const reason = `The running cluster has no member with the peer address ${address}. Run etcdctl member add first.`;
-    return { kind: 'stop', reason };
-  }
+  if (entry === undefined) return { kind: 'stop', reason: notListed(own, peer) };
   if (entry.logId === undefined) return { kind: 'adopt', peer, entry };
-  const reason =
-    `Member ${entry.memberId} has already started once, but ${own.location} has no data. It ` +
-    'could vote twice, so it cannot rejoin. If its volume is missing, mount it. Otherwise run ' +
-    `etcdctl member remove ${entry.memberId}, then etcdctl member add. Or start it with ` +
-    '--self-heal, which does both.';
-  return { kind: 'stop', reason };
+  return { kind: 'stop', reason: hasRun(own, entry) };
 }
 
 function decideJoin(own: EmptyMember, reports: readonly PeerReport[]): Decision {
@@ -102,7 +133,7 @@ function decideJoin(own: EmptyMember, reports: readonly PeerReport[]): Decision 
 }
 
 function decideHealing(own: EmptyMember, view: View): Decision {
-  const { reports, misdirection, dialledFrom } = view;
+  const { reports, misdirection } = view;
   if (reports.length === 0) return cannotHeal(own, 'its settings list no other member');
   // A duplicate elsewhere would otherwise evict the real member during its next restart.
   if (misdirection !== undefined) {
@@ -110,13 +141,7 @@ function decideHealing(own: EmptyMember, view: View): Decision {
     const reason = `its address ${address} does not lead to this process: ${misdirection}`;
     return { kind: 'wait', reason };
   }
-  if (reports.every(isEmpty) && dialledFrom !== undefined) {
-    const reason =
-      `all listed members are empty, but one with data has connected from ${dialledFrom}. ` +
-      'List all current members in the settings, and restart';
-    return { kind: 'wait', reason };
-  }
-  return decideFounding(own, view) ?? decideRejoining(own, view);
+  return awaitUnlisted(view) ?? decideFounding(own, view) ?? decideRejoining(own, view);
 }
 
 function decideRejoining(own: EmptyMember, view: View): Decision {
@@ -133,7 +158,7 @@ function decideRejoining(own: EmptyMember, view: View): Decision {
     return { kind: 'replace', peer, leaderAddress: leader.address };
   }
   const loss = lostQuorum(own, peers[0]?.list, [address, ...view.emptied]) ?? lostAll(own, view);
-  if (loss === undefined) return { kind: 'wait', reason: describeAll(own, view.reports) };
+  if (loss === undefined) return { kind: 'wait', reason: describeWait(own, view.reports) };
   return { ...cannotHeal(own, loss), once: { fact: 'loss', forMs: CONFIRM_MS, reason: loss } };
 }
 
@@ -205,8 +230,20 @@ function namesOf(members: MemberList['members']): string {
   return names.sort().join(', ');
 }
 
+function describeWait(own: EmptyMember, reports: readonly PeerReport[]): string {
+  const isRunning = reports.some(({ status }) => (status?.term ?? 0) > 0);
+  if (!own.mayFound || (isRunning && own.intent === 'heal')) return describeAll(own, reports);
+  const isReady = ({ status }: PeerReport): boolean =>
+    status?.clusterId === own.clusterId && status.term === 0;
+  const missing = reports.filter((each) => !isReady(each));
+  if (missing.length === 0) return describeAll(own, reports);
+  const texts = missing.map((each) => describeAll(own, [each]));
+  return describeMissingFounders(texts, own.location);
+}
+
 function describeAll(own: EmptyMember, reports: readonly PeerReport[]): string {
-  return reports.map((each) => `${each.listed.address} ${describe(own, each)}`).join('; ');
+  const named = ({ listed }: PeerReport): string => `${listed.name} at ${listed.address}`;
+  return reports.map((each) => `${named(each)} ${describe(own, each)}`).join('; ');
 }
 
 function describe(own: EmptyMember, report: PeerReport): string {
@@ -215,7 +252,7 @@ function describe(own: EmptyMember, report: PeerReport): string {
   if (isEmpty(report)) {
     return status.clusterId === own.clusterId
       ? 'is empty'
-      : 'is empty, and expects another cluster';
+      : 'is empty, but its settings name other members or another cluster';
   }
   const [peer] = runningPeers([report]);
   return (peer && whyForeign(own, peer)) ?? 'has no leader';

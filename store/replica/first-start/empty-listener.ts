@@ -1,4 +1,4 @@
-/** What a self-healing member shows at its address, until it has an identity. */
+/** What a member without data shows at its address, until it has an identity. */
 import type { Listener } from '../../../base/ports/network';
 import type { MemberFounding } from '../../founding';
 import type { MemberStatus } from '../../kv';
@@ -17,6 +17,8 @@ export class EmptyListener {
   dialledFrom: string | undefined;
   /** A connection shows what this was when it opened. */
   founding: MemberFounding = { logs: [], conflicts: [] };
+  /** What it waits for, which the error of a client's call repeats. */
+  reason = 'it has yet to hear its peers';
   readonly #own: EmptyMember;
   readonly #edges: Edges;
 
@@ -30,7 +32,10 @@ export class EmptyListener {
     const { network, clock, originOf } = this.#edges;
     return network.listen(ownEntry(this.#own).address, (link, protocol) => {
       if (originOf?.(link).mayBePeer === false) return undefined;
-      if (protocol === 'kv') return serveStatusOnly(link, clock, this.#status(), () => true);
+      if (protocol === 'kv') {
+        const why = `has no data, and waits: ${this.reason}`;
+        return serveStatusOnly(link, clock, this.#status(), () => true, why);
+      }
       this.dialledFrom = link.remoteAddress;
       return undefined;
     });

@@ -8,12 +8,12 @@
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Disk } from '../../../base/ports/disk';
-import { markIn, type LogMarks } from '../../founding';
-import { logMark } from '../membership/log-mark';
+import { areLogMarks, logMark, markIn, type LogMarks } from '../../../raft/service/log-marks';
 import type { ReplicaConfig } from '../replica-options';
 
 const HEALING_ID = 'healing-id';
-const FIRST_START = 'first-start.json';
+/** Holds a {@link FirstStartRecord}. */
+export const FIRST_START_FILE = 'first-start.json';
 
 /** The content of `first-start.json`. */
 export interface FirstStartRecord {
@@ -34,7 +34,7 @@ export async function readHealingId(disk: Disk): Promise<string | undefined> {
 }
 
 export function writeFirstStart(disk: Disk, record: FirstStartRecord): Promise<void> {
-  return disk.replaceFile(FIRST_START, utf8(`${JSON.stringify(record)}\n`));
+  return disk.replaceFile(FIRST_START_FILE, utf8(`${JSON.stringify(record)}\n`));
 }
 
 /** The cluster in which an earlier start has begun to replace the member. */
@@ -53,11 +53,19 @@ export async function readFirstStart(
 }
 
 async function readRecord(disk: Disk): Promise<FirstStartRecord | undefined> {
-  const bytes = await disk.readFile(FIRST_START);
-  if (bytes === undefined) return undefined;
+  const bytes = await disk.readFile(FIRST_START_FILE);
+  return bytes && parseRecord(fromUtf8(bytes));
+}
+
+/** Whether the file's text shows a founder that has offered a log, and has yet to create it. */
+export function showsUnusedLog(text: string | undefined): boolean {
+  return text !== undefined && parseRecord(text)?.unusedLogId !== undefined;
+}
+
+function parseRecord(text: string): FirstStartRecord | undefined {
   try {
-    const record = JSON.parse(fromUtf8(bytes)) as FirstStartRecord;
-    const isWhole = record.logs.every((mark) => /^[0-9a-f]{16}=[0-9a-f]{16}$/.test(mark));
+    const record = JSON.parse(text) as FirstStartRecord;
+    const isWhole = areLogMarks(record.logs);
     return isWhole && /^([0-9a-f]{16})?$/.test(record.unusedLogId ?? '') ? record : undefined;
   } catch {
     // The file is written atomically, so this is damage. The member table has the logs too.

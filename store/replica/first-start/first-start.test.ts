@@ -62,7 +62,9 @@ async function outcomes(
         location: name,
         clusterId: '00000000000000c1',
         mayFound: true,
+        listenMs: 750,
         recovery: 'Recover',
+        remedies: { replace: () => 'Replace it.', add: 'Add it.', adopt: 'Adopt.' },
         ...changes,
       },
       {
@@ -102,6 +104,29 @@ t.test('a cluster is founded only if every member responds (S68)', async (t) => 
   t.strictSame(await outcomes(cluster, members.slice(1)), ['founder', 'founder']);
 });
 
+t.test('without self-healing, emptied members wait for the third, and then stop', async (t) => {
+  const { cluster, leader, a, b } = await running();
+  const intent = 'found';
+  for (const each of cluster.members) cluster.kill(each);
+  t.strictSame(await outcomes(cluster, [a, b], { intent }), ['waits', 'waits']);
+  await cluster.start(leader);
+  await cluster.start(b);
+  t.match(await outcomes(cluster, [a], { intent }), [/already started once/]);
+});
+
+t.test('a founder that has never run starts late, beside a quorum', async (t) => {
+  const cluster = new SimReplicas('late', 3);
+  const [a, b, late] = cluster.members as [SimMember, SimMember, SimMember];
+  for (const each of [a, b]) await cluster.start(each);
+  await cluster.leader();
+  cluster.kill(b);
+  t.strictSame(await outcomes(cluster, [late], { intent: 'found' }), ['waits']);
+  await cluster.start(b);
+  t.strictSame(await outcomes(cluster, [late], { intent: 'found' }), ['founder']);
+  await cluster.start(late);
+  await cluster.simulator.runUntilSettled(late.replica!.kv.currentRevision());
+});
+
 t.test('emptied founders found nothing beside a member that was added later', async (t) => {
   const { cluster, leader } = await running(4);
   const founders = cluster.members.slice(0, 3);
@@ -113,6 +138,7 @@ t.test('emptied founders found nothing beside a member that was added later', as
   for (const mayFound of [true, false]) {
     t.strictSame(await outcomes(cluster, founders, { mayFound }), ['waits', 'waits', 'waits']);
   }
+  t.strictSame(await outcomes(cluster, founders, { intent: 'found' }), ['waits', 'waits', 'waits']);
 });
 
 t.test('two emptied members wait for the third, and then stop', async (t) => {

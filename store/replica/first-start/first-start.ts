@@ -15,12 +15,13 @@
  * The caller stores the identity and starts the replica. A new ID is a learner's, until promoted.
  */
 import { assert } from '../../../base/assert';
+import { backoff } from '../../../base/backoff';
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { isNoSpace } from '../../../base/no-space';
 import { delay } from '../../../base/ports/clock';
 import { raftError } from '../../../raft';
 import { isStoreError } from '../../errors';
-import type { LogMarks } from '../../founding';
+import { markIn, type LogMarks } from '../../founding';
 import { newMemberId } from '../../member-id';
 import type { MemberAddress } from '../../membership';
 import { logMark } from '../membership/log-mark';
@@ -40,19 +41,29 @@ import type {
   Backups,
   Condition,
   EmptyMember,
+  Intent,
   PeerReport,
   RunningPeer,
   View,
 } from './settings';
 
-const POLL_MS = 250;
+const POLL_MS = { first: 20, max: 250 };
+/** How long a founder goes on showing the agreed logs. Its replica shows them again. */
+const LINGER_MS = 100;
+const LOG_DELAY_MS = 2 * CONFIRM_MS;
 const LOG_INTERVAL_MS = 10_000;
+const GOALS: Readonly<Record<Intent, string>> = {
+  found: 'to found the cluster',
+  heal: 'to found or rejoin the cluster',
+  adopt: 'for a member to join',
+  join: 'for a member to join',
+};
 
 export interface FirstStartOptions extends EmptyMember, Pick<ReplicaConfig, 'joinLogin'> {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Only self-healing uses the disk. */
+/** What a first start acts on. */
 export interface FirstStartPorts extends Pick<
   ReplicaOptions,
   'disk' | 'network' | 'clock' | 'random' | 'logRandom' | 'logger' | 'originOf' | 'faults'
@@ -61,6 +72,15 @@ export interface FirstStartPorts extends Pick<
   readonly requireEmpty: () => void;
   /** The newest backup of the cluster that the member would found, if it has keys. */
   readonly findBackup?: (() => Promise<string | undefined>) | undefined;
+  /** Called after each round that ends in a wait. */
+  readonly onWait?: ((wait: FirstStartWait) => void) | undefined;
+}
+
+/** Why a first start goes on. */
+export interface FirstStartWait {
+  readonly reason: string;
+  /** Whether a peer is silent, so that the wait may not end by itself. */
+  readonly lacksPeer: boolean;
 }
 
 /** Who the member is. */
@@ -87,18 +107,22 @@ export async function firstStart(
   const { clock, logger } = ports;
   const { signal, intent } = options;
   const start = new FirstStart(options, ports);
-  const listener = intent === 'heal' ? await start.listen() : undefined;
+  const listener = start.hasCofounders ? await start.listen() : undefined;
   try {
-    for (let logMs = clock.monotonicMs() + 2 * CONFIRM_MS; ;) {
+    let logMs = clock.monotonicMs() + LOG_DELAY_MS;
+    let repeats = 0;
+    for (let reason = ''; ;) {
       signal?.throwIfAborted();
       const step = await start.round();
       if (step.kind !== 'wait') return step;
+      repeats = step.reason === reason ? repeats + 1 : 0;
+      ({ reason } = step);
+      start.noteWait(reason);
       if (clock.monotonicMs() >= logMs) {
         logMs = clock.monotonicMs() + LOG_INTERVAL_MS;
-        const goal = intent === 'heal' ? 'to found or rejoin the cluster' : 'for a member to join';
-        logger?.warn(`waiting ${goal}`, { reason: step.reason });
+        logger?.warn(`waiting ${GOALS[intent]}`, { reason });
       }
-      await delay(clock, POLL_MS, signal);
+      await delay(clock, backoff(POLL_MS, repeats), signal);
     }
   } finally {
     await listener?.close();
@@ -115,6 +139,7 @@ class FirstStart {
   readonly #emptied = new Set<string>();
   #logId: string;
   #isLogIdStored = false;
+  #lacksPeer = false;
   /** Empty until it proposes a founding. */
   #proposal: LogMarks = [];
 
@@ -125,6 +150,17 @@ class FirstStart {
     this.#shown = new EmptyListener(own, ports);
     this.#backups = new BackupSearch(ports.findBackup);
     this.#logId = randomHexId(ports.logRandom ?? ports.random);
+  }
+
+  /** Whether other members ask this one, before they found a cluster. */
+  get hasCofounders(): boolean {
+    const { intent, members } = this.#own;
+    return (intent === 'found' || intent === 'heal') && members.length > 1;
+  }
+
+  noteWait(reason: string): void {
+    this.#shown.reason = reason;
+    this.#ports.onWait?.({ reason, lacksPeer: this.#lacksPeer });
   }
 
   /** The others may have founded the cluster with the log ID that it proposed before a crash. */
@@ -161,12 +197,13 @@ class FirstStart {
   async #look(): Promise<View> {
     const { intent, name, members } = this.#own;
     const isHealing = intent === 'heal';
+    await this.#searchBackups();
     const backups = this.#backups.result;
     this.#show(backups);
-    if (isHealing) this.#backups.repeat();
     const misdirection = isHealing ? await this.#misdirection() : undefined;
     const others = members.filter((each) => each.name !== name);
     const reports = await Promise.all(others.map((each) => this.#report(each)));
+    this.#lacksPeer = reports.some(({ status }) => status === undefined);
     return {
       reports,
       misdirection,
@@ -176,6 +213,15 @@ class FirstStart {
       ownLog: this.#ownLog(),
       shownLogs: this.#shown.founding.logs,
     };
+  }
+
+  /** Waits briefly for the first result, which spares a sole member a second round. */
+  async #searchBackups(): Promise<void> {
+    const search = this.#backups.repeat();
+    if (this.#backups.result.kind !== 'unknown') return;
+    const done = new AbortController();
+    await Promise.race([search, delay(this.#ports.clock, POLL_MS.max, done.signal)]);
+    done.abort();
   }
 
   /** Only between rounds, which the agreement of `founders.ts` relies on. */
@@ -197,12 +243,23 @@ class FirstStart {
   }
 
   async #report(listed: MemberAddress): Promise<PeerReport> {
-    const report = await (this.#own.intent === 'adopt'
+    const { intent } = this.#own;
+    let report = await (intent === 'adopt'
       ? this.#ask.currentReport(listed)
       : this.#ask.report(listed));
+    if (intent === 'found' && this.#mayStartLate(report)) {
+      const current = await this.#ask.currentReport(listed);
+      if (current.list !== undefined) report = current;
+    }
     if (report.status?.role === 'empty') this.#emptied.add(listed.address);
     else if (report.status !== undefined) this.#emptied.delete(listed.address);
     return report;
+  }
+
+  /** Whether the peer's cluster has a leader, and has never heard of a log of this member. */
+  #mayStartLate(report: PeerReport): boolean {
+    const hasLeader = report.list?.leaderId !== undefined;
+    return hasLeader && markIn(logsOf(report), ownEntry(this.#own).memberId) === undefined;
   }
 
   async #act(action: Action, view: View): Promise<Step> {
@@ -218,8 +275,7 @@ class FirstStart {
         this.#proposal = action.logs;
         return { kind: 'wait', reason: action.reason };
       case 'found':
-        if (this.#own.intent === 'heal') await this.#found(action.logs, view);
-        else this.#warnOfBackups();
+        if (this.hasCofounders) await this.#found(action.logs, view);
         return { kind: 'founder' };
       case 'adopt': {
         const { status, list } = action.peer;
@@ -238,24 +294,8 @@ class FirstStart {
     assert(logs.includes(ownLog), 'a member founds only with its own log');
     await this.#storeFounder(logs);
     logger?.info('no member has data; founding the cluster');
-    // Keeps showing the agreed logs, so that the other founders see them in their next round.
-    await delay(clock, 2 * POLL_MS);
+    await delay(clock, LINGER_MS);
     requireEmpty();
-  }
-
-  /** Without self-healing, the member may be a first start that its administrator wants. */
-  #warnOfBackups(): void {
-    const { findBackup, logger } = this.#ports;
-    const warn = (file: string | undefined): void => {
-      if (file === undefined) return;
-      logger?.warn(
-        'starting empty beside backups of this cluster. If a volume is missing, stop all members ' +
-          'and mount it. If the data is lost, stop them and run keelson snapshot restore',
-        { file },
-      );
-    };
-    // The schedule reports a directory that cannot be read.
-    findBackup?.().then(warn, () => undefined);
   }
 
   async #storeFounder(logs: LogMarks): Promise<void> {

@@ -59,7 +59,8 @@ export class PeerQuestions {
     try {
       return await this.#call(this.#asPeer, listed.address, status.clusterId, async (peer) => {
         await peer.currentRevision();
-        return { listed, status: await peer.status(), list: await peer.memberList() };
+        const current = { status: await peer.status(), list: await peer.memberList() };
+        return { listed, ...current, isCurrent: true };
       });
     } catch (error) {
       if (!isStoreError(error)) throw error;

@@ -7,10 +7,10 @@ import type { MemberAddress, MemberList } from '../../membership';
 /**
  * What the settings ask of a member without data.
  *
- *   found   found the listed cluster without waiting, unless a running member contradicts that
+ *   found   found the cluster with all others
  *   adopt   take the ID that an administrator has added for its address
  *   join    learn the cluster's ID, and then add itself
- *   heal    found the cluster with all others, or replace its former self, as the peers show
+ *   heal    like `found`, but replace its former self if the cluster has run
  */
 export type Intent = 'found' | 'adopt' | 'join' | 'heal';
 
@@ -30,10 +30,23 @@ export interface EmptyMember {
   readonly token?: string | undefined;
   /** False if it knows that the cluster has run. */
   readonly mayFound: boolean;
+  /** How long all listed members must be empty, at least, for an unlisted one to dial them. */
+  readonly listenMs: number;
   /** The member's directory, for messages. */
   readonly location: string;
   /** What the administrator is told to do if the quorum is lost. */
   readonly recovery: string;
+  readonly remedies: Remedies;
+}
+
+/** What the administrator is told to do, in the terms of the member's settings. */
+export interface Remedies {
+  /** For a member that has lost its data. */
+  readonly replace: (memberId: string) => string;
+  /** For one that the running cluster does not list. */
+  readonly add: string;
+  /** For one that another cluster lists, and has never seen. */
+  readonly adopt: string;
 }
 
 /** What responded at a listed peer's address. */
@@ -41,6 +54,8 @@ export interface PeerReport {
   readonly listed: MemberAddress;
   readonly status?: MemberStatus;
   readonly list?: MemberList | undefined;
+  /** The list was read after a read barrier, so it has every committed change. */
+  readonly isCurrent?: boolean;
   /** Why there is no status, or no list. */
   readonly reason?: string;
 }

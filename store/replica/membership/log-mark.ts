@@ -1,17 +1,9 @@
 /** Turns log IDs and tokens into the digests of `store/founding.ts`. */
 import { hexDigest } from '../../../base/digest';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import type { LogMarks } from '../../founding';
+import { logMark, type LogMarks, type MemberLog } from '../../../raft/service/log-marks';
 
-interface MemberLog {
-  readonly memberId: string;
-  readonly logId: string;
-}
-
-/** Marks are stored and compared between members, so this digest must never change. */
-export function logMark({ memberId, logId }: MemberLog): string {
-  return `${memberId}=${hexDigest('sha256', `log ${logId}`).slice(0, 16)}`;
-}
+export { logMark };
 
 /** The marks of the members that have had their first contact. */
 export function recordedLogs(members: Iterable<MemberLog>): LogMarks {

@@ -26,15 +26,14 @@ export function serveStatusOnly(
   clock: Clock,
   status: MemberStatus,
   isOwnPassword: (password: string) => boolean,
+  why = 'is unavailable while it rebuilds its state',
 ): LinkHandler {
   const cork = new FrameCork(link);
   const write = (id: number, body: ServerBody): void => {
     writeServerMessage(cork.writer, id, body);
     cork.touch();
   };
-  const failure = toWireFailure(
-    storeError('STORE_STOPPED', `${status.name} is unavailable while it rebuilds its state`),
-  );
+  const failure = toWireFailure(storeError('STORE_STOPPED', `${status.name} ${why}`));
   const refuse = ({ id, body }: ClientMessage): void => {
     write(0, { kind: 'goodbye' });
     write(id, { kind: body.kind === 'watch' ? 'watchEnded' : 'failure', failure });

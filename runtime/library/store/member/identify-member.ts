@@ -1,30 +1,36 @@
-/** The options `selfHeal` and `join`: gives an empty directory its identity before the start. */
-import { resolve } from 'node:path';
+/** Gives the empty directory of a member with peers its identity, before the start. */
 import { CommandError } from '../../../../base/failure';
 import { makeDirectory } from '../../../../base/files/durable';
 import { requireSync } from '../../../../base/node/denial';
 import { HeldDirectory } from '../../../../base/node/held-directory';
 import { raftError } from '../../../../raft';
+import { redialMsOf } from '../../../../raft/service/founders';
 import type { FirstIdentity } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { writeMemberFile } from '../../../data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../../replica/start-empty';
 import type { EmptyStartPorts } from '../../../replica/start-empty';
 import { writeKnownPeers } from '../../../replica/known-peers';
-import type { DurableOptions } from '../open-options';
-import { planMember } from './plan';
+import type { MemberPlan } from './plan';
 
 const RECOVERY =
   'Otherwise close all members, and call restoreStore for each with the same backup and time';
+const NEW_MEMBER = 'a new directory with a new "id" and "join: true".';
+const REMEDIES: EmptyStartOptions['remedies'] = {
+  replace: () => `Otherwise remove the member with memberRemove, then open ${NEW_MEMBER}`,
+  add: `They belong to different clusters, or it was removed. Check "members", or open ${NEW_MEMBER}`,
+  adopt: 'All founders need the same "members" and "cluster". A later member needs "join: true".',
+};
+
+/** A member without data. */
+export type EmptyPlan = Pick<MemberPlan, 'directory' | 'config'> &
+  Pick<EmptyStartOptions, 'intent' | 'mayFound' | 'signal'>;
 
 /** Returns the directory in which the member must start. The caller closes it. */
 export async function identifyMember(
-  intent: 'heal' | 'join',
-  options: DurableOptions,
+  { directory: location, config, intent, mayFound, signal }: EmptyPlan,
   ports: EmptyStartPorts,
 ): Promise<HeldDirectory> {
-  const location = resolve(options.directory);
-  const { config } = planMember({ ...options, bootstrap: true, join: false });
   const { name, clusterId, peers: members } = config;
   requireSync();
   await makeDirectory(location);
@@ -36,11 +42,13 @@ export async function identifyMember(
       members,
       clusterId,
       token: config.token,
-      mayFound: options.bootstrap !== false && options.join !== true && config.isJoining !== true,
+      mayFound,
+      listenMs: redialMsOf(config.raft),
       location,
       recovery: RECOVERY,
+      remedies: REMEDIES,
       joinLogin: config.joinLogin,
-      signal: options.signal,
+      signal,
       otherFiles: 'allowed',
     };
     await startEmpty(directory, settings, ports, (identity, at) => store(at, name, identity));

@@ -15,7 +15,7 @@ import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set';
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
-import type { Replica } from '../../../../store/replica';
+import type { FirstStartWait, Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import {
   checkMemberFile,
@@ -42,6 +42,7 @@ import {
   type HostFolder,
 } from '../shared/shared-directory';
 import { failureOf, type Failure } from './failure';
+import { FoundingHost } from './founding-host';
 import { MemberNetwork } from './member-network';
 import type { MemberPlan } from './plan';
 
@@ -52,6 +53,7 @@ const EXPIRY_WAIT_MS = 5_000;
 export class MemberHost {
   readonly #logger: Logger;
   readonly #clock = new RealClock();
+  readonly #founding = new FoundingHost();
   #network: MemberNetwork | undefined;
   #held: HeldDirectory | undefined;
   #service: RunningService | undefined;
@@ -64,8 +66,24 @@ export class MemberHost {
   /** Resolves once the member listens. After a failure it holds nothing. */
   open(plan: MemberPlan): Promise<Failure | undefined> {
     return this.#failureOf(async () => {
-      this.#service = await startService(this.#logger, (defer) => this.#start(plan, defer));
+      const logger = this.#logger;
+      const first = plan.isFounding
+        ? await this.#founding.found(plan, this.#clock, logger)
+        : undefined;
+      const found = first === undefined ? plan : { ...plan, directoryId: first.id };
+      const starting = startService(logger, (defer) => this.#start(found, defer));
+      this.#service = await starting.finally(() => first?.close());
     });
+  }
+
+  /** Resolves when a round of the first start has ended in a wait. */
+  nextWait(): Promise<FirstStartWait> {
+    return this.#founding.nextWait();
+  }
+
+  /** Fails `open`, unless the member has founded its cluster. */
+  cancelFounding(): void {
+    this.#founding.cancel();
   }
 
   /** The password with which other members accept the program's calls as this member's. */
@@ -262,6 +280,7 @@ export class MemberHost {
           .peers()
           .some((peer) => peer.address === address && replica.voters.includes(peer.id)),
       hasData,
+      hasListened: plan.isFounding,
       get rejectedText() {
         // An empty member soon looks like a founding of its own, but has no data to keep.
         return rejectedText(plan, wasEmpty ? [] : replica.foundingConflicts);

@@ -1,10 +1,12 @@
 /** The program's handle on the worker thread that runs its member. */
 import type { MessagePort } from 'node:worker_threads';
+import { abortable, onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
 import { keepOwner } from '../../../../base/node/keep-owner';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields, Logger } from '../../../../base/ports/logger';
+import type { FirstStartWait } from '../../../../store/replica';
 import { replicaThreadLimits } from '../../../process-tuning';
 import type { RaftLogger } from '../../raft/options';
 import type { Failure } from './failure';
@@ -26,8 +28,18 @@ export interface MemberThread {
   readonly stop: () => Promise<void>;
 }
 
+/** Follows the first start of a plan that `isFounding`. */
+export interface FoundingWatch {
+  readonly signal: AbortSignal;
+  readonly onWait: (wait: FirstStartWait) => void;
+}
+
 /** Starts the member. If that fails, its thread has ended. */
-export async function startMemberThread(plan: MemberPlan, logger: Logger): Promise<MemberThread> {
+export async function startMemberThread(
+  plan: MemberPlan,
+  logger: Logger,
+  watch?: FoundingWatch,
+): Promise<MemberThread> {
   const thread = new CallThread<MemberHost>(
     builtPath('runtime/library/store/member/entry.ts'),
     (_id, line) => {
@@ -48,7 +60,9 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
   // The thread's own handler does not run when the program exits.
   const giveBack = keepOwner(plan.directory);
   const exit = (): Promise<void> => thread.exit().finally(giveBack);
-  const refusal = await errorOf(thread.call('open', plan));
+  const opening = errorOf(thread.call('open', plan));
+  if (watch !== undefined) void followFounding(thread, opening, watch);
+  const refusal = await opening;
   if (refusal !== undefined) {
     await exit();
     throw refusal;
@@ -68,6 +82,25 @@ export async function startMemberThread(plan: MemberPlan, logger: Logger): Promi
     password: () => thread.call('password'),
     stop: () => (hasEnded ? exit() : thread.call('close').finally(exit)),
   };
+}
+
+async function followFounding(
+  thread: CallThread<MemberHost>,
+  opening: Promise<unknown>,
+  { signal, onWait }: FoundingWatch,
+): Promise<void> {
+  // These calls fail only with the thread, which `opening` reports.
+  const stopListening = onAbort(
+    signal,
+    () => void thread.call('cancelFounding').catch(() => undefined),
+  );
+  const ended = new AbortController();
+  void opening.then(() => ended.abort());
+  try {
+    for (;;) onWait(await abortable(thread.call('nextWait'), ended.signal));
+  } catch {
+    stopListening();
+  }
 }
 
 /** The failure that a call reports, or that of the thread itself. */

@@ -3,16 +3,23 @@
  * with its own member, over a message port. Only calls that need another member use the network.
  */
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { abortable } from '../../../../base/async/abortable';
+import { deferred } from '../../../../base/async/deferred';
 import { RealClock } from '../../../../base/node/real-clock';
 import { systemRandom } from '../../../../base/node/real-random';
 import type { HeldDirectory } from '../../../../base/node/held-directory';
 import { libraryLogger } from '../../../../base/node/library-logger';
-import { dialPort } from '../../../../base/node/port-link';
 import type { Logger } from '../../../../base/ports/logger';
-import type { Network } from '../../../../base/ports/network';
+import { redialMsOf } from '../../../../raft/service/founders';
 import { isMeantToVote } from '../../../../store/member-id';
-import type { ReplicaConfig } from '../../../../store/replica';
+import type { FirstStartWait, ReplicaConfig } from '../../../../store/replica';
+import {
+  FIRST_START_FILE,
+  showsUnusedLog,
+} from '../../../../store/replica/first-start/first-start-files';
 import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
+import { readOptionalFile } from '../../../data-dir/data-directory';
 import { lacksData } from '../../../data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { requireStartChoice, warnOfEmptyStart, type RaftLogger } from '../../raft/options';
@@ -21,16 +28,33 @@ import { OpenedStore } from '../opened-store';
 import type * as Identify from './identify-member';
 import { addMember, join } from './join';
 import { isGrowing, watchJoin } from './join-watch';
-import { startMemberThread, type MemberThread } from './member-thread';
+import { startMemberThread } from './member-thread';
+import { OwnMember } from './own-member';
 import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 
+/** Ample for founders that all respond to agree, unless their options differ. */
+const AGREEMENT_MS = 2_000;
+
+/** What the program's side of a member uses. */
+interface Surroundings extends Omit<KvClientOptions, 'endpoints'> {
+  readonly sink: RaftLogger;
+}
+
+/** A member that runs, or waits for the other founders. */
+interface BegunMember {
+  readonly config: ReplicaConfig;
+  readonly member: OwnMember;
+  readonly logger: Logger;
+}
+
 /** Starts the member. If that fails, its thread has ended and its directory is free. */
-export async function openMember(options: DurableOptions): Promise<OpenedStore> {
-  checkOptions(options);
-  // A member that heals founds a cluster only if all the others respond, and are empty too.
-  if (options.members !== undefined && options.selfHeal !== true) {
-    requireStartChoice('openStore', options);
+export async function openMember(given: DurableOptions): Promise<OpenedStore> {
+  checkOptions(given);
+  if (given.members !== undefined && given.selfHeal !== true) {
+    requireStartChoice('openStore', given);
   }
+  // The other founders may count on a member whose first start has ended halfway.
+  const options = hasBegunFounding(given) ? { ...given, bootstrap: true } : given;
   const { signal, requestTimeoutMs } = options;
   const peers = peerNetworkOf(peerOptionsOf(options));
   signal?.throwIfAborted();
@@ -38,11 +62,9 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const common = { clock, random: systemRandom().random, requestTimeoutMs };
   const joining = { ...common, network: withLogin(peers, { isMember: true }) };
-  const first = await identifyIfEmpty(options, { ...common, network: peers }, sink);
-  const { config, thread, logger } = await startThread(options, first, sink).finally(() =>
-    first?.close(),
-  );
-  const network = await programNetwork(thread, config, peers);
+  const begin = isNewFounder(options) ? beginFounder : beginMember;
+  const { config, member, logger } = await begin(options, { ...common, network: peers, sink });
+  const { network } = member;
   const endpoints = config.peers.map(({ address }) => address);
   const store = new OpenedStore({
     clock,
@@ -57,8 +79,8 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
       followsMembers: 'members' in options,
     }),
     logger,
-    failed: thread.failed,
-    stop: thread.stop,
+    failed: member.failed,
+    stop: () => member.stop(),
   });
   try {
     // Not earlier: to the next start, a thread that was ended midway would look like a crash.
@@ -76,49 +98,82 @@ export async function openMember(options: DurableOptions): Promise<OpenedStore> 
   }
 }
 
+/** Whether it must agree with others on a founding. `selfHeal` finds that out by itself. */
+function isNewFounder({ directory, members = {}, ...options }: DurableOptions): boolean {
+  const mayFound = options.bootstrap === true && options.join !== true && options.selfHeal !== true;
+  return mayFound && Object.keys(members).length > 1 && lacksData(directory);
+}
+
+function hasBegunFounding({ directory, bootstrap }: DurableOptions): boolean {
+  if (bootstrap !== false || !lacksData(directory)) return false;
+  return showsUnusedLog(readOptionalFile(resolve(directory, FIRST_START_FILE)));
+}
+
+/** Resolves once the member runs, or has turned out to wait for another founder. */
+async function beginFounder(options: DurableOptions, edges: Surroundings): Promise<BegunMember> {
+  const { clock, network, sink } = edges;
+  const plan = { ...planMember(options), isFounding: true };
+  const { config, directory } = plan;
+  const logger = loggerOf(config, sink);
+  // Founders that are opened together all run when their calls resolve.
+  const patienceMs = redialMsOf(config.raft);
+  let firstWaitMs: number | undefined;
+  const isStalled = deferred();
+  const onWait = ({ reason, lacksPeer }: FirstStartWait): void => {
+    member.obstacle = `${directory} waits to found the cluster: ${reason}`;
+    firstWaitMs ??= clock.monotonicMs();
+    const waitedMs = clock.monotonicMs() - firstWaitMs;
+    if (waitedMs >= patienceMs + (lacksPeer ? 0 : AGREEMENT_MS)) isStalled.resolve();
+  };
+  const member: OwnMember = new OwnMember(config, network, (signal) =>
+    startMemberThread(plan, logger, { signal, onWait }),
+  );
+  try {
+    await abortable(Promise.race([member.started, isStalled.promise]), options.signal);
+    return { config, member, logger };
+  } catch (error) {
+    await member.stop();
+    throw error;
+  }
+}
+
+async function beginMember(options: DurableOptions, edges: Surroundings): Promise<BegunMember> {
+  const first = await identifyIfEmpty(options, edges);
+  try {
+    const plan = { ...planMember(options), directoryId: first?.id };
+    const { config } = plan;
+    const logger = loggerOf(config, edges.sink);
+    if (options.members !== undefined && options.selfHeal !== true)
+      warnOfEmptyStart(options, logger);
+    const member = new OwnMember(config, edges.network, () => startMemberThread(plan, logger));
+    await member.started;
+    return { config, member, logger };
+  } finally {
+    first?.close();
+  }
+}
+
 /** Returns the directory for which it has found an identity. The caller closes it. */
 async function identifyIfEmpty(
   options: DurableOptions,
-  edges: Omit<KvClientOptions, 'endpoints'>,
-  sink: RaftLogger,
+  { sink, ...edges }: Surroundings,
 ): Promise<HeldDirectory | undefined> {
   const { directory, selfHeal = false, join = false } = options;
   if (!(selfHeal || join) || !lacksData(directory)) return undefined;
   const { identifyMember } = require('./identify-member') as typeof Identify;
   const ports = { ...edges, logger: adaptLogger(sink, new Map(), {}) };
-  if (selfHeal) return identifyMember('heal', options, ports);
+  const plan = planMember({ ...options, bootstrap: true, join: false });
+  const mayFound = options.bootstrap !== false && !join && plan.config.isJoining !== true;
+  const empty = { ...plan, mayFound, signal: options.signal };
+  if (selfHeal) return identifyMember({ ...empty, intent: 'heal' }, ports);
   if (existsSync(`${directory}/member.json`)) return undefined;
   const asMember = { ...edges, network: withLogin(edges.network, { isMember: true }) };
   return watchJoin(options, asMember, sink, (signal) =>
-    identifyMember('join', { ...options, signal }, ports),
+    identifyMember({ ...empty, intent: 'join', signal }, ports),
   );
 }
 
-async function startThread(
-  options: DurableOptions,
-  first: HeldDirectory | undefined,
-  sink: RaftLogger,
-): Promise<{ config: ReplicaConfig; thread: MemberThread; logger: Logger }> {
-  const plan = { ...planMember(options), directoryId: first?.id };
-  const { config } = plan;
-  const names = new Map(config.peers.map(({ memberId, name }) => [memberId, name]));
-  const logger = adaptLogger(sink, names, { member: config.name });
-  if (options.members !== undefined && options.selfHeal !== true) warnOfEmptyStart(options, logger);
-  return { config, thread: await startMemberThread(plan, logger), logger };
-}
-
-/** Reaches the program's own member over a message port, and the others with its login. */
-async function programNetwork(
-  thread: MemberThread,
-  { address: ownAddress, clusterId }: Pick<ReplicaConfig, 'address' | 'clusterId'>,
-  peers: Network,
-): Promise<Network> {
-  const signed = withLogin(peers, { isMember: true, password: await thread.password() }, clusterId);
-  return {
-    listen: () => Promise.reject(new Error('A client does not listen')),
-    dial: (address, protocol, handler) =>
-      address === ownAddress
-        ? dialPort(thread.connect, handler)
-        : signed.dial(address, protocol, handler),
-  };
+function loggerOf({ peers, name }: ReplicaConfig, sink: RaftLogger): Logger {
+  const names = new Map(peers.map((each) => [each.memberId, each.name]));
+  return adaptLogger(sink, names, { member: name });
 }

@@ -1,0 +1,77 @@
+/** The founders of an embedded cluster agree before any of them votes (S68). */
+import t from 'tap';
+import { nullLogger } from '../../base/ports/logger';
+import { EmbeddedCluster } from '../test-support/embedded-cluster';
+import { writeAgreedLogs } from './open-directory';
+
+const WAIT_MS = 20_000;
+
+function lose(cluster: EmbeddedCluster, name: string): void {
+  cluster.powerCut(name);
+  cluster.disks.delete(name);
+}
+
+t.test('a first start waits for every founder, and names the one that it lacks', async (t) => {
+  const cluster = new EmbeddedCluster('waits');
+  const reasons: unknown[] = [];
+  const warn = (_message: string, fields?: Record<string, unknown>) =>
+    void reasons.push(fields?.['reason']);
+  await cluster.start('a', { logger: { ...nullLogger, warn } });
+  await cluster.start('b');
+  await cluster.simulator.runFor(WAIT_MS);
+  const reason = /needs every member, but c at c:1 does not respond .* Start all members/;
+  await t.rejects(cluster.run(cluster.at('a').propose('early')), { message: reason });
+  t.ok(reasons.some((each) => reason.test(String(each))));
+  await cluster.start('c');
+  t.equal(await cluster.run(cluster.at('a').propose('first')), 1);
+});
+
+t.test('two emptied members found nothing while the third is down', async (t) => {
+  const cluster = await EmbeddedCluster.start('emptied');
+  await cluster.simulator.runFor(1_000);
+  cluster.powerCut('c');
+  for (const name of ['a', 'b']) lose(cluster, name);
+  for (const name of ['a', 'b']) await cluster.start(name);
+  await cluster.simulator.runFor(WAIT_MS);
+  await cluster.start('c');
+  await cluster.simulator.runFor(WAIT_MS);
+  for (const name of ['a', 'b']) t.equal(cluster.at(name).status().term, 0);
+  await t.rejects(cluster.run(cluster.at('a').propose('second')), { message: /log ID mismatch/ });
+});
+
+t.test('each founder stores the logs, even if a leader calls before it has agreed', async (t) => {
+  for (let seed = 0; seed < 5; seed++) {
+    const cluster = await EmbeddedCluster.start(`stores ${seed}`);
+    await cluster.simulator.runFor(1_000);
+    t.ok([...cluster.disks.values()].every((disk) => disk.paths().includes('founders')));
+  }
+});
+
+t.test('a founding survives a power cut at any moment', async (t) => {
+  for (let cutMs = 0; cutMs < 200; cutMs += 10) {
+    const cluster = new EmbeddedCluster(`cut ${cutMs}`);
+    for (const name of cluster.founders) await cluster.start(name);
+    await cluster.simulator.runFor(cutMs);
+    const cut = cutMs % 20 === 0 ? ['a'] : cluster.founders;
+    for (const name of cut) cluster.powerCut(name);
+    await cluster.simulator.runFor(1_000);
+    for (const name of cut) await cluster.start(name);
+    await cluster.run(cluster.at('a').propose('first'));
+    t.strictSame(await cluster.items('c'), ['first']);
+  }
+});
+
+t.test('a founder that has never run follows the leader of an older release', async (t) => {
+  const cluster = new EmbeddedCluster('late');
+  // Such members have elected a leader without an agreement, as these do with one of their own.
+  for (const name of ['a', 'b']) {
+    await cluster.start(name);
+    await cluster.run(cluster.at(name).stop());
+    const disk = cluster.disks.get(name)!.of(cluster.simulator.process('operator'));
+    await cluster.run(writeAgreedLogs(disk, ['0000000000000099=0000000000000099']));
+    await cluster.start(name);
+  }
+  await cluster.run(cluster.at('a').propose('first'));
+  await cluster.start('c');
+  t.strictSame(await cluster.items('c'), ['first']);
+});

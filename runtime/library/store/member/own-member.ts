@@ -1,0 +1,58 @@
+/**
+ * The program's way to its own member, which may not run yet. A founder waits for all the others
+ * (S68), and `openStore` resolves meanwhile, because a program may await each before the next.
+ */
+import { dialPort } from '../../../../base/node/port-link';
+import { unusableLink } from '../../../../base/node/unusable-link';
+import type { Network } from '../../../../base/ports/network';
+import type { ReplicaConfig } from '../../../../store/replica';
+import { withLogin } from '../../../../store/wire';
+import type { MemberThread } from './member-thread';
+
+/** A member from its first start on. */
+export class OwnMember {
+  /** Reaches the member over a message port, and the others with its login. */
+  readonly network: Network;
+  /** Rejects if the start fails. The member then holds nothing. */
+  readonly started: Promise<unknown>;
+  /** Resolves with the cause if the start fails, or the member stops by itself. */
+  readonly failed: Promise<unknown>;
+  /** What the first start waits for. */
+  obstacle = 'its member is starting';
+  readonly #cancel = new AbortController();
+  #running: { readonly thread: MemberThread; readonly signed: Network } | undefined;
+
+  /** `start` may go on after its signal has aborted. */
+  constructor(
+    { address: ownAddress, clusterId }: Pick<ReplicaConfig, 'address' | 'clusterId'>,
+    peers: Network,
+    start: (signal: AbortSignal) => Promise<MemberThread>,
+  ) {
+    const starting = start(this.#cancel.signal).then(async (thread) => {
+      const login = { isMember: true, password: await thread.password() };
+      this.#running = { thread, signed: withLogin(peers, login, clusterId) };
+      return thread;
+    });
+    this.started = starting;
+    this.failed = starting.then(
+      (thread) => thread.failed,
+      (error: unknown) => error,
+    );
+    this.network = {
+      listen: () => Promise.reject(new Error('A client does not listen')),
+      dial: (address, protocol, handler) => {
+        if (this.#running === undefined) return unusableLink(address, handler, this.obstacle);
+        const { thread, signed } = this.#running;
+        if (address === ownAddress) return dialPort(thread.connect, handler);
+        return signed.dial(address, protocol, handler);
+      },
+    };
+  }
+
+  /** Ends the first start, or else the member. */
+  async stop(): Promise<void> {
+    this.#cancel.abort();
+    await Promise.allSettled([this.started]);
+    await this.#running?.thread.stop();
+  }
+}

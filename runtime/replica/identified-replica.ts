@@ -1,0 +1,152 @@
+/** Starts a replica of `keelson replica`, `up` or `serve`, after its first start if it is empty. */
+import { CommandError } from '../../base/failure';
+import { ConnectionLimit } from '../../base/node/connection-limit';
+import type { HeldDirectory } from '../../base/node/held-directory';
+import { RAFT_PROFILES } from '../../raft';
+import { redialMsOf } from '../../raft/service/founders';
+import type { FirstIdentity } from '../../store/replica';
+import { withMembers } from '../cluster/machines/plan';
+import {
+  dataPaths,
+  holdDirectory,
+  requireClusterFile,
+  updateClusterFile,
+  type ClusterFile,
+  type ClusterMember,
+} from '../data-dir/data-directory';
+import { lacksData, writeMemberFile } from '../data-dir/member-file';
+import { enterService } from '../etcd/member/promotion';
+import { loadOnce } from '../pki/certificate-reloader';
+import type { ServiceContext } from '../service';
+import { membershipOf } from './member-identity';
+import { sharedPort } from './member-network';
+import { isUnusedRestore, setAsideIfReused } from './reused-bundle';
+import { startEmpty, type EmptyStartOptions } from './start-empty';
+import {
+  explainListenFailure,
+  startReplica,
+  type RunningReplica,
+  type StartReplicaOptions,
+} from './start-replica';
+import { WAITING_WEB, withMetricsPorts } from './waiting-probes';
+
+const RECOVERY =
+  'Otherwise stop the cluster, and run keelson snapshot restore with a backup or the directory of a ' +
+  'remaining replica, and a new --data-dir';
+const ADD = 'Check the addresses of the members. To add this one, run keelson member add.';
+
+export interface IdentifiedReplicaOptions extends StartReplicaOptions {
+  /** Where the supervisor saves backups. No empty cluster is founded beside them. */
+  readonly backupDir?: string;
+}
+
+/** A member of `cluster.json`. */
+interface ListedMember {
+  readonly cluster: ClusterFile;
+  readonly own: ClusterMember;
+}
+
+/** Like `startReplica`, but a member without data first asks its peers (S68). */
+export async function startIdentifiedReplica(
+  given: IdentifiedReplicaOptions,
+  context: ServiceContext,
+): Promise<RunningReplica> {
+  if (given.selfHeal === true && given.members !== undefined) {
+    throw new CommandError('--self-heal cannot be combined with --members, which fixes the IDs.');
+  }
+  const listed = listedMember(given);
+  const options = {
+    ...given,
+    existing: given.existing === true || listed?.own.hasStarted === true,
+  };
+  const held = await identifyIfEmpty(options, listed, context).catch(explainListenFailure);
+  const starting = startReplica({ ...options, directoryId: held?.id }, context);
+  const service = await starting.finally(() => held?.close());
+  if (options.selfHeal !== true) return service;
+  const stop = new AbortController();
+  // A rejection is a bug, and ends the process.
+  void enterService(service.replica, context, stop.signal);
+  const close = (): Promise<void> => {
+    stop.abort();
+    return service.close();
+  };
+  return { ...service, close };
+}
+
+/** Undefined if flags name the members. */
+function listedMember({ dataDir, name, ...flags }: StartReplicaOptions): ListedMember | undefined {
+  if ((flags.members ?? flags.clusterId) !== undefined) return undefined;
+  const cluster = requireClusterFile(dataPaths(dataDir));
+  const own = cluster.members.find((each) => each.name === name);
+  return own && { cluster, own };
+}
+
+/** Returns the directory for which it has found an identity. The caller closes it. */
+async function identifyIfEmpty(
+  options: IdentifiedReplicaOptions,
+  listed: ListedMember | undefined,
+  context: ServiceContext,
+): Promise<HeldDirectory | undefined> {
+  const { selfHeal = false, existing = false, listen: listenAddress, backupDir } = options;
+  const { config, directory, tls, redirects } = membershipOf(options);
+  const isRestored = selfHeal && isUnusedRestore(directory);
+  if (!isRestored && !lacksData(directory)) return undefined;
+  // The directory of `up` knows all members, and whether each has started. A bundle may be a copy.
+  const isUp = listed !== undefined && listed.cluster.bundleOf === undefined;
+  const isHealing = selfHeal && (existing || !isUp);
+  const mayFound = !existing && config.isJoining !== true;
+  if (!isHealing && !mayFound) return undefined;
+  const ports = sharedPort({ config, tls, redirects, listenAddress, web: WAITING_WEB }, loadOnce);
+  const { network } = ports;
+  if (isRestored && listed !== undefined) {
+    await setAsideIfReused({ ...listed, directory, backupDir, network }, context);
+    if (!lacksData(directory)) return undefined;
+  }
+  const settings: EmptyStartOptions = {
+    intent: isHealing ? 'heal' : 'found',
+    name: config.name,
+    members: config.peers,
+    clusterId: config.clusterId,
+    knownClusterId: config.clusterId,
+    mayFound,
+    listenMs: isUp ? 0 : redialMsOf(RAFT_PROFILES[options.profile]),
+    location: directory,
+    recovery: RECOVERY,
+    remedies: { replace: () => replaceRemedy(config.name, listed), add: ADD, adopt: ADD },
+    otherFiles: 'rejected',
+    backupDir,
+  };
+  const connections = new ConnectionLimit(context);
+  const held = holdDirectory(directory);
+  try {
+    await withMetricsPorts({ plain: options.metricsListen, ports, connections }, () =>
+      startEmpty(held, settings, { ...context, network }, (identity, anchored) => {
+        if (identity.kind === 'added') storeHealed(options, identity, anchored);
+      }),
+    );
+    return held;
+  } catch (error) {
+    held.close();
+    throw error;
+  }
+}
+
+function replaceRemedy(name: string, listed: ListedMember | undefined): string {
+  const byHand = `Otherwise run keelson member remove ${name}, then keelson member add with a new name.`;
+  return listed === undefined ? byHand : `${byHand} Or start it with --self-heal.`;
+}
+
+function storeHealed(
+  { dataDir, name }: StartReplicaOptions,
+  { clusterId, memberId, members: current }: FirstIdentity & { kind: 'added' },
+  anchored: string,
+): void {
+  updateClusterFile(dataPaths(dataDir), (file) => {
+    const members = file.members.map((each) =>
+      each.name === name ? { ...each, memberId, joins: true } : each,
+    );
+    const next = { ...file, members };
+    return file.bundleOf === undefined ? next : withMembers(next, current);
+  });
+  writeMemberFile(anchored, { clusterId, memberId, name });
+}
