@@ -94,6 +94,7 @@ export const INVARIANTS = {
   'a member without its directory changes no cluster': 14,
   'no backup of another founding is deleted': 14,
   'no empty cluster is founded beside backups': 14,
+  'no cluster is founded while a listed member has data': 14,
   // 15: clusters and foundings
   'no member changes a foreign cluster': 15,
   'no member is dismissed by another founding': 15,

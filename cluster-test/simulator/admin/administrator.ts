@@ -8,6 +8,7 @@ import { areAllVoters, repair, replaceByHand } from './repair';
 import type { Site } from './site';
 import { checkRivalsAreReported } from './status-check';
 import type { Volume } from './volume';
+import { wipeDirectories } from './wiped-directories';
 
 const MISTAKES = 4;
 /** Enough to found a cluster or to heal, unless a fault interferes. */
@@ -35,6 +36,7 @@ export class Administrator {
       () => this.#mountLate(),
       () => this.#loseDisks(),
       () => this.#loseAllDisks(),
+      () => wipeDirectories(site, this.#seats, EPISODE_MS),
       () => this.#returnDisks(),
       () => this.#startTwin(),
       () => this.#reuseAddresses(),
@@ -54,11 +56,10 @@ export class Administrator {
     return site.simulator.nowMs - startMs;
   }
 
-  /** Without self-healing, a twin before the first election is as fatal as in etcd. */
   async #found(): Promise<void> {
     const site = this.#site;
     for (const seat of this.#seats) seat.start();
-    if (site.plan.home.isSelfHealing && site.chance(0.6)) await this.#startTwin('twinFounder');
+    if (site.chance(0.6)) await this.#startTwin('twinFounder');
     await site.until(2 * EPISODE_MS, () => areAllVoters(this.#seats));
     await this.#inspect();
     if (!areAllVoters(this.#seats)) await this.#repair();
@@ -105,14 +106,14 @@ export class Administrator {
     }
   }
 
-  /** Beside backups, self-healing members wait until those are moved aside for a while. */
+  /** Beside backups, members wait until those are moved aside for a while. */
   async #loseAllDisks(): Promise<void> {
     const site = this.#site;
-    const { hasBackups, isSelfHealing } = site.plan.home;
+    const { hasBackups } = site.plan.home;
     site.count(hasBackups ? 'allDisksLostWithBackups' : 'allDisksLost');
     for (const seat of this.#seats) this.#startEmpty(seat);
     const isWhole = (): boolean => areAllVoters(this.#seats);
-    if (!(await site.until(EPISODE_MS, isWhole)) && hasBackups && isSelfHealing) {
+    if (!(await site.until(EPISODE_MS, isWhole)) && hasBackups) {
       site.count('backupsMovedAside');
       const aside = this.#seats.map((seat) => seat.backups.splice(0));
       for (const seat of this.#seats) seat.crash();
@@ -176,10 +177,14 @@ export class Administrator {
     const empty = site.random.pick(this.#seats.slice(1));
     for (const machine of this.#neighbours) {
       for (const each of this.#neighbours) machine.routes.set(each.listed.address, each);
+      machine.start();
+    }
+    await site.until(EPISODE_MS, () => areAllVoters(this.#neighbours));
+    for (const machine of this.#neighbours) {
       const { address } = machine.listed;
       if (address !== empty.listed.address) site.routes.set(address, machine);
       // The neighbour's own member with that address may be down, and so look replaceable.
-      if (address !== empty.listed.address || site.chance(0.3)) machine.start();
+      else if (site.chance(0.7)) machine.stop();
     }
     const down = this.#seats.filter((seat) => seat !== empty && site.chance(0.7));
     for (const seat of down) seat.stop();

@@ -41,7 +41,7 @@ function join({ complaints }: Site, a: Volume, b: Volume): void {
   else if (a.isEstablished && b.isEstablished) complaints.add('two foundings never merge', details);
   const all = new Set([...a.founding, ...b.founding]);
   const ids = new Set([...all].map(({ identity }) => identity?.memberId));
-  if (a.settings.isSelfHealing && ids.size < all.size) {
+  if (ids.size < all.size) {
     complaints.add("two disks under a founder's name never serve in one founding", details);
   }
   for (const each of all) each.founding = all;
@@ -81,7 +81,7 @@ export function checkChange({ complaints }: Site, volume: Volume, change: string
 /** Called when a volume gets a founder's ID. */
 export function checkFounder(site: Site, volume: Volume): void {
   site.count('founded', volume.name);
-  if (!volume.settings.isSelfHealing || volume.hasStartedWithoutBackups) return;
+  if (volume.hasStartedWithoutBackups) return;
   site.complaints.add('no empty cluster is founded beside backups', { volume: volume.name });
 }
 
