@@ -36,7 +36,7 @@ type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side' | 'origins'>
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
-  /** `connections`, the handlers and `clusterId` are absent before a member's first start. */
+  /** `connections`, `peerWeb` and `clusterId` are absent before a member's first start. */
   readonly connections?: ConnectionLimit;
   readonly web?: WebHandler;
   readonly peerWeb?: WebHandler;
@@ -76,7 +76,7 @@ export class SeparatePorts implements MemberNetwork {
     const peerTls = loadTls('peer', peers, peer.tls, { ...parts, rules: source });
     this.#clientTls = loadTls('client', [...clients, ...this.#metrics], client.tls, parts);
     // Only for a member that serves, so that a join does not say it twice.
-    const intruder = parts.web && intruderOf(peer.tls, peerTls, this.#clientTls);
+    const intruder = parts.peerWeb && intruderOf(peer.tls, peerTls, this.#clientTls);
     if (intruder !== undefined) {
       parts.logger.warn(
         `${intruder} can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname`,

@@ -50,7 +50,7 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
   readonly bootstrap?: boolean | undefined;
   /**
    * Lets a member with an empty directory replace its former self, if the others have a quorum. A
-   * cluster is then founded only while all `members` are being opened.
+   * first start then resolves only once all `members` are being opened.
    */
   readonly selfHeal?: boolean | undefined;
   /** Cancels the opening. It has no effect afterwards. */
