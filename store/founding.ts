@@ -3,7 +3,7 @@
  * the same cluster ID and member IDs each time, but their logs get random IDs, and the cluster
  * records the first log of each member for good. So a founding is known by its members' logs.
  */
-import { markIn, memberOfMark, type LogMarks } from '../raft/service/log-marks';
+import { markIn, memberOfMark, type LogMarks } from '../base/log-marks';
 
 export { markIn, memberOfMark, type LogMarks };
 

@@ -153,7 +153,7 @@ export const EMBEDDED_MUTANTS: readonly Mutant[] = [
   ),
   verdict(
     'a sole founder serves before its peers can dial it',
-    `wait(mayHaveForgotten ?`,
+    `wait(mustListen ?`,
     `wait(false ?`,
   ),
   verdict('several founders do not listen', `voterCount() > 0 &&`, `false &&`),

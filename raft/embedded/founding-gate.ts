@@ -8,16 +8,18 @@
  */
 import { backoff } from '../../base/backoff';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { areLogMarks, markIn, type LogMarks } from '../../base/log-marks';
 import { delay } from '../../base/ports/clock';
 import type { MemberId, Message } from '../core';
 import {
   describeMissingFounders,
+  logMark,
   nextFoundingStep,
   type FounderReport,
   type FoundingStep,
-} from '../service/founders';
-import { areLogMarks, logMark, markIn, type LogMarks, type MemberLog } from '../service/log-marks';
-import type { MemberRecord } from '../service';
+  type MemberLog,
+  type MemberRecord,
+} from '../service';
 import { PeerTransport, type PeerTransportOptions, type TransportReceiver } from '../transport';
 import type { FoundedTable } from './member-table';
 import { writeAgreedLogs, type OpenDirectory } from './open-directory';

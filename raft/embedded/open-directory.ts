@@ -6,11 +6,11 @@
  * snapshot, means lost data and not an interrupted first start (R66).
  */
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { areLogMarks, type LogMarks } from '../../base/log-marks';
 import type { Disk } from '../../base/ports/disk';
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
-import { areLogMarks, type LogMarks } from '../service/log-marks';
 import { openWal, type Wal } from '../wal';
 import { openOrHealWal } from '../wal/heal';
 import { foundingTable } from './member-table';

@@ -1,6 +1,6 @@
 /**
  * The one rule by which members found a cluster (S68). To a member, a first start and a lost
- * directory look alike, and a silent peer may have the cluster's data. So all founders must respond.
+ * directory look alike, and a silent peer may have the data. So all founders must respond.
  *
  * Each shows the mark of its log. One that sees all others before their first election proposes the
  * set of all marks, and founds once all others show the same set. From then on it accepts no other
@@ -10,8 +10,8 @@
  * So two founders that accept each other have the same set, which has one log for each name: a
  * second process or disk under a founder's name finds no member that would vote with it.
  */
+import { markIn, type LogMarks } from '../../base/log-marks';
 import type { RaftSettings } from '../core';
-import { markIn, type LogMarks } from './log-marks';
 import type { PeerAddress } from './member-table';
 
 /** Time for a peer to connect, once it dials. */

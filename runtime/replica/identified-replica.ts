@@ -3,7 +3,7 @@ import { CommandError } from '../../base/failure';
 import { ConnectionLimit } from '../../base/node/connection-limit';
 import type { HeldDirectory } from '../../base/node/held-directory';
 import { RAFT_PROFILES } from '../../raft';
-import { redialMsOf } from '../../raft/service/founders';
+import { redialMsOf } from '../../raft/service';
 import type { FirstIdentity } from '../../store/replica';
 import { withMembers } from '../cluster/machines/plan';
 import {

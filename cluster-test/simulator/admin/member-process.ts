@@ -10,7 +10,7 @@ import { delay } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { SimProcess } from '../../../base/test-support/simulator';
 import { RAFT_DEFAULTS } from '../../../raft';
-import { redialMsOf } from '../../../raft/service/founders';
+import { redialMsOf } from '../../../raft/service';
 import { enterService } from '../../../runtime/etcd/member/promotion';
 import { firstStart, Replica } from '../../../store/replica';
 import type { ReplicaOptions } from '../../../store/replica/replica-options';

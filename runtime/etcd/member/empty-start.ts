@@ -4,7 +4,7 @@ import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
 import type { HeldDirectory } from '../../../base/node/held-directory';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
-import { redialMsOf } from '../../../raft/service/founders';
+import { redialMsOf } from '../../../raft/service';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
 import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../replica/start-empty';

@@ -12,7 +12,7 @@ import type { HeldDirectory } from '../../../base/node/held-directory';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
 import { raftError, type RaftSettings } from '../../../raft';
-import { redialMsOf } from '../../../raft/service/founders';
+import { redialMsOf } from '../../../raft/service';
 import { readOptionalFile, writePrivateFile } from '../../data-dir/data-directory';
 import type { WatchedNetwork } from './watched-network';
 

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../../base/assert';
 import { sharesHost } from '../../../base/peer-address';
-import { describeMissingFounders } from '../../../raft/service/founders';
+import { describeMissingFounders } from '../../../raft/service';
 import { compareFoundings, describeSize, markIn, TWO_FOUNDINGS_REMEDY } from '../../founding';
 import type { MemberAddress, MemberList } from '../../membership';
 import { decideFounding, isEmpty } from './founders';

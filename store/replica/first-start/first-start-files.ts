@@ -7,8 +7,9 @@
  *                      members as they were at the first start
  */
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import { areLogMarks, markIn, type LogMarks } from '../../../base/log-marks';
 import type { Disk } from '../../../base/ports/disk';
-import { areLogMarks, logMark, markIn, type LogMarks } from '../../../raft/service/log-marks';
+import { logMark } from '../../../raft/service';
 import type { ReplicaConfig } from '../replica-options';
 
 const HEALING_ID = 'healing-id';

@@ -1,5 +1,5 @@
 /** Applies the rule of `raft/service/founders.ts` to the statuses of a store's members (S68). */
-import { nextFoundingStep, type FounderReport } from '../../../raft/service/founders';
+import { nextFoundingStep, type FounderReport } from '../../../raft/service';
 import {
   CONFIRM_MS,
   logsOf,

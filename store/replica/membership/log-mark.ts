@@ -1,7 +1,8 @@
 /** Turns log IDs and tokens into the digests of `store/founding.ts`. */
 import { hexDigest } from '../../../base/digest';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { logMark, type LogMarks, type MemberLog } from '../../../raft/service/log-marks';
+import { logMark, type MemberLog } from '../../../raft/service';
+import type { LogMarks } from '../../founding';
 
 export { logMark };
 

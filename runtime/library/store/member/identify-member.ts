@@ -4,7 +4,7 @@ import { makeDirectory } from '../../../../base/files/durable';
 import { requireSync } from '../../../../base/node/denial';
 import { HeldDirectory } from '../../../../base/node/held-directory';
 import { raftError } from '../../../../raft';
-import { redialMsOf } from '../../../../raft/service/founders';
+import { redialMsOf } from '../../../../raft/service';
 import type { FirstIdentity } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { writeMemberFile } from '../../../data-dir/member-file';

@@ -11,7 +11,7 @@ import { systemRandom } from '../../../../base/node/real-random';
 import type { HeldDirectory } from '../../../../base/node/held-directory';
 import { libraryLogger } from '../../../../base/node/library-logger';
 import type { Logger } from '../../../../base/ports/logger';
-import { redialMsOf } from '../../../../raft/service/founders';
+import { redialMsOf } from '../../../../raft/service';
 import { isMeantToVote } from '../../../../store/member-id';
 import type { FirstStartWait, ReplicaConfig } from '../../../../store/replica';
 import {

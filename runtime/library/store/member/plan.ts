@@ -38,7 +38,7 @@ export interface MemberPlan {
   readonly network: PeerOptions | undefined;
   /** The `id` of the directory, if the program has looked at it and still holds it. */
   readonly directoryId?: string | undefined;
-  /** It has no data, and must first agree with the other founders (S68). */
+  /** The member has no data, and must first agree with the other founders (S68). */
   readonly isFounding?: boolean;
   /** The program then holds the directory's lock. */
   readonly isShared?: boolean;

@@ -1,22 +1,10 @@
 /** Names the logs of a cluster's members without giving their IDs away. */
-import { hexDigest } from '../../base/digest';
 
 /**
  * `MEMBER=DIGEST` for each member whose log is known, sorted. The digest stands for the log's ID,
  * which only members and root may know.
  */
 export type LogMarks = readonly string[];
-
-/** A member, and the ID of its log. */
-export interface MemberLog {
-  readonly memberId: string;
-  readonly logId: string;
-}
-
-/** Marks are stored and compared between members, so this digest must never change. */
-export function logMark({ memberId, logId }: MemberLog): string {
-  return `${memberId}=${hexDigest('sha256', `log ${logId}`).slice(0, 16)}`;
-}
 
 /** The member whose log a mark stands for. */
 export function memberOfMark(mark: string): string {
