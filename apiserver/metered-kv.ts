@@ -5,7 +5,7 @@
 import { bytesId } from '../base/encoding/bytes';
 import type { Clock } from '../base/ports/clock';
 import type { Histogram, MetricsRegistry } from '../base/metrics';
-import type { Kv, KvWatch } from '../store/index';
+import type { Kv, KvWatch, TxnResult } from '../store/index';
 
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -54,6 +54,22 @@ export class MeteredKv implements Kv {
 
   readonly optimisticDelete: Kv['optimisticDelete'] = (key, expected) =>
     this.#timed('delete', key, () => this.#kv.optimisticDelete(key, expected));
+
+  /** Counts as a write of its first key. */
+  readonly txn: Kv['txn'] = (txn) => {
+    const [first] = txn.success;
+    const call = (): Promise<TxnResult> => this.#kv.txn(txn);
+    if (first?.kind === 'deleteRange' && 'key' in first.range) {
+      return this.#timed('delete', first.range.key, call);
+    }
+    const [guard] = txn.compare;
+    const isCreate = guard?.target === 'modRevision' && guard.number === 0;
+    return this.#timed(
+      isCreate ? 'create' : 'update',
+      first?.kind === 'put' ? first.key : undefined,
+      call,
+    );
+  };
 
   /**
    * Consistent reads request a watch's progress (K7), and a reply counts as a store response. The

@@ -2,6 +2,7 @@
  * The built-in resources with their storage: each key segment has one storage (and one watch
  * cache), which all served versions of a resource share (K77, K78).
  */
+import { assert } from '../base/assert';
 import type { Scheduler } from '../base/async/scheduler';
 import { childSignal } from '../base/async/child-signal';
 import type { Clock } from '../base/ports/clock';
@@ -19,18 +20,21 @@ import { groupResourceName, type GroupResource } from './machinery/object';
 import {
   builtinConversion,
   builtinVersions,
-  ClaimRepair,
-  ClaimStore,
   olderVersionConversion,
   PendingRewrites,
   RegistryStore,
-  ServiceClaims,
+  visibleAddresses,
   type BeginClaims,
-  type ClusterIpRanges,
   type ResourceDefinition,
   type ResourceVersions,
 } from './registry';
 import type { BuiltinTypes } from './schema';
+import {
+  ADDRESSES,
+  serviceAllocation,
+  SERVICES,
+  type AllocationOptions,
+} from './service-allocation';
 import {
   KvStorage,
   ObjectLeases,
@@ -68,13 +72,15 @@ export class Storages {
   };
   readonly #bySegment = new Map<string, Storage>();
   readonly #byName = new Map<string, Storage>();
+  readonly #definitions: readonly ResourceDefinition[];
   readonly #cachers: Cacher[] = [];
   /** The latest cache of each key segment; weak, so that a deleted CRD's cache is freed. */
   readonly #opened = new Map<string, WeakRef<Cacher>>();
   /** The claims on node ports, which are not an API resource (k8s keeps a bitmap instead). */
-  readonly nodePorts: Storage;
+  readonly nodePorts: KvStorage;
 
   constructor(definitions: readonly ResourceDefinition[], options: StoragesOptions) {
+    this.#definitions = definitions;
     const leases = new ObjectLeases({ kv: options.kv, clock: options.clock });
     this.#options = { ...options, leases, warnings: new ReadWarnings(options.logger) };
     options.metrics.undecodable.onExpose((gauge) => gauge.set([], this.undecodable().length));
@@ -106,6 +112,13 @@ export class Storages {
       throw new Error(`No storage is registered for ${groupResourceName(resource)}`);
     }
     return storage;
+  }
+
+  /** Like {@link of}, but without the watch cache. */
+  uncachedOf(resource: GroupResource): KvStorage {
+    const definition = this.#definitions.find((each) => isOf(each, resource));
+    assert(definition !== undefined, 'the resource is built in', { resource: resource.resource });
+    return this.uncached(definition, []);
   }
 
   /** The storages of all built-in resources, each once. */
@@ -214,31 +227,12 @@ export interface StoreOptions {
 export function routedResources(
   definitions: readonly ResourceDefinition[],
   storages: Storages,
-  options: StoreOptions & {
-    readonly computed: readonly Storage[];
-    readonly clusterIpRanges: ClusterIpRanges;
-    readonly scheduler: Scheduler;
-    readonly logger: Logger;
-    readonly runBeside: (loop: (signal: AbortSignal) => Promise<void>) => void;
-  },
+  options: StoreOptions & AllocationOptions & { readonly computed: readonly Storage[] },
 ): readonly RoutedResource[] {
-  const { clusterIpRanges, clock, random, logger } = options;
-  const store = new ClaimStore({
-    services: storages.of({ group: '', resource: 'services' }),
-    addresses: storages.of({ group: 'networking.k8s.io', resource: 'ipaddresses' }),
-    nodePorts: storages.nodePorts,
-    clock,
-    random,
-  });
-  const repair = new ClaimRepair(store, logger, options.scheduler.background('service claims'));
-  options.runBeside((signal) => repair.run(signal));
-  const endpoints = storages.of({ group: '', resource: 'endpoints' });
-  const { gates } = options.types;
-  const claims = { store, repair, endpoints, clusterIpRanges, random, gates };
-  const beginClaims: BeginClaims = (write) => new ServiceClaims(claims, write);
+  const beginClaims = serviceAllocation(storages, options);
   return definitions.map((definition): RoutedResource => {
     if (!definition.strategy.isStored) {
-      const storage = options.computed.find((each) => isOf(definition, each));
+      const storage = options.computed.find((each) => isOf(definition, each.resource));
       if (storage === undefined) return { definition };
       return servedResource(
         definition,
@@ -250,28 +244,37 @@ export function routedResources(
     const versions = builtinVersions(
       definitions.filter(({ keySegment }) => keySegment === definition.keySegment),
     );
-    const claiming = storage === store.services ? { beginClaims } : {};
+    const claiming = isOf(definition, SERVICES) ? { beginClaims } : {};
+    const view = isOf(definition, ADDRESSES) ? { view: visibleAddresses } : {};
     const older = olderVersionConversion(versions, options);
     const own = older ? new ConvertingStorage(storage, older, options.conversionCache) : storage;
-    return servedResource(definition, { storage: own, versions }, { ...options, ...claiming });
+    return servedResource(
+      definition,
+      { storage: own, versions },
+      { ...options, ...claiming, ...view },
+    );
   });
 }
 
-function isOf({ group, resource }: ResourceDefinition, storage: Storage): boolean {
-  return storage.resource.group === group && storage.resource.resource === resource;
+function isOf({ group, resource }: ResourceDefinition, other: GroupResource): boolean {
+  return other.group === group && other.resource === resource;
 }
 
 /** A resource with what its handlers need. */
 export function servedResource(
   definition: ResourceDefinition,
   shared: { readonly storage: Storage; readonly versions: ResourceVersions },
-  options: StoreOptions & { readonly beginClaims?: BeginClaims },
+  options: StoreOptions & {
+    readonly beginClaims?: BeginClaims;
+    readonly view?: typeof visibleAddresses;
+  },
 ): ServedResource {
   const { storage, versions } = shared;
   const conversion = builtinConversion(definition);
-  const reader = conversion
+  const converted = conversion
     ? new ConvertingStorage(storage, conversion, options.conversionCache)
     : storage;
+  const reader = options.view?.(converted) ?? converted;
   return {
     definition,
     store: new RegistryStore({ ...options, definition, storage, reader, versions }),

@@ -1,8 +1,6 @@
 /** Allocation and release of the cluster IPs and node ports of Services. */
 import t from 'tap';
-import { utf8 } from '../base/encoding/bytes';
 import { SeededRandom } from '../base/ports/random';
-import { storeError } from '../store/errors';
 import { startTestApi, TestApi, type TestAnswer } from './test-support/test-api';
 
 const path = '/api/v1/namespaces/default/services';
@@ -92,17 +90,26 @@ t.test('node ports are unique, kept on update, and released when the type change
   t.equal(nodePortOf(await api.post(path, asked)), nodePort);
 });
 
-t.test('TCP and UDP of one port share a node port', async (t) => {
+t.test('TCP and UDP of one port share a node port on a create, and only then', async (t) => {
   const api = await startTestApi(t);
   const ports = ['TCP', 'UDP'].map((protocol) => ({
     name: protocol.toLowerCase(),
     protocol,
     ...port,
   }));
-  const { json } = await api.post(path, service('a', { type: 'LoadBalancer', ports }));
-  const [first, second] = json.spec['ports'] as readonly { readonly nodePort: number }[];
-  t.type(first?.nodePort, 'number');
-  t.equal(first?.nodePort, second?.nodePort);
+  const numbers = ({ json }: TestAnswer): readonly number[] => [
+    ...new Set(
+      (json.spec['ports'] as readonly { nodePort: number }[]).map((each) => each.nodePort),
+    ),
+  ];
+  const both = { type: 'NodePort', ports };
+  const shared = numbers(await api.post(path, service('a', both)));
+  t.match(shared, { length: 1, 0: Number });
+  t.strictSame(numbers(await api.put(`${path}/a`, service('a', both))), shared, 'a PUT keeps it');
+  await api.post(path, service('b', { ports }));
+  t.equal(numbers(await api.put(`${path}/b`, service('b', both))).length, 2, 'a new type');
+  await api.post(path, service('c', { ...both, ports: ports.slice(0, 1) }));
+  t.equal(numbers(await api.put(`${path}/c`, service('c', both))).length, 2, 'an added port');
 });
 
 t.test('a dry run claims nothing (K51)', async (t) => {
@@ -112,14 +119,16 @@ t.test('a dry run claims nothing (K51)', async (t) => {
   t.strictSame(await claimed(api), []);
 });
 
-t.test('a claim that was left behind is taken over after a minute', async (t) => {
+t.test('a rejected create leaves the IPAddress of the existing Service as it is', async (t) => {
   const api = await startTestApi(t);
-  const parentRef = { name: 'gone', namespace: 'default', resource: 'services' };
-  await api.post(addresses, { metadata: { name: '10.96.0.9' }, spec: { parentRef } });
   const wanted = service('a', { clusterIP: '10.96.0.9' });
-  t.equal((await api.post(path, wanted)).status, 422, 'its service may be about to be written');
-  api.clock.advance(61_000);
-  t.equal((await api.post(path, wanted)).status, 201);
+  await api.post(path, wanted);
+  const metadata = { labels: { a: 'b' }, finalizers: ['example.com/a'] };
+  await api.patch(`${addresses}/10.96.0.9`, 'merge', { metadata });
+  const { revision } = api.kv;
+  t.equal((await api.post(path, wanted)).status, 422);
+  t.equal((await api.post(path, service('a', { type: 'NodePort' }))).status, 409);
+  t.equal(await api.kv.currentRevision(), revision);
 });
 
 t.test('one of several concurrent creates of a Service wins, and keeps its address', async (t) => {
@@ -166,109 +175,6 @@ t.test('addresses come from the configured ranges, which may change later', asyn
   await next.close();
 });
 
-/** Stores a Service without touching claims, as kube-apiserver does for node ports. */
-async function storeService(api: TestApi, name: string, n: number): Promise<void> {
-  const metadata = { name, namespace: 'default', uid: name };
-  const object = { kind: 'Service', apiVersion: 'v1', metadata, spec: numbered(n) };
-  const key = utf8(`/registry/services/specs/default/${name}`);
-  await api.kv.commit([{ key, value: utf8(JSON.stringify(object)) }]);
-}
-
-function numbered(n: number) {
-  return {
-    type: 'NodePort',
-    clusterIP: `10.96.0.${n}`,
-    ports: [{ port: 80, nodePort: 30000 + n }],
-  };
-}
-
-t.test('starting servers rebuild claims from Services before they allocate', async (t) => {
-  const api = await startTestApi(t);
-  await api.post(path, service('a', numbered(11)));
-  await api.post(path, service('b', numbered(12)));
-  const parentRef = { name: 'absent', namespace: 'default', resource: 'services' };
-  await api.post(addresses, { metadata: { name: '10.96.0.20' }, spec: { parentRef } });
-  api.clock.advance(61_000);
-  const labels = { 'ipaddress.kubernetes.io/managed-by': 'ipallocator.k8s.io' };
-  await api.post(addresses, { metadata: { name: '10.96.0.21', labels }, spec: { parentRef } });
-  // 11 is leaked, 12 has the wrong owner, and 13 has two Services and no claim.
-  await storeService(api, 'a', 12);
-  await storeService(api, 'b', 13);
-  await storeService(api, 'duplicate', 13);
-
-  const servers = [1, 2].map(() => new TestApi({ withoutCache: true }, api.clock, api.kv));
-  const creates = servers.flatMap((server) =>
-    [numbered(12), numbered(13)].flatMap(({ type, ports, clusterIP }) => [
-      server.post(path, service('port', { type, ports })),
-      server.post(path, service('address', { clusterIP })),
-    ]),
-  );
-  for (const { json } of await Promise.all(creates)) t.match(json.message, /already allocated/);
-  await Promise.all(servers.map(({ server }) => server.start()));
-  // The repairs run concurrently, so either `b` or `duplicate` may get the claim on 10.96.0.13.
-  const owners = (await claimed(api)).map((name) => (name === 'duplicate' ? 'b' : name));
-  t.strictSame(
-    owners,
-    ['a', 'b', 'absent', 'absent'],
-    'the leaked claim is released, but not a recent one or one created by a user',
-  );
-  await api.delete(`${path}/a`);
-  t.equal((await api.post(path, service('c', numbered(12)))).status, 201);
-  await Promise.all(servers.map((server) => server.close()));
-});
-
-t.test('a Service that is deleted while its claims are rebuilt leaves none', async (t) => {
-  const api = await startTestApi(t);
-  await storeService(api, 'a', 11);
-  const put = api.kv.optimisticPut.bind(api.kv);
-  api.kv.optimisticPut = async (key, ...rest) => {
-    if (Buffer.from(key).includes('/30011')) await api.delete(`${path}/a`);
-    return put(key, ...rest);
-  };
-  const next = await startTestApi(t, { kv: api.kv });
-  t.equal((await next.post(path, service('b', numbered(11)))).status, 201);
-});
-
-t.test("the claims stay if the store fails on the Service's own write", async (t) => {
-  const api = await startTestApi(t);
-  await api.post(path, service('a', { type: 'ExternalName', externalName: 'a.example.com' }));
-  const put = api.kv.optimisticPut.bind(api.kv);
-  api.kv.optimisticPut = (key, ...rest) =>
-    Buffer.from(key).includes('/services/specs/')
-      ? Promise.reject(storeError('STORE_CORRUPT', 'damaged'))
-      : put(key, ...rest);
-  t.equal((await api.patch(`${path}/a`, 'merge', { spec: { type: 'ClusterIP' } })).status, 500);
-  t.equal((await api.post(path, service('b'))).status, 500);
-  t.strictSame((await claimed(api)).toSorted(), ['a', 'b']);
-});
-
-t.test('a create that times out before its own write releases its claims', async (t) => {
-  const api = await startTestApi(t);
-  const put = api.kv.optimisticPut.bind(api.kv);
-  api.kv.optimisticPut = (key, ...rest) =>
-    Buffer.from(key).includes('30011')
-      ? Promise.reject(storeError('STORE_TIMEOUT', 'late'))
-      : put(key, ...rest);
-  t.equal((await api.post(path, service('a', numbered(11)))).status, 504);
-  await api.until(async () => (await claimed(api)).length === 0);
-});
-
-t.test('a stored Service waits for a lost quorum once, not for each of its values', async (t) => {
-  const api = await startTestApi(t);
-  const put = api.kv.optimisticPut.bind(api.kv);
-  let failures = 0;
-  const fail = () => {
-    failures += 1;
-    return Promise.reject(storeError('STORE_TIMEOUT', 'late'));
-  };
-  api.kv.optimisticPut = (key, ...rest) => {
-    if (Buffer.from(key).includes('/services/specs/')) api.kv.optimisticPut = fail;
-    return put(key, ...rest);
-  };
-  t.equal((await api.post(path, service('a', numbered(11)))).status, 201);
-  t.equal(failures, 1);
-});
-
 t.test('a generated name that is taken does not take the values of its Service', async (t) => {
   const random = new SeededRandom('names');
   const below = random.below.bind(random);
@@ -288,15 +194,4 @@ t.test('a generated name that is taken does not take the values of its Service',
   t.equal(status, 201);
   t.ok(fixed < 0, 'a second name was tried');
   t.strictSame(await claimed(api), [json.metadata.name, 'a-bbbbb']);
-});
-
-t.test('the count of a write that crashed expires after a minute', async (t) => {
-  const api = await startTestApi(t);
-  await api.post(path, service('a', { clusterIP: '10.96.0.9' }));
-  const annotations = { 'keelson.dev/writes-in-flight': '1' };
-  const counted = await api.patch(`${addresses}/10.96.0.9`, 'merge', { metadata: { annotations } });
-  t.equal(counted.status, 200);
-  api.clock.advance(61_000);
-  await api.delete(`${path}/a`);
-  t.strictSame(await claimed(api), []);
 });

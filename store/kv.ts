@@ -197,6 +197,8 @@ export interface Kv {
   ): Promise<OptimisticResult>;
   /** Deletes if the key's modRevision is `expectedModRevision`. */
   optimisticDelete(key: Uint8Array, expectedModRevision: Revision): Promise<OptimisticResult>;
+  /** Writes several keys at one revision, such as a Service and its addresses. */
+  txn(txn: Txn): Promise<TxnResult>;
   watch(range: KeyRange, options?: WatchOptions): KvWatch;
   grantLease(ttlSeconds: number): Promise<LeaseGrant>;
   /** Discards history below `revision`. Reads and watches then fail below it, but work at it. */
@@ -387,7 +389,6 @@ export interface LeaseClocks {
 
 /** `Kv` plus the general operations beneath it, for the etcd API and the command line. */
 export interface TxnKv extends Kv, LeaseClocks {
-  txn(txn: Txn): Promise<TxnResult>;
   /** Uses `options.leaseId` if given, and fails with `STORE_LEASE_EXISTS` if that is taken. */
   grantLease(ttlSeconds: number, options?: { readonly leaseId?: string }): Promise<LeaseGrant>;
   /** Ends a lease and deletes its keys in one revision. */

@@ -13,7 +13,7 @@ import type { GroupResource, KubernetesObject } from '../machinery/object';
 import type { StoredObject } from '../storage';
 import { admitMutating, admitValidating } from './admit';
 import { beforeCreate } from './before-create';
-import { claiming, type Claims } from './claims';
+import { claiming } from './claims';
 import { newUid } from '../machinery/uid';
 import { isMarkedDeleted, withoutSystemFields, withUniqueOwners } from './object-meta';
 import { trackOwners } from './ownership';
@@ -32,19 +32,14 @@ export function createObject(
   object: KubernetesObject,
   context: WriteContext,
 ): Promise<StoredObject> {
-  const claims = parts.beginClaims?.(context);
-  if (claims === undefined) return createNamed(parts, object, context);
-  return claiming(claims, async () => {
-    const stored = await createNamed(parts, object, { ...context, claims });
-    await claims.settle(stored.object);
-    return stored;
-  });
+  if (parts.beginClaims === undefined) return createNamed(parts, object, context);
+  return claiming(parts.beginClaims, context, (each) => createNamed(parts, object, each));
 }
 
 async function createNamed(
   parts: StoreParts,
   object: KubernetesObject,
-  context: ClaimingContext,
+  context: WriteContext,
 ): Promise<StoredObject> {
   const { definition, storage } = parts;
   const sent = withoutSystemFields(withUniqueOwners(object, context.warn, 'request'));
@@ -65,14 +60,12 @@ async function createNamed(
     try {
       const options = { ...writeOptions(context), ...ttlOf(parts) };
       const path = objectPath(definition, context.namespace, name);
-      if (context.claims) context.claims.isObjectSent = true;
       const stored = await storage.create(path, prepared, options);
       if (definition.strategy.isStoredWithoutDefault(admitted))
         rewriteLater(parts, stored, context);
       return stored;
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
-      if (context.claims) context.claims.isObjectSent = false;
       if (!isGenerated) break;
     }
   }
@@ -106,11 +99,6 @@ function checkNoResourceVersion({ metadata }: KubernetesObject): void {
   throw new ApiError({ code: 500, reason: '', message });
 }
 
-/** A write's context, with the values that it claims. */
-export interface ClaimingContext extends WriteContext {
-  readonly claims?: Claims | undefined;
-}
-
 /** The object after mutating admission. */
 export function admitNew(
   parts: StoreParts,
@@ -131,7 +119,7 @@ export function admitNew(
 export function prepareNew(
   parts: StoreParts,
   { object, name }: { readonly object: KubernetesObject; readonly name: string },
-  context: ClaimingContext,
+  context: WriteContext,
 ): Eventual<KubernetesObject> {
   const { definition } = parts;
   const valid = beforeCreate(definition, withUniqueOwners(object, context.warn, 'admission'), {
@@ -147,7 +135,7 @@ export function prepareNew(
   const errors = createErrors(definition, valid);
   if (errors.length > 0) {
     // k8s allocates before it validates, which decides the causes.
-    return andThen(beginTrial(parts, context)?.complete(valid, undefined), (allocated) => {
+    return andThen(context.claims?.complete(valid, undefined), (allocated) => {
       if (allocated) rejectInvalid(parts, name, createErrors(definition, allocated));
       throw invalidObject(parts, name, errors);
     });
@@ -156,14 +144,6 @@ export function prepareNew(
     definition.strategy.warnings(valid).forEach(context.warn);
     return completed;
   });
-}
-
-/** An allocation that claims nothing, for a write that is going to be rejected. */
-export function beginTrial(
-  parts: StoreParts,
-  { isDryRun, signal }: WriteContext,
-): Claims | undefined {
-  return parts.beginClaims?.({ isDryRun, isTrial: true, signal });
 }
 
 /** Has the object's next update stored, even an idle one. */

@@ -47,10 +47,14 @@ export async function deleteObject(
 ): Promise<DeletionResult> {
   const denial = parts.definition.strategy.deletionDenial(name);
   if (denial !== undefined) throw forbidden(parts.definition, name, denial);
-  const result = await removeOrMark(parts, name, request, context);
-  if (result.kind === 'removed') {
-    await parts.beginClaims?.(context).settle(undefined, result.stored.object);
-  }
+  const claims = parts.beginClaims?.(context);
+  const result = await removeOrMark(
+    parts,
+    name,
+    request,
+    claims ? { ...context, claims } : context,
+  );
+  if (result.kind === 'removed') await claims?.afterRemoval(result.stored.object);
   return result;
 }
 
@@ -123,7 +127,7 @@ async function removeMarked(
   await admitDeletion(parts, withGracePeriod(parts, context, marked.object), marked.object);
   const sameObject = { uid: marked.object.metadata.uid, resourceVersion: undefined };
   // No signal: a client that disconnects now must not leave the object half deleted.
-  const options = { observe: context.observe };
+  const options = { observe: context.observe, commit: context.claims?.commit };
   try {
     return await parts.storage.delete(marked.path, sameObject, () => Promise.resolve(), options);
   } catch (error) {

@@ -50,6 +50,7 @@ export {
   ClaimRepair,
   ClaimStore,
   ServiceClaims,
+  visibleAddresses,
   type ClusterIpRanges,
 } from './resources';
 export { plainKind } from './ownership';

@@ -7,7 +7,7 @@ import type { UserInfo } from '../auth';
 import type { JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from '../schema';
 import type { Storage, WriteGate, WriteObserver, WriteOptions } from '../storage';
-import type { BeginClaims } from './claims';
+import type { BeginClaims, Claims } from './claims';
 import type { PendingRewrites } from './pending-rewrites';
 import type { ResourceDefinition } from './resource';
 import type { StrategyContext } from './strategy';
@@ -59,13 +59,15 @@ export interface WriteContext {
   readonly gate?: WriteGate | undefined;
   /** See `WriteOptions`. */
   readonly isDeletionStep?: boolean;
+  /** Set by the registry for a resource with `beginClaims`. */
+  readonly claims?: Claims;
   readonly signal: AbortSignal;
 }
 
 /** The options of a storage write that come from its request. */
 export function writeOptions(context: WriteContext): WriteOptions {
-  const { isDryRun, signal, observe, gate, isDeletionStep } = context;
-  return { dryRun: isDryRun, signal, observe, gate, isDeletionStep };
+  const { isDryRun, signal, observe, gate, isDeletionStep, claims } = context;
+  return { dryRun: isDryRun, signal, observe, gate, isDeletionStep, commit: claims?.commit };
 }
 
 /** The object's key relative to its resource's prefix (K76). */

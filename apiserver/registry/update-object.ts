@@ -11,14 +11,7 @@ import type { StoredObject, UpdatedObject, WriteOptions } from '../storage';
 import { admitMutating, admitValidating, requestView } from './admit';
 import { beforeUpdate } from './before-update';
 import { claiming } from './claims';
-import {
-  admitNew,
-  beginTrial,
-  prepareNew,
-  rewriteLater,
-  ttlOf,
-  type ClaimingContext,
-} from './create-object';
+import { admitNew, prepareNew, rewriteLater, ttlOf } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
 import { trackOwners, trackUpdateOwners } from './ownership';
@@ -55,24 +48,14 @@ class FinalizersEmptied extends Error {
 }
 
 /** Applies a change. After a write conflict it retries against the newly stored object. */
-export async function updateObject(
+export function updateObject(
   parts: StoreParts,
   name: string,
   change: ObjectChange,
   context: WriteContext,
 ): Promise<UpdateResult> {
-  const claims = parts.beginClaims?.(context);
-  return claiming(claims, async () => {
-    const { old, isRemoved, ...result } = await update(parts, name, change, { ...context, claims });
-    await claims?.settle(isRemoved ? undefined : result.stored.object, old);
-    return result;
-  });
-}
-
-/** An update's result, with what is needed to settle its claims. */
-interface UpdateAttempt extends UpdateResult {
-  readonly old: KubernetesObject | undefined;
-  readonly isRemoved: boolean;
+  if (parts.beginClaims === undefined) return update(parts, name, change, context);
+  return claiming(parts.beginClaims, context, (each) => update(parts, name, change, each));
 }
 
 /** The object to store, and whether reading would change the form in which Kubernetes stores it. */
@@ -84,11 +67,11 @@ async function update(
   parts: StoreParts,
   name: string,
   change: ObjectChange,
-  context: ClaimingContext,
-): Promise<UpdateAttempt> {
+  context: WriteContext,
+): Promise<UpdateResult> {
   const path = objectPath(parts.definition, context.namespace, name);
   const options = writeOptions(context);
-  let old: KubernetesObject | undefined;
+  let isCreated = false;
   let written: Written | undefined;
   for (;;) {
     try {
@@ -96,23 +79,23 @@ async function update(
         path,
         { uid: undefined, resourceVersion: undefined },
         async (current) => {
-          old = current?.object;
-          if (context.claims) context.claims.isObjectSent = false;
+          isCreated = current === undefined;
           written = await (current === undefined
             ? createInstead(parts, name, change, context)
             : changed(parts, { name, change, current }, context));
-          if (context.claims) context.claims.isObjectSent = true;
           // k8s: rewriting an Event restarts its TTL.
           return { ...written, ...ttlOf(parts) };
         },
         options,
       );
       if (written?.isChangedByReading === true) rewriteLater(parts, stored, context);
-      return { stored, old, isCreated: old === undefined, isRemoved: false };
+      return { stored, isCreated };
     } catch (error) {
       if (!(error instanceof FinalizersEmptied)) throw error;
       const removed = await removeEmptied(parts, path, error, options);
-      if (removed !== undefined) return { stored: removed, old, isCreated: false, isRemoved: true };
+      if (removed === undefined) continue;
+      await context.claims?.afterRemoval(removed.object);
+      return { stored: removed, isCreated: false };
     }
   }
 }
@@ -122,7 +105,7 @@ async function createInstead(
   parts: StoreParts,
   name: string,
   change: ObjectChange,
-  context: ClaimingContext,
+  context: WriteContext,
 ): Promise<Written> {
   if (!change.mayCreate) {
     const checksUid = !parts.types.gates.isEnabled('MissingObjectBeforeUid');
@@ -197,7 +180,7 @@ async function admittedProposal(
 async function changed(
   parts: StoreParts,
   { name, change, current }: { name: string; change: ObjectChange; current: StoredObject },
-  context: ClaimingContext,
+  context: WriteContext,
 ): Promise<Written> {
   const { definition } = parts;
   // A default introduced after the object was stored does not count as a change of its spec.
@@ -223,13 +206,10 @@ async function changed(
     ...(document === undefined ? [] : definition.strategy.validateDocument(document, old)),
   ];
   // Kubernetes allocates before it validates, so the errors of the allocation hide all others.
-  if (errors.length > 0 && change.target === 'object') {
-    await beginTrial(parts, context)?.complete(valid, old);
-  }
+  const claimed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
   rejectInvalid(parts, valid.metadata.name ?? '', errors);
   if (change.target === 'object') definition.strategy.warnings(valid, old).forEach(context.warn);
   if (change.target === 'status') definition.strategy.statusWarnings(valid).forEach(context.warn);
-  const claimed = change.target === 'object' ? await context.claims?.complete(valid, old) : valid;
   const completed = claimed ?? valid;
   const idle = hidden === 'none' ? withoutIdleTimes(completed, stored) : completed;
   // Kubernetes keeps the new times if they reorder the managers.

@@ -24,7 +24,13 @@ import { encodeForStore, writtenObject, type EncodedObject } from './object-code
 import { nameOfPath } from './object-key';
 import { quotaExemptionOf } from './quota-exemption';
 import { NO_REVISION } from './resource-version';
-import type { Preconditions, StoredObject, UpdateFunction, WriteOptions } from './storage';
+import type {
+  CommitResult,
+  Preconditions,
+  StoredObject,
+  UpdateFunction,
+  WriteOptions,
+} from './storage';
 
 /** The loop's view of the stored object, and whether that was just read from the store. */
 interface Known {
@@ -47,7 +53,7 @@ function guessed(guess: EncodedObject): Known {
 }
 
 /** The state after a lost race. The value that the failed write returned counts as a fresh read. */
-function found(resource: KvResource, result: OptimisticResult & { succeeded: false }): Known {
+function found(resource: KvResource, result: CommitResult & { succeeded: false }): Known {
   const { keyValue } = result;
   const current = keyValue === undefined ? undefined : decodePair(resource, keyValue).encoded;
   return { current, isFresh: true };
@@ -99,21 +105,34 @@ export function putValue(
     readonly path: string;
     readonly value: Uint8Array;
     readonly expected: number;
+    readonly previous: StoredObject | undefined;
+    readonly next: KubernetesObject;
     readonly quotaExemption?: QuotaExemption | undefined;
   },
   ttlSeconds: number | undefined,
-): Promise<OptimisticResult> {
+  { commit, signal }: WriteOptions,
+): Promise<CommitResult> {
   const key = resource.keys.keyOf(write.path);
   const expected = write.expected as typeof NO_REVISION;
   const value = resource.transformer.toStore(key, write.value);
   const { kv, leases } = resource;
-  const { quotaExemption } = write;
+  const { path, previous, next, quotaExemption } = write;
   const fail = (error: unknown): never => {
     if (hasCode(error, 'STORE_TOO_LARGE')) throw tooLargeForEtcd(key.length + value.length);
     throw toApiError(error);
   };
   if (ttlSeconds === undefined || ttlSeconds <= 0) {
-    return kv.optimisticPut(key, value, expected, { leaseId: NO_ID, quotaExemption }).catch(fail);
+    const written =
+      commit?.({
+        path,
+        key,
+        revision: expected,
+        value,
+        previous: previous?.object,
+        next,
+        signal,
+      }) ?? kv.optimisticPut(key, value, expected, { leaseId: NO_ID, quotaExemption });
+    return written.catch(fail);
   }
   const put = async (): Promise<OptimisticResult> => {
     const leaseId = await leases.leaseFor(ttlSeconds);
@@ -197,7 +216,8 @@ export async function guaranteedUpdate(
       await options.gate({ resource, path, previous: current, current: pending });
     }
     const quotaExemption = current && exemptionOf(resource, current, result.object, value, options);
-    const written = await putValue(resource, { path, value, expected, quotaExemption }, ttlSeconds);
+    const write = { path, value, expected, previous: current, next: result.object, quotaExemption };
+    const written = await putValue(resource, write, ttlSeconds, options);
     if (written.succeeded) {
       return observed(current, writtenObject(path, value, written.revision, resource.format));
     }
@@ -242,7 +262,18 @@ export async function deleteObject(
     if (options.gate !== undefined) {
       await options.gate({ resource, path, previous: current, current: undefined });
     }
-    const deleted = await translated(resource.kv.optimisticDelete(key, current.revision));
+    const committed = options.commit?.({
+      path,
+      key,
+      revision: current.revision,
+      value: undefined,
+      previous: current.object,
+      next: undefined,
+      signal: options.signal,
+    });
+    const deleted = await translated(
+      committed ?? resource.kv.optimisticDelete(key, current.revision),
+    );
     if (deleted.succeeded) {
       const { revision } = deleted;
       options.observe?.({ resource, path, revision, previous: current, current: undefined });

@@ -50,6 +50,12 @@ export class KvStorage implements Storage {
     return undefined;
   }
 
+  /** The bytes that the store would hold for an object, for a transaction over several keys. */
+  encode(path: string, object: KubernetesObject): Uint8Array {
+    const { transformer, keys, format } = this.parts;
+    return transformer.toStore(keys.keyOf(path), encodeForStore(object, format));
+  }
+
   async create(
     path: string,
     object: KubernetesObject,
@@ -66,8 +72,8 @@ export class KvStorage implements Storage {
       const current = writtenObject(path, value, NO_REVISION, this.parts.format);
       await options.gate({ resource: this.parts, path, previous: undefined, current });
     }
-    const write = { path, value, expected: NO_REVISION };
-    const result = await putValue(this.parts, write, options.ttlSeconds);
+    const write = { path, value, expected: NO_REVISION, previous: undefined, next: object };
+    const result = await putValue(this.parts, write, options.ttlSeconds, options);
     if (!result.succeeded) throw taken();
     const { revision } = result;
     const current = writtenObject(path, value, revision, this.parts.format);

@@ -4,6 +4,7 @@
  * suite runs on both. Only `storage/` knows that a resourceVersion is a revision.
  */
 import type { Flow } from '../../base/async/scheduler';
+import type { KeyValue, Revision } from '../../store/index';
 import type { Freshness, WatchStart } from '../machinery/list-options';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import type { SelectionPredicate } from './selection-predicate';
@@ -133,6 +134,27 @@ export interface PendingWrite extends Pick<ObservedWrite, 'resource' | 'path'> {
 /** Delays a write, or fails it by rejecting. Called again if the write then loses a race. */
 export type WriteGate = (write: PendingWrite) => Promise<void>;
 
+/** The compare-and-set of an object's key. */
+export interface KeyWrite {
+  readonly path: string;
+  readonly key: Uint8Array;
+  /** The modRevision that the key must have; 0 if it must not exist. */
+  readonly revision: number;
+  /** The bytes to store; undefined deletes the key. */
+  readonly value: Uint8Array | undefined;
+  readonly previous: KubernetesObject | undefined;
+  readonly next: KubernetesObject | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The revision of a {@link KeyWrite}, or the key's state if that is not the expected one. */
+export type CommitResult =
+  | { readonly succeeded: true; readonly revision: Revision }
+  | { readonly succeeded: false; readonly keyValue: KeyValue | undefined };
+
+/** Stores a write in one transaction with other keys. Returns undefined if it needs no others. */
+export type Commit = (write: KeyWrite) => Promise<CommitResult> | undefined;
+
 /** The options of a write. `ttlSeconds` is for objects that expire (events). */
 export interface WriteOptions {
   readonly ttlSeconds?: number;
@@ -144,6 +166,8 @@ export interface WriteOptions {
   readonly gate?: WriteGate | undefined;
   /** The deletion of another object waits for this update, so a full store should take it (S59). */
   readonly isDeletionStep?: boolean | undefined;
+  /** Not called for a dry run, or for an object that expires. */
+  readonly commit?: Commit | undefined;
   readonly signal?: AbortSignal;
 }
 

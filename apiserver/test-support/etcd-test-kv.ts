@@ -127,6 +127,17 @@ export class EtcdTestKv implements TestKv {
     return this.#resultOf(await this.#asked('delete', deleted));
   };
 
+  /** As in the model, it takes only single keys, and returns no results. */
+  readonly txn: Kv['txn'] = async (txn) => {
+    const moved = <Each extends object>(each: Each): Each => {
+      if ('range' in each) return { ...each, range: moved(each.range as object) };
+      return 'key' in each ? { ...each, key: this.#keyOf(each.key as Uint8Array) } : each;
+    };
+    const sent = { compare: txn.compare.map(moved), success: txn.success.map(moved), failure: [] };
+    const name = txn.success[0]?.kind === 'put' ? 'put' : 'delete';
+    return { ...(await this.#asked(name, this.#kv.txn(sent))), results: [] };
+  };
+
   readonly grantLease: Kv['grantLease'] = async (ttlSeconds) => {
     const lease = await this.#asked('lease', this.#kv.grantLease(ttlSeconds));
     const { leaseId } = lease;

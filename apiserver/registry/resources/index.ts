@@ -17,6 +17,7 @@ export { DEFINITION_FINALIZER } from './extensions/crds';
 export { ClaimRepair } from './networking/service/claim-repair';
 export { ClaimStore } from './networking/service/claim-store';
 export { ServiceClaims } from './networking/service/claims';
+export { visibleAddresses } from './networking/service/visible-addresses';
 export {
   parseClusterIpRanges,
   type AddressRange,

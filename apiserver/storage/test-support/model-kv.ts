@@ -9,6 +9,7 @@ import { bytesId, compareBytes } from '../../../base/encoding/bytes';
 import type { Clock } from '../../../base/ports/clock';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import {
+  STORE_LIMITS,
   storeError,
   type CountResult,
   type GetResult,
@@ -22,6 +23,8 @@ import {
   type OptimisticResult,
   type ReadOptions,
   type Revision,
+  type Txn,
+  type TxnResult,
   type WatchBatch,
   type WatchEvent,
   type WatchOptions,
@@ -183,6 +186,27 @@ export class ModelKv implements Kv {
     }
     const revision = this.commit([{ key, value: undefined }]);
     return { succeeded: true, revision, previous };
+  }
+
+  /** Compares the revisions of single keys, and then puts or deletes single keys. */
+  async txn({ compare, success }: Txn): Promise<TxnResult> {
+    this.#called(success[0]?.kind === 'put' ? 'put' : 'delete');
+    if (Math.max(compare.length, success.length) > STORE_LIMITS.operationsPerTxnMax) {
+      throw storeError('STORE_TOO_MANY_OPERATIONS', 'Transaction has too many operations');
+    }
+    const writes = success.map((operation): ModelWrite => {
+      if (operation.kind === 'put') return operation;
+      assert(operation.kind === 'deleteRange' && 'key' in operation.range, 'a modelled operation');
+      return { key: operation.range.key, value: undefined };
+    });
+    const succeeded = compare.every((each) => {
+      const isModelled = each.target === 'modRevision' && each.operator === 'equal';
+      assert(isModelled && 'key' in each.range, 'a modelled comparison');
+      const state = stateAt(this.#keys.get(bytesId(each.range.key)), this.#revision);
+      return (state?.modRevision ?? 0) === each.number;
+    });
+    const revision = succeeded ? this.commit(writes) : this.#revision;
+    return Promise.resolve({ succeeded, revision, results: [] });
   }
 
   watch(range: KeyRange, options: WatchOptions = {}): KvWatch {

@@ -59,7 +59,7 @@ function arrayOf(...values: readonly string[]): Rule {
 const CLOCK = withMethods('a clock', 'monotonicMs', 'wallMs', 'after');
 
 const RULES: Readonly<Record<keyof ApiServerOptions, Rule>> = {
-  kv: required(withMethods('a store', 'get', 'list', 'optimisticPut', 'watch')),
+  kv: required(withMethods('a store', 'get', 'list', 'optimisticPut', 'txn', 'watch')),
   clock: CLOCK,
   clusterClock: CLOCK,
   random: withMethods('a random source', 'fork'),

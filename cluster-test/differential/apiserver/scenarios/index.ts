@@ -7,6 +7,7 @@ import { MIGRATION_SUITE } from './migration';
 import { NEW_VERSION_SUITE } from './new-version';
 import { POLICY_SUITES } from './policies';
 import { REQUEST_FORM_SUITE } from './request-forms';
+import { SERVICE_SUITE } from './services';
 import { SELECTOR_SUITE, VERSION_SUITE } from './versions';
 import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
 import { WEBHOOK_RESPONSE_SUITES } from './webhook-responses';
@@ -26,4 +27,5 @@ export const SCENARIOS: readonly Suite[] = [
   VERSION_SUITE,
   SELECTOR_SUITE,
   MATCHED_TEXT_SUITE,
+  SERVICE_SUITE,
 ];

@@ -1,141 +1,168 @@
-/** The stored claims on cluster IPs and node ports. Each is named after what it claims. */
+/** Reads claims and Services from the store, and changes them in transactions. */
+import { inParallel } from '../../../../../base/async/in-parallel';
+import { utf8 } from '../../../../../base/encoding/bytes';
+import { NO_ID } from '../../../../../base/encoding/hex-id';
 import type { Clock } from '../../../../../base/ports/clock';
 import type { Random } from '../../../../../base/ports/random';
+import type { Compare, KeyValue, Kv, Operation, Revision } from '../../../../../store/index';
 import type { KubernetesObject } from '../../../../machinery/object';
-import { formatTime, parseTime } from '../../../../machinery/time';
-import type { Storage } from '../../../../storage';
+import { isApiError } from '../../../../machinery/status';
+import { formatTime } from '../../../../machinery/time';
 import { newUid } from '../../../../machinery/uid';
-import { withMetadata } from '../../../object-meta';
-import { listAt, numberAt, objectAt, textAt } from '../../fields';
-import { canonicalIp, familyOf } from '../../validation/addresses';
+import { decodePair, type KvStorage } from '../../../../storage';
+import { heldBy, isAddress, newClaim, withHidden } from './claim';
 
+/** Where claims and Services are stored. */
 export interface ClaimStoreOptions {
-  readonly services: Storage;
-  readonly addresses: Storage;
-  readonly nodePorts: Storage;
+  readonly services: KvStorage;
+  readonly addresses: KvStorage;
+  readonly nodePorts: KvStorage;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-const RECENT_MS = 60_000;
-const MANAGED_BY = 'ipaddress.kubernetes.io/managed-by';
-const FAMILY = 'ipaddress.kubernetes.io/ip-family';
-const WRITES = 'keelson.dev/writes-in-flight';
-const ALLOCATOR = 'ipallocator.k8s.io';
+/** A key as it was read. The revision of an absent key is 0. */
+export interface KeyState {
+  readonly key: Uint8Array;
+  readonly revision: number;
+}
 
-/** The managedFields entry of a claim. Claims bypass the registry, which would otherwise add it. */
-const OWNERSHIP = {
-  manager: 'kube-apiserver',
-  operation: 'Update',
-  apiVersion: 'networking.k8s.io/v1',
-  fieldsType: 'FieldsV1',
-  fieldsV1: {
-    'f:metadata': { 'f:labels': { '.': {}, [`f:${FAMILY}`]: {}, [`f:${MANAGED_BY}`]: {} } },
-    'f:spec': { 'f:parentRef': { '.': {}, 'f:name': {}, 'f:namespace': {}, 'f:resource': {} } },
-  },
-};
+/** The claim on a value as it was read; `object` is undefined if there was none. */
+export interface ClaimState extends KeyState {
+  readonly value: string;
+  readonly object: KubernetesObject | undefined;
+}
 
-/** Claims and the Services that own them. */
+/** A Service as it was read. An absent one holds nothing. */
+export interface ServiceState extends KeyState {
+  readonly path: string;
+  readonly keyValue: KeyValue | undefined;
+  readonly held: ReadonlySet<string>;
+}
+
+const READS_AT_ONCE = 32;
+/** Stands for a claim that cannot be decoded. It has no owner, so its value stays taken. */
+const UNREADABLE: KubernetesObject = { metadata: {} };
+
+/** All reads are linearizable. Failures of the store are not translated to API errors. */
 export class ClaimStore {
-  readonly services: Storage;
-  readonly addresses: Storage;
-  readonly nodePorts: Storage;
-  readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #options: ClaimStoreOptions;
+  readonly #kv: Kv;
 
   constructor(options: ClaimStoreOptions) {
-    this.services = options.services;
-    this.addresses = options.addresses;
-    this.nodePorts = options.nodePorts;
-    this.#clock = options.clock;
-    this.#random = options.random;
+    this.#options = options;
+    this.#kv = options.services.parts.kv;
   }
 
-  storageOf(name: string): Storage {
-    return isAddressClaim(name) ? this.addresses : this.nodePorts;
+  /** The state of a value that has no claim. */
+  unclaimed(value: string): ClaimState {
+    const key = this.#storageOf(value).parts.keys.keyOf(value);
+    return { key, revision: 0, value, object: undefined };
   }
 
-  /** Whether the write of the claim's Service may still be in flight. */
-  isRecent(claim: KubernetesObject): boolean {
-    const created = parseTime(claim.metadata.creationTimestamp ?? '') ?? 0;
-    return this.#clock.wallMs() - created < RECENT_MS;
+  async claim(value: string): Promise<ClaimState> {
+    const unclaimed = this.unclaimed(value);
+    const { keyValue } = await this.#kv.get(unclaimed.key);
+    if (keyValue === undefined) return unclaimed;
+    const found = { ...unclaimed, revision: keyValue.modRevision };
+    try {
+      return {
+        ...found,
+        object: decodePair(this.#storageOf(value).parts, keyValue).encoded.object,
+      };
+    } catch (error) {
+      if (!isApiError(error)) throw error;
+      return { ...found, object: UNREADABLE };
+    }
   }
 
-  /** How many writes of the claim's Service have requested the value, and may be in flight. */
-  writesOf(claim: KubernetesObject): number {
-    return this.isRecent(claim) ? Number(claim.metadata.annotations?.[WRITES]) || 0 : 0;
+  /** The claims on these values, in their order. Those that are `free` are not read. */
+  async claims(values: readonly string[], free?: ReadonlySet<string>): Promise<ClaimState[]> {
+    const claims = values.map((value) => this.unclaimed(value));
+    const unknown = [...values.entries()].filter(([, value]) => free?.has(value) !== true);
+    await inParallel(unknown, Math.min(unknown.length, READS_AT_ONCE), async ([i, value]) => {
+      claims[i] = await this.claim(value);
+    });
+    return claims;
   }
 
-  /** Whether the claim's parent Service holds the claimed address or port. */
-  async isUsed(name: string, claim: KubernetesObject): Promise<boolean> {
-    const parent = objectAt(claim, 'spec', 'parentRef');
-    const path = `${textAt(parent, 'namespace')}/${textAt(parent, 'name')}`;
-    const service = await this.services.get(path, { kind: 'consistent' });
-    return heldBy(service?.object).includes(name);
+  async service(path: string): Promise<ServiceState> {
+    const { services } = this.#options;
+    const key = services.parts.keys.keyOf(path);
+    const { keyValue } = await this.#kv.get(key);
+    const held = heldBy(keyValue && decodePair(services.parts, keyValue).encoded.object);
+    return { key, revision: keyValue?.modRevision ?? 0, path, keyValue, held };
   }
 
-  newClaim(name: string, { metadata }: KubernetesObject): KubernetesObject {
-    const { name: service = '', namespace = '' } = metadata;
-    const isAddress = isAddressClaim(name);
-    const labels = {
-      [FAMILY]: familyOf(name),
-      [MANAGED_BY]: ALLOCATOR,
-    };
-    const time = formatTime(this.#clock.wallMs());
-    return {
-      kind: isAddress ? 'IPAddress' : 'NodePort',
-      apiVersion: isAddress ? 'networking.k8s.io/v1' : 'v1',
-      metadata: {
-        name,
-        uid: newUid(this.#random),
-        creationTimestamp: time,
-        ...(isAddress ? { labels, managedFields: [{ ...OWNERSHIP, time }] } : {}),
-      },
-      spec: { parentRef: { group: '', name: service, namespace, resource: 'services' } },
-    };
+  /**
+   * The key that exists while claims of a Service are written ahead of it. Each deletion of a claim
+   * of that Service deletes this key too, so one comparison shows that all those claims remain.
+   */
+  fenceKey(path: string): Uint8Array {
+    const { keyPrefix = '/registry' } = this.#options.services.parts;
+    return utf8(`${keyPrefix}/ranges/servicefences/${path}`);
+  }
+
+  async fence(path: string): Promise<KeyState> {
+    const key = this.fenceKey(path);
+    return { key, revision: (await this.#kv.get(key)).keyValue?.modRevision ?? 0 };
+  }
+
+  newClaim(value: string, path: string): KubernetesObject {
+    const { clock, random } = this.#options;
+    return newClaim(value, path, { uid: newUid(random), time: formatTime(clock.wallMs()) });
+  }
+
+  /** The operation that stores `object` as the claim. */
+  put({ key, value }: ClaimState, object: KubernetesObject): Operation {
+    return put(key, this.#storageOf(value).encode(value, object));
+  }
+
+  /** Runs the operations if no key of `guards` has changed, and returns their revision. */
+  async transact(
+    guards: readonly KeyState[],
+    success: readonly Operation[],
+  ): Promise<Revision | undefined> {
+    const compare = guards.map(isUnchanged);
+    const { succeeded, revision } = await this.#kv.txn({ compare, success, failure: [] });
+    return succeeded ? revision : undefined;
+  }
+
+  /** Hides or shows an IPAddress, unless it or its Service has changed. */
+  async setHidden(
+    claim: ClaimState,
+    hides: boolean,
+    service: KeyState,
+  ): Promise<ClaimState | undefined> {
+    if (claim.object === undefined) return undefined;
+    const object = withHidden(claim.object, hides);
+    const revision = await this.transact([claim, service], [this.put(claim, object)]);
+    return revision === undefined ? undefined : { ...claim, revision, object };
+  }
+
+  /** Deletes those of a Service's claims that it does not hold, unless any has changed. */
+  async releaseUnheld(service: ServiceState, claims: readonly ClaimState[]): Promise<void> {
+    const unheld = claims.filter(({ value }) => !service.held.has(value));
+    if (unheld.length === 0) return;
+    const keys = [this.fenceKey(service.path), ...unheld.map(({ key }) => key)];
+    await this.transact([service, ...unheld], keys.map(remove));
+  }
+
+  #storageOf(value: string): KvStorage {
+    return isAddress(value) ? this.#options.addresses : this.#options.nodePorts;
   }
 }
 
-/** The claim with this number of writes in flight. */
-export function withWrites(claim: KubernetesObject, writes: number): KubernetesObject {
-  const annotations = writes > 0 ? { [WRITES]: String(writes) } : undefined;
-  return withMetadata(claim, { annotations });
+/** The operation that writes a key. */
+export function put(key: Uint8Array, value: Uint8Array): Operation {
+  return { kind: 'put', key, value, leaseId: NO_ID, withPrevious: false };
 }
 
-/** An IPv6 address has many spellings, which must all claim the same IPAddress. */
-export function claimName(address: string): string {
-  return canonicalIp(address) ?? address;
+/** The operation that deletes a key. */
+export function remove(key: Uint8Array): Operation {
+  return { kind: 'deleteRange', range: { key }, withPrevious: false };
 }
 
-export function isAddressClaim(name: string): boolean {
-  return /[.:]/.test(name);
-}
-
-/** Whether the claim names `service` as its parent. */
-export function isClaimOf(claim: KubernetesObject, service: KubernetesObject | undefined): boolean {
-  const { namespace, name, resource } = objectAt(claim, 'spec', 'parentRef');
-  const { metadata } = service ?? {};
-  return resource === 'services' && namespace === metadata?.namespace && name === metadata?.name;
-}
-
-/** The names of all claims that a service needs. */
-export function heldBy(service: KubernetesObject | undefined): readonly string[] {
-  const spec = objectAt(service, 'spec');
-  const ports = listAt(spec, 'ports').map((port) => numberAt(port, 'nodePort'));
-  return [
-    // A Service last written before Kubernetes 1.20 has no `clusterIPs`.
-    claimName(textAt(spec, 'clusterIP')),
-    ...listAt(spec, 'clusterIPs').map((address) => claimName(textAt(address))),
-    ...[...ports, numberAt(spec, 'healthCheckNodePort')].map((port) => String(port ?? 0)),
-  ].filter((name) => name !== 'None' && name !== '0' && name !== '');
-}
-
-/** Whether the parent is a Service. An IPAddress may belong to any object. */
-export function isServiceClaim(claim: KubernetesObject): boolean {
-  return textAt(claim, 'spec', 'parentRef', 'resource') === 'services';
-}
-
-/** Whether an API server created the claim, as opposed to a user. */
-export function isManaged(name: string, claim: KubernetesObject): boolean {
-  return !isAddressClaim(name) || claim.metadata.labels?.[MANAGED_BY] === ALLOCATOR;
+function isUnchanged({ key, revision }: KeyState): Compare {
+  return { range: { key }, target: 'modRevision', operator: 'equal', number: revision };
 }

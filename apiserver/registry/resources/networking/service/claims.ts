@@ -1,25 +1,23 @@
-/**
- * Allocates the cluster IPs and node ports of Services. Each value is claimed by a stored object
- * named after it; for addresses that is an IPAddress, as in Kubernetes. A claim left by a crash is
- * taken over when a write requests that exact value, without delay if it is for the same Service.
- */
+/** Chooses the cluster IPs and node ports of Services. `service-commit.ts` claims them. */
 import type { Random } from '../../../../../base/ports/random';
 import type { FeatureGates } from '../../../../features';
 import { invalidField, type FieldError } from '../../../../machinery/field-error';
 import type { Json, JsonObject, KubernetesObject } from '../../../../machinery/object';
 import { ApiError, internalError, isApiError } from '../../../../machinery/status';
-import type { Storage } from '../../../../storage';
+import { translated, type Commit, type Storage } from '../../../../storage';
 import type { Claims, ClaimingWrite } from '../../../claims';
 import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { withoutExisting } from '../../../validate-object';
-import { claimName, heldBy } from './claim-store';
-import { Claimant, type ClaimantParts } from './claimant';
+import { claimName, heldBy, ownerOf } from './claim';
 import { resolveFamilies, type Families } from './families';
 import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
+import { ServiceCommit, type CommitParts } from './service-commit';
 import { hasHealthCheck, invalidService, ipFieldValidation } from './validation';
 
 /** What the allocation needs. */
-export interface ServiceClaimsParts extends ClaimantParts {
+export interface ServiceClaimsParts extends CommitParts {
+  /** The values that this server's writes in flight have drawn, so that they rarely collide. */
+  readonly drawn: Set<string>;
   readonly endpoints: Storage;
   readonly clusterIpRanges: ClusterIpRanges;
   readonly random: Random;
@@ -32,21 +30,23 @@ const held = new Error('a finalizer holds the Endpoints');
 
 /** The claims of one write of a service. */
 export class ServiceClaims implements Claims {
-  isObjectSent = false;
   readonly #parts: ServiceClaimsParts;
   readonly #write: ClaimingWrite;
-  readonly #claimant: Claimant;
+  /** This write's part of the server's drawn values. */
+  readonly #drawn: string[] = [];
+  #isCreate = false;
 
   constructor(parts: ServiceClaimsParts, write: ClaimingWrite) {
     this.#parts = parts;
     this.#write = write;
-    this.#claimant = new Claimant(parts, write);
   }
 
   async complete(
     service: KubernetesObject,
     old: KubernetesObject | undefined,
   ): Promise<KubernetesObject> {
+    this.end();
+    this.#isCreate = old === undefined;
     const spec = objectAt(service, 'spec');
     if (spec['type'] === 'ExternalName') return service;
     const invalid = newIpFieldErrors(this.#parts.gates, service, old);
@@ -65,22 +65,20 @@ export class ServiceClaims implements Claims {
     return { ...service, spec: completed };
   }
 
-  async settle(stored: KubernetesObject | undefined, old?: KubernetesObject): Promise<void> {
-    if (this.#write.isDryRun) return;
-    if (stored === undefined && old !== undefined) await this.#deleteEndpoints(old);
-    const kept = new Set(heldBy(stored));
-    const owner = stored ?? old;
-    for (const name of new Set([...this.#claimant.names(), ...heldBy(old)])) {
-      await this.#claimant.settle(name, owner, kept.has(name));
-    }
+  readonly commit: Commit = (write) => {
+    const commit = new ServiceCommit(this.#parts, write);
+    return commit.isPlain ? undefined : commit.run();
+  };
+
+  end(): void {
+    for (const value of this.#drawn.splice(0)) this.#parts.drawn.delete(value);
   }
 
   /** Deletes a Service's Endpoints, even a user's, so that no later Service inherits them. */
-  async #deleteEndpoints({
-    metadata: { namespace = '', name = '' },
-  }: KubernetesObject): Promise<void> {
+  async afterRemoval(service: KubernetesObject): Promise<void> {
+    if (this.#write.isDryRun) return;
     try {
-      await this.#parts.endpoints.delete(`${namespace}/${name}`, none, ({ object }) =>
+      await this.#parts.endpoints.delete(pathOf(service), none, ({ object }) =>
         (object.metadata.finalizers ?? []).length > 0 ? Promise.reject(held) : Promise.resolve(),
       );
     } catch (error) {
@@ -97,13 +95,13 @@ export class ServiceClaims implements Claims {
     if (given[0] === 'None') return given;
     // Validation rejects a change of the primary address.
     const isPrimaryFixed = listAt(old, 'spec', 'clusterIPs').length > 0;
-    const kept = new Set(heldBy(old));
+    const kept = heldBy(old);
     // k8s does not look for the IPAddress in a dry run.
     const isUnchecked = this.#write.isDryRun && gates.isEnabled('MultiCIDRServiceAllocator');
     for (const address of given.slice(isPrimaryFixed ? 1 : 0).map(claimName)) {
       if (kept.has(address)) continue;
       const isInRange = ranges.some((range) => range.contains(address));
-      if (isInRange && (isUnchecked || (await this.#claimant.request(address, service)))) continue;
+      if (isInRange && (isUnchecked || (await this.#isFree(address, service)))) continue;
       const problem = isInRange ? 'provided IP is already allocated' : this.#outOfRange(address);
       const detail = `failed to allocate IP ${address}: ${problem}`;
       throw invalidService(service, [invalidField('spec.clusterIPs', given, detail)]);
@@ -134,10 +132,9 @@ export class ServiceClaims implements Claims {
     if (!isBalanced && spec['type'] !== 'NodePort') return {};
     const isGiving = !isBalanced || spec['allocateLoadBalancerNodePorts'] !== false;
     const list = listAt(spec, 'ports') as readonly JsonObject[];
-    // TCP and UDP entries of one port share a node port. Requested node ports are claimed first, so
-    // that they are not allocated to another port of the same Service.
+    // Only on a create do the TCP and UDP entries of one port share a node port, as in k8s.
     const known = new Map<Json | undefined, number>();
-    const kept = new Set(heldBy(old));
+    const kept = heldBy(old);
     const pairs = new Set<string>();
     const numbers = new Set<number>();
     // A stored Service may repeat a pair, and must stay updatable.
@@ -166,8 +163,8 @@ export class ServiceClaims implements Claims {
         ports.push(port);
         continue;
       }
-      const nodePort =
-        known.get(port['port']) ?? Number(await this.#any(nodePorts, service, 'nodePort'));
+      const shared = old === undefined ? known.get(port['port']) : undefined;
+      const nodePort = shared ?? Number(await this.#any(nodePorts, service, 'nodePort'));
       known.set(port['port'], nodePort);
       ports.push({ ...port, nodePort });
     }
@@ -192,7 +189,7 @@ export class ServiceClaims implements Claims {
     throw internalError(`failed to allocate ${what}: ${problem}`);
   }
 
-  /** Claims a requested port. Returns an error message if it cannot. */
+  /** Returns an error message if the Service cannot have a requested port. */
   async #port(
     port: number,
     service: KubernetesObject,
@@ -206,15 +203,41 @@ export class ServiceClaims implements Claims {
       const range = `${String(lowest)}-${String(last)}`;
       return `provided port is not in the valid range. The range of valid ports is ${range}`;
     }
-    return (await this.#claimant.request(name, service)) ? undefined : ALLOCATED;
+    return (await this.#isFree(name, service)) ? undefined : ALLOCATED;
   }
 
   async #any(range: ServiceRange, service: KubernetesObject, what: string): Promise<string> {
-    for (const name of inDrawnOrder(range, this.#parts.random)) {
-      if (await this.#claimant.draw(name, service)) return name;
+    const { drawn, random } = this.#parts;
+    const requested = heldBy(service);
+    for (const value of inDrawnOrder(range, random)) {
+      if (requested.has(value) || drawn.has(value)) continue;
+      if (!(await this.#isFree(value, service)) || drawn.has(value)) continue;
+      drawn.add(value);
+      this.#drawn.push(value);
+      return value;
     }
     throw internalError(`failed to allocate a ${what}: range is full`);
   }
+
+  #isFree(value: string, service: KubernetesObject): Promise<boolean> {
+    return translated(this.#isFreeFor(value, pathOf(service)));
+  }
+
+  /** A claim that the same Service has left behind is free for it. */
+  async #isFreeFor(value: string, path: string): Promise<boolean> {
+    const { store, repair } = this.#parts;
+    await repair.ensure();
+    const claim = await store.claim(value);
+    if (!repair.isSound(claim)) repair.check([value]);
+    if (claim.object !== undefined && ownerOf(claim.object) !== path) return false;
+    // Kubernetes rejects the address of a Service that exists, before it notices the name.
+    const holders = await repair.holdersOf(claim);
+    return holders.every((holder) => holder.path === path && !this.#isCreate);
+  }
+}
+
+function pathOf({ metadata: { namespace = '', name = '' } }: KubernetesObject): string {
+  return `${namespace}/${name}`;
 }
 
 /** The errors in the IP fields, without those that the stored Service already has. */

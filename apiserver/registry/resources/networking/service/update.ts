@@ -73,7 +73,6 @@ function withNodePorts(spec: JsonObject, before: JsonObject): readonly JsonObjec
     );
     const number = numberAt(same, 'nodePort') ?? 0;
     if (taken.has(number)) return port;
-    taken.add(number);
     return { ...port, nodePort: number };
   });
 }
