@@ -127,7 +127,7 @@ export function crdWithoutObjects(scope: Scope, key: Uint8Array): string | undef
 
 /** Like {@link isInScope}, but also true if only the value can tell. */
 export function mayBeInScope(scope: Scope, key: Uint8Array): boolean {
-  return CLAIM.test(pathOf(scope, { key })) || isInScope(scope, { key, value: Uint8Array.of() });
+  return isClaim(scope, key) || isInScope(scope, { key, value: Uint8Array.of() });
 }
 
 function namespaceOf(path: string): string | undefined {
@@ -195,6 +195,11 @@ export function isControllerMade(scope: Scope, pair: Pair): boolean {
   const isWorkload = /^(pods|replicasets|controllerrevisions)\//.test(path);
   if (!isWorkload) return isReplaceable(scope, pair.key);
   return (metadataOf(scope, pair)?.ownerUids.length ?? 0) > 0;
+}
+
+/** Whether a key is a claim on a cluster IP or node port. */
+export function isClaim(scope: Scope, key: Uint8Array): boolean {
+  return CLAIM.test(pathOf(scope, { key }));
 }
 
 /** Whether a key is a Service's. */

@@ -15,6 +15,7 @@ import { batchesOf } from './batches';
 import { CrdVersions } from './crd-versions';
 import type { Judgement, Skip, Write } from './judge';
 import {
+  isClaim,
   isEvent,
   isParent,
   isService,
@@ -86,7 +87,8 @@ export async function makePlan(
       lacksParent &&= !isParent(scope, write);
       for (const uid of metadataOf(scope, write)?.ownerUids ?? []) owners.set(uid, undefined);
       crdVersions.add(write);
-      await sorter.add(...encode(write, createRevision, count++));
+      // Claims come first, or the API server would replace those of a Service that is back.
+      await sorter.add(...encode(write, isClaim(scope, key) ? 0 : createRevision, count++));
     }
   }
   if (lacksParent) {

@@ -162,9 +162,9 @@ t.test('a namespace returns as it was before it terminated, owners first', async
     s.kv.compact(marked),
   );
   const written = result?.restored?.keys.map((key) => key.split('/').at(-1));
-  t.same(written, ['w', '30080', 's', 'p', 'cycle', 'e', 'of-secret', 'shop', 'of-shop']);
+  t.same(written, ['30080', 'w', 's', 'p', 'cycle', 'e', 'of-secret', 'shop', 'of-shop']);
   const [owner, dependent] = await Promise.all(inOrder.slice(1, 3).map(([key]) => s.get(key)));
-  t.equal(dependent!.modRevision - owner!.modRevision, 2, 'only the claim comes between them');
+  t.equal(dependent!.modRevision - owner!.modRevision, 1, 'nothing comes between them');
   t.match(s.lines.join('\n'), /Warning: .*node ports[^]*kube-controller-manager/);
   for (const [key, value] of inOrder) t.equal(await s.read(key), value);
   t.match(plan, { encrypted: { count: 1 }, ownerElsewhere: { count: 1 }, service: { count: 1 } });
