@@ -52,7 +52,7 @@ t.test('K96 only the levels from Request on quote an object', async (t) => {
     const options = { https: confinedHttpsClient(), admissionPlugins: allPlugins };
     const { api, last } = await audited(t, level, options);
     const check = (name: string, atMetadata: object): void => {
-      const { requestObject: _sent, ...event } = last();
+      const event = { ...last(), requestObject: undefined };
       t.equal(leak.test(JSON.stringify(event)), level === 'Request', `${name} at ${level}`);
       if (level === 'Metadata') t.match(event, atMetadata, name);
     };

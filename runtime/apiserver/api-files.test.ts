@@ -212,9 +212,19 @@ t.test('a misspelled resource to encrypt stops the start, and a reload', async (
     t.throws(() => openEncryption(file, { clock, logger }), { message });
   }
   write(
-    ...['secrets.', 'jobs.batch', 'roles.rbac.authorization.k8s.io', '*.', '*.apps', '*.*'],
-    ...['secrets.example.com', '*.example.com', 'ingresses.networking.x-k8s.io', '*.node.k3s.io'],
-    ...['gateways.gateway.networking.k8s.io', 'policies.networking.k8s.io', '*.storage.k8s.io'],
+    'secrets.',
+    'jobs.batch',
+    'roles.rbac.authorization.k8s.io',
+    '*.',
+    '*.apps',
+    '*.*',
+    'secrets.example.com',
+    '*.example.com',
+    'ingresses.networking.x-k8s.io',
+    '*.node.k3s.io',
+    'gateways.gateway.networking.k8s.io',
+    'policies.networking.k8s.io',
+    '*.storage.k8s.io',
     'clustertrustbundles.certificates.k8s.io',
   );
   openEncryption(file, { clock, logger });

@@ -3,25 +3,42 @@
  * at any time, so each write first looks at what the path names now. Its volume may hang, so it
  * makes one call at a time.
  */
-import { appendFile, close, fstat, open, type BigIntStats } from 'node:fs';
+import {
+  appendFile,
+  close,
+  fstat,
+  fstatSync,
+  mkdirSync,
+  open,
+  openSync,
+  type BigIntStats,
+} from 'node:fs';
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
 
-/** The log and its folder are private. */
-export const AUDIT_MODES = { file: 0o600, folder: { recursive: true, mode: 0o700 } } as const;
-
+const FOLDER = { recursive: true, mode: 0o700 } as const;
+const FILE_MODE = 0o600;
 const NEWLINE = 0x0a;
 
-/** The regular file of an audit log, and the descriptor that was opened for it. */
+/** A descriptor, and the file that it was opened for. */
 export interface OpenFile {
   readonly fd: number;
   readonly stats: BigIntStats;
 }
 
-/** Appends to the file that a path names. */
+/** Opens the log at the start, and creates it if it is missing. Throws if that fails. */
+export function openAuditPath(path: string): OpenFile {
+  /* eslint-disable keelson/no-blocking-file-call -- before the process serves */
+  mkdirSync(dirname(path), FOLDER);
+  const fd = openSync(path, 'a', FILE_MODE);
+  return { fd, stats: fstatSync(fd, { bigint: true }) };
+  /* eslint-enable keelson/no-blocking-file-call */
+}
+
+/** Appends to the regular file that a path names. */
 export class AuditFile {
   readonly #path: string;
   readonly #bytesMax: number;
@@ -85,9 +102,9 @@ export class AuditFile {
   }
 
   async #reopen(): Promise<number> {
-    await mkdir(dirname(this.#path), AUDIT_MODES.folder);
+    await mkdir(dirname(this.#path), FOLDER);
     const previous = this.#file.fd;
-    const fd = await promisify(open)(this.#path, 'a', AUDIT_MODES.file);
+    const fd = await promisify(open)(this.#path, 'a', FILE_MODE);
     this.#file = { fd, stats: await promisify(fstat)(fd, { bigint: true }) };
     await promisify(close)(previous);
     return Number(this.#file.stats.size);

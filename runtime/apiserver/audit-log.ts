@@ -6,8 +6,6 @@
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
  */
-import { fstatSync, mkdirSync, openSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
 import type { Warn } from '../../apiserver/machinery/config-field';
@@ -15,7 +13,7 @@ import { CommandError } from '../../base/failure';
 import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
-import { AUDIT_MODES, AuditFile } from './audit-file';
+import { AuditFile, openAuditPath } from './audit-file';
 import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { loadConfigFile } from './config-file';
 
@@ -61,11 +59,7 @@ function openWriter(
 ): LineWriter {
   // Not /dev/stdout, which Linux cannot open if it is a socket.
   if (path === AUDIT_TO_STDOUT) return streamWriter(1);
-  /* eslint-disable keelson/no-blocking-file-call -- before the process serves */
-  mkdirSync(dirname(path), AUDIT_MODES.folder);
-  const fd = openSync(path, 'a', AUDIT_MODES.file);
-  const stats = fstatSync(fd, { bigint: true });
-  /* eslint-enable keelson/no-blocking-file-call */
+  const { fd, stats } = openAuditPath(path);
   if (!stats.isFile()) return streamWriter(fd);
   const file = new AuditFile(path, { fd, stats }, options, context);
   // `append` never rejects.
