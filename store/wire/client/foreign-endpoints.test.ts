@@ -37,6 +37,14 @@ for (const [names, isAtOnce] of [
   });
 }
 
+t.test('a watch leaves a forgotten old member, which has no leader', async (t) => {
+  const { world, kv, seen } = await orphanedWatch('forgotten');
+  await world.serve('a', kv, { hasLeader: () => false });
+  await world.serve('b', kv, OTHER);
+  await world.simulator.runUntil('the watch ends', () => seen.error !== undefined);
+  t.match(seen.error, { message: /replaced/ });
+});
+
 for (const [what, identity, outageMs] of [
   ['a stranger', OTHER, FOREIGN_PATIENCE_MS / 2],
   ['an empty member', { ...OTHER, memberId: NO_ID }, 3 * FOREIGN_PATIENCE_MS],

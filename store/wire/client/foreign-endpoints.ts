@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/ports/clock';
 /** How long silent endpoints get to come back, while the others belong to another cluster. */
 export const FOREIGN_PATIENCE_MS = 10_000;
 
-/** Follows the failed dials since the last connection. */
+/** Follows the failed dials since the client last had a replica with a leader. */
 export class ForeignEndpoints {
   readonly #clock: Clock;
   /** Since when each of them has belonged to another cluster. */

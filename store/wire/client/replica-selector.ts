@@ -266,7 +266,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
   }
 
   #noteCluster({ address, isForeign }: ClientConnection): void {
-    if (this.#current !== undefined) return;
+    // An old member that still runs has no leader, and so no more events.
+    if (this.#current?.hasLeader === true) return;
     const endpoints = [...this.#endpoints, ...this.#options.endpoints];
     if (!this.#foreign.noteFailure(address, isForeign, endpoints)) return;
     // Later watches wait anew, since the cluster may be back by then.
@@ -280,6 +281,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
 
   #trustMembersOf(connection: ClientConnection): void {
     this.#searched.clear();
+    this.#foreign.reset();
     if (this.#listed?.by === connection) this.#endpoints = this.#listed.addresses;
   }
 
