@@ -102,6 +102,8 @@ export const INVARIANTS = {
   'two foundings are reported': 15,
   'two histories never merge': 15,
   'two histories are reported': 15,
+  'a restore repeats no revision': 15,
+  'a watch on the old cluster ends': 15,
   "two disks under a founder's name never serve in one founding": 15,
   // 16: progress
   'no chore stops a healthy quorum': 16,

@@ -41,6 +41,9 @@ const EXPECTED = [
   'twoClustersReported',
   'oldCopies',
   'twoHistoriesReported',
+  'restore',
+  'restoreBesideOldMember',
+  'secondRestore',
 ];
 
 t.setTimeout(isLongRun ? 1_500_000 : 280_000);

@@ -5,6 +5,7 @@
 import { Machine } from './machine';
 import { restoreOldCopies } from './old-copies';
 import { areAllVoters, repair, replaceByHand } from './repair';
+import { restoreBackup } from './restores';
 import type { Site } from './site';
 import { checkRivalsAreReported } from './status-check';
 import type { Volume } from './volume';
@@ -50,6 +51,10 @@ export class Administrator {
     if (site.chance(0.4)) {
       await this.#repair();
       await restoreOldCopies(site, this.#seats);
+    }
+    if (site.chance(0.3)) {
+      await this.#repair();
+      await restoreBackup(site, this.#seats);
     }
     const startMs = site.simulator.nowMs;
     await this.#repair();

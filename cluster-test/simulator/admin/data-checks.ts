@@ -100,7 +100,10 @@ async function checkKeys(site: Site, volume: Volume, replica: Replica): Promise<
   const lost = due.filter((key) => !keys.has(key) && !isInFiles(volume, key));
   if (lost.length > 0)
     site.complaints.add('a volume keeps its data', { volume: volume.name, lost });
-  const foreign = [...keys].filter((key) => site.origins.get(key)?.founding !== volume.founding);
+  const isOwn = (key: string): boolean =>
+    site.origins.get(key)?.founding === volume.founding ||
+    [...volume.founding].some(({ inherited }) => inherited?.has(key));
+  const foreign = [...keys].filter((key) => !isOwn(key));
   if (foreign.length > 0) {
     site.complaints.add('no member changes a foreign cluster', { volume: volume.name, foreign });
   }

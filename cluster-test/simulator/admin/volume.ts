@@ -34,6 +34,8 @@ export class Volume {
   readonly acknowledged: string[] = [];
   /** The keys that were read from it. None is ever deleted. */
   readonly keys = new Set<string>();
+  /** The keys that its restore may have copied from another founding. */
+  inherited: ReadonlySet<string> | undefined;
   /** Whether a process has started on it while the machine had no backup with keys. */
   hasStartedWithoutBackups = false;
 

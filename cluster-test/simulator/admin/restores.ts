@@ -1,0 +1,141 @@
+/**
+ * The administrator restores a backup after the cluster has gone on, perhaps twice, and may forget
+ * to stop an old member. No revision comes again, and a watch on the old cluster ends (S97).
+ */
+import { utf8 } from '../../../base/encoding/bytes';
+import { nullLogger } from '../../../base/ports/logger';
+import type { SimProcess } from '../../../base/test-support/simulator';
+import { createLog } from '../../../raft';
+import { planRestore, restoreState, type StreamedSnapshot } from '../../../store/backup/restore';
+import { newMemberId } from '../../../store/member-id';
+import { createKvClient } from '../../../store/wire';
+import { openRemoteSnapshot } from '../../../store/wire/client/remote-snapshot';
+import type { Machine } from './machine';
+import { areAllVoters } from './repair';
+import type { Site } from './site';
+import type { Volume } from './volume';
+
+const WORK_MS = 2_000;
+const WITHIN_MS = 60_000;
+
+/** A backup, and the keys that it may have. */
+interface Saved {
+  readonly snapshot: StreamedSnapshot;
+  readonly keys: ReadonlySet<string>;
+}
+
+/** Needs a whole cluster without faults. Leaves the restored one, for a repair to complete. */
+export async function restoreBackup(site: Site, seats: readonly Machine[]): Promise<void> {
+  const process = site.simulator.process('restorer');
+  const saved = await save(site, process, site.random.pick(seats));
+  await replaceCluster(site, process, seats, { saved, keepsOldMember: site.chance(0.4) });
+  if (site.chance(0.5) && (await site.until(WITHIN_MS, () => areAllVoters(seats)))) {
+    site.count('secondRestore');
+    await replaceCluster(site, process, seats, { saved, keepsOldMember: false });
+  }
+  process.kill();
+}
+
+async function save(site: Site, process: SimProcess, { name }: Machine): Promise<Saved> {
+  const reading = await openRemoteSnapshot({
+    network: site.network.of(process),
+    clock: process.clock,
+    address: `${name}:1`,
+    serializable: false,
+    silenceMs: WITHIN_MS,
+  });
+  const all: Uint8Array[] = [];
+  for (let piece = await reading.next(); piece; piece = await reading.next()) {
+    all.push(Uint8Array.from(piece));
+  }
+  reading.close();
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    for (const piece of all) yield await Promise.resolve(piece);
+  }
+  const snapshot = { madeMs: 0, header: Uint8Array.from(reading.header), keys: 0, pieces };
+  return { snapshot, keys: new Set(site.origins.keys()) };
+}
+
+async function replaceCluster(
+  site: Site,
+  process: SimProcess,
+  seats: readonly Machine[],
+  { saved, keepsOldMember }: { readonly saved: Saved; readonly keepsOldMember: boolean },
+): Promise<void> {
+  const client = watchCluster(site, process, seats);
+  await site.sleep(WORK_MS);
+  const forgotten = keepsOldMember ? site.random.pick(seats) : undefined;
+  const restored = seats.filter((seat) => seat !== forgotten);
+  site.count(keepsOldMember ? 'restoreBesideOldMember' : 'restore');
+  for (const seat of restored) seat.stop();
+  await site.sleep(site.random.below(WORK_MS) + 1);
+  const revision = await writeMembers(site, process, seats, restored, saved);
+  for (const seat of restored) seat.start();
+  if (!(await site.until(WITHIN_MS, () => client.hasEnded))) {
+    site.complaints.add('a watch on the old cluster ends', { keepsOldMember });
+  }
+  if (revision <= client.revision) {
+    site.complaints.add('a restore repeats no revision', { revision, seen: client.revision });
+  }
+}
+
+/** Follows the cluster's revision, until the watch fails. */
+function watchCluster(
+  { network, random }: Site,
+  process: SimProcess,
+  seats: readonly Machine[],
+): { readonly revision: number; readonly hasEnded: boolean } {
+  const client = createKvClient({
+    network: network.of(process),
+    clock: process.clock,
+    random: random.fork('watcher'),
+    endpoints: seats.map(({ name }) => `${name}:1`),
+  });
+  const seen = { revision: 0, hasEnded: false };
+  const follow = async (): Promise<void> => {
+    for await (const { revision } of client.watch({ start: utf8('<'), end: undefined })) {
+      seen.revision = revision;
+    }
+  };
+  follow().catch(() => {
+    seen.hasEnded = true;
+    client.close();
+  });
+  return seen;
+}
+
+/** Gives each of `restored` a new volume, and returns the revision at which they start. */
+async function writeMembers(
+  site: Site,
+  process: SimProcess,
+  seats: readonly Machine[],
+  restored: readonly Machine[],
+  saved: Saved,
+): Promise<number> {
+  const { clock } = process;
+  const plan = await planRestore(saved.snapshot, { restoredAtMs: clock.wallMs() });
+  const clusterId = newMemberId(site.random, 'voter');
+  const members = seats.map(({ listed }) => ({
+    ...listed,
+    memberId: newMemberId(site.random, 'voter'),
+  }));
+  const cluster = { memberCount: members.length, identify: () => ({ clusterId, members }) };
+  const founding = new Set<Volume>();
+  for (const seat of restored) {
+    seat.mount();
+    const volume = seat.mounted;
+    const own = members[seats.indexOf(seat)] as (typeof members)[number];
+    volume.lockedBy = site.simulator.process('restore');
+    const { position } = await restoreState(volume, plan, cluster);
+    const disk = volume.disk.of(volume.lockedBy);
+    const edges = { disk, clock, random: site.random.fork(volume.name), logger: nullLogger };
+    await createLog({ ...edges, directory: 'wal', clusterId, memberId: own.memberId }, position);
+    volume.lockedBy.kill();
+    volume.identity = { ...own, clusterId, peers: members };
+    volume.engines = volume.engines.killed();
+    volume.hasData = true;
+    volume.inherited = saved.keys;
+    volume.founding = founding.add(volume);
+  }
+  return plan.revision;
+}
