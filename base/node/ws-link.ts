@@ -120,6 +120,10 @@ export class WsLink implements Link {
     return this.#names?.commonName;
   }
 
+  get serialNumber(): string | undefined {
+    return this.#names?.serialNumber;
+  }
+
   get bufferedBytes(): number {
     return this.#webSocket.bufferedAmount;
   }

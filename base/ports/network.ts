@@ -45,6 +45,8 @@ export interface Link {
   readonly peerNames: readonly string[];
   /** The common name in that certificate. */
   readonly commonName?: string | undefined;
+  /** The serial number of that certificate. */
+  readonly serialNumber?: string | undefined;
   /** For logs: the other end's address. */
   readonly remoteAddress: string;
   /** Bytes accepted by `send` and not yet given to the system. */

@@ -7,6 +7,8 @@ export interface CertifiedNames {
   /** The last one, as in Go. */
   readonly commonName: string | undefined;
   readonly dnsNames: readonly string[];
+  /** In upper-case hex digits. */
+  readonly serialNumber?: string | undefined;
 }
 
 /** Has no names without TLS, without a verified certificate, or once the socket is destroyed. */
@@ -19,6 +21,7 @@ export function certifiedNamesOf(socket: Socket): CertifiedNames {
   const matches = (shown?.subjectaltname ?? '').matchAll(/(?:^|, )DNS:([a-z0-9.-]+)(?=,|$)/gi);
   return {
     commonName: [shown?.subject?.CN].flat().at(-1),
+    serialNumber: shown?.serialNumber,
     dnsNames: [...matches].map((match) => match[1] as string),
   };
 }

@@ -20,9 +20,10 @@ import {
   updateClusterFile,
   type ClusterMember,
 } from '../data-dir/data-directory';
-import { checkAuthorities } from '../cluster/machines/admin-directory';
+import { bundleDirectory, checkAuthorities } from '../cluster/machines/admin-directory';
 import { recordChange, type MembershipChange } from '../cluster/machines/membership';
 import { checkMember } from '../cluster/machines/plan';
+import { withdrawUnnamed } from '../cluster/machines/unnamed-certificates';
 import type { StoreOptions } from '../options';
 import { ensureMemberCertificate } from '../pki/pki';
 import { openStoreAccess } from '../client/store-access';
@@ -84,13 +85,18 @@ export async function promoteMember(
   });
 }
 
-/** Removes a member for good: its id is never used again. */
+/** Removes a member for good: its id is never used again, and its certificates are withdrawn. */
 export async function removeMember(name: string, options: StoreOptions): Promise<MemberList> {
   const layout = layoutOf(options);
   const list = await withClient(options, async (client, endpoints) => {
     const before = await currentMembers(client, endpoints);
     const memberId = removedId(before, name, options);
-    return untilFree(() => client.memberRemove(memberId));
+    const after = await untilFree(() => client.memberRemove(memberId));
+    if (layout === 'machines') {
+      const bundle = bundleDirectory(options.dataDir, name);
+      await withdrawUnnamed(dataPaths(options.dataDir), { memberId, name, bundle }, after);
+    }
+    return after;
   });
   if (layout === 'local') noteRemoved(options.dataDir, name);
   if (layout === 'machines') await noteMachine(options, { kind: 'remove', name, list });

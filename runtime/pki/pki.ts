@@ -10,6 +10,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import type { CertifiedKey } from '../../base/node';
+import type { MemberAddress } from '../../store/membership';
 import { makePrivateDirectory, type ClusterFile } from '../data-dir/data-directory';
 import type { CertificatePaths } from './authority';
 import { Issuer, readPair, type IssuerOptions } from './issuer';
@@ -117,12 +118,13 @@ export async function issueServerCertificates(
 ): Promise<void> {
   makePrivateDirectory(directory);
   const paths = pkiPaths(directory);
-  const { clusterId, members } = cluster;
+  const { clusterId, members, bundleOf } = cluster;
+  const owner = members.find(({ name }) => name === bundleOf);
   await Promise.all([
     ...members.map((member) =>
       issuer.leaf(paths.member(member.name), store, memberProfile(clusterId, member)),
     ),
-    issuer.leaf(paths.storeClient, store, storeClientProfile(clusterId)),
+    issuer.leaf(paths.storeClient, store, storeClientProfile(clusterId, owner?.memberId)),
     issuer.leaf(paths.apiServer, api, servingProfile(apiNames)),
     issuer.leaf(paths.frontProxyClient, frontProxy, FRONT_PROXY_PROFILE),
   ]);
@@ -132,7 +134,7 @@ export async function issueServerCertificates(
 export async function ensureMemberCertificate(options: {
   readonly directory: string;
   readonly clusterId: string;
-  readonly member: { readonly name: string; readonly address: string };
+  readonly member: MemberAddress;
   readonly nowMs: number;
 }): Promise<void> {
   const { directory, clusterId, member, nowMs } = options;

@@ -1,7 +1,8 @@
 /** The subject, names and usages of each certificate that keelson issues. */
 import { isIP } from 'node:net';
 import { parseAddress, type CertificateRequest } from '../../base/node';
-import type { NamedMember } from '../options';
+import type { MemberAddress } from '../../store/membership';
+import { memberIdName } from '../../store/replica/withdrawal/records';
 
 /** A certificate request without its validity. */
 export type LeafProfile = Omit<CertificateRequest, 'validDays' | 'nowMs'>;
@@ -38,18 +39,20 @@ export function clientNameOf(clusterId: string): string {
   return `client.${clusterId}`;
 }
 
-/** An API server or a command as a client of the store. */
-export function storeClientProfile(clusterId: string): LeafProfile {
-  return { ...clientProfile(STORE_CLIENT), dnsNames: [clientNameOf(clusterId)] };
+/** An API server or a command as a client of the store. A machine's ends with its member. */
+export function storeClientProfile(clusterId: string, memberId?: string): LeafProfile {
+  const owner = memberId === undefined ? [] : [memberIdName(memberId)];
+  return { ...clientProfile(STORE_CLIENT), dnsNames: [clientNameOf(clusterId), ...owner] };
 }
 
 /** A replica. Its host is included for etcd clients, which verify the address they dial. */
-export function memberProfile(clusterId: string, { name, address }: NamedMember): LeafProfile {
+export function memberProfile(clusterId: string, member: MemberAddress): LeafProfile {
+  const { name, memberId, address } = member;
   const host = parseAddress(address)?.host ?? name;
   return {
     commonName: name,
     organizations: [],
-    ...splitNames([name, peerNameOf(clusterId), ...LOOPBACK_NAMES, host]),
+    ...splitNames([name, peerNameOf(clusterId), ...LOOPBACK_NAMES, host, memberIdName(memberId)]),
     usages: ['server', 'client'],
   };
 }

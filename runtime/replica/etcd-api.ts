@@ -11,6 +11,8 @@ import type { Random } from '../../base/ports/random';
 import type { EtcdServer, MeterCall, ServedMember } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import type { DownloadParts } from '../etcd/snapshot/downloads';
+import { WITHDRAWN } from '../../store/replica/withdrawal/withdrawals';
+import { admitsSocket } from './guarded-sockets';
 import { HeldConnections } from './held-connections';
 import { NOT_SERVING, startingPage } from './slow-start';
 
@@ -67,6 +69,10 @@ export class EtcdFace implements WebHandler {
     // Probes get their response at once.
     const isCall = request.method === 'POST';
     if (isCall && this.#holds(request.socket, () => this.onRequest(request, response))) return;
+    if (!this.#admits(request.socket)) {
+      response.writeHead(403, { connection: 'close' }).end(`${WITHDRAWN}\n`);
+      return;
+    }
     const server = this.#serving();
     if (server !== undefined) {
       server.onRequest(request, response);
@@ -98,7 +104,12 @@ export class EtcdFace implements WebHandler {
     // That is no start: it lasts as long as the member is cut off from the leader.
     if (gap === 'missedAuthentication') return (socket) => void socket.destroy();
     const server = gap === undefined ? this.#serving() : undefined;
-    return server && ((socket) => server.onHttp2(socket));
+    if (server === undefined) return undefined;
+    return (socket) => (this.#admits(socket) ? server.onHttp2(socket) : void socket.destroy());
+  }
+
+  #admits(socket: Socket): boolean {
+    return admitsSocket(this.#options?.replica.withdrawals, socket);
   }
 
   /** Whether the client must wait until the replica has heard its peers. `serve` runs then. */

@@ -3,6 +3,7 @@ import { deferred } from '../../base/async/deferred';
 import { ADDRESS_LENGTH_MAX, hostsOf } from '../../base/peer-address';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId, type Wal } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
@@ -35,6 +36,8 @@ import { memberStatus, transferLeadership } from './replica-status';
 import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
 import { logEraser, otherCopiesFinder } from './maintenance/other-copies';
+import { guardedNetwork } from './withdrawal/guarded-network';
+import { Withdrawals } from './withdrawal/withdrawals';
 import { LoadMonitor } from '../load/load-monitor';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
@@ -54,6 +57,8 @@ export interface Parts {
   readonly completeness: Completeness;
   readonly spread: AuthSpread;
   readonly hearing: AuthHearing;
+  readonly network: Network;
+  readonly withdrawals: Withdrawals | undefined;
   readonly load: LoadMonitor;
   readonly health: ProposerHealth;
   readonly link: LeaderLink;
@@ -88,7 +93,7 @@ export interface Opened {
 
 /** Creates and connects the Raft node, transport, store, server and maintenance. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
-  const { config, network, clock, random, logger = nullLogger } = options;
+  const { config, clock, random, logger = nullLogger } = options;
   const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
   const { state, wal, clientUrls, keys, evidence } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
@@ -99,6 +104,18 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const applier = new Applier(state);
   const { promise: removed, resolve: leave } = deferred();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
+  const withdrawals =
+    config.isMutuallyAuthenticated === true
+      ? new Withdrawals({
+          clock,
+          logger,
+          state,
+          changeAuth: (it) => assembled.store.changeAuth(it),
+        })
+      : undefined;
+  const network = withdrawals
+    ? guardedNetwork(options.network, withdrawals, clock)
+    : options.network;
   const spread = new AuthSpread({
     options,
     state,
@@ -241,6 +258,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
         catchUp: () => assembled.store.currentRevision(),
         submit,
         transfer: () => transferLeadership(node, undefined),
+        withdrawals,
         isStrictReconfigOn: settings.isStrictReconfigOn,
         learnerReadyPercent: settings.learnerReadyPercent,
         maxLearners: settings.maxLearners,
@@ -252,6 +270,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       admission?.onApplied();
       spread.onApplied();
       memberPeers.update();
+      withdrawals?.update();
       jobs.comparison.applied();
     },
     fail,
@@ -350,6 +369,8 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     completeness,
     spread,
     hearing,
+    network,
+    withdrawals,
     load,
     health,
     link,

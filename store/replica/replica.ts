@@ -101,7 +101,7 @@ export class Replica {
       // A sole voter needs no peer to apply its log again, so no client has to see it lag (S6).
       const replay = (): Promise<void> | undefined =>
         isSoleVoter(state.current, config.memberId) ? parts.assembled.restart.pending : undefined;
-      const listener = await options.network.listen(config.address, (link, protocol) => {
+      const listener = await parts.network.listen(config.address, (link, protocol) => {
         const origin = options.originOf?.(link) ?? ANY_ORIGIN;
         if (!origin.mayBePeer && evidence.isAwaiting(state.current)) return undefined;
         if (protocol === 'kv') {
@@ -139,7 +139,7 @@ export class Replica {
     this.#shortage = shortage;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
-    this.membership = forwardedMembership(this.kv, parts.link);
+    this.membership = forwardedMembership(this.kv, parts.link, parts.withdrawals);
     this.health = parts.health;
     this.load = parts.load;
     this.address = listener.address;
@@ -174,6 +174,11 @@ export class Replica {
   /** Waits until the state has every committed entry. Fails like a linearizable read. */
   catchUp(): Promise<void> {
     return this.#parts.completeness.confirm();
+  }
+
+  /** Absent unless the members know each other by their certificates. */
+  get withdrawals(): Parts['withdrawals'] {
+    return this.#parts.withdrawals;
   }
 
   /** What signs this member's tokens. Absent without `credentials`. */

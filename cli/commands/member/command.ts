@@ -17,7 +17,7 @@ export function registerMember(program: Command): void {
         '  keelson member promote replica-4 --wait\n' +
         'A running `keelson up` starts and stops the processes automatically. For a cluster\n' +
         'from `keelson init`, pass --address to `add`, and run the bundle that it writes.\n' +
-        'A removed machine keeps its access until you run `keelson certs rotate`.',
+        "A removal withdraws the machine's access to the store.",
     );
   const commands = (): typeof import('./member') =>
     require('./member') as typeof import('./member');

@@ -4,6 +4,7 @@ import { bundleDirectory } from '../../../runtime/cluster/machines/admin-directo
 import { hostOf } from '../../../runtime/cluster/machines/plan';
 import type { StoreOptions } from '../../../runtime/options';
 import { peerNameOf } from '../../../runtime/pki/pki';
+import { memberIdName } from '../../../store/replica/withdrawal/records';
 import { serveCommand } from '../../output/bundles';
 import { quoteForShell } from '../../../base/encoding/shell';
 
@@ -30,7 +31,8 @@ export function* joinInstructions(
     if (flags.user !== undefined) yield 'Set KEELSON_JOIN_USER=NAME:PASSWORD for its first start.';
   } else {
     yield `On ${host} it needs ${flags.ca}, and from that CA ${name}.crt and ${name}.key, for ` +
-      `server and client use with the DNS names ${name} and ${peerNameOf(clusterId)}.`;
+      `server and client use with the DNS names ${name}, ${peerNameOf(clusterId)} and ` +
+      `${memberIdName(memberOf(list, name).memberId)}.`;
     args.push('--ca', flags.ca, '--cert', `${name}.crt`, '--key', `${name}.key`);
   }
   yield `Start it with: keelson replica ${args.map(quoteForShell).join(' ')}`;

@@ -1,4 +1,4 @@
-/** What `keelson member remove` prints about the access that the removed machine still has. */
+/** What `keelson member remove` prints about the removed machine's keys. */
 import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-directory';
 import type { StoreOptions } from '../../../runtime/options';
 import { nextStep, readRotationState } from '../../../runtime/pki/rotation-state';
@@ -8,13 +8,14 @@ import { quoteForShell } from '../../../base/encoding/shell';
 export function* removalNotice(name: string, flags: StoreOptions): Generator<string> {
   if (flags.endpoints !== undefined) {
     if (flags.insecurePlaintext === true) return;
-    yield `The certificate of ${name} gives access to the store until you replace its CA.`;
+    yield `Replace any certificate that ${name} shared with others, or used in keelson etcd.`;
     return;
   }
   const paths = dataPaths(flags.dataDir);
   const { machines, bundleOf } = requireClusterFile(paths);
   if (machines === undefined) return;
-  yield `The bundle of ${name} still gives full access to the cluster, until you rotate the CAs.`;
+  yield `The store now rejects the certificates of ${name}. If its bundle may be in other hands, ` +
+    'rotate the CAs, because it can still sign service account tokens.';
   if (bundleOf !== undefined) {
     yield 'In the directory that keelson init created, run keelson member remove too, and then:';
     yield '  keelson certs rotate trust';

@@ -67,7 +67,7 @@ function startWrites(servers: readonly string[], pki: string) {
   };
 }
 
-t.test('three hosts: no request fails, and a removed bundle is rejected', onLinux, async (t) => {
+t.test('three hosts: no request fails, and a leaked bundle is rejected', onLinux, async (t) => {
   const [replica, api] = (await freePorts(2)) as [number, number];
   const root = mkdtempSync(join(tmpdir(), 'keelson-rotation-'));
   const hosts = new ManualHosts(root, { replica, api });
@@ -78,14 +78,23 @@ t.test('three hosts: no request fails, and a removed bundle is rejected', onLinu
   await hosts.follow('Starting');
   await hosts.powerOff(C);
   const replaced = await hosts.follow('Replacing a lost machine');
-  t.match(replaced, /bundle of c still gives full access.*keelson certs rotate trust/s);
+  t.match(replaced, /now rejects the certificates of c.*keelson certs rotate trust/s);
 
-  const removed = join(hosts.home(C), 'keelson');
+  const lost = connectStore({ dataDir: join(hosts.home(C), 'keelson'), requestTimeoutMs: 3_000 });
+  t.teardown(() => lost.close());
+  await t.rejects(lost.get(utf8('key')), /certificate of a removed member/);
+
+  const leaked = join(root, 'leaked');
+  for (const name of ['cluster.json', 'pki']) {
+    cpSync(join(hosts.home('admin'), 'prod/bundles/a', name), join(leaked, name), {
+      recursive: true,
+    });
+  }
   const trusted = join(hosts.home('admin'), 'prod/pki');
-  const native = connectStore({ dataDir: removed, requestTimeoutMs: 3_000 });
+  const native = connectStore({ dataDir: leaked, requestTimeoutMs: 3_000 });
   t.teardown(() => native.close());
   await t.resolves(native.get(utf8('key')), 'until the rotation, the bundle reads the store');
-  const oldClient = credentials(join(removed, 'pki'), 'store-ca', 'store-client');
+  const oldClient = credentials(join(leaked, 'pki'), 'store-ca', 'store-client');
   const ips = ['127.0.0.2', '127.0.0.3', '127.0.0.5'];
   const sessions = ips.map((ip) => connectHttp2(`https://${ip}:${replica}`, oldClient));
   await Promise.all(sessions.map((session) => once(session, 'remoteSettings')));
@@ -113,8 +122,8 @@ t.test('three hosts: no request fails, and a removed bundle is rejected', onLinu
   await t.resolves(Promise.all(closed), 'its open etcd connections are closed');
   await t.rejects(native.get(utf8('key')), 'and so is its open native one');
   // Trusting the new CA, so that it is the server that rejects the connection.
-  cpSync(join(trusted, 'store-ca.crt'), join(removed, 'pki/store-ca.crt'));
-  const again = connectStore({ dataDir: removed, requestTimeoutMs: 3_000 });
+  cpSync(join(trusted, 'store-ca.crt'), join(leaked, 'pki/store-ca.crt'));
+  const again = connectStore({ dataDir: leaked, requestTimeoutMs: 3_000 });
   t.teardown(() => again.close());
   await t.rejects(again.get(utf8('key')));
 });

@@ -30,6 +30,7 @@ import { issueServerCertificates, loadAuthorities, pkiPaths, readPem } from '../
 import { ADMIN_PROFILE, storeClientProfile } from '../../pki/profiles';
 import { ensureSigningKey } from '../../pki/service-account-keys';
 import { apiAddressOf, hostOf } from './plan';
+import { keepUnnamed } from './unnamed-certificates';
 
 const AUTHORITIES = ['storeAuthority', 'apiAuthority', 'frontProxyAuthority'] as const;
 
@@ -123,9 +124,10 @@ export async function issueCredentials(
     dataPaths(bundleDirectory(paths.root, name)).pki;
   for (const member of members) {
     const hosts = [member.address, machines?.loadBalancer ?? member.address].map(hostOf);
+    keepUnnamed(bundleDirectory(paths.root, member.name));
     await issueServerCertificates(issuer, authorities, {
       directory: pkiOf(member),
-      cluster: { clusterId, members: [member] },
+      cluster: { clusterId, members: [member], bundleOf: member.name },
       apiNames: [...hosts, ...(machines?.tlsSan ?? [])],
     });
   }

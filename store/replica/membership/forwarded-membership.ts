@@ -6,11 +6,13 @@ import { isStoreError } from '../../errors';
 import type { MemberList, Membership } from '../../membership';
 import type { ServedStore } from '../../wire';
 import type { LeaderLink } from '../leader-link';
+import type { Withdrawals } from '../withdrawal/withdrawals';
 
 /** Lists the members locally, and sends changes to the leader. */
 export function forwardedMembership(
   store: Pick<ServedStore, 'membership' | 'currentRevision'>,
   link: LeaderLink,
+  withdrawals?: Pick<Withdrawals, 'removing'>,
 ): Membership {
   const forward = async (change: (leader: Membership) => Promise<MemberList>) => {
     const { memberId: ownId } = await store.membership.memberList();
@@ -22,7 +24,11 @@ export function forwardedMembership(
     memberList: () => store.membership.memberList(),
     memberAdd: (member) => forward((leader) => leader.memberAdd(member)),
     memberPromote: (id) => forward((leader) => leader.memberPromote(id)),
-    memberRemove: (id) => forward((leader) => leader.memberRemove(id)),
+    // To the leader, a member that forwards its own removal looks like one that heals.
+    memberRemove: (id) => {
+      const remove = (): Promise<MemberList> => forward((leader) => leader.memberRemove(id));
+      return withdrawals?.removing(id, remove) ?? remove();
+    },
     memberMove: (id, address) => forward((leader) => leader.memberMove(id, address)),
   };
 }

@@ -22,6 +22,7 @@ import { checkRequestBytes } from '../../mvcc';
 import type { Configuration, MemberTable } from '../../state';
 import { conflictOf, refusalError, type WantedChange } from './member-refusals';
 import { toStoreError } from '../proposals/raft-proposer';
+import type { Withdrawals } from '../withdrawal/withdrawals';
 
 /** The part of the Raft node that membership changes use. */
 export interface MembershipRaft {
@@ -46,6 +47,8 @@ export interface ReplicaMembershipOptions {
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
+  /** Absent unless the members know each other by their certificates. */
+  readonly withdrawals?: Pick<Withdrawals, 'removing' | 'confirming'> | undefined;
   readonly isStrictReconfigOn: boolean;
   readonly learnerReadyPercent: number;
   readonly maxLearners: number;
@@ -82,7 +85,18 @@ export class ReplicaMembership implements Membership {
     return this.#list();
   }
 
-  async memberRemove(memberId: string): Promise<MemberList> {
+  /** A member that asks for the removal of its own name is healing, and keeps its certificates. */
+  memberRemove(memberId: string, askedBy: readonly string[] = []): Promise<MemberList> {
+    const { withdrawals, proposer, table } = this.#options;
+    const remove = (): Promise<MemberList> => this.#remove(memberId);
+    const isHealing = askedBy.includes(this.#named(memberId).name);
+    const isDecidedHere = proposer.leadership().isLeader || table().removed.has(memberId);
+    if (withdrawals === undefined || !isDecidedHere) return remove();
+    if (isHealing) return withdrawals.confirming(memberId, remove);
+    return withdrawals.removing(memberId, remove);
+  }
+
+  async #remove(memberId: string): Promise<MemberList> {
     // A removal is permanent, so any member can confirm it.
     const isRemoved = this.#options.table().removed.has(memberId);
     if (isRemoved || !this.#isNeeded({ kind: 'remove', memberId })) return this.#list();

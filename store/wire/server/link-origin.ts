@@ -9,6 +9,8 @@ export interface LinkOrigin {
   readonly mayBePeer: boolean;
   /** The link's certificate proves that the other end is a peer. */
   readonly isCertifiedPeer?: boolean;
+  /** The DNS names in a certificate that the cluster's own CA has issued to a peer. */
+  readonly peerNames?: readonly string[];
   readonly mayBeClient: boolean;
   readonly scheme: 'http' | 'https';
   /** What its certificate stands for. */
@@ -26,7 +28,8 @@ export function sharedTlsOrigin(link: Link, peerName: string, rule: CertificateR
   const { commonName, peerNames: dnsNames } = link;
   const mayBePeer = dnsNames.some((name) => name.toLowerCase() === peerName);
   const holder = rule({ commonName, dnsNames });
-  return { holder, mayBePeer, isCertifiedPeer: mayBePeer, mayBeClient: true, scheme: 'https' };
+  const peer = { mayBePeer, isCertifiedPeer: mayBePeer, peerNames: mayBePeer ? dnsNames : [] };
+  return { holder, ...peer, mayBeClient: true, scheme: 'https' };
 }
 
 /** Puts the client URLs first that this client can dial: it uses TLS for all members or none. */

@@ -1,14 +1,22 @@
 /** The requests about members, as calls of the store. */
 import type { MemberList, Membership } from '../../membership';
 import type { ClientBody } from '../messages';
+import type { LinkOrigin } from './link-origin';
 
 /** A request that lists or changes the members. */
 export type MemberBody = Extract<ClientBody, { readonly kind: keyof Membership }>;
 
+/** The membership as a server calls it. */
+export interface ServedMembership extends Membership {
+  /** `askedBy` has the names of the peer that asks, if one does. */
+  memberRemove(memberId: string, askedBy?: readonly string[]): Promise<MemberList>;
+}
+
 /** Serves a change. */
 export function callMembership(
-  membership: Membership,
+  membership: ServedMembership,
   body: Exclude<MemberBody, { readonly kind: 'memberList' }>,
+  { peerNames }: LinkOrigin,
 ): Promise<MemberList> {
   switch (body.kind) {
     case 'memberAdd':
@@ -16,7 +24,7 @@ export function callMembership(
     case 'memberPromote':
       return membership.memberPromote(body.memberId);
     case 'memberRemove':
-      return membership.memberRemove(body.memberId);
+      return membership.memberRemove(body.memberId, peerNames);
     case 'memberMove':
       return membership.memberMove(body.memberId, body.address);
   }

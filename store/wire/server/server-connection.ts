@@ -304,7 +304,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'memberPromote':
       case 'memberRemove':
       case 'memberMove':
-        return callMembership(store.membership, body).then((list) => this.#members(list));
+        return callMembership(store.membership, body, origin).then((list) => this.#members(list));
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':

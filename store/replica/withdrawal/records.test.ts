@@ -1,0 +1,38 @@
+/** Which certificates a record covers (S89). */
+import t from 'tap';
+import { initialMemberTable } from '../../../raft/service/member-table';
+import { idOf } from '../../test-support/etcd-member';
+import { isWithdrawn, marksOf, memberIdName, recordOf } from './records';
+
+const [HEALED, REMOVED, SUCCESSOR] = [idOf(1), idOf(2), idOf(3)];
+const record = recordOf({
+  memberId: REMOVED,
+  name: 'c',
+  earlierIds: [HEALED],
+  serialNumbers: ['0A'],
+});
+const tableOf = (...names: string[]) =>
+  initialMemberTable(names.map((name) => ({ memberId: name, name, address: '' })));
+
+t.test('a record counts only once its member is removed', (t) => {
+  t.equal(marksOf(['app', record], (id) => id === HEALED).size, 0);
+  t.end();
+});
+
+t.test('a record covers the certificates of its member, and none that others need', (t) => {
+  const marks = marksOf([record], (id) => id === REMOVED);
+  for (const table of [tableOf('a', 'b'), tableOf('a', 'b', 'c')]) {
+    const covers = (...dnsNames: string[]): boolean => isWithdrawn({ dnsNames }, marks, table);
+    t.ok(covers('client.x', memberIdName(REMOVED)));
+    t.ok(covers('c', memberIdName(HEALED)), 'issued before the member healed');
+    t.ok(covers('C', 'localhost'), 'without an ID');
+    t.ok(isWithdrawn({ dnsNames: ['client.x'], serialNumber: '0A' }, marks, table));
+    t.notOk(isWithdrawn({ dnsNames: ['client.x'], serialNumber: '0B' }, marks, table));
+    t.notOk(covers('c', memberIdName(SUCCESSOR)));
+    t.notOk(covers('a', 'localhost'));
+    t.notOk(covers('a', 'b', 'c'), 'shared by all members');
+  }
+  const all = new Set(['name=a', 'name=b']);
+  t.notOk(isWithdrawn({ dnsNames: ['a', 'b'] }, all, tableOf('a', 'b')), 'each was replaced');
+  t.end();
+});

@@ -1,0 +1,81 @@
+/**
+ * Which certificates the removal of a member has withdrawn (S89).
+ *
+ * A record is the name of a role without permissions. So it is replicated and in memory, only root
+ * can change it, and a release that does not know it keeps it.
+ *
+ *   keelson-withdrawn:MEMBER_ID:name=c,id=…,serial=…
+ *
+ * It counts once that member is removed. It can thus precede the removal, and no crash between the
+ * two leaves a removed member with access. A member that heals removes its ID without a record.
+ */
+import type { CertifiedNames } from '../../../base/tls';
+import type { MemberTable } from '../../../raft/service';
+
+const PREFIX = 'keelson-withdrawn:';
+const ID_NAME = /^member\.([0-9a-f]{16})$/;
+
+/** What a removed member's certificates are known by. */
+export interface Withdrawal {
+  readonly memberId: string;
+  readonly name: string;
+  /** The IDs that the name had before. A member that has healed keeps its certificates. */
+  readonly earlierIds?: readonly string[];
+  /** Of certificates that name neither the member nor an ID. */
+  readonly serialNumbers?: readonly string[];
+}
+
+/** What is checked of a certificate. */
+export type Shown = Pick<CertifiedNames, 'dnsNames' | 'serialNumber'>;
+
+/** The DNS name that ties a certificate to one member, and not to later ones of the same name. */
+export function memberIdName(memberId: string): string {
+  return `member.${memberId}`;
+}
+
+/** The member ID among a certificate's DNS names. */
+export function memberIdIn(dnsNames: readonly string[]): string | undefined {
+  return dnsNames.map((name) => ID_NAME.exec(name.toLowerCase())?.[1]).find(Boolean);
+}
+
+/** The role that records a withdrawal. */
+export function recordOf(withdrawal: Withdrawal): string {
+  const { memberId, name, earlierIds = [], serialNumbers = [] } = withdrawal;
+  const marks = [
+    `name=${name.toLowerCase()}`,
+    ...[...new Set([memberId, ...earlierIds])].sort().map((id) => `id=${id}`),
+    ...serialNumbers.map((serial) => `serial=${serial}`),
+  ];
+  return `${PREFIX}${memberId}:${marks.join()}`;
+}
+
+/** The marks of all records whose member is removed. */
+export function marksOf(
+  roles: Iterable<string>,
+  isRemoved: (memberId: string) => boolean,
+): ReadonlySet<string> {
+  const marks = [...roles].flatMap((role) => {
+    if (!role.startsWith(PREFIX)) return [];
+    const [memberId = '', list = ''] = role.slice(PREFIX.length).split(':');
+    return isRemoved(memberId) ? list.split(',') : [];
+  });
+  return new Set(marks);
+}
+
+/** Whether the marks cover a certificate. One that remaining members share with others stays. */
+export function isWithdrawn(
+  { dnsNames, serialNumber }: Shown,
+  marks: ReadonlySet<string>,
+  { members }: Pick<MemberTable, 'members'>,
+): boolean {
+  if (serialNumber !== undefined && marks.has(`serial=${serialNumber}`)) return true;
+  const memberId = memberIdIn(dnsNames);
+  if (memberId !== undefined) return marks.has(`id=${memberId}`);
+  const names = [...new Set(dnsNames.map((name) => name.toLowerCase()))];
+  const withdrawn = names.filter((name) => marks.has(`name=${name}`));
+  const inUse = names.filter((name) =>
+    [...members.values()].some((member) => member.name.toLowerCase() === name),
+  );
+  const isShared = inUse.length > 0 && new Set([...withdrawn, ...inUse]).size > 1;
+  return withdrawn.length > 0 && !isShared;
+}

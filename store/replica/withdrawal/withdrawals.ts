@@ -1,0 +1,128 @@
+/** Records the withdrawals that removals cause, and ends the connections that they concern (S89). */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import type { AuthChange } from '../../auth';
+import { isStoreError } from '../../errors';
+import type { StateStore } from '../../state';
+import { isWithdrawn, marksOf, recordOf, type Shown } from './records';
+
+/** What the holder of a withdrawn certificate is told. A WebSocket's close has 120 bytes for it. */
+export const WITHDRAWN =
+  "certificate of a removed member: add the machine again, and use the new member's certificates";
+
+const LOG_INTERVAL_MS = 60_000;
+
+interface WithdrawalParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly state: { readonly current: Pick<StateStore, 'auth' | 'members'> };
+  readonly changeAuth: (change: AuthChange) => Promise<unknown>;
+}
+
+/** One member's view of the withdrawn certificates. */
+export class Withdrawals {
+  readonly #parts: WithdrawalParts;
+  /** The open connections, by what closes them. */
+  readonly #open = new Map<() => void, Shown>();
+  /** Removals that this member has yet to confirm, perhaps to the removed machine itself. */
+  readonly #unconfirmed = new Set<string>();
+  #seen: readonly [auth: unknown, members: unknown] | undefined;
+  #marks: ReadonlySet<string> = new Set();
+  #loggedMs = -Infinity;
+
+  constructor(parts: WithdrawalParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Undefined for a withdrawn certificate. Otherwise `close` is called if it is withdrawn later,
+   * and the result must be called when the connection has ended.
+   */
+  admit(shown: Shown, close: () => void): (() => void) | undefined {
+    this.update();
+    if (this.#rejects(shown)) return undefined;
+    this.#open.set(close, shown);
+    return () => void this.#open.delete(close);
+  }
+
+  /** Call it after each applied batch. */
+  update(): void {
+    const { current } = this.#parts.state;
+    const auth = current.auth();
+    const members = current.members();
+    if (this.#seen?.[0] === auth && this.#seen[1] === members) return;
+    this.#seen = [auth, members];
+    const isRemoved = (id: string): boolean => this.isRemoved(id) && !this.#unconfirmed.has(id);
+    this.#marks = marksOf(auth.roles.keys(), isRemoved);
+    for (const [close, shown] of [...this.#open]) {
+      if (this.#rejects(shown) && this.#open.delete(close)) close();
+    }
+  }
+
+  isRemoved(memberId: string): boolean {
+    return this.#parts.state.current.members().removed.has(memberId);
+  }
+
+  /** Runs `remove` so that it withdraws the member's certificates. */
+  async removing<T>(memberId: string, remove: () => Promise<T>): Promise<T> {
+    const role = this.#recordFor(memberId);
+    if (role === undefined) return remove();
+    const { roles } = this.#parts.state.current.auth();
+    if (!roles.has(role)) await this.#change({ kind: 'roleAdd', role });
+    try {
+      return await this.confirming(memberId, remove);
+    } catch (error) {
+      // Or the member would lose its certificates if it healed later.
+      const isRefused = isStoreError(error) && error.code === 'STORE_MEMBER_REFUSED';
+      if (isRefused && !this.isRemoved(memberId)) await this.#change({ kind: 'roleDelete', role });
+      throw error;
+    }
+  }
+
+  /** Runs `remove`, and keeps the member's connections until its caller has the result. */
+  async confirming<T>(memberId: string, remove: () => Promise<T>): Promise<T> {
+    if (this.isRemoved(memberId)) return remove();
+    this.#unconfirmed.add(memberId);
+    try {
+      return await remove();
+    } finally {
+      // By then the response has left.
+      this.#parts.clock.after(0, () => {
+        this.#unconfirmed.delete(memberId);
+        this.#seen = undefined;
+        this.update();
+      });
+    }
+  }
+
+  /** Undefined for an unknown ID, and for the former ID of a member that may have healed. */
+  #recordFor(memberId: string): string | undefined {
+    const { members, removed } = this.#parts.state.current.members();
+    const name = (members.get(memberId) ?? removed.get(memberId))?.name;
+    const hasSuccessor = [...members.values()].some((each) => each.name === name);
+    if (name === undefined || (removed.has(memberId) && hasSuccessor)) return undefined;
+    const earlier = [...removed.values()].filter((each) => each.name === name);
+    return recordOf({ memberId, name, earlierIds: earlier.map((each) => each.memberId) });
+  }
+
+  async #change(change: AuthChange): Promise<void> {
+    try {
+      await this.#parts.changeAuth(change);
+    } catch (error) {
+      const reason = isStoreError(error) ? error.details['reason'] : undefined;
+      if (reason !== 'roleExists' && reason !== 'roleNotFound') throw error;
+    }
+  }
+
+  #rejects(shown: Shown): boolean {
+    const { state, clock, logger } = this.#parts;
+    if (this.#marks.size === 0 || !isWithdrawn(shown, this.#marks, state.current.members())) {
+      return false;
+    }
+    if (clock.monotonicMs() - this.#loggedMs >= LOG_INTERVAL_MS) {
+      this.#loggedMs = clock.monotonicMs();
+      logger.warn('rejected the certificate of a removed member', { names: shown.dnsNames.join() });
+    }
+    return true;
+  }
+}
