@@ -128,7 +128,7 @@ export class WsLink implements Link {
     return this.#webSocket.bufferedAmount;
   }
 
-  /** Without pings and their pongs, which also arrive from a peer that reads nothing, or a proxy. */
+  /** Without pings and their pongs, which a proxy or a peer that reads nothing also sends. */
   get receivedBytes(): number {
     return this.#socketBytes - this.#pingBytes;
   }

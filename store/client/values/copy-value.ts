@@ -39,7 +39,7 @@ export function copyValue(original: unknown): ValueCopy {
 function shellOf(value: object): object | undefined {
   if (Array.isArray(value)) return new Array<unknown>(value.length);
   if (isOptions(value)) return {};
-  if (types.isDate(value)) return new Date(value.getTime());
+  if (types.isDate(value)) return structuredClone(value);
   if (types.isMap(value)) return new Map();
   if (types.isSet(value)) return new Set();
   if (Buffer.isBuffer(value)) return Buffer.from(value);

@@ -58,7 +58,7 @@ export class ValueFormat<Value> {
     return isUtf8(key) ? asBuffer(key).toString().slice(this.prefix.length) : undefined;
   }
 
-  /** Encodes `input` as it is now, so its owner may change it at once. Rejects with `STORE_INVALID`. */
+  /** Encodes `input` as it is at the call. Rejects with `STORE_INVALID`. */
   async encode(path: string, input: unknown): Promise<Uint8Array> {
     try {
       if (input === undefined) throw new Error('it is undefined. To remove a key, delete it');

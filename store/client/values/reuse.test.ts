@@ -116,7 +116,7 @@ withClients('a value that the codec cannot decode is rejected', async (t, { stor
     ['{', { encode: String, decode: parse }],
     ['{', { encode: String, decode: (bytes: Buffer) => Promise.resolve(bytes).then(parse) }],
   ] as const) {
-    const view = store.values<unknown>('/v/', { codec });
+    const view = store.values('/v/', { codec });
     const invalid = { code: 'STORE_INVALID' };
     await t.rejects(view.set('k', value), invalid);
     await t.rejects(

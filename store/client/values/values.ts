@@ -281,7 +281,7 @@ async function read<Value>(
   return stored && format.decode(path, stored);
 }
 
-/** For bytes that the attempt still needs. A codec may change them, or return them to the caller. */
+/** For bytes that the attempt still needs. A codec may change them, or hand them out. */
 async function readCopy<Value>(
   attempt: Attempt,
   format: ValueFormat<Value>,

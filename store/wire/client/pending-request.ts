@@ -74,7 +74,7 @@ export interface RequestStart {
 /** A request from its start to its end. */
 export class PendingRequest {
   readonly start: RequestStart;
-  /** That of `start`, unless a result in parts has prolonged it. */
+  /** The deadline of `start`, unless a result in parts has prolonged it. */
   deadlineMs: number;
   /** Where its current attempt went. */
   connection: ClientConnection | undefined;

@@ -39,7 +39,7 @@ export function readServerFrame(frame: Uint8Array): ServerMessage[] {
   return messages.map(({ id, body }) => ({ id, body: bodyFromProto(body) }));
 }
 
-/** Like {@link writeServerMessage}, but a response that is too large becomes the returned failure. */
+/** Like {@link writeServerMessage}, but writes and returns a failure if it is too large. */
 export function writeResponse(
   frame: MessageBuffer,
   id: number,
