@@ -83,6 +83,7 @@ t.test('a wrong flag is refused in one sentence that names it', async (t) => {
     ['serve --data-dir d --backup-interval 0s', /from 1s to 365d/],
     ['up --backup-keep 0', /--backup-keep.*from 1/],
     ['up --memory --backup-dir b', /--memory.*cannot be used with.*--backup-dir/],
+    ['up --memory --no-backups', /--memory.*cannot be used with.*--no-backups/],
     ['run --version 1.34 -- false', /takes no arguments\n.*--kubernetes-version/],
     ['--version 1.34 run -- false', /takes no arguments/],
     ['up -d --version 1.34', /takes no arguments/],

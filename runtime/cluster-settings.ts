@@ -50,12 +50,12 @@ export const SERVING_SETTINGS = {
   },
 } as const satisfies Settings;
 
-/** Scheduled backups. */
+/** Scheduled backups. The data directory remembers these flags. */
 export const BACKUP_SETTINGS = {
   backupDir: {
     kind: 'file',
     placeholder: '<dir>',
-    help: 'save verified snapshots to this directory on a schedule',
+    help: 'save verified snapshots to this directory on a schedule, also after later starts',
   },
   backupInterval: {
     kind: 'interval',
@@ -67,6 +67,11 @@ export const BACKUP_SETTINGS = {
     help: 'number of backups to keep (default: 24)',
     min: 1,
     max: 100_000,
+  },
+  backups: {
+    kind: 'switch',
+    help: 'turn scheduled backups off, also for later starts',
+    default: true,
   },
 } as const satisfies Settings;
 

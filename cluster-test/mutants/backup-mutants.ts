@@ -38,6 +38,14 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     killers: [test('runtime/admin/snapshot-target')],
   },
   {
+    name: 'a restart without --backup-keep returns to the default',
+    rule: 'S92',
+    patches: [
+      { file: 'runtime/cluster/backups/options.ts', old: ' ?? earlier.backupKeep', new: '' },
+    ],
+    killers: [test('runtime/cluster/backups/backup-plan')],
+  },
+  {
     name: 'undelete overwrites a concurrent write to the first key of a batch',
     rule: 'undelete loses every race',
     patches: [

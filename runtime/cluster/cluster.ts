@@ -22,6 +22,8 @@ export interface ClusterInfo {
   readonly clusterId: string;
   readonly dataDir: string;
   readonly processes: readonly SupervisedProcess[];
+  /** A line about the scheduled backups. Absent if the cluster can have none. */
+  readonly backups?: string;
   /** Undefined without API servers. With several, `url` is that of the front port. */
   readonly api: { readonly url: string; readonly kubeconfig: string } | undefined;
 }

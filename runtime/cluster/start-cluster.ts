@@ -10,8 +10,9 @@ import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { auditWarning } from '../apiserver/audit-options';
-import { backupScheduleOf } from './backups/options';
+import { planBackups, type BackupPlan } from './backups/backup-plan';
 import type { RunningBackups } from './backups/start-backups';
+import { startPlannedBackups } from './backups/start-planned';
 import {
   dataPaths,
   makePrivateDirectory,
@@ -84,7 +85,7 @@ export async function prepareCluster(
   const { nodeArgs = [builtPath('bin/keelson.ts')], profile } = host;
   const warn = (message: string): void => host.log?.(`warning: ${message}`);
   checkProcessOptions(options, warn);
-  backupScheduleOf(options);
+  const backupPlan = planBackups(options.dataDir, options);
   const warning = auditWarning(options);
   if (warning !== undefined) warn(warning);
   const paths = dataPaths(options.dataDir);
@@ -92,8 +93,9 @@ export async function prepareCluster(
   makePrivateDirectory(paths.logs);
   const lock = await takeDirectory(paths);
   try {
-    const context = { options, paths, directoryId: lock.held.id, nodeArgs, profile };
-    const cluster = new SupervisedCluster(context, lock, host);
+    const inForce = { ...options, backupDir: backupPlan.schedule?.directory };
+    const context = { options: inForce, paths, directoryId: lock.held.id, nodeArgs, profile };
+    const cluster = new SupervisedCluster({ ...context, backupPlan }, lock, host);
     await cluster.prepare();
     // The owner's own `close` reports a failure.
     cluster.lost.catch(() => cluster.close()).catch(() => undefined);
@@ -104,11 +106,13 @@ export async function prepareCluster(
   }
 }
 
+type PlannedContext = ClusterContext & { readonly backupPlan: BackupPlan };
+
 class SupervisedCluster implements Cluster {
   readonly lost: Promise<never>;
   readonly #options: ClusterOptions;
   readonly #paths: DataPaths;
-  readonly #context: ClusterContext;
+  readonly #context: PlannedContext;
   readonly #lock: TakenDirectory;
   readonly #log: (line: string) => void;
   readonly #clock: Clock;
@@ -129,7 +133,7 @@ class SupervisedCluster implements Cluster {
   #notNoted = '';
   #waiters: (() => void)[] = [];
 
-  constructor(context: ClusterContext, lock: TakenDirectory, host: ClusterHost) {
+  constructor(context: PlannedContext, lock: TakenDirectory, host: ClusterHost) {
     const { options, paths } = context;
     this.#options = options;
     this.#paths = paths;
@@ -179,6 +183,7 @@ class SupervisedCluster implements Cluster {
       this.#members = this.#followMembers(requireClusterFile(paths));
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
+      this.#context.backupPlan.remember(log);
     } catch (error) {
       await Promise.all(this.#locks.map((lock) => lock.release()));
       throw error;
@@ -205,7 +210,13 @@ class SupervisedCluster implements Cluster {
     this.#changed();
     this.#members?.watch();
     this.#watchCertificates(renewKubeconfig);
-    this.#startBackups();
+    this.#backups = startPlannedBackups({
+      plan: this.#context.backupPlan,
+      paths: this.#paths,
+      clock: this.#clock,
+      log: (_level, line) => this.#log(line),
+      onStatus: (status) => this.#supervisor.reportBackups(status),
+    });
     return this.#info();
   }
 
@@ -327,19 +338,6 @@ class SupervisedCluster implements Cluster {
     if (isNew) this.#log('certificates were renewed');
   }
 
-  #startBackups(): void {
-    const schedule = backupScheduleOf(this.#options);
-    if (schedule === undefined) return;
-    const backups = require('./backups/start-backups') as typeof import('./backups/start-backups');
-    this.#backups = backups.startBackups({
-      schedule,
-      paths: this.#paths,
-      clock: this.#clock,
-      log: (_level, line) => this.#log(line),
-      onStatus: (status) => this.#supervisor.reportBackups(status),
-    });
-  }
-
   async #openFront(): Promise<void> {
     if (this.#options.apiservers < 2) return;
     const logger = { warn: (message: string) => this.#log(`front port: ${message}`) };
@@ -379,6 +377,7 @@ class SupervisedCluster implements Cluster {
       clusterId: this.#cluster.clusterId,
       dataDir: this.#paths.root,
       processes: this.#supervisor.processes,
+      ...(this.#etcd === undefined && { backups: this.#context.backupPlan.summary }),
       api:
         address === undefined ? undefined : { url: apiUrl(address), kubeconfig: this.#kubeconfig },
     };

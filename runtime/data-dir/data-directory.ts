@@ -2,6 +2,7 @@
  * The files of a cluster that `keelson up` runs, all under one directory:
  *
  *   cluster.json       who the members are; keelson member changes it, keelson up follows it
+ *   keelson-settings.json   the flags that it remembers
  *   pki/               authorities, certificates and keys (0600)
  *   kubeconfig         for kubectl
  *   up.json            what runs now; only while `keelson up` runs

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writePrivateFile, type ClusterFile, type DataPaths } from './data-directory';
 
-const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up)\.json.*)$/;
+const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up|keelson-settings)\.json.*)$/;
 const LEFTOVER = /\.keelson-\d+\.tmp$|^\.keelson-unfinished$/;
 
 /** Writes `.gitignore`, unless there is one or it would hide a user's files (`--data-dir .`). */

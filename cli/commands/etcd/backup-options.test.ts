@@ -1,8 +1,9 @@
 /** `keelson etcd --backup-dir`, from the flags to a restored member. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { restoreMember } from '../../../runtime/admin/restore';
+import { planBackups } from '../../../runtime/cluster/backups/backup-plan';
 import { connectStore } from '../../../runtime/library/store/connect-store';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';
@@ -39,8 +40,13 @@ async function backUp(t: Test, planned: readonly Flags[]): Promise<string> {
   return backups;
 }
 
+function scheduleOf(args: string[], environment = {}) {
+  const { backups = {} } = memberOptionsOf(readSettings(args, environment)).options;
+  return planBackups(directory, backups).schedule;
+}
+
 t.test('the backup flags have the defaults and checks of keelson up', (t) => {
-  const read = (...args: string[]) => memberOptionsOf(readSettings(args, {})).options.backups;
+  const read = (...args: string[]) => scheduleOf(args);
   t.equal(read(), undefined);
   t.same(read('--backup-dir=/b'), { directory: '/b', intervalMs: 3_600_000, keep: 24 });
   t.match(read('--backup-dir=/b', '--backup-interval=1d'), { intervalMs: 86_400_000 });
@@ -51,11 +57,15 @@ t.test('the backup flags have the defaults and checks of keelson up', (t) => {
 });
 
 t.test("the variables of a user's backup script have no effect", (t) => {
-  const env = { ETCD_BACKUP_DIR: '/a', ETCD_BACKUP_INTERVAL: 'daily', ETCD_BACKUP_KEEP: '7d' };
-  const read = (...args: string[]) => memberOptionsOf(readSettings(args, env));
-  t.equal(read().options.backups, undefined);
-  t.strictSame(read().unused, Object.keys(env));
-  t.has(read('--backup-dir=/b').options.backups, { directory: '/b', keep: 24 });
+  const env = {
+    ETCD_BACKUP_DIR: '/a',
+    ETCD_BACKUP_INTERVAL: 'daily',
+    ETCD_BACKUP_KEEP: '7d',
+    ETCD_NO_BACKUPS: 'true',
+  };
+  t.equal(scheduleOf([], env), undefined);
+  t.strictSame(memberOptionsOf(readSettings([], env)).unused, Object.keys(env));
+  t.has(scheduleOf(['--backup-dir=/b'], env), { directory: '/b', keep: 24 });
   t.end();
 });
 
@@ -85,6 +95,10 @@ t.test("a wiped cluster's new backups do not displace those of its lost data", a
   const backups = await backUp(t, [flags]);
   const [precious = ''] = readdirSync(backups);
   rmSync(String(flags['data-dir']), { recursive: true });
+  // Without the flag, the empty member cannot know of its backups.
+  const empty = await startFromFlags(t, flags);
+  await empty.logged(SERVING);
+  await empty.close();
   const schedule = { 'backup-dir': backups, 'backup-keep': '1', 'backup-interval': '1s' };
   const member = await startFromFlags(t, { ...flags, ...schedule });
   await member.logged(SAVED);
@@ -93,6 +107,25 @@ t.test("a wiped cluster's new backups do not displace those of its lost data", a
   await member.close();
   t.ok(readdirSync(backups).includes(precious));
   t.notOk(readdirSync(backups).includes(first), 'its own backups are deleted');
+});
+
+t.test('a restart without the flags goes on, and a copy deletes nothing (S92)', async (t) => {
+  const [flags = {}] = await planCluster(directory, 1);
+  const backups = await backUp(t, [flags]);
+  const [first = ''] = readdirSync(backups);
+  const runUntil = async (line: RegExp, more: Flags): Promise<void> => {
+    const member = await startFromFlags(t, { ...flags, ...more }, ROOT);
+    await member.logged(line);
+    await member.close();
+  };
+  await runUntil(/Scheduled backups: every 1h to .*backups.*, keeping 1\./, {});
+  const copy = `${String(flags['data-dir'])}-copy`;
+  cpSync(String(flags['data-dir']), copy, { recursive: true });
+  await runUntil(SAVED, { 'data-dir': copy });
+  t.match(readdirSync(backups), { length: 2 });
+  t.ok(readdirSync(backups).includes(first));
+  await runUntil(/Scheduled backups are off/, { 'no-backups': 'true' });
+  await runUntil(/Scheduled backups are off/, {});
 });
 
 t.test('a member whose backups fail serves, and shows the failure', async (t) => {

@@ -90,7 +90,7 @@ t.test('the chart takes the intervals that a member takes', async (t) => {
   const valuesOf = (text: string) => `${OWN_SECRETS} }\nbackup: { interval: "${text}" }`;
   for (const text of ['1440m', '1h0m0s', '1.5h', '1d 12 h', '1000ms', '+.5m1µs', '365d']) {
     const { options } = await memberOf(valuesOf(text));
-    t.equal(options.backups?.intervalMs, longIntervalMs(text), text);
+    t.equal(options.backups?.backupInterval, longIntervalMs(text), text);
   }
   for (const text of ['999ms', '365d1s', '0s', '-1h', '1', '1w', '1 0s', '']) {
     t.throws(() => longIntervalMs(text));

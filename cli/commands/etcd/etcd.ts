@@ -16,8 +16,8 @@ import { readSettings, type GivenSettings } from './sources';
 const HEADING = `Usage: keelson etcd [flags]
        keelson etcd check BACKUP [flags]
 
-Runs a store member with the settings of etcd 3.4 to 3.6. Each flag except --backup-* can be a
-variable instead, such as ETCD_DATA_DIR for --data-dir.
+Runs a store member with the settings of etcd 3.4 to 3.6. Each flag except those of backups can
+be a variable instead, such as ETCD_DATA_DIR for --data-dir.
 With --config-file, other flags and variables are ignored.
 ETCD_ROOT_PASSWORD or ETCD_ROOT_PASSWORD_FILE enables authentication, as in Bitnami's image.
 

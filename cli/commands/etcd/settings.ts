@@ -71,6 +71,8 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'max-request-bytes': honoured('int', '1572864'),
   'max-txn-ops': honoured('int', '128'),
   name: honoured('string'),
+  // Not in etcd.
+  'no-backups': honoured('bool'),
   'peer-auto-tls': honoured('bool'),
   'peer-cert-allowed-cn': honoured('string'),
   'peer-cert-allowed-hostname': honoured('string'),

@@ -24,7 +24,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && name !== 'version');
 
 /** Backup scripts often set `ETCD_BACKUP_DIR` and the like, which etcd ignores. */
-const NAMES_WITH_VARIABLE = NAMES.filter((name) => !name.startsWith('backup-'));
+const NAMES_WITH_VARIABLE = NAMES.filter((name) => !name.includes('backup'));
 
 /** A flag that applies even beside a configuration file: a format upgrade cannot be undone. */
 const HOLD = 'hold-format';

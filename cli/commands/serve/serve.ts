@@ -1,6 +1,5 @@
 /** `keelson serve`: runs a machine in the foreground. */
 import { serverArguments } from '../../../base/node/inheritance';
-import { startMachineWithBackups } from '../../../runtime/cluster/backups/machine-backups';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
 import { startMachine } from '../../../runtime/cluster/machines/start-machine';
 import { unusedServeFlags } from '../../flags/unused-flags';
@@ -12,6 +11,6 @@ export async function runServe(flags: MachineOptions): Promise<void> {
   await runService('serve', flags, (context) => {
     const warning = unusedServeFlags(flags);
     if (warning !== undefined) context.logger.warn(warning);
-    return startMachineWithBackups(flags, context, () => startMachine(flags, nodeArgs, context));
+    return startMachine(flags, nodeArgs, context);
   });
 }

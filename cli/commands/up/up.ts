@@ -124,6 +124,7 @@ function* banner(
     yield `  ${name.padEnd(12)} ${addresses.join(' ').padEnd(22)} process ${pid}`;
   }
   if (flags.etcdServers !== undefined) yield `  storage: etcd at ${flags.etcdServers.join(' ')}`;
+  if (info.backups !== undefined) yield info.backups;
   if (info.api === undefined) {
     yield `Ready in ${seconds} s, without an API server. ${stop} to stop.`;
     return;

@@ -34,7 +34,10 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
   t.match(cluster.output, /backup to .*backups failed: ENOTDIR/);
   t.equal((await cluster.kv('put', '/a', 'backed up')).exitCode, 0);
 
+  t.equal(await cluster.stop(), 0);
   rmSync(directory);
+  await cluster.up(small);
+  t.match(cluster.output, /Scheduled backups: every 1s to .*backups, keeping 2/, 'without flags');
   await eventually('three backups', () => cluster.output.split('backup saved').length > 3);
   t.match(await metricsWith('keelson_backup_is_failing 0'), /timestamp_seconds \d{10}$/m);
   const [row] = JSON.parse((await run('status', '-o', 'json')).stdout) as { backups: unknown }[];
@@ -87,6 +90,9 @@ t.test('each machine takes its own backups, and status shows them all', { skip }
   hosts.start('10.0.0.1', serve('a', 'backups'));
   hosts.start('10.0.0.2', serve('b', '../blocked'));
   await hosts.logged('10.0.0.1', /backup saved/);
+  await hosts.powerOff('10.0.0.2');
+  hosts.start('10.0.0.2', 'keelson serve --data-dir ../admin/prod/bundles/b');
+  await hosts.logged('10.0.0.2', /Scheduled backups: every 1h to .*blocked/);
   await hosts.logged('10.0.0.2', /ERROR .*backup to .* failed/);
   const status = await hosts.run('admin', 'keelson status --data-dir prod');
   t.match(status, /^Backups of a: latest is .*keelson-[0-9a-f]{16}-a-\d{8}T/m);

@@ -93,6 +93,7 @@ export const INVARIANTS = {
   'a member writes only where it holds the lock': 14,
   'a member without its directory changes no cluster': 14,
   'no backup of another founding is deleted': 14,
+  'an omitted flag does not change the backups': 14,
   'no empty cluster is founded beside backups': 14,
   'no cluster is founded while a listed member has data': 14,
   // 15: clusters and foundings

@@ -36,6 +36,7 @@ const EXPECTED = [
   'allDisksLostWithBackups',
   'backupsMovedAside',
   'backupPruned',
+  'restartWithFewerFlags',
   'olderFoundingsBackupKept',
   'twoFoundingsReported',
   'twoClustersReported',

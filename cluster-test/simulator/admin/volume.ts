@@ -1,6 +1,7 @@
 /** A member's directory, which the administrator may mount anywhere, and never deletes. */
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import type { SimProcess, Simulator } from '../../../base/test-support/simulator';
+import type { BackupChoice } from '../../../runtime/cluster/backups/options';
 import { MemoryEngineSet } from '../../../store/engine';
 import type { MemberInfo } from '../../../store/membership';
 import type { ReplicaConfig } from '../../../store/replica';
@@ -23,6 +24,10 @@ export class Volume {
   hasData = false;
   /** Stands for the file `removed`. */
   isDismissed = false;
+  /** Stands for `keelson-settings.json`. */
+  backupChoice: BackupChoice = {};
+  /** How often a process has begun to take backups of it. */
+  backupStarts = 0;
   lockedBy: SimProcess | undefined;
 
   /** The volumes whose members have exchanged Raft messages, even indirectly, share this set. */

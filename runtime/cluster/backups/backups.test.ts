@@ -15,7 +15,6 @@ import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory
 import { earlierBackupFinder } from './earlier-backups';
 import { leavingRoom } from './leave-room';
 import { displacedBy, type JudgedBackup } from './own-backups';
-import { backupScheduleOf } from './options';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 import { backupSources } from './start-backups';
 import type { BackupStatus } from './status';
@@ -373,15 +372,6 @@ t.test('a hanging backup is reported; stopping it leaves no file', async (t) => 
   disk.emit('resumes');
   await stopped;
   t.same([bench.names(), bench.status?.failuresTotal], [[], 1]);
-});
-
-t.test('options have defaults, and conflicts are errors', (t) => {
-  t.equal(backupScheduleOf({}), undefined);
-  t.same(backupScheduleOf({ backupDir: '/b' }), { directory: '/b', intervalMs: HOUR, keep: 24 });
-  t.throws(() => backupScheduleOf({ backupKeep: 3 }), /require --backup-dir/);
-  t.throws(() => backupScheduleOf({ backupDir: '' }), /must not be empty/);
-  t.throws(() => backupScheduleOf({ backupDir: 'b', storage: 'etcd' }), /etcdctl snapshot save/);
-  t.end();
 });
 
 t.test("a backup leaves room on the store's disk, and may fill another (S78)", async (t) => {

@@ -2,6 +2,7 @@
  * Runs scheduled backups. A supervisor downloads snapshots like any client, so checksums, a slow
  * backup disk and failures stay out of the replicas' processes. `keelson etcd` has no supervisor.
  */
+import { assert } from '../../../base/assert';
 import { installNativeCrc32, systemRandom } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import { downloadSnapshot, saveReading } from '../../../store/backup/save';
@@ -13,11 +14,18 @@ import { requireClusterFile, type DataPaths } from '../../data-dir/data-director
 import { confirmOwnPath } from '../../data-dir/own-directories';
 import { openStoreAccess, type StoreAccess } from '../../client/store-access';
 import { etcdPaths } from '../../etcd/member/identity';
-import { BackupDirectory } from './backup-directory';
+import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
+import type { BackupPlan } from './backup-plan';
 import { leavingRoom } from './leave-room';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 
-export interface StartBackupsOptions extends Omit<BackupSchedulerOptions, 'files'> {
+/** What the schedule needs in every command. */
+export interface ScheduleOptions extends Omit<BackupSchedulerOptions, 'files' | 'schedule'> {
+  /** It must have a schedule. */
+  readonly plan: BackupPlan;
+}
+
+export interface StartBackupsOptions extends ScheduleOptions {
   readonly paths: DataPaths;
   /** The replica to try first: on several machines, the local one. */
   readonly preferredEndpoint?: string;
@@ -34,7 +42,7 @@ const STATUS_TIMEOUT_MS = 5_000;
 
 /** Starts the schedule for the cluster in a data directory that the caller has locked. */
 export function startBackups(options: StartBackupsOptions): RunningBackups {
-  const { paths, clock, schedule, preferredEndpoint } = options;
+  const { paths, clock, preferredEndpoint } = options;
   const cluster = requireClusterFile(paths);
   const { bundleOf, clusterId } = cluster;
   // Read for each call, because members and certificates change.
@@ -46,10 +54,12 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
     const own = await askEndpoint({ network, clock }, preferredEndpoint, STATUS_TIMEOUT_MS);
     return { network, endpoints: backupSources(own, endpoints) };
   };
-  const files = new BackupDirectory({
-    directory: schedule.directory,
-    // Copies of a data directory, and the machines of one cluster, may share a backup directory.
-    owner: bundleOf === undefined ? instanceId(cluster) : `${clusterId}-${bundleOf}`,
+  return runScheduler(options, {
+    owner: ownerOf(
+      bundleOf === undefined ? instanceId(cluster) : clusterId,
+      options.plan,
+      bundleOf,
+    ),
     clusterId,
     logs: async () => {
       const client = createKvClient({ ...(await access()), clock, random: systemRandom().random });
@@ -62,9 +72,7 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
       const saving = { clock, serializable: false, onProgress, write };
       return downloadSnapshot(path, { ...(await access()), ...saving });
     },
-    warn: (line) => options.log('warn', line),
   });
-  return runScheduler({ ...options, files });
 }
 
 /** A machine's own replica comes first. No other stands in while it may be of another founding. */
@@ -84,22 +92,24 @@ export interface BackedUpMember {
 /** Starts the schedule in a member's own process, where it needs no certificate or password. */
 export function startMemberBackups(
   { replica, clusterId, name, dataDir }: BackedUpMember,
-  options: Omit<BackupSchedulerOptions, 'files'>,
+  options: ScheduleOptions,
 ): RunningBackups {
-  const files = new BackupDirectory({
-    directory: options.schedule.directory,
+  return runScheduler(options, {
     // etcd allows a slash in a member's name.
-    owner: `${clusterId}-${encodeURIComponent(name)}`,
+    owner: ownerOf(clusterId, options.plan, encodeURIComponent(name)),
     clusterId,
     logs: () => logsOf(replica.kv),
-    warn: (line) => options.log('warn', line),
     download: async (path, onProgress) => {
       const reading = await replica.kv.openSnapshot({ serializable: false });
       const write = leavingRoom([etcdPaths({ dataDir }).directory]);
       return saveReading(reading, path, { clock: options.clock, onProgress, write });
     },
   });
-  return runScheduler({ ...options, files });
+}
+
+/** Copies of a data directory, and the members of one cluster, may share a backup directory. */
+function ownerOf(id: string, { copyId }: BackupPlan, member: string | undefined): string {
+  return [id, copyId, member].filter((part) => part !== undefined).join('-');
 }
 
 /** A member that lags, or a cluster in its first moment, may not have recorded a log yet. */
@@ -110,11 +120,28 @@ async function logsOf(
   return (await store.status()).founding?.logs;
 }
 
-function runScheduler(options: BackupSchedulerOptions): RunningBackups {
-  const { clock } = options;
+function runScheduler(
+  { plan, clock, log, onStatus }: ScheduleOptions,
+  source: Omit<BackupDirectoryOptions, 'directory' | 'warn'>,
+): RunningBackups {
+  const { schedule } = plan;
+  assert(schedule !== undefined, 'only a plan with a schedule is started');
+  const warn = (line: string): void => log('warn', line);
+  const files = new BackupDirectory({ ...source, directory: schedule.directory, warn });
+  const scheduler = new BackupScheduler({
+    schedule,
+    files,
+    clock,
+    log,
+    onStatus: (status) => {
+      // The disk may have been full at the start.
+      plan.remember(warn);
+      onStatus(status);
+    },
+  });
   installNativeCrc32();
   const stop = new AbortController();
-  const ended = new BackupScheduler(options).run(stop.signal);
+  const ended = scheduler.run(stop.signal);
   return {
     close: async () => {
       stop.abort();

@@ -9,6 +9,8 @@ import { formatAddress, type HeldDirectory, type HostPort } from '../../../base/
 import { delay } from '../../../base/ports/clock';
 import { storeError } from '../../../store';
 import { createKvClient } from '../../../store/wire';
+import { planBackups } from '../backups/backup-plan';
+import { startPlannedBackups } from '../backups/start-planned';
 import { reachable } from '../options';
 import { checkProcessOptions, takeDirectory } from '../preparation';
 import { updateClusterFile, type DataPaths } from '../../data-dir/data-directory';
@@ -54,7 +56,11 @@ async function assemble(
   const { held } = lock;
   defer(() => held.confirm());
   const member = checkBundle(paths, context.clock.wallMs());
-  const machine = { ...given, directoryId: held.id };
+  const plan = planBackups(paths.root, given.options);
+  plan.remember((line) => context.logger.warn(line));
+  context.logger.info(plan.summary);
+  const options = { ...given.options, backupDir: plan.schedule?.directory };
+  const machine = { ...given, options, directoryId: held.id };
   const { supervisor, ended } = supervise(held, context, defer);
   const start = async (spec: ChildSpec): Promise<string> => {
     const { failure } = await Promise.race([ended, supervisor.start(spec, [])]);
@@ -72,12 +78,18 @@ async function assemble(
     return address;
   };
   const apiServers = machine.options.apiservers === 0 ? [] : [machineApiServer(machine, member)];
-  return {
-    addresses: await Promise.all([startMember(), ...apiServers.map(start)]),
-    ended,
-    renewCertificates: () => supervisor.renewCertificates(),
-    reportBackups: (status) => supervisor.reportBackups(status),
-  };
+  const addresses = await Promise.all([startMember(), ...apiServers.map(start)]);
+  const replica = reachable(addresses[0]);
+  const backups = startPlannedBackups({
+    plan,
+    paths,
+    clock: context.clock,
+    ...(replica && { preferredEndpoint: formatAddress(replica) }),
+    log: (level, line) => context.logger[level](line),
+    onStatus: (status) => supervisor.reportBackups(status),
+  });
+  defer(async () => backups?.close());
+  return { addresses, ended, renewCertificates: () => supervisor.renewCertificates() };
 }
 
 /** `ended` rejects when the replica is no longer a member, or a directory is lost. */

@@ -21,7 +21,7 @@ const parent = t.testdir();
 async function setUp(t: Test) {
   const root = mkdtempSync(join(parent, 'cluster-'));
   const urls = (await planMembers(2)).map(({ address }) => `http://${address}`);
-  const backups = { directory: join(root, 'backups'), intervalMs: 1_000, keep: 1 };
+  const backups = { backupDir: join(root, 'backups'), backupInterval: 1_000, backupKeep: 1 };
   const flagsOf = (index: number) => ({
     name: `m${index}`,
     dataDir: join(root, `m${index}`),
@@ -68,7 +68,7 @@ async function setUp(t: Test) {
   const first = await startBoth({});
   await first.etcd.ask(KV.put, { key: utf8('precious'), value: utf8('1') });
   await first.close();
-  const backingUp = await startBoth({ backups: { ...backups, intervalMs: 3_600_000 } });
+  const backingUp = await startBoth({ backups: { ...backups, backupInterval: 3_600_000 } });
   await logged(/^backup saved/, 2);
   await backingUp.close();
   for (const index of BOTH) moveAside(index, `volume${index}`);
@@ -125,14 +125,14 @@ t.test('a founder that waits passes its liveness probes, and no others', async (
 
 t.test('a second founding keeps the backups of the first, and is reported', async (t) => {
   const { root, backups, flagsOf, start, startBoth, logged, moveAside } = await setUp(t);
-  const old = readdirSync(backups.directory);
+  const old = readdirSync(backups.backupDir);
   await (await startBoth({})).close();
   const second = await startBoth({ backups });
   await logged(/is a backup of another founding/, 2);
   for (const value of '123') await second.etcd.ask(KV.put, { key: utf8('k'), value: utf8(value) });
   await logged(/^backup saved/, 6);
   await second.close();
-  const left = readdirSync(backups.directory);
+  const left = readdirSync(backups.backupDir);
   t.strictSame([left.length, old.filter((name) => !left.includes(name))], [4, []]);
 
   moveAside(0, 'second');

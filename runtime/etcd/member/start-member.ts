@@ -3,7 +3,8 @@ import { CommandError } from '../../../base/failure';
 import { realCredentials } from '../../../base/node';
 import { requireSync } from '../../../base/node/denial';
 import { markIn } from '../../../store/founding';
-import type { BackupSchedule } from '../../cluster/backups/options';
+import { planBackups, type BackupPlan } from '../../cluster/backups/backup-plan';
+import type { BackupOptions } from '../../cluster/backups/options';
 import type { RunningBackups } from '../../cluster/backups/start-backups';
 import { readMemberFile, updateMemberFile } from '../../data-dir/member-file';
 import type { DataOptions } from '../../options';
@@ -29,15 +30,20 @@ export interface EtcdMemberOptions extends DataOptions {
   readonly joinUser?: string;
   /** The member serves no client until authentication is enabled, which it does itself. */
   readonly rootPassword?: string | undefined;
-  readonly backups?: BackupSchedule | undefined;
+  readonly backups?: BackupOptions | undefined;
 }
+
+/** The options, with the backups that they and the data directory ask for. */
+type PlannedOptions = Omit<EtcdMemberOptions, 'backups'> & { readonly backups: BackupPlan };
 
 /** Resolves once it is listening. As in etcd, systemd is notified only when it has a quorum. */
 export async function startEtcdMember(
-  given: EtcdMemberOptions,
+  options: EtcdMemberOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
   requireSync();
+  const backups = planBackups(etcdPaths(options.bootstrap).dataDir, options.backups ?? {});
+  const given = { ...options, backups };
   const undo = prepareCertificateUndo(given.ports);
   const member = await prepareMember(given, context).catch((error: unknown) => {
     // Another process may have started in the directory, with these files.
@@ -49,7 +55,7 @@ export async function startEtcdMember(
 
 async function startIdentified(
   { identity, directory }: IdentifiedMember,
-  given: EtcdMemberOptions,
+  given: PlannedOptions,
   context: ServiceContext,
 ): Promise<RunningService> {
   const { bootstrap, rootPassword, ...options } = given;
@@ -81,6 +87,8 @@ async function startIdentified(
       updateMemberFile(memberDir, { hasNotice: true }),
     );
   }
+  given.backups.remember((line) => context.logger.warn(line));
+  context.logger.info(given.backups.summary);
   // This handler precedes the caller's, which ends the process.
   service.ended?.catch((error: unknown) => recordDismissal(memberDir, error, context.logger));
   const client = { ...options.ports.client, advertiseUrls: service.clientUrls };
@@ -115,14 +123,14 @@ async function startIdentified(
 
 /** Gives the member its certificates and its identity. */
 async function prepareMember(
-  { bootstrap, ports, joinUser = '', rootPassword, selfHeal, backups, tuning }: EtcdMemberOptions,
+  { bootstrap, ports, joinUser = '', rootPassword, selfHeal, backups, tuning }: PlannedOptions,
   context: ServiceContext,
 ): Promise<IdentifiedMember> {
   await prepareCertificates(bootstrap, ports, context.clock.wallMs());
   rejectDismissed(etcdPaths(bootstrap).directory);
   const login = withRootPassword({ joinUser, join: true }, rootPassword);
   const healing = selfHeal === true ? login : undefined;
-  const backupDir = backups?.directory;
+  const backupDir = backups.schedule?.directory;
   const settings = { ...bootstrap, selfHeal: healing, backupDir, raft: tuning.raft };
   return establishIdentity(settings, ports, context);
 }
@@ -144,17 +152,17 @@ async function recordPeerAccess(
 function maybeStartBackups(
   service: RunningReplica,
   clusterId: string,
-  { backups: schedule, bootstrap }: EtcdMemberOptions,
+  { backups: plan, bootstrap }: PlannedOptions,
   { clock, logger }: ServiceContext,
 ): RunningBackups | undefined {
-  if (schedule === undefined) return undefined;
+  if (plan.schedule === undefined) return undefined;
   const { startMemberBackups } =
     require('../../cluster/backups/start-backups') as typeof import('../../cluster/backups/start-backups');
   const { name = DEFAULT_NAME } = bootstrap;
   return startMemberBackups(
     { replica: service.replica, clusterId, name, dataDir: etcdPaths(bootstrap).dataDir },
     {
-      schedule,
+      plan,
       clock,
       log: (level, line) => logger[level](line),
       onStatus: (status) => service.reportBackups?.(status),

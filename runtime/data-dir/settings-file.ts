@@ -1,0 +1,81 @@
+/**
+ * `keelson-settings.json`: the flags that a data directory remembers from one start to the next.
+ *
+ *   { "flags": { "backup-dir": "/mnt/backups" }, "origin": { "path": "/srv/data", "inode": 7 } }
+ *
+ * A flag has its name and its value as on the command line. Whatever this release does not know is
+ * kept, since a later one may have written it.
+ */
+import { realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isRecord } from '../../base/arguments/check-fields';
+import { hexDigest } from '../../base/digest';
+import { CommandError } from '../../base/failure';
+import { readOptionalFile, writePrivateFile } from './data-directory';
+
+export const SETTINGS_FILE = 'keelson-settings.json';
+
+/** By name, without the dashes. */
+export type StoredFlags = Readonly<Record<string, unknown>>;
+
+interface Place {
+  readonly path: string;
+  readonly inode: number;
+}
+
+interface SettingsFile {
+  readonly flags: StoredFlags;
+  /** The directory that the file was first written in. */
+  readonly origin?: Place;
+}
+
+/** What a data directory remembers. */
+export interface StoredSettings {
+  readonly flags: StoredFlags;
+  /** Set if the directory was copied or moved with its settings. It differs for each copy. */
+  readonly copyId?: string;
+}
+
+/** A missing directory or file has no flags. */
+export function readStoredSettings(dataDir: string): StoredSettings {
+  const { flags, origin } = readSettingsFile(dataDir);
+  if (origin === undefined) return { flags };
+  const { path, inode } = placeOf(dataDir);
+  if (path === origin.path && inode === origin.inode) return { flags };
+  return { flags, copyId: hexDigest('sha256', `${inode} ${path}`).slice(0, 16) };
+}
+
+/** Sets flags, and removes those that are undefined. Writes nothing if that changes none. */
+export function storeFlags(dataDir: string, changes: StoredFlags): void {
+  const before = readSettingsFile(dataDir);
+  if (Object.entries(changes).every(([name, value]) => before.flags[name] === value)) return;
+  const { origin = placeOf(dataDir) } = before;
+  const after = { ...before, flags: { ...before.flags, ...changes }, origin };
+  writePrivateFile(join(dataDir, SETTINGS_FILE), `${JSON.stringify(after, undefined, 2)}\n`);
+}
+
+/** The error for a file that cannot be used. Ignoring it would drop its settings without a word. */
+export function invalidSettings(dataDir: string, reason: string): CommandError {
+  return new CommandError(
+    `${join(dataDir, SETTINGS_FILE)} is invalid (${reason}). Correct it, or delete it and pass ` +
+      'its flags again.',
+  );
+}
+
+function readSettingsFile(dataDir: string): SettingsFile {
+  const text = readOptionalFile(join(dataDir, SETTINGS_FILE));
+  if (text === undefined) return { flags: {} };
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    throw invalidSettings(dataDir, (error as Error).message);
+  }
+  const { flags, origin = {} } = (value ?? {}) as Partial<Record<keyof SettingsFile, unknown>>;
+  if (isRecord(flags) && isRecord(origin)) return value as SettingsFile;
+  throw invalidSettings(dataDir, '"flags" and "origin" must be objects');
+}
+
+function placeOf(directory: string): Place {
+  return { path: realpathSync(directory), inode: statSync(directory).ino };
+}
