@@ -121,7 +121,8 @@ t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async 
     etcd.etcdctl('defrag');
     const { kvs } = await etcd.caller.ask(KV.range, ALL);
     t.match(kvs, { length: 1, 0: { createRevision: 10, modRevision: 14, version: 2 } });
-    const back = await keelson(['snapshot', 'restore', later, '--name=a', '--data-dir', newPath()]);
+    const flags = ['--name=a', '--bump-revision=0', `--data-dir=${newPath()}`];
+    const back = await keelson(['snapshot', 'restore', later, ...flags]);
     t.match(back.stdout, 'with 1 keys at revision 14.', "etcd's own snapshot has no stale note");
   });
 
