@@ -18,20 +18,22 @@ const REJECTED_FILE = 'rejected';
 
 interface Options {
   readonly disk: Disk;
+  /** The disk's path, for messages. */
+  readonly directory?: string | undefined;
   readonly logger?: Logger | undefined;
 }
 
 /** Throws if the peers have rejected the directory at an earlier start. */
-export async function requireNotRejected({ disk }: Options): Promise<void> {
+export async function requireNotRejected({ disk, directory = 'DIR' }: Options): Promise<void> {
   const saved = await disk.readFile(REJECTED_FILE);
   if (saved === undefined) return;
   const verdict = fromUtf8(saved).trim();
+  const path = `${directory}/${REJECTED_FILE}`;
   // A verdict on two histories says itself when the file may go.
   const remedy = verdict.includes(`"${REJECTED_FILE}"`)
-    ? ''
-    : '. If all members are to go back to copies of that time, delete the file ' +
-      `"${REJECTED_FILE}" from this directory`;
-  throw raftError('RAFT_DIRECTORY_UNUSABLE', verdict + remedy);
+    ? `This member's file is ${path}`
+    : `If all members are to go back to copies of that time, delete the file ${path}`;
+  throw raftError('RAFT_DIRECTORY_UNUSABLE', `${verdict}. ${remedy}`);
 }
 
 /** Whether the error must also prevent further starts. */
