@@ -23,7 +23,8 @@ async function withOldCopy(seed: string, { sameTerm = true, isStopped = false } 
   await simulator.runFor(500);
   for (const name of ['a', 'b', 'c']) cluster.powerCut(name);
   let copy = disks.get('b')!.snapshot();
-  await cluster.start('a');
+  // A snapshot would store the commit too.
+  await cluster.start('a', { snapshotEveryEntries: 1_000 });
   await cluster.start('b', NEVER_CAMPAIGNS);
   await cluster.run(cluster.at('a').propose('second'));
   await simulator.runFor(100);
