@@ -1,3 +1,5 @@
+/** Batches requests for synchronous work, without a timer's delay. */
+
 const SETTLED = Promise.resolve();
 
 /** Returns a function that runs `work` in a microtask, once for all calls until then. */

@@ -57,7 +57,8 @@ const ROWS: readonly (readonly [string, string, string, RegExp?])[] = [
 
 t.test('R72 two summaries prove a split, or nothing', (t) => {
   for (const [name, one, other, proof] of ROWS) {
-    const [a, b] = [history(one), history(other)];
+    const a = history(one);
+    const b = history(other);
     for (const found of [findSplit(a, b), findSplit(b, a)]) {
       if (proof === undefined) t.equal(found, undefined, name);
       else t.match(found ?? '', proof, name);

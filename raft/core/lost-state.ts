@@ -1,8 +1,8 @@
 /**
  * Recognizes a leader's message which proves that some member has lost durable state, as on an old
  * copy of its directory. The core would stop at it with an assertion (R13, R23, R24). The driver
- * asks first, so that it can name the cause, and change nothing (R71, R72). This needs only the message;
- * `history.ts` proves more, from what peers tell of their logs.
+ * asks first, so that it can name the cause, and change nothing (R71, R72). This needs only the
+ * message. `history.ts` proves more, from what peers tell of their logs.
  */
 import type { AppendEntries, Heartbeat, InstallSnapshot, Message } from './message';
 import { isPlausible } from './plausible';

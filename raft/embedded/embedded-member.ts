@@ -12,6 +12,8 @@ import type { Listener } from '../../base/ports/network';
 import { describeWithCauses } from '../../base/thrown';
 import type { Index } from '../core';
 import { raftError } from '../errors';
+import { isSplitError } from '../node/history-guard';
+import { saveRejection } from '../service/rejected-file';
 import type { WalIdentity } from '../wal';
 import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from './contract';
 import { decodeEntry, VALUE_BYTES_MAX } from './entry-codec';
@@ -196,6 +198,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     } catch (error) {
       this.#state = 'failed';
       this.#options.logger.error('the member failed', { error: describeWithCauses(error) });
+      if (isSplitError(error)) await saveRejection(this.#options, error);
       throw error;
     } finally {
       await this.#close();

@@ -48,6 +48,7 @@ async function expectStop(cluster: EmbeddedCluster, proof: RegExp, t: Tap): Prom
   const { failure, state } = cluster.life('a');
   t.match(failure, SPLIT);
   t.match(String(failure), proof);
+  t.match(cluster.disks.get('a')!.paths().join(), /\brejected\b/);
   t.same(state.items, ['first', 'second', 'acknowledged']);
   const others = ['b', 'c'].flatMap((name) => cluster.life(name).failure ?? []);
   t.match(others, [SPLIT], 'the other side stops too');

@@ -9,7 +9,6 @@
 import type { MemberId, Message, RawNode } from '../core';
 import { findSplit, type History } from '../core/history';
 import { isRaftError, raftError } from '../errors';
-import type { HistoryJudge } from '../transport/transport';
 import { oldCopyError } from '../transport/peer-runs';
 import type { AppendPipeline } from './append-pipeline';
 import type { RaftNodeOptions } from './options';
@@ -29,8 +28,8 @@ interface Heard {
   learntAt?: number;
 }
 
-/** Judges the histories of one member's peers. */
-export class HistoryGuard implements HistoryJudge {
+/** Judges the histories of one member's peers, as the transport's `HistoryJudge`. */
+export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
   readonly #heard = new Map<MemberId, Heard>();
   readonly #seen = { version: 0, revision: 0, lastTerm: 0 };

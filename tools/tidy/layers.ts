@@ -111,13 +111,19 @@ export const OPEN_FOLDERS: readonly string[] = [
 
 /** Files that their folder's index omits on purpose, so that not every importer gets them. */
 export const SIDE_DOORS: readonly string[] = [
+  'raft/core/history.ts',
+  'raft/core/lineage.ts',
   'raft/core/position.ts',
   'raft/limits.ts',
   'raft/node/apply-whole-log.ts',
+  'raft/node/history-guard.ts',
   'raft/service/member-table.ts',
+  'raft/service/rejected-file.ts',
+  'raft/transport/codec.ts',
   'raft/transport/peer-runs.ts',
   'raft/wal/assess.ts',
   'raft/wal/heal.ts',
+  'raft/wal/lineage-file.ts',
   'store/wire/server/member-turns.ts',
 ];
 

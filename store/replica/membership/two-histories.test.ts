@@ -44,7 +44,9 @@ t.test('both sides stop for good, and each keeps its writes', async (t) => {
   await cluster.simulator.runFor(3_000);
   t.match(cluster.failures, [SPLIT, SPLIT]);
   for (const member of cluster.members) cluster.kill(member);
-  await t.rejects(cluster.start(survivor), { message: /different histories.*file is DIR\/rejected$/ });
+  await t.rejects(cluster.start(survivor), {
+    message: /different histories.*file is DIR\/rejected$/,
+  });
   cluster.kill(survivor);
   for (const member of [survivor, copied]) {
     await forgive(member);
