@@ -116,13 +116,9 @@ if (isLongRun) {
 
     t.match(await hosts.run(C, 'keelson verify keelson'), /^c: ok[^\n]*\n$/);
     await t.rejects(hosts.run(C, `rm -r keelson/c && ${SERVE}`), /The data of c .* is missing/);
-    hosts.start(C, 'keelson serve --data-dir ../admin/prod/bundles/c');
-    await hosts.logged(C, /no leader/);
-    await hosts.logged(C, /ready .*process=apiserver-c/);
-    t.notMatch(hosts.server(C).log, READY, 'a fresh copy of its bundle does not rejoin');
+    const freshCopy = hosts.run(C, 'keelson serve --data-dir ../admin/prod/bundles/c');
+    await t.rejects(freshCopy, /has already started once.* keelson member remove c/s);
     await member('remove c');
-    await hosts.server(C).closed;
-    t.equal(hosts.server(C).child.exitCode, 10);
 
     hosts.start('admin', printedCommand(await member(`add c --address ${C}:2379`)));
     await hosts.logged('admin', READY);

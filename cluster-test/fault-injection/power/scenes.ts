@@ -72,12 +72,14 @@ async function startIntoTrap(
   victims: readonly Machine[],
   from: string,
   span: number,
+  { isFirst = false } = {},
 ): Promise<void> {
   arm(trial, victims, from, span * trial.membersPerMachine);
   trial.start();
-  await trial.until('a start', () =>
-    victims.every((each) => isSprung(each) || trial.isReady(each)),
-  );
+  const isOver = (): boolean => victims.every((each) => isSprung(each) || trial.isReady(each));
+  // Founders wait for one that its trap has ended (S68).
+  await trial.until('a start', () => isOver() || (isFirst && victims.some(isSprung)));
+  await trial.within(START_TRAP_MS, isOver);
 }
 
 function cutUnderLoad(
@@ -104,10 +106,10 @@ async function firstStart(trial: Trial): Promise<void> {
   const { machines, random, subject } = trial;
   const span = subject.isStore ? 60 : 30;
   if (random.below(3) === 0) {
-    await startIntoTrap(trial, machines, '*', span);
+    await startIntoTrap(trial, machines, '*', span, { isFirst: true });
     await trial.kill(machines);
   }
-  await startIntoTrap(trial, machines, random.pick(['*', 'mkdir*/wal*']), span);
+  await startIntoTrap(trial, machines, random.pick(['*', 'mkdir*/wal*']), span, { isFirst: true });
   await cutAtTrap(trial, machines, 'first-start', START_TRAP_MS);
 }
 
