@@ -61,6 +61,22 @@ t.test('a founding survives a power cut at any moment', async (t) => {
   }
 });
 
+t.test('a founder accepts only the agreed logs, before its table has any', async (t) => {
+  const cluster = new EmbeddedCluster('twin');
+  for (const name of cluster.founders) await cluster.start(name);
+  const hasAgreed = () => cluster.disks.get('a')!.paths().includes('founders');
+  while (!hasAgreed()) await cluster.simulator.runFor(1);
+  for (const name of ['b', 'c']) lose(cluster, name);
+  await cluster.simulator.runFor(1_000);
+  cluster.powerCut('a');
+  for (const name of cluster.founders) await cluster.start(name);
+  await cluster.simulator.runFor(WAIT_MS);
+  t.match(cluster.at('b').status(), {
+    term: 0,
+    members: [{ id: 'a', connectionError: /log ID mismatch/ }],
+  });
+});
+
 t.test('a founder that has never run follows the leader of an older release', async (t) => {
   const cluster = new EmbeddedCluster('late');
   // Such members have elected a leader without an agreement, as these do with one of their own.

@@ -199,6 +199,8 @@ export type ServerBody =
       readonly hasLeader: boolean;
       /** The replica's release number. */
       readonly release?: number;
+      /** What a member without data waits for. */
+      readonly waitReason?: string;
       /** What it serves on this port. Clients of the last release check all of these. */
       readonly hasSessions?: boolean;
       readonly takesLogin?: boolean;

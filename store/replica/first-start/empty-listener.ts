@@ -32,10 +32,8 @@ export class EmptyListener {
     const { network, clock, originOf } = this.#edges;
     return network.listen(ownEntry(this.#own).address, (link, protocol) => {
       if (originOf?.(link).mayBePeer === false) return undefined;
-      if (protocol === 'kv') {
-        const why = `has no data, and waits: ${this.reason}`;
-        return serveStatusOnly(link, clock, this.#status(), () => true, why);
-      }
+      if (protocol === 'kv')
+        return serveStatusOnly(link, clock, this.#status(), () => true, this.reason);
       this.dialledFrom = link.remoteAddress;
       return undefined;
     });

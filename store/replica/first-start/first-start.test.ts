@@ -217,6 +217,19 @@ t.test("a client does not adopt an empty member's guess of the cluster", async (
   t.equal(await cluster.simulator.runUntilSettled(revision!), 1);
 });
 
+t.test("a client's error names the founder that an empty member waits for", async (t) => {
+  const cluster = new SimReplicas('named', 3);
+  const [a, b] = cluster.members as [SimMember, SimMember];
+  const { kv, process } = cluster.client([a.address]);
+  let failure: unknown;
+  process.clock.after(
+    1_000,
+    () => void kv.currentRevision().catch((error: unknown) => (failure = error)),
+  );
+  await outcomes(cluster, [a, b], { intent: 'found' });
+  t.match(failure, { message: /no data yet, and waits: .* every member, but r3 at .* Start all/ });
+});
+
 t.test('a configured peer that has joined under another ID is not dialled twice', async (t) => {
   const { cluster, leader, a } = await running();
   const seed = { memberId: '0000000000000099', name: 'r4', address: 'r4:1' };

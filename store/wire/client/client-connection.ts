@@ -23,7 +23,7 @@ import {
 } from '../messages';
 import { PROBE_FAILED, RELEASE_PROBE, whyReplicaIsIncompatible } from '../releases';
 import { readServerFrame } from '../codec/server-codec';
-import { NO_DATA_YET, whyForeign, type Hello } from './foreign-replica';
+import { whyEmpty, whyForeign, type Hello } from './foreign-replica';
 import { ListParts } from './list-parts';
 
 /** The owner's callbacks. None is called after `onGone`. */
@@ -108,6 +108,11 @@ export class ClientConnection implements LinkHandler {
   /** The replica's cluster; known once ready. */
   get clusterId(): string {
     return this.#hello?.clusterId ?? '';
+  }
+
+  /** Set if the replica has no data yet. */
+  get whyEmpty(): string | undefined {
+    return whyEmpty(this.#hello);
   }
 
   get memberId(): string {
@@ -285,7 +290,7 @@ export class ClientConnection implements LinkHandler {
     this.#hello = hello;
     const objection = whyForeign(hello, this.#owner.expectedClusterId);
     if (objection !== undefined) {
-      this.#isForeign = objection !== NO_DATA_YET;
+      this.#isForeign = this.whyEmpty === undefined;
       this.close(objection);
       return;
     }

@@ -6,15 +6,17 @@ import type { ServerBody } from '../messages';
 export type Hello = Extract<ServerBody, { readonly kind: 'hello' }>;
 
 /** The reason against a member that is empty, and so only guesses its cluster's ID. */
-export const NO_DATA_YET = 'it has no data yet';
+export function whyEmpty(hello: Hello | undefined): string | undefined {
+  if (hello?.memberId !== NO_ID) return undefined;
+  const { waitReason } = hello;
+  return `it has no data yet${waitReason === undefined ? '' : `, and waits: ${waitReason}`}`;
+}
 
 /** Why the replica must not be used by a caller that means the cluster `expectedId`, if any. */
-export function whyForeign(
-  { clusterId, memberId }: Hello,
-  expectedId: string | undefined,
-): string | undefined {
+export function whyForeign(hello: Hello, expectedId: string | undefined): string | undefined {
+  const { clusterId } = hello;
   if (expectedId === undefined || clusterId === expectedId) return undefined;
-  return memberId === NO_ID ? NO_DATA_YET : `it belongs to cluster ${clusterId}, not ${expectedId}`;
+  return whyEmpty(hello) ?? `it belongs to cluster ${clusterId}, not ${expectedId}`;
 }
 
 /** The hello with which a link's first frame begins, if it does. */

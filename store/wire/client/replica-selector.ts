@@ -6,7 +6,6 @@
  *   none --want--> dialling --hello--> current --gone--> none (and dials on while needed)
  *                                      current --leave--> draining (responses still come) --> gone
  */
-import { NO_ID } from '../../../base/encoding/hex-id';
 import { backoff } from '../../../base/backoff';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -16,7 +15,6 @@ import { ClientConnection, type ClientConnectionOwner } from './client-connectio
 import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
 import { ForeignEndpoints } from './foreign-endpoints';
-import { NO_DATA_YET } from './foreign-replica';
 import { timeOut } from './running-time';
 import type { ServerMessage } from '../messages';
 
@@ -192,8 +190,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
   onReady(connection: ClientConnection): void {
     if (connection !== this.#dialling) return;
     // An empty member only guesses its cluster's ID, so this client must not keep to that.
-    if (connection.memberId === NO_ID) {
-      connection.close(NO_DATA_YET);
+    if (connection.whyEmpty !== undefined) {
+      connection.close(connection.whyEmpty);
       return;
     }
     this.#clusterId ??= connection.clusterId;

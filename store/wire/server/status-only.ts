@@ -26,14 +26,17 @@ export function serveStatusOnly(
   clock: Clock,
   status: MemberStatus,
   isOwnPassword: (password: string) => boolean,
-  why = 'is unavailable while it rebuilds its state',
+  waitReason?: string,
 ): LinkHandler {
   const cork = new FrameCork(link);
   const write = (id: number, body: ServerBody): void => {
     writeServerMessage(cork.writer, id, body);
     cork.touch();
   };
-  const failure = toWireFailure(storeError('STORE_STOPPED', `${status.name} ${why}`));
+  const why = waitReason === undefined ? 'while it rebuilds its state' : 'until it has data';
+  const failure = toWireFailure(
+    storeError('STORE_STOPPED', `${status.name} is unavailable ${why}`),
+  );
   const refuse = ({ id, body }: ClientMessage): void => {
     write(0, { kind: 'goodbye' });
     write(id, { kind: body.kind === 'watch' ? 'watchEnded' : 'failure', failure });
@@ -48,6 +51,7 @@ export function serveStatusOnly(
     release: RELEASE_NUMBER,
     clusterId,
     memberId,
+    ...(waitReason !== undefined && { waitReason }),
     hasLeader: false,
     hasSessions: true,
     takesLogin: true,
