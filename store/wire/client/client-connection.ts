@@ -147,7 +147,7 @@ export class ClientConnection implements LinkHandler {
     return this.#listParts.arrivingId;
   }
 
-  /** Changes with each frame, and while one is on its way. If it stops for long, the peer is dead. */
+  /** Changes with each frame, and while one is on its way. If it stops, the peer is dead. */
   get progress(): number {
     return this.#frames + (this.#link.receivedBytes ?? 0);
   }
