@@ -20,6 +20,7 @@ export const ETCD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'client-cert-auth': 'require a client certificate that --trusted-ca-file has signed',
   'client-crl-file': 'list of revoked client certificates',
   'config-file': 'YAML file with the settings, in place of flags and variables',
+  cors: 'origins whose web pages may call this member, separated by commas; none by default',
   'data-dir': "directory for this member's data; NAME.etcd by default",
   debug: 'same as --log-level debug',
   'election-timeout': 'milliseconds without a leader before an election',
@@ -79,7 +80,7 @@ export const ETCD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'discovery-srv': DISCOVERY,
   'discovery-token': DISCOVERY,
   'enable-grpc-gateway': 'the JSON gateway cannot be turned off',
-  'host-whitelist': 'the Host header is not checked',
+  'host-whitelist': "only a browser's Host header is checked, see --cors",
   proxy: 'there is no proxy mode',
   'tls-max-version': 'TLS 1.3 cannot be turned off',
 };
