@@ -72,7 +72,7 @@ t.test("Bitnami's root password comes from a variable or a file", (t) => {
   for (const text of ['', '\n', 'a\nb', 'a\0']) t.throws(() => fromFile(text), /one line/);
   const latin1 = fileWith('');
   writeFileSync(latin1, 'pä\n', 'latin1');
-  t.throws(() => read({ ETCD_ROOT_PASSWORD_FILE: latin1 }), /one line of UTF-8/);
+  t.throws(() => read({ ETCD_ROOT_PASSWORD_FILE: latin1 }), /line 1: invalid UTF-8/);
   t.throws(
     () => read({ ETCD_ROOT_PASSWORD_FILE: directory }),
     /Cannot read ETCD_ROOT_PASSWORD_FILE/,

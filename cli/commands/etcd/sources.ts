@@ -3,6 +3,7 @@
  * variables. Without one, a setting may be a flag or a variable, but not both.
  */
 import { readFileSync } from 'node:fs';
+import { decodeTextFile } from '../../../base/encoding/text-file';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { withoutFinalNewline } from '../../../store/auth/root-password';
 import { GoFlags, UsageError } from '../../flags/go/go-flags';
@@ -73,12 +74,11 @@ function rootPasswordOf(environment: Environment): string | undefined {
   if (path === undefined || path === '') return checkedVariable(given, environment);
   let password: string;
   try {
-    password = withoutFinalNewline(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''));
+    password = withoutFinalNewline(decodeTextFile(readFileSync(path)));
   } catch (error) {
     throw new CommandError(`Cannot read ${ROOT_PASSWORD}_FILE: ${describeFailure(error)}`);
   }
-  // U+FFFD stands for bytes that are not UTF-8, with which no client could log in.
-  if (/^[^\0\r\n\uFFFD]+$/.test(password)) return password;
+  if (/^[^\r\n]+$/.test(password)) return password;
   throw new CommandError(`${ROOT_PASSWORD}_FILE must have one line of UTF-8: ${path}.`);
 }
 
