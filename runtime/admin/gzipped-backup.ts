@@ -5,20 +5,13 @@ import { createGunzip } from 'node:zlib';
 import { CommandError } from '../../base/failure';
 import { systemCode } from '../../base/node';
 import { writeBackup } from '../../store/backup/snapshot-file';
-import { backupKindOf, headOf, isGzip } from './backup-kind';
+import { headOf, isGzip } from './backup-kind';
 
 const CHUNK_BYTES = 1024 * 1024;
 
 /** Returns `source`, or `target` after unpacking it there if it is a gzip file. */
 export async function unpacked(source: string, target: string): Promise<string> {
-  const head = await headOf(source);
-  if (head.length > 0 && backupKindOf(head) === 'opaque') {
-    throw new CommandError(
-      `${source} is compressed, encrypted or an archive. Unpack it first: only gzip of a single ` +
-        'file is read directly.',
-    );
-  }
-  if (!isGzip(head)) return source;
+  if (!isGzip(await headOf(source))) return source;
   try {
     await pipeline(
       createReadStream(source),

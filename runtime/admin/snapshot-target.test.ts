@@ -80,14 +80,8 @@ t.test('a better backup that appears during a save is kept too', async (t) => {
   t.same(target.kept(), { kept: `${path}.replaced` });
 });
 
-t.test('every file that may hold a backup is kept, unless the save is forced', async (t) => {
+t.test('a damaged backup is kept, unless the save is forced', async (t) => {
   const files = {
-    xz: Buffer.from('\xfd7zXZ\0\0', 'latin1'),
-    openssl: withNoise('Salted__'),
-    age: withNoise('age-encryption.org/v1\n'),
-    cipher: noise,
-    tgz: gzipSync(tarOf(snapshot)),
-    zip: Buffer.from(zipSync({ backup: snapshot })),
     damaged: snapshot,
     damagedInGzip: gzipSync(snapshot),
     truncatedGzip: gzipSync(snapshot).subarray(0, 9000),
@@ -99,12 +93,12 @@ t.test('every file that may hold a backup is kept, unless the save is forced', a
     t.equal(await save(path), `${path}.replaced`);
     t.ok(readFileSync(`${path}.replaced`).equals(content), name);
   }
-  const path = join(folder, 'age');
+  const path = join(folder, 'damaged');
   for (const number of [2, 3]) {
-    replace(path, files.age);
+    replace(path, files.damaged);
     t.equal(await save(path), `${path}.replaced.${number}`);
   }
-  replace(path, files.age);
+  replace(path, files.damaged);
   t.equal(await save(path, { force: true }), undefined);
 });
 
@@ -114,10 +108,11 @@ t.test('any other file needs --force', async (t) => {
     notes,
     key: noise.toString('base64'),
     gz: gzipSync(notes),
-    tgz: gzipSync(tarOf(noise)),
-    zip: Buffer.from(zipSync({ notes })),
-    truncated: 'PK\x03\x04',
-    png: withNoise('\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\x01\0\0\0\x01\0\x08\x02\0\0\0'),
+    tgz: gzipSync(tarOf(snapshot)),
+    zip: Buffer.from(zipSync({ backup: snapshot })),
+    truncated: Buffer.from([0x1f, 0x8b, 0xff, 0xff]),
+    openssl: withNoise('Salted__'),
+    binaryKey: noise,
   });
   for (const name of readdirSync(folder)) {
     await t.rejects(prepareTarget(join(folder, name), false), /not a keelson snapshot/, name);

@@ -8,7 +8,7 @@ import { systemCode } from '../../base/node/errors';
 import type { writeSnapshotFile } from '../../store/backup/snapshot-file';
 import { supersedes } from '../cluster/backups/own-backups';
 import { readBackupIdentity } from './backup-identity';
-import { backupKindOf, headOf } from './backup-kind';
+import { headOf, isSnapshot } from './backup-kind';
 
 /** A path that a backup may be saved to. */
 export interface SnapshotTarget {
@@ -19,7 +19,7 @@ export interface SnapshotTarget {
 }
 
 /**
- * Scripts save over their previous backup, which they may have compressed or encrypted, or over the
+ * Scripts save over their previous backup, which they may have compressed with gzip, or over the
  * empty file that `mktemp` made. Throws for any other file. `force` discards every file that is not
  * recognized as a backup, but never a better backup: a nightly job may always pass it.
  */
@@ -37,7 +37,7 @@ export async function prepareTarget(
     throw new CommandError(`Cannot save to ${path}: not a regular file.`);
   }
   const head = await headOf(path);
-  if (!force && head.length > 0 && backupKindOf(head) === 'other') {
+  if (!force && head.length > 0 && !isSnapshot(head)) {
     throw new CommandError(
       `${path} exists and is not a keelson snapshot. Choose another name, or ${remedy}.`,
     );

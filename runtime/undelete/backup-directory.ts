@@ -1,11 +1,10 @@
 /** Finds the backups in a directory, and puts them in order. */
-import { isUtf8 } from 'node:buffer';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { isEtcdSnapshot, openSnapshotFile } from '../../store/backup/snapshot-file';
-import { backupKindOf, headOf, isGzip } from '../admin/backup-kind';
+import { headOf, isGzip, isSnapshot } from '../admin/backup-kind';
 import type { BackupVersions } from '../admin/backup-versions';
 import { readBackup } from '../cluster/backups/backup-files';
 
@@ -15,7 +14,8 @@ export type OpenBackup = <T>(
   use: (backup: BackupVersions) => Promise<T>,
 ) => Promise<T>;
 
-const BACKUP_NAME = /\.(snapshot|snap|db|gz)$/;
+/** With the suffixes of encryption, whose output may be text. */
+const BACKUP_NAME = /\.(snapshot|snap|db|gz|age|asc|enc|gpg)$/;
 
 /** Whether a path is a directory of backups. etcd's data directory is itself one backup. */
 export function isBackupDirectory(path: string): boolean {
@@ -83,17 +83,15 @@ async function candidatesIn(directory: string): Promise<string[]> {
   return inSeries.sort().map((name) => join(directory, name));
 }
 
-/** Only text and hidden files are known to be something else. */
+/** Only hidden files, and text, which has no NUL, are known to be something else. */
 async function mayBeBackup(directory: string, name: string): Promise<boolean> {
   if (BACKUP_NAME.test(name)) return true;
   const path = join(directory, name);
   const head = await headOf(path);
   const isHidden = name.startsWith('.');
   if (head.length === 0) return !isHidden;
-  if (isGzip(head) || backupKindOf(head) !== 'other' || (await isEtcdSnapshot(path))) return true;
-  // The head may end within a character.
-  const isText = !head.includes(0) && isUtf8(head.subarray(0, head.lastIndexOf('\n') + 1));
-  return !isHidden && !isText;
+  if (isGzip(head) || isSnapshot(head) || (await isEtcdSnapshot(path))) return true;
+  return !isHidden && head.includes(0);
 }
 
 /** A backup that cannot be read may be the one with the last values. */

@@ -149,7 +149,9 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
       throw new CommandError(`${path} is compressed. Unpack it first.`);
     }
     if (fixed.length < FIXED_BYTES || !equalBytes(fixed.subarray(0, MAGIC.length), MAGIC)) {
-      throw new CommandError(`${path} is not a keelson snapshot.`);
+      throw new CommandError(
+        `${path} is not a keelson snapshot. If it is encrypted or an archive, unpack it first.`,
+      );
     }
     const view = new DataView(fixed.buffer, fixed.byteOffset);
     const version = view.getUint32(8);

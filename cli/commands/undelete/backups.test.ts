@@ -105,7 +105,12 @@ t.test('a damaged file is not passed over, whatever its name', async (t) => {
   writeFileSync(path, '');
   await s.remove('/app/').then(s.compact);
   const flags = { ...YES, ...EVER, backup: s.directory };
-  const damaged = { empty: '', zeroed: '\0\0\0rest', 'backup-2': 'Error: no leader\n' };
+  const damaged = {
+    empty: '',
+    zeroed: '\0\0\0rest',
+    'backup-2': 'Error: no leader\n',
+    'newer.asc': '-----BEGIN PGP MESSAGE-----\n',
+  };
   for (const [name, content] of Object.entries(damaged)) {
     writeFileSync(join(s.directory, name), content);
     t.match(await s.run(flags), {

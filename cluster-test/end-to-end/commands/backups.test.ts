@@ -54,8 +54,10 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
     writeFileSync(file, gzipSync(readFileSync(file)));
     t.equal((await save(file)).exitCode, 0, 'a compressed one');
     writeFileSync(file, 'Salted__');
+    t.match(await save(file), { exitCode: 1, stderr: /not a keelson snapshot.*--force/ });
+    writeFileSync(file, 'keelsnap, but damaged');
     t.match(await save(file), { exitCode: 0, stderr: /kept as .*notes.txt.replaced/ });
-    t.equal(readFileSync(`${file}.replaced`, 'utf8'), 'Salted__');
+    t.equal(readFileSync(`${file}.replaced`, 'utf8'), 'keelsnap, but damaged');
     writeFileSync(file, '');
     t.equal((await save(file)).exitCode, 0, 'as from mktemp');
     t.match((await save(root, '--force')).stderr, /not a regular file/);
