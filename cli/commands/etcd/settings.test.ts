@@ -69,7 +69,8 @@ t.test("Bitnami's root password comes from a variable or a file", (t) => {
   t.equal(read(given), 'a b');
   t.equal(read(given, `--config-file ${fileWith('name: a')}`), 'a b');
   for (const text of ['pä ', 'pä \n', '\uFEFFpä \r\n\r\n']) t.equal(fromFile(text), 'pä ');
-  for (const text of ['', '\n', 'a\nb', 'a\0']) t.throws(() => fromFile(text), /one line/);
+  for (const text of ['', '\n', 'a\nb']) t.throws(() => fromFile(text), /one line/);
+  t.throws(() => fromFile('a\0'), /NUL character/);
   const latin1 = fileWith('');
   writeFileSync(latin1, 'pä\n', 'latin1');
   t.throws(() => read({ ETCD_ROOT_PASSWORD_FILE: latin1 }), /line 1: invalid UTF-8/);
