@@ -111,6 +111,8 @@ export const OPEN_FOLDERS: readonly string[] = [
 
 /** Files that their folder's index omits on purpose, so that not every importer gets them. */
 export const SIDE_DOORS: readonly string[] = [
+  // The index would load `node:http2` into every process that listens.
+  'base/http/browser-guard.ts',
   'raft/core/history.ts',
   'raft/core/lineage.ts',
   'raft/core/position.ts',

@@ -123,6 +123,7 @@ t.test('every honoured setting changes the options', (t) => {
     'auth-token': `jwt,sign-method=HS256,priv-key=${fileWith('secret')}`,
     'backup-interval': '7s',
     'bcrypt-cost': '12',
+    cors: 'https://app.test',
     'tls-min-version': 'TLS1.3',
     'cipher-suites': 'TLS_RSA_WITH_AES_128_CBC_SHA',
     'log-level': 'fatal',
