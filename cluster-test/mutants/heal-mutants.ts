@@ -47,6 +47,25 @@ export const HEAL_MUTANTS: readonly Mutant[] = [
     killers: [DECISIONS],
   },
   mutant(
+    'only a self-healing member waits for the other founders',
+    'first-start/decide',
+    `decideFounding(own, view) ?? decideLateStart(own, view)`,
+    `{ kind: 'found', logs: [view.ownLog] }`,
+    ADMIN,
+  ),
+  {
+    name: 'self-heal: a founder of the Raft library votes before the agreement',
+    rule: 'S68',
+    patches: [
+      {
+        file: 'raft/embedded/founding-gate.ts',
+        old: `kind === 'appendEntries' || kind === 'heartbeat'`,
+        new: `kind !== undefined`,
+      },
+    ],
+    killers: [test('raft/embedded/founding')],
+  },
+  mutant(
     'a running member is evicted',
     'first-start/replacement',
     `if (former.isActive)`,
