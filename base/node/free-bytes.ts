@@ -18,8 +18,8 @@ export function freeBytesAt(path: string): number {
 }
 
 /**
- * Like {@link freeBytesAt}, for a volume that may hang. Finding a unit can block, so this takes that
- * of `ownPath` if both have one `bsize`. Otherwise the result may be too high.
+ * Like {@link freeBytesAt}, for a volume that may hang. Finding a unit can block, so this takes
+ * that of `ownPath` if both have one `bsize`. Otherwise the result may be too high.
  */
 export async function freeBytesElsewhere(path: string, ownPath: string): Promise<number> {
   const found = await statfs(path);

@@ -147,7 +147,6 @@ export class EtcdFace implements WebHandler {
       health: replica.health,
       knowsLeader: () => replica.knowsLeader,
       mayServe: () => replica.mayServe,
-      isBehindAuthentication: () => replica.isBehindAuthentication,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
       heldBytesMax: config.memory?.etcdClientBytes,

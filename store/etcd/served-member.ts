@@ -50,8 +50,6 @@ export interface ServedMember {
   readonly knowsLeader: () => boolean;
   /** False while it knows that its state is incomplete. */
   readonly mayServe: () => boolean;
-  /** Whether it knows of an `auth enable` that it has yet to apply. */
-  readonly isBehindAuthentication: () => boolean;
   readonly term: () => number;
   readonly quotaBytes: number;
   readonly logger?: Pick<Logger, 'warn'> | undefined;

@@ -186,11 +186,6 @@ export class Replica {
     return this.#parts.keys;
   }
 
-  /** Whether there may be an `auth enable` that it has yet to apply. */
-  get isBehindAuthentication(): boolean {
-    return this.#parts.completeness.mayLackUsers();
-  }
-
   /** A sentence for each member of another founding that it has recently met (S69). */
   get foundingConflicts(): readonly string[] {
     return this.#parts.foundings.conflicts();

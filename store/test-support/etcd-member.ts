@@ -59,7 +59,6 @@ export async function startEtcdMember(
     health: { hasLeader: () => true, onChange: () => () => undefined },
     knowsLeader: () => true,
     mayServe: () => true,
-    isBehindAuthentication: () => false,
     term: () => 2,
     quotaBytes: 2 * 1024 ** 3,
     scheme: 'http',

@@ -21,7 +21,7 @@ import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 
 /** What the schedule needs in every command. */
 export interface ScheduleOptions extends Omit<BackupSchedulerOptions, 'files' | 'schedule'> {
-  /** It must have a schedule. */
+  /** A plan that has a schedule. */
   readonly plan: BackupPlan;
 }
 

@@ -1,4 +1,4 @@
-/** When a member sends a snapshot, and to whom. */
+/** When a member sends a snapshot, and which callers get one. */
 import { once } from 'node:events';
 import t from 'tap';
 import { RealClock } from '../../../base/node';
