@@ -107,10 +107,10 @@ t.test('a watch ends when its token expires, or its account is gone (K67)', asyn
   await as(api, MASTER, ['DELETE', `${ACCOUNTS}/gone`]);
   api.clock.advance(10_000);
   t.ok(await gone.ended());
-  api.clock.advance(645_000);
+  api.clock.advance(650_000);
   await make(api, secrets, { metadata: { name: 'before' } });
   t.equal((await short.next()).object.metadata.name, 'before');
-  api.clock.advance(6_000);
+  api.clock.advance(1_000);
   await make(api, secrets, { metadata: { name: 'after' } });
   t.ok(await short.ended());
   for (const name of ['before', 'after']) t.equal((await kept.next()).object.metadata.name, name);

@@ -89,9 +89,11 @@ function world(rest = USERNAME) {
 }
 
 t.test('an accepted token ends with its expiry, and with its issuer', async (t) => {
-  const { clock, authenticator, sign, who } = world();
+  const { clock, authenticator, sign, ask, who } = world();
   const token = await sign();
   t.equal(await who(token), 'id:a');
+  const { expiresMs } = (await ask(token)) as { expiresMs: number };
+  t.ok(expiresMs > clock.wallMs() && expiresMs <= clock.wallMs() + 5_000, 'so do its watches');
   clock.advance(5_001);
   t.equal(await who(token), 'oidc: the token has expired');
   const next = await sign();

@@ -1,4 +1,6 @@
 /** The transport between members. */
+export { decodeHello } from './codec';
+export { CLOSE_CODES } from './hello';
 export { PeerTransport, type PeerTransportOptions } from './peer-transport';
 export {
   DEFAULT_SNAPSHOT_STREAM,

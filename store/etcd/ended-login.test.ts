@@ -47,8 +47,10 @@ async function serve(t: Test, tokens: { readonly jwt?: typeof jwt }) {
 for (const [kind, tokens] of Object.entries({ 'a token': {}, 'a JWT': { jwt } })) {
   t.test(`a changed password ends the watches and calls of ${kind}, and no others`, async (t) => {
     const { caller, address, logIn, watch, put } = await serve(t, tokens);
-    const [eve, root] = [await logIn('eve'), await logIn('root')];
-    const [ours, theirs] = [await watch(eve), await watch(root)];
+    const eve = await logIn('eve');
+    const root = await logIn('root');
+    const ours = await watch(eve);
+    const theirs = await watch(root);
     const { body } = await fetch(`http://${address}/v3/watch`, {
       method: 'POST',
       headers: { authorization: eve.token },

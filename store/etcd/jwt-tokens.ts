@@ -83,7 +83,7 @@ export class JwtTokens implements TokenProvider {
     this.#verified.set(token, { user, revision, expiresMs: Number(exp) * 1_000, login });
   }
 
-  /** The hash has a secret salt, so the result helps nobody to guess the password. */
+  /** The hash has a secret salt, so the result is of no use for guessing the password. */
   #loginOf({ users }: AuthTable, user: string): string {
     const secret = `login ${users.get(user)?.passwordHash ?? ''}`;
     return `${this.#clusterId}.${this.#credentials.sign(user, secret)}`;

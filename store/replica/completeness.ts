@@ -69,7 +69,7 @@ export class Completeness implements StateGate {
     return !this.#hasHeard;
   }
 
-  /** Whether its state may take a caller for root whom the cluster would reject. */
+  /** Whether its state may admit a caller that the cluster would reject. */
   mayLackUsers(): boolean {
     return this.#parts.evidence.isAheadOf(this.#parts.state.current) || this.isUnheard();
   }

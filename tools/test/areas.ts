@@ -34,6 +34,8 @@ export const ROWS: readonly Row[] = [
   ['cluster-test/simulator/', 'raft'],
   ['cluster-test/end-to-end/raft-library/', 'raft'],
 
+  ['store/etcd/client/calls', 'etcd', 'store', 'commands'],
+  ['store/etcd/proto/', 'etcd', 'store', 'commands'],
   ['store/etcd/', 'etcd', 'store'],
   ['runtime/etcd/', 'etcd', 'store', 'apiserver', 'testing', 'commands'],
   ['chart/', 'etcd'],

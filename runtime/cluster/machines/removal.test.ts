@@ -137,7 +137,8 @@ t.test('a machine that removes itself gets the response, and loses its access', 
 t.test("a removal through the member's own etcd API withdraws its access", async (t) => {
   const { machines, rejects, cluster } = await started(t);
   const index = machines.findIndex(({ replica }) => !replica.figures().isLeader);
-  const [gone, other] = [machines[index]!, machines[(index + 1) % 3]!];
+  const gone = machines[index]!;
+  const other = machines[(index + 1) % 3]!;
   const { memberId } = cluster.members[index]!;
   const removal = etcdCaller(t, gone.address, other.client).ask(Cluster.memberRemove, { memberId });
   await t.resolves(removal);

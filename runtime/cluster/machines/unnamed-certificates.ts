@@ -3,6 +3,7 @@
  * knows whose it is, so a removal from there withdraws it by its serial number (S89).
  */
 import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { http2Client, RealClock, systemRandom } from '../../../base/node';
@@ -15,7 +16,7 @@ import {
   writePrivateFile,
   type DataPaths,
 } from '../../data-dir/data-directory';
-import { pkiPaths, readPem } from '../../pki/pki';
+import { pkiPaths } from '../../pki/pki';
 
 /** In the admin directory's copy of a bundle. */
 const REPLACED = 'replaced-store-client.pem';
@@ -52,7 +53,7 @@ function currentPath(bundle: string): string {
   return pkiPaths(dataPaths(bundle).pki).storeClient.certificate;
 }
 
-/** A file that is no certificate gives nobody access, and is about to be replaced. */
+/** Undefined also for a missing or invalid file, which has no serial number to withdraw. */
 function unnamedAt(path: string): X509Certificate | undefined {
   const pem = readOptionalFile(path);
   let certificate: X509Certificate;
@@ -67,17 +68,15 @@ function unnamedAt(path: string): X509Certificate | undefined {
 
 /** Only etcd's API administers roles. */
 async function addRole(admin: DataPaths, endpoints: string[], name: string): Promise<void> {
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- few commands need gRPC
   const { EtcdCalls } =
     require('../../../store/etcd/client/calls') as typeof import('../../../store/etcd/client/calls');
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- as above
   const { Auth } =
     require('../../../store/etcd/proto') as typeof import('../../../store/etcd/proto');
   const { storeAuthority, storeClient } = pkiPaths(admin.pki);
   const tls = {
-    authority: readPem(storeAuthority.certificate),
-    certificate: readPem(storeClient.certificate),
-    key: readPem(storeClient.key),
+    authority: await readFile(storeAuthority.certificate, 'utf8'),
+    certificate: await readFile(storeClient.certificate, 'utf8'),
+    key: await readFile(storeClient.key, 'utf8'),
   };
   const { random } = systemRandom();
   const http2 = http2Client(() => tls);

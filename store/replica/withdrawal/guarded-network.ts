@@ -1,8 +1,7 @@
 /** Keeps a member's links, in both directions, free of withdrawn certificates (S89). */
 import type { Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler, Network } from '../../../base/ports/network';
-import { decodeHello } from '../../../raft/transport/codec';
-import { CLOSE_CODES } from '../../../raft/transport/hello';
+import { CLOSE_CODES, decodeHello } from '../../../raft';
 import { WITHDRAWN, type Withdrawals } from './withdrawals';
 
 const HELLO_TIMEOUT_MS = 5_000;
@@ -17,12 +16,14 @@ export function guardedNetwork(network: Network, withdrawals: Withdrawals, clock
     listen: (address, accept) =>
       network.listen(address, (link, protocol) => {
         const release = admit(link);
-        if (release === undefined && protocol === 'raft')
-          return dismissing(link, withdrawals, clock);
-        if (release === undefined) reject(link);
-        const handler = release && accept(link, protocol);
-        if (handler === undefined) release?.();
-        return handler && releasing(handler, () => release?.());
+        if (release === undefined) {
+          if (protocol === 'raft') return dismissing(link, withdrawals, clock);
+          reject(link);
+          return undefined;
+        }
+        const handler = accept(link, protocol);
+        if (handler === undefined) release();
+        return handler && releasing(handler, release);
       }),
     dial: (address, protocol, handler) => {
       let release: (() => void) | undefined;

@@ -4,7 +4,9 @@ import { initialMemberTable } from '../../../raft/service/member-table';
 import { idOf } from '../../test-support/etcd-member';
 import { isWithdrawn, marksOf, memberIdName, recordOf } from './records';
 
-const [HEALED, REMOVED, SUCCESSOR] = [idOf(1), idOf(2), idOf(3)];
+const HEALED = idOf(1);
+const REMOVED = idOf(2);
+const SUCCESSOR = idOf(3);
 const record = recordOf({
   memberId: REMOVED,
   name: 'c',
@@ -19,7 +21,7 @@ t.test('a record counts only once its member is removed', (t) => {
   t.end();
 });
 
-t.test('a record covers the certificates of its member, and none that others need', (t) => {
+t.test('a record covers the certificates of its member, and none that others need (S89)', (t) => {
   const marks = marksOf([record], (id) => id === REMOVED);
   for (const table of [tableOf('a', 'b'), tableOf('a', 'b', 'c')]) {
     const covers = (...dnsNames: string[]): boolean => isWithdrawn({ dnsNames }, marks, table);

@@ -21,7 +21,7 @@ export interface Withdrawal {
   readonly name: string;
   /** The IDs that the name had before. A member that has healed keeps its certificates. */
   readonly earlierIds?: readonly string[];
-  /** Of certificates that name neither the member nor an ID. */
+  /** The serial numbers of certificates that name neither the member nor an ID. */
   readonly serialNumbers?: readonly string[];
 }
 

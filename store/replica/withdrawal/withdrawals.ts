@@ -1,4 +1,4 @@
-/** Records the withdrawals that removals cause, and ends the connections that they concern (S89). */
+/** Records what removals withdraw, and ends the connections that this concerns (S89). */
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { AuthChange } from '../../auth';
