@@ -263,8 +263,9 @@ export function checkHello(
     const message = `${UNDIALLED}, by key ${key}`;
     return { code: CLOSE_CODES.unknownMember, message };
   }
-  // This stops the member, so only a peer that has passed every other check may cause it.
-  const split = own.histories?.objection(hello);
+  // This stops both members, so each must have passed the other's checks: a wiped one needs
+  // another verdict (R66). Messages arrive only on dialled links, so none comes before this.
+  const split = isDialled ? own.histories?.objection(hello) : undefined;
   if (split !== undefined) return split;
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;

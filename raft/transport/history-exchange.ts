@@ -1,8 +1,8 @@
 /**
  * Carries the summaries by which members find that their logs have diverged (R72). Each hello has
- * the sender's, so such members never get a link. Logs can also diverge while a link is open, in an
- * election. So a link's first batch has one too, and so has the first after the sender's terms have
- * changed: it arrives before any entry of the new term.
+ * the sender's, and the member that has dialled compares it. Logs can also diverge while a link is
+ * open, in an election. So a link's first batch has one too, and so has the first after the
+ * sender's terms have changed: it arrives before any entry of the new term.
  */
 import type { CloseReason, Link } from '../../base/ports/network';
 import type { MemberId } from '../core';

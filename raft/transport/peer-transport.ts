@@ -18,8 +18,7 @@ import type { Random } from '../../base/ports/random';
 import type { MemberId, Message, Term } from '../core';
 import type { WalIdentity } from '../wal';
 import { decodeHello, encodeHello, type Hello } from './codec';
-import { checkHello, CLOSE_CODES, helloTo } from './hello';
-import type { ClientUrlExchange, OwnSide, Refusal } from './hello';
+import { checkHello, CLOSE_CODES, helloTo, type ClientUrlExchange, type OwnSide } from './hello';
 import { HistoryExchange } from './history-exchange';
 import { Peer } from './peer';
 import { SnapshotStreams } from './snapshot-stream';
@@ -283,9 +282,9 @@ export class PeerTransport implements Transport {
       const hello = decodeHello(frame);
       const peer = this.#peers.get(hello.memberId as MemberId) ?? this.#newcomer(link, hello);
       const refusal = checkHello(hello, peer?.known, this.#own, link.peerNames);
-      if (isAnswered(refusal)) link.send(encodeHello(helloTo(hello.memberId, this.#own)));
       if (refusal === undefined && peer !== undefined) {
         this.#strangers.delete(link);
+        link.send(encodeHello(helloTo(hello.memberId, this.#own)));
         peer.attach(link, hello.address);
         return peer;
       }
@@ -320,7 +319,7 @@ export class PeerTransport implements Transport {
     // The cluster's CA signed its certificate, so accept the name in it.
     const name = link.peerNames[0] ?? '';
     const known = { id, name, logId: undefined, incarnation: 0 };
-    if (!isAnswered(checkHello(hello, known, this.#own, link.peerNames))) return undefined;
+    if (checkHello(hello, known, this.#own, link.peerNames) !== undefined) return undefined;
     mark('peer that the table does not name');
     const { address } = hello;
     // Do not report first contacts with members that the table does not list.
@@ -356,11 +355,6 @@ export class PeerTransport implements Transport {
     this.#loggedMs = now;
     logger.warn('rejected a connection from a non-member', { address: link.remoteAddress, reason });
   }
-}
-
-/** A member of another history gets a hello too, from which it finds that it must stop (R72). */
-function isAnswered(refusal: Refusal | undefined): boolean {
-  return refusal === undefined || refusal.code === CLOSE_CODES.otherHistory;
 }
 
 /** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
