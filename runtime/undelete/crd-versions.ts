@@ -21,7 +21,7 @@ export interface StoredVersion {
 export class CrdVersions {
   /** The versions that their CRD lacks. Known after {@link check}. */
   readonly removed: StoredVersion[] = [];
-  /** Those that it has, but not in `status.storedVersions`, so that it allows their removal. */
+  /** The versions that it has, but not in `status.storedVersions`, so it allows their removal. */
   readonly unlisted: StoredVersion[] = [];
   readonly #scope: Scope;
   readonly #used = new Map<string, Set<string>>();

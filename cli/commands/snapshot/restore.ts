@@ -60,7 +60,7 @@ export async function runMemberRestore(path: string, flags: RestoreFlags): Promi
   print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
 }
 
-/** Each of several members is restored by itself, so their clocks would give different revisions. */
+/** Several members are restored one by one, so their clocks would give different revisions. */
 async function memberRevision(path: string, flags: RestoreFlags): Promise<RevisionSettings> {
   const { bumpRevision, restoredAt, markCompacted = false } = flags;
   if ((bumpRevision ?? restoredAt) !== undefined) return { bumpRevision, restoredAtMs: restoredAt };

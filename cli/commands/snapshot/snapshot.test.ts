@@ -185,41 +185,48 @@ t.test('a restore refuses what is there, and a damaged file before it begins', a
   t.notOk(existsSync(`${dataDir}.restoring`));
 });
 
-t.test('a restore starts above every revision of the store, and of earlier restores', async (t) => {
-  const { root, path } = await snapshotFile(t);
-  let restores = 0;
-  const restored = async (run: typeof runMemberRestore, flags = {}) => {
-    const dataDir = join(root, `data ${++restores}`);
-    const said = await printed(() => run(path, { dataDir, replicas: 1, ...flags }));
-    const [, clusterId, revision] = /cluster (\w+) .* at revision (\d+)/.exec(said)!;
-    return { clusterId, revision: Number(revision), hasHistory: said.includes('History is kept') };
-  };
-  for (const run of [runSnapshotRestore, runMemberRestore]) {
-    const beforeMs = Date.now();
-    const [first, second] = [await restored(run), await restored(run)];
-    t.ok(first.revision >= beforeMs * 1000 && second.revision > first.revision);
-    t.not(second.clusterId, first.clusterId);
-    t.notOk(first.hasHistory);
-    t.match(await restored(run, { bumpRevision: 0 }), { revision: 51, hasHistory: true });
-    t.match(await restored(run, { bumpRevision: 7 }), { revision: 58, hasHistory: false });
-    await t.rejects(restored(run, { restoredAt: 1e13 }), /too far in the future/);
-  }
-  const member = (name: string, port: number, restoredAt?: number) =>
-    restored(runMemberRestore, {
-      name,
-      initialAdvertisePeerUrls: `http://127.0.0.1:${port}`,
-      initialCluster: 'a=http://127.0.0.1:1,b=http://127.0.0.1:2',
-      restoredAt,
-    });
-  for (const [restoredAt, revision] of [
-    [undefined, 1_000_000_051],
-    [1_800_000_000_000, 1_800_000_000_000_000],
-  ]) {
-    const a = await member('a', 1, restoredAt);
-    t.equal(a.revision, revision);
-    t.strictSame(await member('b', 2, restoredAt), a, 'the members of one restore agree');
-  }
-});
+t.test(
+  'a restore starts above every revision of the store, and of earlier restores (S97)',
+  async (t) => {
+    const { root, path } = await snapshotFile(t);
+    let restores = 0;
+    const restored = async (run: typeof runMemberRestore, flags = {}) => {
+      const dataDir = join(root, `data ${++restores}`);
+      const said = await printed(() => run(path, { dataDir, replicas: 1, ...flags }));
+      const [, clusterId, revision] = /cluster (\w+) .* at revision (\d+)/.exec(said)!;
+      return {
+        clusterId,
+        revision: Number(revision),
+        hasHistory: said.includes('History is kept'),
+      };
+    };
+    for (const run of [runSnapshotRestore, runMemberRestore]) {
+      const beforeMs = Date.now();
+      const [first, second] = [await restored(run), await restored(run)];
+      t.ok(first.revision >= beforeMs * 1000 && second.revision > first.revision);
+      t.not(second.clusterId, first.clusterId);
+      t.notOk(first.hasHistory);
+      t.match(await restored(run, { bumpRevision: 0 }), { revision: 51, hasHistory: true });
+      t.match(await restored(run, { bumpRevision: 7 }), { revision: 58, hasHistory: false });
+      await t.rejects(restored(run, { restoredAt: 1e13 }), /too far in the future/);
+    }
+    const member = (name: string, port: number, restoredAt?: number) =>
+      restored(runMemberRestore, {
+        name,
+        initialAdvertisePeerUrls: `http://127.0.0.1:${port}`,
+        initialCluster: 'a=http://127.0.0.1:1,b=http://127.0.0.1:2',
+        restoredAt,
+      });
+    for (const [restoredAt, revision] of [
+      [undefined, 1_000_000_051],
+      [1_800_000_000_000, 1_800_000_000_000_000],
+    ]) {
+      const a = await member('a', 1, restoredAt);
+      t.equal(a.revision, revision);
+      t.strictSame(await member('b', 2, restoredAt), a, 'the members of one restore agree');
+    }
+  },
+);
 
 /** What `keelson verify` prints. */
 function verified(directory: string): Promise<string> {

@@ -268,7 +268,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
     if (this.#current?.hasLeader === true) return;
     const endpoints = [...this.#endpoints, ...this.#options.endpoints];
     if (!this.#foreign.noteFailure(address, isForeign, endpoints)) return;
-    // Later watches wait anew, since the cluster may be back by then.
+    // Later watches wait again, since the cluster may be back by then.
     this.#foreign.reset();
     this.#owner.onReplaced(this.reason);
   }
