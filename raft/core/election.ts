@@ -126,8 +126,13 @@ export function hearsLeader(state: RaftState): boolean {
   );
 }
 
-/** Replies whether it would vote, without changing durable state (R4). Learners reply too (R9). */
+/** Replies whether it would vote, without voting (R4). Learners reply too (R9). */
 export function handlePreVote(state: RaftState, message: PreVote): void {
+  // The leader of an earlier term than the sender's may lack what the sender knows to be committed.
+  const senderTerm = (message.term - 1) as Term;
+  if (senderTerm > state.term && isNewCommit(state, message)) {
+    becomeFollower(state, senderTerm, undefined);
+  }
   learnCommit(state, message);
   if (state.isAfterDisconnect && message.term === state.term + 1) {
     if (outranks(state, message)) {
@@ -137,8 +142,11 @@ export function handlePreVote(state: RaftState, message: PreVote): void {
     }
     becomeFollower(state, state.term, undefined);
   }
-  const isGranted =
-    (message.term > state.term || mayVoteFor(state, message.from)) && isEligible(state, message);
+  // A grant would tell the sender of a commit, but not of this term.
+  const knowsLaterCommit = state.log.commitIndex > message.commitIndex;
+  const isTermOpen =
+    message.term > state.term || (mayVoteFor(state, message.from) && !knowsLaterCommit);
+  const isGranted = isTermOpen && isEligible(state, message);
   send(state, {
     kind: 'preVoteResponse',
     from: state.config.id,
@@ -288,17 +296,20 @@ function knownCommit({ log }: RaftState): KnownCommit {
  * Adopts the sender's commit index if this log has that entry, in which case the logs match up to
  * it (Raft §3.5). Ends a campaign if this commits a membership change (R10).
  */
-function learnCommit(state: RaftState, { commitIndex, commitTerm }: KnownCommit): void {
-  const { log } = state;
-  // A leader advances its commit index only by counting replicas.
-  if (state.role === 'leader' || commitIndex <= log.commitIndex) return;
-  if (!log.holds({ index: commitIndex, term: commitTerm })) return;
+function learnCommit(state: RaftState, known: KnownCommit): void {
+  if (!isNewCommit(state, known)) return;
   mark('commit learnt in an election');
-  log.commitTo(commitIndex);
+  state.log.commitTo(known.commitIndex);
   if (state.role !== 'follower' && hasUnappliedConfChange(state)) {
     mark('campaign ended by a change learnt in it');
     becomeFollower(state, state.term, undefined);
   }
+}
+
+function isNewCommit({ role, log }: RaftState, { commitIndex, commitTerm }: KnownCommit): boolean {
+  // A leader advances its commit index only by counting replicas.
+  if (role === 'leader' || commitIndex <= log.commitIndex) return false;
+  return log.holds({ index: commitIndex, term: commitTerm });
 }
 
 /**

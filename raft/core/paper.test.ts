@@ -143,6 +143,26 @@ t.test('R4 a pre-vote changes nothing, and gets a response in any term (Raft §9
   t.end();
 });
 
+t.test(
+  'R4 a commit is learnt only with its term, so a deposed leader cannot contradict it',
+  (t) => {
+    // Entry 2 of term 2 was committed in term 4. The leader of term 3 lacks it.
+    const behind = () => memberWithLog([1, 2], { term: 3, commitIndex: 1 });
+    const ahead = () => memberWithLog([1, 2], { term: 4, commitIndex: 2 });
+    for (const asker of [ONE, TWO]) {
+      const initial = new Map([
+        [ONE, ahead()],
+        [TWO, behind()],
+      ]);
+      const network = new CoreNetwork({ ids: memberIds(5), initial });
+      for (const id of memberIds(5).slice(2)) network.crash(id);
+      network.campaign(asker);
+      t.match(network.status(TWO), { commitIndex: 2, term: 4 }, `asked by ${asker}`);
+    }
+    t.end();
+  },
+);
+
 t.test('R4 members of mixed terms elect a leader', (t) => {
   const initial = new Map([[THREE, memberWithLog([], { term: 7 })]]);
   const network = new CoreNetwork({ ids: memberIds(3), initial });

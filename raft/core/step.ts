@@ -121,7 +121,7 @@ function passesTermGate(state: RaftState, message: Message): boolean {
 function passesLaterTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
     case 'preVote':
-      // A pre-vote names a term that has not begun, so it never changes the receiver's (R4).
+      // A pre-vote names a term that has not begun, so the receiver does not adopt it (R4).
       return !isRefusedByLease(state, message);
     case 'preVoteResponse':
       if (message.isGranted) return true;
