@@ -237,6 +237,21 @@ t.test('a value that is taken during a write is drawn again, or else refused', a
   t.strictSame(await claimFaults(api.kv), []);
 });
 
+t.test('a Service of the type ExternalName holds no node port, even if it names one', async (t) => {
+  const api = await startTestApi(t);
+  const spec = withNodePorts(1, 30_001);
+  const alias = { ...spec, type: 'ExternalName', externalName: 'example.com' };
+  let writes = 0;
+  const counting = serverBeside(t, api, (send) =>
+    ++writes > 10 ? Promise.reject(storeError('STORE_UNREACHABLE', 'a loop')) : send(),
+  );
+  t.equal((await counting.post(SERVICES, service('before', alias))).status, 201);
+  t.equal((await counting.post(SERVICES, service('a', spec))).status, 201);
+  t.equal((await counting.post(SERVICES, service('after', alias))).status, 201);
+  const changed = await counting.put(`${SERVICES}/after`, service('after', spec));
+  t.match(changed.json.message, /already allocated/);
+});
+
 t.test('concurrent creates on one server draw different values', async (t) => {
   const api = await startTestApi(t, DUAL_STACK);
   let writes = 0;

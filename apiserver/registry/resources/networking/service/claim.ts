@@ -63,6 +63,8 @@ export function isAddress(value: string): boolean {
 /** The values that a Service needs claims on, addresses first. */
 export function heldBy(service: KubernetesObject | undefined): ReadonlySet<string> {
   const spec = objectAt(service, 'spec');
+  // It may name node ports, but none is allocated.
+  if (spec['type'] === 'ExternalName') return new Set();
   const ports = listAt(spec, 'ports').map((port) => numberAt(port, 'nodePort'));
   const values = [
     // A Service last written before Kubernetes 1.20 has no `clusterIPs`.
