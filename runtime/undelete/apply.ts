@@ -14,7 +14,7 @@ import { isOwnLease, type GrantOf } from './leases';
 import type { Plan } from './plan';
 
 /** Why a planned write was not made. */
-type Refusal = 'changed' | 'leaseGone' | 'tooLarge' | 'forbidden';
+type Refusal = 'changed' | 'leaseGone' | 'tooLarge' | 'forbidden' | 'addressTaken';
 
 /** What became of a planned write. The last two are written, but lost a race without a compare. */
 export type Result = Refusal | 'restored' | 'overtaken' | 'leaseReplaced';
@@ -51,6 +51,9 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<bool
         'Nothing was changed. Repeat the command.',
     );
   }
+  // The user may have taken minutes to confirm the plan.
+  const taken = await retried(() => plan.services.check(options.kv), options);
+  for (const key of taken) options.report('addressTaken', key);
   const left = [...plan.stages];
   async function* untilPause(): AsyncGenerator<Write> {
     // An owner without owners is safe, and a pause would let its controller replace the dependents.

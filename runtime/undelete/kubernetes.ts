@@ -52,6 +52,7 @@ const ENCRYPTED: Metadata = {
 const CLAIM = /^(ipaddresses|ranges)\//;
 
 const AUTO_MANAGED = 'kube-aggregator.kubernetes.io/automanaged';
+const SERVICES = 'services/specs/';
 const CRDS = 'apiextensions.k8s.io/customresourcedefinitions/';
 /** Kubernetes' controllers keep these in every namespace. */
 const STANDARD = /^(configmaps\/[^/]+\/kube-root-ca\.crt|serviceaccounts\/[^/]+\/default)$/;
@@ -204,7 +205,18 @@ export function isClaim(scope: Scope, key: Uint8Array): boolean {
 
 /** Whether a key is a Service's. */
 export function isService(scope: Scope, key: Uint8Array): boolean {
-  return pathOf(scope, { key }).startsWith('services/specs/');
+  return pathOf(scope, { key }).startsWith(SERVICES);
+}
+
+/** The `NAMESPACE/NAME` of a Service's key. */
+export function servicePathOf(scope: Scope, key: Uint8Array): string {
+  return pathOf(scope, { key }).slice(SERVICES.length);
+}
+
+/** The keys of all Services, also outside the scope. */
+export function servicesRange({ registry }: Scope): KeyRange {
+  const start = utf8(`${registry}${SERVICES}`);
+  return { start, end: prefixRangeEnd(start) };
 }
 
 /** Reads JSON, and protobuf of any kind or release. Undefined if the pair is not an object. */
@@ -244,7 +256,8 @@ function ofProtobuf(value: Uint8Array): Metadata {
   };
 }
 
-function fields(messages: readonly Uint8Array[], number: number): Buffer[] {
+/** The values of a protobuf field that is a text or a message. */
+export function fields(messages: readonly Uint8Array[], number: number): Buffer[] {
   const found: Buffer[] = [];
   for (const reader of messages.map((each) => new FieldReader(each))) {
     while (reader.next()) if (reader.number === number) found.push(Buffer.from(reader.bytes()));

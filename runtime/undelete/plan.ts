@@ -28,13 +28,14 @@ import {
   type Scope,
 } from './kubernetes';
 import { goneOwners } from './owners';
+import { ServiceAddresses } from './service-addresses';
 import type { Version } from './versions';
 
 /** What else the user must know of a key that is written. */
 export type Remark =
   'older' | 'leased' | 'late' | 'service' | 'encrypted' | 'ownerElsewhere' | 'ownerGone';
-/** What is planned for a key. `versionGone` revokes its `create` or `overwrite`. */
-export type Verdict = 'create' | 'overwrite' | 'versionGone' | Skip | Remark;
+/** What is planned for a key. The last two revoke its `create` or `overwrite`. */
+export type Verdict = 'create' | 'overwrite' | Skip | Remark | 'versionGone' | 'addressTaken';
 
 export interface PlanOptions {
   readonly kv: Pick<Kv, 'get' | 'list'>;
@@ -51,6 +52,8 @@ export interface Plan {
   readonly count: number;
   readonly hasOwners: boolean;
   readonly crdVersions: Pick<CrdVersions, 'removed' | 'unlisted'>;
+  /** A further `check` takes more Services out of the writes. */
+  readonly services: Pick<ServiceAddresses, 'check' | 'conflicts' | 'isUnchecked'>;
   readonly stages: readonly number[];
   writes(stage: number): AsyncIterable<Write>;
 }
@@ -69,6 +72,7 @@ export async function makePlan(
   const { scope, report } = options;
   const owners: Owners = new Map();
   const crdVersions = new CrdVersions(scope);
+  const services = new ServiceAddresses(scope);
   let lacksParent = options.needsParent;
   let count = 0;
   for await (const batch of batchesOf(versions, options.tuning)) {
@@ -83,10 +87,10 @@ export async function makePlan(
       if (isOlder) report('older', key);
       if (write.leaseId !== NO_ID && !isEvent(scope, key)) report('leased', key);
       if (isLate === true) report('late', key, true);
-      if (isService(scope, key)) report('service', key);
       lacksParent &&= !isParent(scope, write);
       for (const uid of metadataOf(scope, write)?.ownerUids ?? []) owners.set(uid, undefined);
       crdVersions.add(write);
+      services.add(write, createRevision);
       // Claims come first, or the API server would replace those of a Service that is back.
       await sorter.add(...encode(write, isClaim(scope, key) ? 0 : createRevision, count++));
     }
@@ -103,9 +107,13 @@ export async function makePlan(
     report('versionGone', write.key, true);
     count -= 1;
   }
+  for (const key of await services.check(options.kv)) {
+    report('addressTaken', key, true);
+    count -= 1;
+  }
   async function* writes(stage?: number): AsyncGenerator<Write> {
     for await (const write of writesIn(sorter)) {
-      if (crdVersions.isRemoved(write)) continue;
+      if (crdVersions.isRemoved(write) || services.isSkipped(write.key)) continue;
       if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
     }
   }
@@ -114,9 +122,10 @@ export async function makePlan(
   for await (const write of writes()) {
     stages.add(stageOf(placeOf(scope, write), owners));
     if (metadataOf(scope, write)?.isEncrypted === true) report('encrypted', write.key);
+    if (isService(scope, write.key)) report('service', write.key);
   }
   const sorted = [...stages].sort((a, b) => a - b);
-  return { count, hasOwners: owners.size > 0, crdVersions, stages: sorted, writes };
+  return { count, hasOwners: owners.size > 0, crdVersions, services, stages: sorted, writes };
 }
 
 async function* writesIn(sorter: EntrySorter): AsyncGenerator<Write> {

@@ -1,6 +1,6 @@
 /** What `keelson undelete` does for the clients of the Kubernetes objects that it restores. */
 import t from 'tap';
-import { EVER, object, open } from './test-support';
+import { EVER, object, open, terminating } from './test-support';
 
 const ALL = { prefix: '/registry/', ...EVER, yes: true };
 const CRD = '/registry/apiextensions.k8s.io/customresourcedefinitions/devices.example.com';
@@ -83,4 +83,15 @@ t.test('a plan of only such objects writes nothing, and fails', async (t) => {
   const report = await s.run(ALL);
   t.strictSame(Object.keys(report.plan), ['versionGone']);
   t.match(report, { result: undefined, failure: '1 key did not return' });
+});
+
+t.test('a skipped object that a finalizer holds leaves the other counts alone', async (t) => {
+  const s = await open(t);
+  await s.put(CRD, crd(['v2']));
+  await s.put(OLD, device('v1'));
+  await s.put(OLD, terminating('v1'));
+  await s.put(NEW, device('v2')).then(() => s.remove(NEW));
+  const { plan } = await s.run({ ...ALL, overwrite: true });
+  t.has(plan, { create: { count: 1, keys: [NEW] }, versionGone: { count: 1 } });
+  t.equal(plan.overwrite, undefined);
 });

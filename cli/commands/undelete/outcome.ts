@@ -27,6 +27,7 @@ export class Outcome {
   readonly changed: string[] = [];
   /** The selected CRDs whose objects are outside the scope. */
   readonly crds = new Set<string>();
+  readonly #overwritten = new Set<string>();
   readonly #scope: Scope;
   readonly #keysMax: number;
   readonly #found: Survey;
@@ -40,7 +41,8 @@ export class Outcome {
 
   planned(verdict: Verdict, key: Uint8Array, isLoss = false): void {
     const id = this.#add(this.plan, verdict, key, isLoss);
-    if (verdict === 'versionGone') this.#revoke(id);
+    if (verdict === 'overwrite') this.#overwritten.add(id);
+    if (verdict === 'versionGone' || verdict === 'addressTaken') this.#revoke(id);
     const crd = crdWithoutObjects(this.#scope, key);
     if (crd !== undefined && verdict !== 'updated') this.crds.add(crd);
     const isWanted = isLoss || verdict === 'leaseGone';
@@ -58,7 +60,7 @@ export class Outcome {
     const isLoss = result !== 'restored' && !isReplaced && !hasExpired;
     const id = this.#add(this.result, result, key, isLoss);
     if (result === 'overtaken') this.overtaken.push(id);
-    const isRefused = ['leaseGone', 'tooLarge', 'forbidden'].includes(result);
+    const isRefused = ['leaseGone', 'tooLarge', 'forbidden', 'addressTaken'].includes(result);
     if (isRefused && !this.#existed(id)) this.#markAbsent(id);
   }
 
@@ -77,7 +79,7 @@ export class Outcome {
   }
 
   #revoke(id: string): void {
-    const name = this.#existed(id) ? 'overwrite' : 'create';
+    const name = this.#overwritten.has(id) ? 'overwrite' : 'create';
     const { count = 0, keys = [] } = this.plan[name] ?? {};
     this.plan[name] = { count: count - 1, keys: keys.filter((each) => each !== id) };
     if (count <= 1) Reflect.deleteProperty(this.plan, name);

@@ -17,6 +17,7 @@ import { isInScope, isReplaceable, registryRange } from '../../../runtime/undele
 import type { LaterDeletes } from '../../../runtime/undelete/later-deletes';
 import { listMissing, type Missing, type Origin } from '../../../runtime/undelete/listing';
 import { isParentAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
+import type { Conflict } from '../../../runtime/undelete/service-addresses';
 import { Outcome } from './outcome';
 import type { Parts, UndeleteFlags } from './parts';
 import { withProposal, type Proposal } from './proposal';
@@ -52,9 +53,11 @@ interface Run extends Start {
 const COLLECTOR_ADVICE =
   'If kube-controller-manager runs, restart it: it still remembers these owners as deleted.';
 const SERVICE_WARNING =
-  'A restored Service keeps its cluster IP and node ports, which another Service may have taken. ' +
-  'kube-apiserver reserves them again only at its next repair, within 3 minutes: create no ' +
-  'Service until then, and check `kubectl get services -A` for duplicates.';
+  'kube-apiserver reserves the cluster IP and node ports of a restored Service only at its next ' +
+  'repair, within 3 minutes. If you run it, create no Service until then.';
+const UNCHECKED_SERVICES =
+  'Some Services cannot be read, so another may have the cluster IP or a node port of a restored ' +
+  'one. Check `kubectl get services -A` for duplicates.';
 const IN_HISTORY = "Rows without --backup are in the store's history: leave out --backup for them.";
 const IN_DOUBT = 'The backups are in doubt. Name one file as --backup.';
 const UNWATCHED = 'Deletes by other clients could not be followed meanwhile. Repeat the command.';
@@ -193,7 +196,15 @@ function warningsOf({ proposal, plan, outcome }: Run): string[] {
     );
   }
   if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
-  return warnings;
+  if (plan.services.isUnchecked) warnings.push(UNCHECKED_SERVICES);
+  return [...warnings, ...plan.services.conflicts.map(conflictText)];
+}
+
+function conflictText({ service, value, holder }: Conflict): string {
+  return (
+    `Service ${service} had ${value}, which belongs to Service ${holder} now. Create it anew, or ` +
+    'free that value and repeat the command.'
+  );
 }
 
 /** Returns further reasons why the restore may be incomplete. */
@@ -205,6 +216,7 @@ async function apply(run: Run): Promise<string[]> {
   const { search } = proposal;
   say(`Writing. If this is interrupted, repeat the command with ${repeatFlags(run)}.`);
   const late = new Set<string>();
+  const conflictsShown = plan.services.conflicts.length;
   try {
     const isWatched = await applyPlan(plan, {
       ...parts,
@@ -216,6 +228,7 @@ async function apply(run: Run): Promise<string[]> {
       onWait: (error) => warn(`Keeping the plan, and retrying: ${describeFailure(error)}`),
       report: (result, key) => outcome.applied(result, key),
     });
+    for (const each of plan.services.conflicts.slice(conflictsShown)) late.add(conflictText(each));
     if (!isWatched) late.add(UNWATCHED);
     for (const id of outcome.overtaken) {
       late.add(`For a later value, pass --deleted ${deletes.ids.get(id)} --overwrite.`);
