@@ -8,7 +8,7 @@
  * verified names (`peerNames`), which the layer above uses for authorization.
  */
 import { X509Certificate } from 'node:crypto';
-import type { ClientRequest, IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import {
   checkServerIdentity,
@@ -43,15 +43,21 @@ import {
   type WebHandler,
 } from './http-listener';
 import { replaceServerTls, type ServerTls } from './https-server';
+import { SameUserGuard, type SameUserOptions } from './same-user/same-user-guard';
 import { TrafficTable, type Traffic } from './traffic';
 import { unusableLink } from './unusable-link';
 import { connectAfter } from './ws-connect-after';
+import { endUnlessConnected, sendIfAllowed } from './ws-dial-request';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
 import { clientAddress } from '../client-address';
 
 export interface WsNetworkOptions {
   readonly security:
-    | { readonly kind: 'plaintext' }
+    | {
+        readonly kind: 'plaintext';
+        /** Accepts and dials only processes of this user and of root. */
+        readonly sameUser?: SameUserOptions | undefined;
+      }
     | (ServerTls & {
         readonly kind: 'tls';
         /** The DNS name that a dialled server's certificate must have. Default: its host. */
@@ -106,6 +112,7 @@ export class WsNetwork implements Network {
   readonly #origins: Origins | undefined;
   readonly #connections: ConnectionLimit | undefined;
   readonly #side: WsNetworkOptions['side'];
+  readonly #sameUser: SameUserGuard | undefined;
   #secureContext: SecureContext | undefined;
   /** When the next trusted CA expires. Undefined until the CAs are first used. */
   #trustEndsMs: number | undefined;
@@ -118,6 +125,8 @@ export class WsNetwork implements Network {
 
   constructor(options: WsNetworkOptions) {
     this.#security = options.security;
+    const sameUser = options.security.kind === 'plaintext' ? options.security.sameUser : undefined;
+    this.#sameUser = sameUser && new SameUserGuard(sameUser);
     this.#web = options.web;
     this.#origins = options.origins;
     this.#connections = options.connections;
@@ -135,6 +144,7 @@ export class WsNetwork implements Network {
   }
 
   async listen(address: string, accept: Acceptor): Promise<Listener> {
+    await this.#sameUser?.requireUsable(this.#listenAddress ?? address);
     const { server, close } = this.#serve(accept);
     const bound = await listenOn(server, this.#listenAddress ?? address, this.#connections);
     this.#servers.add(server);
@@ -153,6 +163,7 @@ export class WsNetwork implements Network {
   #serve(accept: Acceptor): { server: Server; close: () => Promise<void> } {
     this.#dropExpired();
     const server = createUpgradeServer(this.#tls(), this.#web, this.#connections);
+    this.#sameUser?.guard(server);
     serveOrigins(server, this.#origins);
     server.prependListener('connection', () => this.#dropExpired());
     const sockets = new WebSocketServer({
@@ -252,7 +263,9 @@ export class WsNetwork implements Network {
         endUnlessConnected(request, this.#limits.connectTimeoutMs);
         const report = this.#tls()?.rules?.onDialFailed?.bind(undefined, address);
         if (report) request.once('socket', (socket) => onDialFailure(socket, report));
-        request.end();
+        const guard = this.#sameUser;
+        if (guard === undefined) request.end();
+        else sendIfAllowed(request, (socket) => guard.checkDialled(socket));
       },
       followRedirects: false,
       autoPong: false,
@@ -359,18 +372,6 @@ export class WsNetwork implements Network {
       tell(failure && isUntrusted(failure) ? { ...ending, isUntrusted: true } : ending);
     });
   }
-}
-
-/** Aborts a dial whose TCP connect times out, since TCP retries slowly after a partition. */
-function endUnlessConnected(request: ClientRequest, timeoutMs: number): void {
-  request.once('socket', (socket) => {
-    const timer = setTimeout(() => {
-      const isConnecting = socket.connecting;
-      if (isConnecting) request.destroy(new Error(`connection timed out after ${timeoutMs} ms`));
-    }, timeoutMs);
-    socket.once('connect', () => clearTimeout(timer));
-    socket.once('close', () => clearTimeout(timer));
-  });
 }
 
 /** Periodically pings idle links, and closes unresponsive ones. */

@@ -27,6 +27,15 @@ function verdict(name: string, old: string, next: string): Mutant {
   };
 }
 
+function sameUser(name: string, file: string, old: string, next: string): Mutant {
+  return {
+    name: `same user: ${name}`,
+    rule: 'N14',
+    patches: [{ file: `base/node/${file}.ts`, old, new: next }],
+    killers: [test('base/node/same-user/same-user')],
+  };
+}
+
 const proposals = mutantsOf('program-machine', 'S26', BASICS);
 const outcomes = mutantsOf('program-machine', 'R96', DIVERGENCE);
 const agreement = mutantsOf('agreement', 'R96', DIVERGENCE);
@@ -36,6 +45,8 @@ const codec = mutantsOf('state-codec', 'R49', CODEC);
 
 /** `--only=embedded` selects them. */
 export const EMBEDDED_MUTANTS: readonly Mutant[] = [
+  sameUser("a closed socket is root's", 'same-user/proc-table', "inode === '0'", 'false'),
+  sameUser('a dial trusts any listener', 'ws-network', 'guard === undefined', 'true'),
   proposals(
     'a command is applied in a later term than it was offered in',
     `if (fence !== term) {`,

@@ -8,6 +8,7 @@ import {
   type Traffic,
   type WebHandler,
 } from '../../base/node';
+import type { SameUserOptions } from '../../base/node/same-user/same-user-guard';
 import type { Network } from '../../base/ports/network';
 import type { ReplicaConfig } from '../../store/replica';
 import { ANY_ORIGIN, sharedTlsOrigin, type CertificateRule, type OriginOf } from '../../store/wire';
@@ -49,6 +50,7 @@ export interface SharedPort {
   readonly redirects?: ReadonlyMap<string, string> | undefined;
   readonly listenAddress: string | undefined;
   readonly isCertificateOptional?: boolean | undefined;
+  readonly sameUser?: SameUserOptions | undefined;
   /** `web` and `connections` are absent while a member has no identity. */
   readonly web?: WebHandler;
   readonly connections?: ConnectionLimit;
@@ -56,9 +58,9 @@ export interface SharedPort {
 
 /** With TLS, only a certificate with the cluster's peer name may act as a peer. */
 export function sharedPort(port: SharedPort, certificates: CertificateLoader): MemberNetwork {
-  const { config, tls, redirects, isCertificateOptional, ...listener } = port;
+  const { config, tls, redirects, isCertificateOptional, sameUser, ...listener } = port;
   if (tls === undefined) {
-    const network = new WsNetwork({ ...listener, security: { kind: 'plaintext' } });
+    const network = new WsNetwork({ ...listener, security: { kind: 'plaintext', sameUser } });
     return { network, scheme: 'http', originOf: () => ANY_ORIGIN, traffic: () => network.traffic };
   }
   const peerName = peerNameOf(config.clusterId);

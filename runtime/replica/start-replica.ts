@@ -9,6 +9,7 @@ import {
   systemRandom,
 } from '../../base/node';
 import { requireSync } from '../../base/node/denial';
+import type { SameUserOptions } from '../../base/node/same-user/same-user-guard';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
@@ -51,6 +52,8 @@ export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowO
   /** The `id` of the member's directory, if the caller has looked at it and still holds it. */
   readonly directoryId?: string | undefined;
   readonly tuning?: ReplicaTuning;
+  /** Keeps other local users from a single port without TLS. */
+  readonly sameUser?: SameUserOptions;
 }
 
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
@@ -270,7 +273,7 @@ function openPorts(
   const { listen: listenAddress, clientCertOptional: isCertificateOptional } = options;
   const { web, connections } = parts;
   const port = { config, tls, redirects, listenAddress, isCertificateOptional, web, connections };
-  return sharedPort(port, parts.certificates);
+  return sharedPort({ ...port, sameUser: options.sameUser }, parts.certificates);
 }
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;

@@ -9,7 +9,7 @@
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { createServer as createHttp2Server } from 'node:http2';
+import { failGrpcCalls, GRPC_STATUS } from '../../base/node/fail-grpc-calls';
 import { closerOf, createUpgradeServer, listenOn } from '../../base/node/http-listener';
 import type { RunningService } from '../../runtime/service';
 
@@ -22,25 +22,13 @@ export const PERSISTENT_HINT =
 
 const NO_DATA = `This etcd is a placeholder that stores nothing. ${PERSISTENT_HINT}`;
 
-/** etcd clients do not retry this gRPC status. */
-const FAILED_PRECONDITION = 9;
-
 /** Listens on `host:port`. The file `usedMarker` records a claim beyond this process's life. */
 export async function startPlaceholder(
   listen: string,
   usedMarker: string,
 ): Promise<RunningService> {
-  const grpc = createHttp2Server().on('stream', (stream) => {
-    stream.on('error', () => undefined).resume();
-    const headers = {
-      'content-type': 'application/grpc',
-      'grpc-status': FAILED_PRECONDITION,
-      'grpc-message': NO_DATA,
-    };
-    if (!stream.closed) stream.respond(headers, { endStream: true });
-  });
   const server = createUpgradeServer(undefined, {
-    onHttp2: (socket) => grpc.emit('connection', socket),
+    onHttp2: (socket) => failGrpcCalls(socket, GRPC_STATUS.failedPrecondition, NO_DATA),
     onRequest: (request, response) => respond(request, response, usedMarker),
   });
   const close = closerOf(server);
@@ -71,6 +59,6 @@ function respond(request: IncomingMessage, response: ServerResponse, usedMarker:
       json(200, {});
       break;
     default:
-      json(501, { code: FAILED_PRECONDITION, message: NO_DATA });
+      json(501, { code: GRPC_STATUS.failedPrecondition, message: NO_DATA });
   }
 }

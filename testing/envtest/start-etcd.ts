@@ -6,7 +6,7 @@ import type { RunningService, ServiceContext } from '../../runtime/service';
 import { PERSISTENT_HINT, startPlaceholder } from './placeholder';
 
 export interface EtcdStandInOptions {
-  /** `host:port`, served without TLS. */
+  /** `host:port`, served without TLS. A store admits only this user and root. */
   readonly listen: string;
   readonly dataDir: string;
   readonly isPersistent: boolean;
@@ -47,6 +47,7 @@ export async function startEtcdStandIn(
       dataDir,
       memberDir,
       insecurePlaintext: true,
+      sameUser: { remedy: 'set TEST_ASSET_ETCD to a real etcd', logger: context.logger },
       profile: 'up',
     },
     context,

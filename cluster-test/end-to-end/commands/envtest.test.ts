@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { freePorts } from '../../../base/test-support/free-ports';
 import { createSigningKey } from '../../../base/node';
+import { AS_ROOT, relayAsStranger } from '../../../base/node/same-user/test-support';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { writeAssets } from '../../../testing/envtest/assets';
 import { runKeelson } from '../../fault-injection/harness/command';
@@ -164,6 +165,11 @@ t.test('with --persistent, data survives a restart of both on a new port', { ski
   const first = await Promise.all([start.etcd(), start.apiServer()]);
   t.has(await (await fetch(`${etcdUrl}/health`)).json(), { health: 'true' });
   t.equal(await send('POST', `${DEFAULT}/configmaps`, { metadata: { name: 'a' } }), 201);
+  await t.test('another user is refused', AS_ROOT, async (t) => {
+    const relay = await relayAsStranger(t, etcdUrl);
+    const response = await fetch(`http://${relay}/v3/kv/range`, { method: 'POST', body: '{}' });
+    t.match([response.status, await response.text()], [403, /not uid 4321: .*TEST_ASSET_ETCD/]);
+  });
   await Promise.all(first.map((each) => each.stop('SIGKILL')));
   const url = `http://127.0.0.1:${(await freePorts(1)).join()}`;
   await Promise.all([start.etcd(url), start.apiServer(`--etcd-servers=${url}`)]);

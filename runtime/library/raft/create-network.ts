@@ -1,4 +1,4 @@
-/** The WebSocket network for programs, which uses plaintext only on loopback unless told to. */
+/** The WebSocket network for programs, which by default keeps plaintext to one user on loopback. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import {
   BOOLEAN,
@@ -11,6 +11,7 @@ import { isLoopback, parseAddress } from '../../../base/node/address';
 import type { ConnectionLimit } from '../../../base/node/connection-limit';
 import type { TlsIdentity } from '../../../base/node/https-server';
 import { loadWsNetwork } from '../../../base/node/load-ws-network';
+import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 
 /** For mutual TLS. Each is PEM text, not a path. */
@@ -26,11 +27,26 @@ export interface NetworkOptions {
   readonly cluster?: string | undefined;
   /** Encrypts and authenticates the connections between members. */
   readonly tls?: RaftTls | undefined;
-  /** Allows plaintext beyond loopback. Any host that can connect can then act as a member. */
+  /**
+   * Allows plaintext beyond loopback, and with other local users. Anyone who can connect can then
+   * act as a member.
+   */
   readonly insecurePlaintext?: boolean | undefined;
   /** `host:port` to bind in place of the member's own address, as behind NAT. */
   readonly listen?: string | undefined;
 }
+
+/**
+ * What a network that listens takes from its member.
+ *
+ * @internal
+ */
+export interface ListenerParts {
+  readonly connections?: ConnectionLimit;
+  readonly logger?: Pick<Logger, 'warn'>;
+}
+
+const OTHER_USERS_REMEDY = 'give the members "tls" or "insecurePlaintext"';
 
 export const DEFAULT_CLUSTER = 'raft';
 
@@ -73,7 +89,7 @@ export function openNetwork(
   caller: string,
   options: NetworkOptions,
   names: readonly string[],
-  connections?: ConnectionLimit,
+  { connections, logger }: ListenerParts = {},
 ): Network {
   const { tls, cluster: peerName = DEFAULT_CLUSTER, listen: listenAddress } = options;
   if (tls !== undefined) {
@@ -87,8 +103,10 @@ export function openNetwork(
       connections,
     });
   }
+  const isOpen = options.insecurePlaintext === true;
+  const sameUser = isOpen ? undefined : { remedy: OTHER_USERS_REMEDY, logger };
   const network = loadWsNetwork({
-    security: { kind: 'plaintext' },
+    security: { kind: 'plaintext', sameUser },
     listenAddress,
     connections,
     checkDial: (address) => plaintextFault(options, address),

@@ -58,7 +58,8 @@ export async function startRaftNode<Command, Result, State>(
   requireSync();
   installNativeCrc32();
   const settings = settingsOf(options);
-  const peers = openNetwork('startRaftNode', options, [options.id], new ConnectionLimit(settings));
+  const parts = { connections: new ConnectionLimit(settings), logger: settings.logger };
+  const peers = openNetwork('startRaftNode', options, [options.id], parts);
   const network = new WatchedNetwork(peers);
   const directory = resolve(options.directory);
   const disk = new RealDisk(directory);

@@ -1,4 +1,4 @@
-/** An administrator's commands and programs must leave a service's store usable. */
+/** An administrator must leave a service's store usable, and other users must not reach it. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -21,8 +21,11 @@ import t from 'tap';
 import { copyToScratch } from '../../../base/files/durable';
 import { keepOwner } from '../../../base/node/keep-owner';
 import { builtPath } from '../../../base/node/package-info';
+import { AS_ROOT, relayAsStranger } from '../../../base/node/same-user/test-support';
 import { nullLogger } from '../../../base/ports/logger';
-import { openStore } from '../../store-entry';
+import { createNetwork } from '../../raft-entry';
+import { connectStore, openStore } from '../../store-entry';
+import { freeMembers, memberOptions, warningLog } from './test-support';
 
 const run = promisify(execFile);
 
@@ -182,4 +185,34 @@ t.test("root's commands follow no user's link to root's files", { skip }, async 
   const before = stampsIn(system);
   await t.rejects(keelson('status', `--data-dir=${directory}`), /shared is a link/);
   t.strictSame(stampsIn(system), before);
+});
+
+/** Resolves with `open` if a link gets a frame, or else with why it ends. */
+function dial(address: string, options = {}): Promise<string> {
+  return new Promise((resolve) => {
+    const link = createNetwork(options).dial(address, 'kv', {
+      onFrame: () => link.close(1000, 'open'),
+      onClose: ({ message }) => resolve(message),
+    });
+  });
+}
+
+t.test('a member admits another user only with insecurePlaintext', AS_ROOT, async (t) => {
+  const { a: address = '' } = await freeMembers('a');
+  const options = memberOptions(t.testdir(), 'a', { a: address });
+  const relay = await relayAsStranger(t, address);
+  const { lines, logger } = warningLog();
+  const insecure = { insecurePlaintext: true };
+  {
+    await using store = await openStore({ ...options, logger });
+    await using own = connectStore({ endpoints: [address], ...insecure });
+    await own.put('key', 'value');
+    t.match(await dial(relay, insecure), /only uid 0, not uid 4321: .*"insecurePlaintext"/);
+    t.match(await dial(relay), /another user \(uid 4321\) listens there/);
+    t.equal(await store.currentRevision(), 2);
+    t.match(lines.join(), /refused a connection.*uid 4321/);
+  }
+  await using open = await openStore({ ...options, ...insecure, bootstrap: false });
+  await open.ready();
+  t.equal(await dial(relay, insecure), 'open');
 });

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { runToEnd } from '../../../base/node/child-process';
+import { runLsof } from '../../../base/node/same-user/lsof-table';
 
 /** On macOS, a listener on one of these does not conflict with a listener on another. */
 const HOSTS = ['127.0.0.1', '0.0.0.0', '::1', '::'];
@@ -90,11 +90,9 @@ function orNone(read: () => readonly string[]): readonly string[] {
 }
 
 async function listeningProcesses(port: number): Promise<readonly string[]> {
-  const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` };
   const words = ['-nP', '-t', `-iTCP:${port}`, '-sTCP:LISTEN'];
-  // It exits with 1 if it finds none.
-  const { stdout } = await runToEnd('lsof', words, { env }).catch((cause: unknown) => {
-    if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') return { stdout: '' };
+  const stdout = await runLsof(words).catch((cause: unknown) => {
+    if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') return '';
     throw new Error('Reaching a Pod needs lsof on PATH.', { cause });
   });
   return stdout.split('\n').filter((pid) => pid !== '');

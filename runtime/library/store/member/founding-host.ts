@@ -26,7 +26,7 @@ export class FoundingHost {
     const { random } = systemRandom();
     return identifyMember(
       { ...plan, intent: 'found', mayFound: true, signal: this.#cancel.signal },
-      { network: peerNetworkOf(plan.network), clock, random, logger, onWait },
+      { network: peerNetworkOf(plan.network, { logger }), clock, random, logger, onWait },
     );
   }
 

@@ -126,7 +126,7 @@ export class MemberHost {
     this.#claimDirectory(plan, held, defer);
     const folder = await held.use((at) => takeFolder(plan, at));
     const connections = new ConnectionLimit({ clock, logger });
-    const network = (this.#network = new MemberNetwork(plan, connections));
+    const network = (this.#network = new MemberNetwork(plan, { connections, logger }));
     const createEngines = (): LevelEngineSet =>
       new LevelEngineSet({
         clock,

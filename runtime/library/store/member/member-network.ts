@@ -3,7 +3,6 @@
  * program, and of the processes that share its directory.
  */
 import type { MessagePort } from 'node:worker_threads';
-import type { ConnectionLimit } from '../../../../base/node/connection-limit';
 import { loadWsNetwork } from '../../../../base/node/load-ws-network';
 import { acceptPort } from '../../../../base/node/port-link';
 import type {
@@ -15,6 +14,7 @@ import type {
   Protocol,
 } from '../../../../base/ports/network';
 import { ANY_ORIGIN, BY_COMMON_NAME, sharedTlsOrigin, type OriginOf } from '../../../../store/wire';
+import type { ListenerParts } from '../../raft/create-network';
 import { WatchedNetwork } from '../../raft/watched-network';
 import { peerNetworkOf, type MemberPlan } from './plan';
 
@@ -28,8 +28,8 @@ export class MemberNetwork implements Network {
   readonly #ownLinks = new WeakSet<Link>();
   #accept: Acceptor | undefined;
 
-  constructor({ network }: MemberPlan, connections: ConnectionLimit) {
-    this.peers = new WatchedNetwork(peerNetworkOf(network, connections));
+  constructor({ network }: MemberPlan, parts: ListenerParts) {
+    this.peers = new WatchedNetwork(peerNetworkOf(network, parts));
     this.#peerName = network?.tls && network.cluster;
   }
 

@@ -11,7 +11,6 @@ import {
   STRING,
   type Rule,
 } from '../../../../base/arguments/check-fields';
-import type { ConnectionLimit } from '../../../../base/node';
 import { unusableLink } from '../../../../base/node/unusable-link';
 import type { Network } from '../../../../base/ports/network';
 import {
@@ -26,7 +25,13 @@ import { memberIdOf } from '../../../data-dir/data-directory';
 import { readMemberFile } from '../../../data-dir/member-file';
 import { findUnfinishedRestore, unfinishedRestoreText } from '../../../data-dir/unfinished-build';
 import { readKnownPeers } from '../../../replica/known-peers';
-import { NAME, NETWORK_RULES, openNetwork, type NetworkOptions } from '../../raft/create-network';
+import {
+  NAME,
+  NETWORK_RULES,
+  openNetwork,
+  type ListenerParts,
+  type NetworkOptions,
+} from '../../raft/create-network';
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
 import { COMMON_RULES, historyKeptMsOf, type DurableOptions } from '../open-options';
 
@@ -183,11 +188,8 @@ export function peerOptionsOf(options: DurableOptions): PeerOptions | undefined 
 }
 
 /** The way to the other members. Throws a `TypeError` for unfit certificates. */
-export function peerNetworkOf(
-  options: PeerOptions | undefined,
-  connections?: ConnectionLimit,
-): Network {
-  if (options !== undefined) return openNetwork(CALLER, options, [options.id], connections);
+export function peerNetworkOf(options: PeerOptions | undefined, parts?: ListenerParts): Network {
+  if (options !== undefined) return openNetwork(CALLER, options, [options.id], parts);
   return {
     listen: (address) => Promise.resolve({ address, close: () => Promise.resolve() }),
     dial: (address, _protocol, handler) =>
