@@ -11,6 +11,13 @@ export interface RevisionSettings {
   readonly restoredAtMs?: number | undefined;
 }
 
+const CLOCK_DISTANCE_MAX_MS = 24 * 3_600_000;
+
+/** A time that is over a day from the clock is mistyped, or left over from an earlier restore. */
+export function isCurrentTime(restoredAtMs: number, nowMs: number): boolean {
+  return Math.abs(restoredAtMs - nowMs) <= CLOCK_DISTANCE_MAX_MS;
+}
+
 /**
  * No store makes a revision per microsecond. So the time is above all that the lost store has
  * issued, even if that was itself restored from this snapshot. A clock that is behind is of no use.
@@ -23,7 +30,7 @@ export function firstRevision(saved: Revision, settings: RevisionSettings): Revi
   if (Number.isSafeInteger(revision)) return revision as Revision;
   throw new CommandError(
     isByTime
-      ? `${new Date(restoredAtMs).toISOString()} is too far in the future for a restore.`
+      ? "This machine's clock is too far in the future for a restore. Correct it."
       : `Revision ${saved} plus ${bumpRevision ?? BUMP_REVISION} exceeds the maximum revision: ` +
           'choose a smaller bump.',
   );

@@ -1,5 +1,6 @@
 /** `keelson snapshot restore`. Separate from `save` and `inspect`, which need no LevelDB. */
 import { quoteForShell } from '../../../base/encoding/shell';
+import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import {
   restoreCluster,
@@ -9,7 +10,7 @@ import {
 } from '../../../runtime/admin/restore';
 import { isTakeover } from '../../../runtime/admin/restore-source';
 import { etcdIdentityOf, type BootstrapFlags } from '../../../runtime/etcd/member/identity';
-import type { RevisionSettings } from '../../../store/backup/first-revision';
+import { isCurrentTime, type RevisionSettings } from '../../../store/backup/first-revision';
 import { printBundles } from '../../output/bundles';
 import { print, printError, printErrorLines, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
@@ -33,7 +34,7 @@ const KUBERNETES_NOTE =
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreFlags): Promise<void> {
-  const options = { ...flags, restoredAtMs: flags.restoredAt ?? new RealClock().wallMs() };
+  const options = { ...flags, restoredAtMs: givenTimeMs(flags) ?? new RealClock().wallMs() };
   const restored = await withProgress((show) => restoreCluster(path, options, show));
   const { root, cluster, isFromEtcd, hasKubernetesObjects } = restored;
   const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
@@ -62,11 +63,21 @@ export async function runMemberRestore(path: string, flags: RestoreFlags): Promi
 
 /** Several members are restored one by one, so their clocks would give different revisions. */
 async function memberRevision(path: string, flags: RestoreFlags): Promise<RevisionSettings> {
-  const { bumpRevision, restoredAt, markCompacted = false } = flags;
-  if ((bumpRevision ?? restoredAt) !== undefined) return { bumpRevision, restoredAtMs: restoredAt };
+  const { bumpRevision, markCompacted = false } = flags;
+  const restoredAtMs = givenTimeMs(flags);
+  if ((bumpRevision ?? restoredAtMs) !== undefined) return { bumpRevision, restoredAtMs };
   if (!markCompacted && (await isTakeover(path))) return { bumpRevision: 0 };
   const isSole = etcdIdentityOf(flags).members.length === 1;
   return isSole ? { restoredAtMs: new RealClock().wallMs() } : {};
+}
+
+function givenTimeMs({ restoredAt }: RestoreFlags): number | undefined {
+  const nowMs = new RealClock().wallMs();
+  if (restoredAt === undefined || isCurrentTime(restoredAt, nowMs)) return restoredAt;
+  throw new CommandError(
+    '--restored-at is over a day from now, so revisions could be used twice. Note the current ' +
+      `time once, and pass it for every member, as in ${new Date(nowMs).toISOString()}.`,
+  );
 }
 
 function printRestored(what: string, restored: Restored, { bumpRevision }: RevisionSettings): void {

@@ -202,13 +202,17 @@ t.test(
     };
     for (const run of [runSnapshotRestore, runMemberRestore]) {
       const beforeMs = Date.now();
-      const [first, second] = [await restored(run), await restored(run)];
+      const first = await restored(run);
+      const second = await restored(run);
       t.ok(first.revision >= beforeMs * 1000 && second.revision > first.revision);
       t.not(second.clusterId, first.clusterId);
       t.notOk(first.hasHistory);
       t.match(await restored(run, { bumpRevision: 0 }), { revision: 51, hasHistory: true });
       t.match(await restored(run, { bumpRevision: 7 }), { revision: 58, hasHistory: false });
-      await t.rejects(restored(run, { restoredAt: 1e13 }), /too far in the future/);
+      for (const hours of [-25, 25]) {
+        const restoredAt = beforeMs + hours * 3_600_000;
+        await t.rejects(restored(run, { restoredAt }), /over a day from now/);
+      }
     }
     const member = (name: string, port: number, restoredAt?: number) =>
       restored(runMemberRestore, {
@@ -217,9 +221,10 @@ t.test(
         initialCluster: 'a=http://127.0.0.1:1,b=http://127.0.0.1:2',
         restoredAt,
       });
+    const notedMs = Date.now() - 3_600_000;
     for (const [restoredAt, revision] of [
       [undefined, 1_000_000_051],
-      [1_800_000_000_000, 1_800_000_000_000_000],
+      [notedMs, notedMs * 1000],
     ]) {
       const a = await member('a', 1, restoredAt);
       t.equal(a.revision, revision);

@@ -8,6 +8,7 @@ import { libraryLogger } from '../../../../base/node/library-logger';
 import { RealClock } from '../../../../base/node/real-clock';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
+import { isCurrentTime } from '../../../../store/backup/first-revision';
 import { checkMembers } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import type { RestoredStore, RestoreStoreOptions } from './contract';
@@ -15,9 +16,6 @@ import { checkOptions, DEFAULT_CLUSTER, rejectFile, SOLE_ADDRESS, SOLE_ID } from
 import type { RestoreHost, RestoreTask } from './restore-host';
 
 const CALLER = 'restoreStore';
-
-/** Further from the clock, `restoredAt` is mistyped, or left over from an earlier restore. */
-const CLOCK_DISTANCE_MAX_MS = 24 * 3_600_000;
 
 const RULES = {
   restoredAt: {
@@ -79,7 +77,7 @@ function taskOf(path: string, options: DurableOptions, given: RestoreStoreOption
 /** Members restore independently, so only the caller can give them the same time. */
 function timeOf({ restoredAt }: RestoreStoreOptions, memberCount: number, nowMs: number): number {
   if (restoredAt === undefined && memberCount <= 1) return Math.floor(nowMs);
-  if (restoredAt !== undefined && Math.abs(restoredAt.getTime() - nowMs) <= CLOCK_DISTANCE_MAX_MS) {
+  if (restoredAt !== undefined && isCurrentTime(restoredAt.getTime(), nowMs)) {
     return restoredAt.getTime();
   }
   const fault =
