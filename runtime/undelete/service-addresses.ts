@@ -99,7 +99,7 @@ export class ServiceAddresses {
   }
 }
 
-/** Undefined if it is encrypted. `specOf` gets the spec of protobuf, as kube-apiserver stores it. */
+/** Undefined if it is encrypted. `specOf` reads the spec in kube-apiserver's protobuf. */
 function decoded(
   { value }: Pair,
   specOf: (spec: readonly Uint8Array[]) => object,
