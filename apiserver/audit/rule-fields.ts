@@ -50,10 +50,10 @@ function rejectNearMisses(
       map.field(key).refuseName(`${why}, and the rule would ignore it. Correct or remove it`);
     // Without a space after its colon, a value is part of the key.
     const [given = ''] = key.split(/[:=\s]/);
-    const meant = known.find(
-      (name) => isTypoOf(given, name) || isTypoOf(given, SYNONYMS[name] ?? name),
-    );
+    const isNear = (name: string): boolean =>
+      isTypoOf(given, name) || isTypoOf(given, SYNONYMS[name] ?? name);
+    const meant = known.find(isNear);
     if (meant !== undefined) reject(`resembles "${meant}"`);
-    if (misplaced.names.some((name) => isTypoOf(given, name))) reject(`belongs ${misplaced.place}`);
+    if (misplaced.names.some(isNear)) reject(`belongs ${misplaced.place}`);
   }
 }

@@ -58,7 +58,9 @@ function isNearMiss(name: string, builtin: Builtin): boolean {
   const group = groupOf(name).replace(/^v\d+((alpha|beta)\d+)?\./, '');
   const isSameResource =
     resource === '*' || [builtin.resource, builtin.kind.toLowerCase()].includes(resource);
-  if (group === builtin.group) return isSameResource || isTypoOf(resource, builtin.resource);
+  const isSameGroup = [builtin.group || 'core', builtin.group].includes(group);
+  if (isSameGroup) return isSameResource || isTypoOf(resource, builtin.resource);
+  if (builtin.group.startsWith(`${group}.`)) return isSameResource;
   // Other projects have groups such as `networking.x-k8s.io`, one edit from a built-in one.
   if (!isSameResource || (resource === '*' && !group.endsWith('.k8s.io'))) return false;
   const withoutMiddle = builtin.group.replace(/\..*\.k8s\.io$/, '.k8s.io');

@@ -123,6 +123,7 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     [audit('resources: [{resource: [pods]}]'), /resembles "resources"/],
     [audit('resources: [{apiGroups: [apps]}]'), /resembles "group"/],
     [audit('resourceNames: [a]'), /belongs in an item of "resources"/],
+    [audit('apiGroups: [apps]'), /belongs in an item of "resources"/],
     [audit('resources: [{verbs: [get]}]'), /belongs beside "level"/],
     [audit('nonResourceURLs: [healthz]'), /must start with/],
     [{ tokenFile: file(Buffer.from('a,jörg,1', 'latin1')) }, /invalid UTF-8/],
