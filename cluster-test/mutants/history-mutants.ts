@@ -27,7 +27,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
     'histories are compared only when a link opens',
     'R72',
     'raft/node/history-guard.ts',
-    `if (heard.comparedAt !== version) this.compare(id, heard.history);`,
+    `if (evidence !== undefined) this.onSplit(id, evidence);`,
     ``,
   ),
   mutant(

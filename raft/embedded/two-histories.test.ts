@@ -54,6 +54,10 @@ async function expectStop(cluster: EmbeddedCluster, proof: RegExp, t: Tap): Prom
   t.match(others, [SPLIT], 'the other side stops too');
 }
 
+function failuresOf({ lives }: EmbeddedCluster): unknown[] {
+  return [...lives.values()].flatMap(({ failure }) => failure ?? []);
+}
+
 type Tap = Pick<typeof t, 'match' | 'same'>;
 
 for (const count of [1, 60]) {
@@ -112,6 +116,40 @@ t.test('R72 the logs diverge while the links are open', async (t) => {
   await cluster.simulator.runUntil('stops', () => cluster.life('a').failure !== undefined);
   cluster.network.heal();
   await expectStop(cluster, /term \d+ has two leaders/, t);
+});
+
+t.test('R72 a member of an earlier founding stops no member', async (t) => {
+  const cluster = await EmbeddedCluster.start('earlier founding');
+  await cluster.start('d');
+  await cluster.run(cluster.at('a').addMember('d', 'd:1'));
+  await cluster.fill(20);
+  for (const name of ['a', 'b', 'c', 'd']) cluster.powerCut(name);
+  for (const name of cluster.founders) {
+    cluster.disks.delete(name);
+    await cluster.start(name);
+  }
+  await cluster.fill(1);
+  await cluster.start('d');
+  await cluster.simulator.runFor(3_000);
+  t.same(failuresOf(cluster), []);
+  t.same(await cluster.items('a'), ['item 0']);
+});
+
+t.test('R72 an added member that has founded its own cluster stops no member', async (t) => {
+  const cluster = await EmbeddedCluster.start('own cluster');
+  await cluster.start('d', { isJoining: false, members: new Map([['d', 'd:1']]) });
+  await cluster.run(cluster.at('d').propose('own'));
+  await cluster.run(cluster.at('a').addMember('d', 'd:1', { learner: true }));
+  await cluster.simulator.runFor(20_000);
+  t.same(failuresOf(cluster), []);
+  t.same([await cluster.items('a'), await cluster.items('d')], [['first'], ['own']]);
+  const added = cluster.at('a').status().members.at(-1);
+  t.match(added, { id: 'd', connectionError: /different histories.*new directory/ });
+  cluster.powerCut('d');
+  cluster.disks.delete('d');
+  await cluster.start('d');
+  await cluster.simulator.runFor(3_000);
+  t.same(await cluster.items('d'), ['first'], 'its first log was not recorded');
 });
 
 t.test('R72 an uncommitted tail is replaced as ever, also by a snapshot', async (t) => {

@@ -53,12 +53,6 @@ export class HistoryGuard {
     return seen.version;
   }
 
-  compare(id: MemberId, history: History): string | undefined {
-    const evidence = findSplit(this.own(), history);
-    if (evidence !== undefined) this.onSplit(id, evidence);
-    return evidence;
-  }
-
   onHistory(id: MemberId, history: History): void {
     const peers = new Set(this.#options.options.transport.peers().map((peer) => peer.id));
     for (const known of this.#heard.keys()) if (!peers.has(known)) this.#heard.delete(known);
@@ -94,8 +88,10 @@ export class HistoryGuard {
 
   #compareIfDue(id: MemberId, heard: Heard): void {
     const version = this.version();
-    if (heard.comparedAt !== version) this.compare(id, heard.history);
+    if (heard.comparedAt === version) return;
     heard.comparedAt = version;
+    const evidence = findSplit(this.own(), heard.history);
+    if (evidence !== undefined) this.onSplit(id, evidence);
   }
 
   #learnIfDue({ kind, term }: Message, heard: Heard): void {

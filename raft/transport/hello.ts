@@ -52,10 +52,16 @@ export const CLOSE_CODES = {
   oldCopy: 4017,
   /** The two members' logs have diverged (R72). */
   otherHistory: 4018,
+  /** The logs differ, but this end has never seen the sender's, so neither stops (R72). */
+  unrelatedLog: 4019,
 } as const;
 
 /** How the refusal of an `undialled` peer begins. The peer recognizes it by this text. */
 export const UNDIALLED = 'Peer handshake rejected: not reached at its address yet';
+
+const UNRELATED =
+  'Peer handshake rejected: the two logs have different histories. An added member needs a new ' +
+  'directory';
 
 /** The close code and message for a rejected hello. */
 export interface Refusal {
@@ -146,7 +152,10 @@ export interface Histories {
   announce(): History | undefined;
   /** For the next batch on `link`; undefined if that link has carried the current one. */
   newsFor(link: Link): History | undefined;
-  objection(hello: Hello): Refusal | undefined;
+  /** The proof that the sender's log has diverged from this member's. */
+  findSplit(hello: Hello): string | undefined;
+  /** Stops this member. */
+  onSplit(peerId: string, evidence: string): void;
   /** Only for a peer whose hello was accepted: a wiped one must not stop this member (R66). */
   onClosedByPeer(peerId: string, reason: CloseReason): void;
 }
@@ -263,9 +272,7 @@ export function checkHello(
     const message = `${UNDIALLED}, by key ${key}`;
     return { code: CLOSE_CODES.unknownMember, message };
   }
-  // This stops both members, so each must have passed the other's checks: a wiped one needs
-  // another verdict (R66). Messages arrive only on dialled links, so none comes before this.
-  const split = isDialled ? own.histories?.objection(hello) : undefined;
+  const split = checkHistory(hello, own, { isKnown, isDialled });
   if (split !== undefined) return split;
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
@@ -277,6 +284,24 @@ export function checkHello(
   own.keys?.learn(hello.publicKeys ?? []);
   if (isNews) peer.onFirstContact?.(hello.logId, hello.incarnation);
   return undefined;
+}
+
+/**
+ * A split stops both members, so each must have passed the other's checks: a wiped one needs
+ * another verdict (R66). Messages arrive only on dialled links, so none comes before this.
+ */
+function checkHistory(
+  hello: Hello,
+  { histories }: OwnSide,
+  { isKnown, isDialled }: { readonly isKnown: boolean; readonly isDialled: boolean },
+): Refusal | undefined {
+  const evidence = histories?.findSplit(hello);
+  if (evidence === undefined) return undefined;
+  // It may have founded a cluster of its own, and must not stop this one.
+  if (!isKnown) return { code: CLOSE_CODES.unrelatedLog, message: UNRELATED };
+  if (!isDialled) return undefined;
+  histories?.onSplit(hello.memberId, evidence);
+  return { code: CLOSE_CODES.otherHistory, message: evidence };
 }
 
 /** Rejects any sender of another cluster or founding, or of a distant release. */

@@ -6,9 +6,9 @@
  */
 import type { CloseReason, Link } from '../../base/ports/network';
 import type { MemberId } from '../core';
-import type { History } from '../core/history';
+import { findSplit, type History } from '../core/history';
 import type { Hello } from './codec';
-import { CLOSE_CODES, type Histories, type Refusal } from './hello';
+import { CLOSE_CODES, type Histories } from './hello';
 import type { HistoryJudge } from './transport';
 
 /** One member's side of the exchange. */
@@ -29,13 +29,15 @@ export class HistoryExchange implements Histories {
     return this.announce();
   }
 
-  objection({ memberId, history }: Hello): Refusal | undefined {
-    const evidence = history && this.judge?.compare(memberId as MemberId, history);
-    if (evidence === undefined) return undefined;
-    return { code: CLOSE_CODES.otherHistory, message: evidence };
+  findSplit({ history }: Hello): string | undefined {
+    return history && this.judge && findSplit(this.judge.own(), history);
+  }
+
+  onSplit(peerId: string, evidence: string): void {
+    this.judge?.onSplit(peerId as MemberId, evidence);
   }
 
   onClosedByPeer(peerId: string, { code, message }: CloseReason): void {
-    if (code === CLOSE_CODES.otherHistory) this.judge?.onSplit(peerId as MemberId, message);
+    if (code === CLOSE_CODES.otherHistory) this.onSplit(peerId, message);
   }
 }

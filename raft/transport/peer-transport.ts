@@ -18,7 +18,8 @@ import type { Random } from '../../base/ports/random';
 import type { MemberId, Message, Term } from '../core';
 import type { WalIdentity } from '../wal';
 import { decodeHello, encodeHello, type Hello } from './codec';
-import { checkHello, CLOSE_CODES, helloTo, type ClientUrlExchange, type OwnSide } from './hello';
+import { checkHello, CLOSE_CODES, helloTo } from './hello';
+import type { ClientUrlExchange, OwnSide, Refusal } from './hello';
 import { HistoryExchange } from './history-exchange';
 import { Peer } from './peer';
 import { SnapshotStreams } from './snapshot-stream';
@@ -142,7 +143,7 @@ export class PeerTransport implements Transport {
     this.#strangers.add(link);
     let peer: Peer | undefined;
     const cancelTimeout = clock.after(helloTimeoutMs ?? HELLO_TIMEOUT_MS, () => {
-      if (peer === undefined) link.close(CLOSE_CODES.helloTimeout, 'handshake timed out');
+      if (this.#strangers.has(link)) link.close(CLOSE_CODES.helloTimeout, 'handshake timed out');
     });
     return {
       onFrame: (frame) => {
@@ -282,9 +283,10 @@ export class PeerTransport implements Transport {
       const hello = decodeHello(frame);
       const peer = this.#peers.get(hello.memberId as MemberId) ?? this.#newcomer(link, hello);
       const refusal = checkHello(hello, peer?.known, this.#own, link.peerNames);
-      if (refusal === undefined && peer !== undefined) {
-        this.#strangers.delete(link);
+      if (isAnswered(refusal) && peer !== undefined) {
         link.send(encodeHello(helloTo(hello.memberId, this.#own)));
+        if (refusal !== undefined) return peer;
+        this.#strangers.delete(link);
         peer.attach(link, hello.address);
         return peer;
       }
@@ -319,7 +321,7 @@ export class PeerTransport implements Transport {
     // The cluster's CA signed its certificate, so accept the name in it.
     const name = link.peerNames[0] ?? '';
     const known = { id, name, logId: undefined, incarnation: 0 };
-    if (checkHello(hello, known, this.#own, link.peerNames) !== undefined) return undefined;
+    if (!isAnswered(checkHello(hello, known, this.#own, link.peerNames))) return undefined;
     mark('peer that the table does not name');
     const { address } = hello;
     // Do not report first contacts with members that the table does not list.
@@ -355,6 +357,11 @@ export class PeerTransport implements Transport {
     this.#loggedMs = now;
     logger.warn('rejected a connection from a non-member', { address: link.remoteAddress, reason });
   }
+}
+
+/** An unrelated log gets a hello and no more. It may know this log, and close with a verdict. */
+function isAnswered(refusal: Refusal | undefined): boolean {
+  return refusal === undefined || refusal.code === CLOSE_CODES.unrelatedLog;
 }
 
 /** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */

@@ -11,8 +11,6 @@ export interface HistoryJudge {
   own(): History;
   /** Changes whenever the term starts of `own` do. */
   version(): number;
-  /** Returns the proof if the logs have diverged. The member then stops. */
-  compare(id: MemberId, history: History): string | undefined;
   /** A peer has sent its summary, ahead of the messages that it describes. */
   onHistory(id: MemberId, history: History): void;
   /** The logs are known to have diverged. The member stops. */
