@@ -1,10 +1,15 @@
 /** The files, certificates and log of an API server. */
+import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import {
+  closeSync,
+  constants,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
+  readSync,
   renameSync,
   rmSync,
   truncateSync,
@@ -150,6 +155,23 @@ t.test('the audit log goes on under its name, whatever others do to the file', a
   rmSync(path, { recursive: true });
   const line = await write('free again');
   t.equal(readFileSync(path, 'utf8'), line);
+});
+
+t.test('an audit log that may end at a terminal has no control characters', async (t) => {
+  const directory = temporaryDirectory(t);
+  const auditLogPath = join(directory, 'pipe');
+  const auditPolicyFile = join(directory, 'policy');
+  writeFileSync(auditPolicyFile, POLICY);
+  execFileSync('mkfifo', [auditLogPath]);
+  const reader = openSync(auditLogPath, constants.O_RDONLY | constants.O_NONBLOCK);
+  t.teardown(() => closeSync(reader));
+  const context = { clock: new ManualClock(), logger: nullLogger };
+  const options = { auditLogPath, auditPolicyFile, auditLogMaxsize: 1, auditLogMaxbackup: 0 };
+  const log = openAuditLog(options, context)!;
+  log.write(JSON.stringify('\u009b\u202e'));
+  await log.close();
+  const bytes = Buffer.alloc(100);
+  t.equal(bytes.toString('utf8', 0, readSync(reader, bytes)), '"\\u009b\\u202e"\n');
 });
 
 t.test('keys are read again when their file changes; a wrong file changes nothing', async (t) => {

@@ -9,6 +9,7 @@
 import { parseAuditPolicy, type AuditPolicy } from '../../apiserver/audit';
 import type { AuditLog } from '../../apiserver/http';
 import type { Warn } from '../../apiserver/machinery/config-field';
+import { escapeControls } from '../../base/encoding/escape-controls';
 import { CommandError } from '../../base/failure';
 import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../options';
@@ -24,6 +25,8 @@ const QUEUE = {
 };
 /** How long a stop waits for the disk. */
 const LAST_LINES_MS = 1_000;
+
+type Writer = Pick<LineWriter, 'write' | 'flush'>;
 
 export interface FileAuditLog extends AuditLog {
   /** Resolves when all lines have been handed to the operating system. */
@@ -56,7 +59,7 @@ function openWriter(
   path: string,
   options: ApiFileOptions,
   context: Pick<ServiceContext, 'clock' | 'logger'>,
-): LineWriter {
+): Writer {
   // Not /dev/stdout, which Linux cannot open if it is a socket.
   if (path === AUDIT_TO_STDOUT) return streamWriter(1);
   const { fd, stats } = openAuditPath(path);
@@ -66,8 +69,13 @@ function openWriter(
   return new LineWriter({ ...QUEUE, sink: (lines, done) => void file.append(lines).then(done) });
 }
 
-function streamWriter(fd: number): LineWriter {
-  return new LineWriter({ ...QUEUE, fd });
+/** A stream may end at a terminal. The escapes do not change the value of a JSON line. */
+function streamWriter(fd: number): Writer {
+  const writer = new LineWriter({ ...QUEUE, fd });
+  return {
+    write: (line) => writer.write(escapeControls(line)),
+    flush: (timeoutMs) => writer.flush(timeoutMs),
+  };
 }
 
 /** Reads the policy that the options name; undefined if they name none. */
