@@ -259,6 +259,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
         submit,
         transfer: () => transferLeadership(node, undefined),
         withdrawals,
+        isConnected: (id) => transport.peers().some((peer) => peer.id === id && peer.isConnected),
         isStrictReconfigOn: settings.isStrictReconfigOn,
         learnerReadyPercent: settings.learnerReadyPercent,
         maxLearners: settings.maxLearners,

@@ -7,11 +7,13 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../../base/node';
+import { delay } from '../../../base/ports/clock';
 import { nullLogger } from '../../../base/ports/logger';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { Auth, Cluster, KV, Watch } from '../../../store/etcd/proto';
+import { recordOf } from '../../../store/replica/withdrawal/records';
 import { renewCertificates } from '../../admin/certificates';
-import { addMember, promoteMember, removeMember } from '../../admin/members';
+import { addMember, listMembers, memberOf, promoteMember, removeMember } from '../../admin/members';
 import { dataPaths, type ClusterFile } from '../../data-dir/data-directory';
 import { Issuer } from '../../pki/issuer';
 import { loadAuthorities, peerNameOf, pkiPaths } from '../../pki/pki';
@@ -146,12 +148,30 @@ t.test("a removal through the member's own etcd API withdraws its access", async
   await rejects(gone.client, other.address);
 });
 
-t.test('a refused removal, and one by a member that heals, withdraw nothing', async (t) => {
+t.test("a running member's removal withdraws its access, though it asks itself", async (t) => {
+  const { machines, rejects, connect, cluster } = await started(t);
+  const index = machines.findIndex(({ replica }) => !replica.figures().isLeader);
+  const gone = machines[index]!;
+  const leader = machines.find(({ replica }) => replica.figures().isLeader)!;
+  await connect(gone.member, leader.address).memberRemove(cluster.members[index]!.memberId);
+  await gone.ended;
+  await rejects(gone.client, leader.address);
+});
+
+t.test('a refused or interrupted removal, and a healing, withdraw nothing', async (t) => {
   const { dataDir, machines, connect, cluster } = await started(t);
   const [a, , c] = machines;
+  const { memberId } = cluster.members[2]!;
+  const interrupted = recordOf({ memberId, name: 'c' });
+  await etcdCaller(t, a.address, a.client).ask(Auth.roleAdd, { name: interrupted });
   await c.close();
-  const healing = connect(c.member);
-  await healing.memberRemove(cluster.members[2]!.memberId);
+  // A member heals only once the leader finds its former self inactive.
+  const isInactive = async (): Promise<boolean> => {
+    const list = await listMembers({ dataDir });
+    return list.memberId === list.leaderId && !memberOf(list, 'c').isActive;
+  };
+  while (!(await isInactive())) await delay(context.clock, 100);
+  await connect(c.member).memberRemove(memberId);
   await removeMember('b', { dataDir });
   await t.rejects(removeMember('a', { dataDir }), { code: 'STORE_MEMBER_REFUSED' });
   await t.resolves(connect(c.client).get(key));

@@ -34,3 +34,20 @@ t.test('changes of address at the same time do not undo each other (S60)', async
     ['https://a:2', 'http://b:2', 'http://c:1'],
   );
 });
+
+t.test('a new leader keeps the record of a running member that removes itself (S89)', async (t) => {
+  const cancelled: string[] = [];
+  const leader = new ReplicaMembership({
+    raft: { status: () => ({ progress: [] }) },
+    proposer: { leadership: () => ({ isLeader: true }) },
+    table: () =>
+      initialMemberTable(['b', 'c'].map((name) => ({ memberId: name, name, address: '' }))),
+    clientUrlsOf: () => [],
+    announcedNameOf: () => undefined,
+    configuration: () => ({ voters: [], votersOutgoing: [] }),
+    isConnected: (id: string) => id === 'b',
+    withdrawals: { cancel: (id: string) => cancelled.push(id), confirming: () => undefined },
+  } as unknown as ReplicaMembershipOptions);
+  for (const name of ['b', 'c']) await leader.memberRemove(name, [name]);
+  t.same(cancelled, ['c']);
+});

@@ -48,7 +48,9 @@ export interface ReplicaMembershipOptions {
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
   /** Absent unless the members know each other by their certificates. */
-  readonly withdrawals?: Pick<Withdrawals, 'removing' | 'confirming'> | undefined;
+  readonly withdrawals?: Pick<Withdrawals, 'removing' | 'confirming' | 'cancel'> | undefined;
+  /** Whether a Raft link to the member is open. */
+  readonly isConnected: (memberId: string) => boolean;
   readonly isStrictReconfigOn: boolean;
   readonly learnerReadyPercent: number;
   readonly maxLearners: number;
@@ -85,15 +87,18 @@ export class ReplicaMembership implements Membership {
     return this.#list();
   }
 
-  /** A member that asks for the removal of its own name is healing, and keeps its certificates. */
-  memberRemove(memberId: string, askedBy: readonly string[] = []): Promise<MemberList> {
-    const { withdrawals, proposer, table } = this.#options;
+  /** A peer that removes an inactive member of its own name is healing, and keeps its access. */
+  async memberRemove(memberId: string, askedBy: readonly string[] = []): Promise<MemberList> {
+    const { withdrawals, proposer, table, isConnected } = this.#options;
     const remove = (): Promise<MemberList> => this.#remove(memberId);
-    const isHealing = askedBy.includes(this.#named(memberId).name);
     const isDecidedHere = proposer.leadership().isLeader || table().removed.has(memberId);
     if (withdrawals === undefined || !isDecidedHere) return remove();
-    if (isHealing) return withdrawals.confirming(memberId, remove);
-    return withdrawals.removing(memberId, remove);
+    const isOwnName = askedBy.includes(this.#named(memberId).name);
+    const isActive = this.#list().members.some((it) => it.memberId === memberId && it.isActive);
+    if (!isOwnName || isActive) return withdrawals.removing(memberId, remove);
+    // To a new leader, a running member that has just recorded its own removal is inactive too.
+    if (!isConnected(memberId)) await withdrawals.cancel(memberId);
+    return withdrawals.confirming(memberId, remove);
   }
 
   async #remove(memberId: string): Promise<MemberList> {

@@ -72,11 +72,16 @@ export class Withdrawals {
     try {
       return await this.confirming(memberId, remove);
     } catch (error) {
-      // Or the member would lose its certificates if it healed later.
-      const isRefused = isStoreError(error) && error.code === 'STORE_MEMBER_REFUSED';
-      if (isRefused && !this.isRemoved(memberId)) await this.#change({ kind: 'roleDelete', role });
+      if (isStoreError(error) && error.code === 'STORE_MEMBER_REFUSED') await this.cancel(memberId);
       throw error;
     }
+  }
+
+  /** Deletes the record of a removal that has not happened, which a healing would make count. */
+  async cancel(memberId: string): Promise<void> {
+    const role = this.isRemoved(memberId) ? undefined : this.#recordFor(memberId);
+    if (role === undefined || !this.#parts.state.current.auth().roles.has(role)) return;
+    await this.#change({ kind: 'roleDelete', role });
   }
 
   /** Runs `remove`, and keeps the member's connections until its caller has the result. */
